@@ -22,20 +22,26 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations: { summary: "a VPN server may admit revoked devices; see `jeton status`" }
+      # The next two leave out a node that is still starting, which JetonLedgerNotReady covers.
       - alert: JetonNoLeader
-        expr: jeton_cluster_leader_known == 0
+        expr: jeton_cluster_leader_known == 0 and jeton_cluster_staleness_seconds
         for: 10s
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} has no leader: is a majority of the voters running, and can they reach each other?" }
       - alert: JetonStale
-        expr: jeton_cluster_stale == 1
+        expr: jeton_cluster_stale == 1 and jeton_cluster_staleness_seconds
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} is cut off from the other nodes and delivers nothing" }
       - alert: JetonMemberUnreachable
-        expr: jeton_cluster_member_reachable == 0
+        expr: jeton_cluster_member_reachable == 0 and on (job, instance) jeton_faults{name="node-silent"}
         for: 1m
         labels: { severity: page }
         annotations: { summary: "the leader {{ $labels.instance }} does not hear from node {{ $labels.node }}" }
+      - alert: JetonLearnerUnreachable
+        expr: jeton_warnings{name="node-silent"} > 0
+        for: 10m
+        labels: { severity: warn }
+        annotations: { summary: "a learner without a VPN server does not answer; see `jeton status`" }
       - alert: JetonEvenVoters
         expr: jeton_cluster_members{role="voter"} % 2 == 0
         for: 1m

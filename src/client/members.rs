@@ -24,7 +24,7 @@ pub(crate) fn request(node: &AdminClient) -> Result<Members, Failure> {
     Ok(node.get("cluster")?)
 }
 
-/// Returns all learners, once they can become voters. Reports what it waits for.
+/// Returns all persistent learners, once they can become voters. Reports what it waits for.
 pub(crate) fn wait_for_learners(
     node: &AdminClient,
     report: impl Fn(&str),
@@ -51,8 +51,12 @@ pub(crate) fn wait_for_learners(
     }
 }
 
+fn persistent(list: &Members) -> impl Iterator<Item = &MemberInfo> {
+    list.members.iter().filter(|member| !member.is_ephemeral)
+}
+
 fn learners(list: &Members) -> impl Iterator<Item = &MemberInfo> {
-    list.members.iter().filter(|member| member.role == MemberRole::Learner)
+    persistent(list).filter(|member| member.role == MemberRole::Learner)
 }
 
 /// Returns what must happen before all learners can become voters. Fails if waiting cannot help.
@@ -60,7 +64,7 @@ fn awaited(list: &Members) -> Result<Option<String>, Failure> {
     if !list.is_by_leader {
         return Ok(Some("a leader".to_owned()));
     }
-    let count = list.members.len();
+    let count = persistent(list).count();
     if count.is_multiple_of(2) && learners(list).next().is_some() {
         return Err(Failure::say(
             format!("{count} voters would tolerate no more failures than {}", count - 1),
@@ -106,11 +110,14 @@ mod tests {
         let awaited_with = |learners: &[(bool, Option<u64>)]| {
             let all = [("voter", (true, Some(0)))].into_iter();
             let all = all.chain(learners.iter().map(|state| ("learner", *state)));
+            // This node is neither counted nor awaited.
+            let all = all.chain([("learner", (false, Some(0)))]);
             let members = all.zip(1..).map(|((role, (is_reachable, lag)), number): (_, u64)| {
                 serde_json::json!({
                     "node_id": NodeId(number), "address": format!("n{number}:1"), "role": role,
                     "is_leader": false, "is_this": false, "is_reachable": is_reachable, "lag": lag,
                     "clock_offset": null, "version": null,
+                    "is_ephemeral": number == learners.len() as u64 + 2,
                 })
             });
             let list = serde_json::json!({

@@ -82,7 +82,7 @@ const RAFT_LAYERS: &Layers = &[
     &[("types", &[])],
     &[("store", &[])],
     &[("peers", &[])],
-    &[("spend", &[]), ("members", &[])],
+    &[("spend", &[]), ("members", &["spend"])],
     &[("node", &[])],
     &[("life", &[])],
     &[("mod", &[])],

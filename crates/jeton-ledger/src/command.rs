@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::{
-    AccessChange, DeviceOrigin, DownloadRule, NodeId, Note, PkiSerial, PublicKeyHash,
+    AccessChange, DeviceOrigin, DownloadRule, MemberTraits, NodeId, Note, PkiSerial, PublicKeyHash,
     RegistryChange, StateVersion, TokenRecord,
 };
 
@@ -84,6 +84,13 @@ pub enum Command {
     },
     /// Spends one use of a token, and records the device that gets the profile.
     SpendOnDevice(DeviceSpend),
+    /// Records the traits of the node that the next change of the members adds.
+    Admit {
+        /// The new node.
+        node: NodeId,
+        /// Its traits.
+        traits: MemberTraits,
+    },
 }
 
 impl Command {

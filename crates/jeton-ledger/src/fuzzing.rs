@@ -5,7 +5,8 @@ mod links;
 use jeton_core::token::{TokenId, UnixSeconds, UseLimit};
 
 use super::{
-    Command, DownloadRules, Entry, Grant, Outcome, State, StateVersion, TokenQuery, snapshot,
+    Command, DownloadRules, Entry, Grant, MemberTraits, Outcome, State, StateVersion, TokenQuery,
+    snapshot,
 };
 
 pub use links::links;
@@ -31,8 +32,8 @@ pub fn download_rules(data: &[u8]) {
 const RESTARTS: usize = 8;
 
 /// Applies entries, one after the other: no token exceeds its limit, time goes back only on
-/// command, and a state that is restored from its snapshot after some entries, of which the length
-/// of `data` decides, behaves like the original.
+/// command, an ephemeral node stays so, and a state that is restored from its snapshot after some
+/// entries, of which the length of `data` decides, behaves like the original.
 pub fn replay(data: &[u8]) {
     replay_with_restart(data, data.len() % RESTARTS);
 }
@@ -59,7 +60,11 @@ fn replay_with_restart(data: &[u8], mut entries: usize) {
         }
         entries = entries.wrapping_sub(1);
         let before = state.log_time();
+        let ephemeral: Vec<_> = state.nodes().ephemeral().collect();
         let outcomes = state.apply(&entry);
+        for node in ephemeral {
+            assert_eq!(state.nodes().traits(node), Some(MemberTraits::EPHEMERAL), "it could vote");
+        }
         if let Some(restored) = &mut restored {
             assert_eq!(restored.apply(&entry), outcomes, "a restart changed a verdict");
         }

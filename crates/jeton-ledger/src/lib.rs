@@ -19,6 +19,7 @@
 extern crate self as jeton_ledger;
 
 mod access_change;
+pub mod autopilot;
 mod command;
 mod device;
 mod download_rules;
@@ -78,8 +79,8 @@ pub use grant::Grant;
 pub use jeton_core::x509::{PkiDevice, PkiSerial, PkiSerialError};
 pub use machine_credential::MachineCredential;
 pub use membership::{
-    ChangeUnavailable, MemberList, MemberRole, MemberStatus, Membership, MembershipError,
-    MembershipFuture, StalledMember,
+    ChangeUnavailable, MemberList, MemberRole, MemberStatus, MemberTraits, Membership,
+    MembershipError, MembershipFuture, StalledMember,
 };
 pub use node_id::{NodeId, NodeIdError};
 pub use note::{Note, NoteError};
@@ -97,6 +98,7 @@ pub use state::downloads::{
     PublicKeyHash,
 };
 pub use state::mentions::Mention;
+pub use state::nodes::NodeRecords;
 pub use state::registry::Registry;
 pub use state::seen_parts::SeenParts;
 pub use state::standing::Standing;
@@ -149,7 +151,7 @@ pub trait Ledger: fmt::Debug + Send + Sync {
     fn change_access(&self, change: AccessChange) -> LedgerFuture<'_, ()>;
 
     /// Carries out changes in any order, and returns once this node has applied all of them. After
-    /// an error, some may be in effect. Fails while a member lacks [`StateVersion::REGISTRY`].
+    /// an error, some may be in effect. Fails while a member lacks the state version of a change.
     fn register(&self, changes: Vec<RegistryChange>) -> LedgerFuture<'_, ()>;
 
     /// Allows or denies `user` profiles of kind `autologin`.

@@ -6,10 +6,11 @@ use std::future::Future;
 use std::pin::Pin;
 use std::time::Duration;
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Level, Problem};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use super::autopilot::VoterCount;
 use super::{NodeId, OutcomeUnknown};
 
 /// A change of the members, or why it was not made.
@@ -57,6 +58,36 @@ pub trait Membership: fmt::Debug + Send + Sync {
     /// Adds a node as a learner. Its directory must have been made for joining and must never have
     /// been a member.
     fn add_learner(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()>;
+
+    /// Records the traits of a node, and then adds it as [`Membership::add_learner`] does. Unless the
+    /// ledger [records traits](Membership::records_traits), it adds a persistent node without them,
+    /// and refuses an ephemeral one.
+    fn admit(
+        &self,
+        node_id: NodeId,
+        address: String,
+        traits: MemberTraits,
+    ) -> MembershipFuture<'_, ()> {
+        if traits.is_ephemeral {
+            return Box::pin(async { Err(MembershipError::OldMember) });
+        }
+        self.add_learner(node_id, address)
+    }
+
+    /// Returns `true` if the state version in force has the traits of members.
+    fn records_traits(&self) -> bool {
+        false
+    }
+
+    /// Returns the traits of a member, as far as this node has applied the log.
+    fn traits(&self, _node_id: NodeId) -> MemberTraits {
+        MemberTraits::UNKNOWN
+    }
+
+    /// Returns the number of voters that this node maintains while it leads.
+    fn wanted_voters(&self) -> Option<VoterCount> {
+        None
+    }
 
     /// Changes the address at which the other nodes reach a member.
     fn set_address(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()>;
@@ -109,6 +140,44 @@ pub struct MemberStatus {
     pub clock_offset: Option<i64>,
     /// The version of jeton that it runs.
     pub version: Option<String>,
+    /// What the ledger records of it. Messages carry this separately, because older nodes cannot
+    /// read it.
+    #[serde(skip)]
+    pub traits: MemberTraits,
+}
+
+impl MemberStatus {
+    /// Returns how serious it is if this member does not answer; `None` if that is no problem.
+    #[must_use]
+    pub fn absence(&self) -> Option<Level> {
+        if self.role == MemberRole::Voter || self.traits.hosts_vpn {
+            Some(Level::Fault)
+        } else {
+            (!self.traits.is_ephemeral).then_some(Level::Warning)
+        }
+    }
+}
+
+/// What the cluster has to know of a member while that member does not answer.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct MemberTraits {
+    /// Whether it keeps nothing, and gets a new identity at each start. It never votes.
+    pub is_ephemeral: bool,
+    /// Whether a VPN server runs, or may run, on its host.
+    pub hosts_vpn: bool,
+}
+
+impl MemberTraits {
+    /// The cautious assumption about a member that has reported nothing.
+    pub const UNKNOWN: Self = Self { is_ephemeral: false, hosts_vpn: true };
+    /// The traits of every ephemeral member.
+    pub const EPHEMERAL: Self = Self { is_ephemeral: true, hosts_vpn: false };
+}
+
+impl Default for MemberTraits {
+    fn default() -> Self {
+        Self::UNKNOWN
+    }
 }
 
 /// A member that answers the leader, but takes none of the entries that it lacks.
@@ -146,7 +215,8 @@ impl MemberRole {
 
 /// Why the members were not changed.
 ///
-/// Nodes send it to each other: a new variant, or another order, raises the message format.
+/// Nodes send it to each other: another order raises the message format, and so does a new variant
+/// that an older node could receive.
 #[derive(Clone, Debug, Deserialize, Eq, Error, PartialEq, Serialize)]
 pub enum MembershipError {
     /// The change cannot be made now, or only in part.
@@ -197,6 +267,12 @@ pub enum MembershipError {
     /// The node does not answer.
     #[error("node {0} does not answer")]
     Silent(NodeId),
+    /// An ephemeral node was to be promoted.
+    #[error("node {0} is ephemeral, so it cannot vote")]
+    IsEphemeral(NodeId),
+    /// An ephemeral node was to be added before the state version allows that.
+    #[error("ephemeral nodes can join only when all members run jeton 0.6.0 or later")]
+    OldMember,
 }
 
 /// Why the members cannot be changed now.

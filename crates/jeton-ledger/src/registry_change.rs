@@ -1,4 +1,4 @@
-//! The changes to users, devices, links and machines. Pure.
+//! The changes to users, devices, links, machines and nodes. Pure.
 
 use std::num::NonZeroU32;
 
@@ -7,12 +7,11 @@ use jeton_core::token::{TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AccountHash, DeviceId, DeviceRef, MachineCredential, Note, PkiDevice, RevocationCause,
-    ServerName, TokenRecord,
+    AccountHash, DeviceId, DeviceRef, MachineCredential, NodeId, Note, PkiDevice, RevocationCause,
+    ServerName, StateVersion, TokenRecord,
 };
 
-/// One change, from [`StateVersion::REGISTRY`](super::StateVersion::REGISTRY) on. A change whose
-/// conditions do not hold does nothing.
+/// One change. A change whose conditions do not hold does nothing.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub enum RegistryChange {
     /// Sets or removes the end of a user's access.
@@ -111,6 +110,50 @@ pub enum RegistryChange {
     },
     /// Notes that the user of a device was asked by mail to sign in and replace it.
     Reminded(DeviceRef),
+    /// Notes in the settings of its user that a counted link has expired unused.
+    InvitationExpired(TokenId),
+    /// Notes whether a VPN server runs on the host of a persistent node.
+    SetHostsVpn {
+        /// The node.
+        node: NodeId,
+        /// Whether it hosts a VPN server.
+        hosts_vpn: bool,
+    },
+    /// Notes that a node gives new devices their user's name as the common name.
+    StartPlainNames(NodeId),
+    /// Notes that a node no longer does that.
+    EndPlainNames {
+        /// The node.
+        node: NodeId,
+        /// When it stopped.
+        at: UnixSeconds,
+    },
+}
+
+impl RegistryChange {
+    /// Returns the first state version that has this change.
+    pub(crate) const fn version(&self) -> StateVersion {
+        match self {
+            Self::SetLastDay { .. }
+            | Self::EnforceLastDay { .. }
+            | Self::SetEmail { .. }
+            | Self::SetClosedElsewhere { .. }
+            | Self::RecordLink { .. }
+            | Self::LinkMailed { .. }
+            | Self::SetLabel { .. }
+            | Self::Seen { .. }
+            | Self::WatchConnections
+            | Self::RevokeInPki { .. }
+            | Self::BindAccount { .. }
+            | Self::UnbindAccount(_)
+            | Self::AddMachine { .. }
+            | Self::Reminded(_) => StateVersion::REGISTRY,
+            Self::InvitationExpired(_) => StateVersion::INVITATIONS,
+            Self::SetHostsVpn { .. } | Self::StartPlainNames(_) | Self::EndPlainNames { .. } => {
+                StateVersion::NODES
+            }
+        }
+    }
 }
 
 /// What the ledger stores of a link beside its claims. A link works without these details.

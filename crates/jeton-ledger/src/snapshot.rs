@@ -9,6 +9,7 @@
 //!            6 Rules: postcard of the download rules, from state version 2 on
 //!            9 AccessState: postcard of state/access_state.rs, from state version 4 on; missing if it is empty
 //!           10 Registry: postcard of state/registry.rs, from state version 5 on
+//!           11 Nodes: postcard of state/nodes.rs, from state version 6 on
 //!            7 Downloads: postcard of a list of downloads with certificates, from state version 3 on
 //!            8 Table: tokens with their uses, see state/token_table/mod.rs, from state version 3 on
 //!            2 Tokens: postcard of a list of the same, before that
@@ -44,6 +45,7 @@ const TAG_DOWNLOADS: u8 = 7;
 const TAG_TABLE: u8 = 8;
 const TAG_ACCESS: u8 = 9;
 const TAG_REGISTRY: u8 = 10;
+const TAG_NODES: u8 = 11;
 const HEAD_LEN: usize = 13;
 
 /// The bytes of a long section that are in memory at once. Tests have short sections.
@@ -127,6 +129,9 @@ fn write_parts(parts: Parts, sink: &mut dyn FnMut(&[u8])) {
     }
     if parts.version >= StateVersion::REGISTRY {
         write_long_section(TAG_REGISTRY, &parts.registry, sink);
+    }
+    if parts.version >= StateVersion::NODES {
+        sink(&section(TAG_NODES, &*parts.nodes));
     }
     drop(parts);
 }
@@ -305,6 +310,9 @@ impl<'a> Reader<'a> {
         }
         if version >= StateVersion::REGISTRY {
             parts.registry = self.section(TAG_REGISTRY)?;
+        }
+        if version >= StateVersion::NODES {
+            parts.nodes = Arc::new(self.section(TAG_NODES)?);
         }
         let has_downloads = version >= StateVersion::CERTIFICATES;
         let downloads: Vec<DownloadRecord> =

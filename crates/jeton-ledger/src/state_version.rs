@@ -12,10 +12,14 @@
 //! | 3 | the command `Issue`, and the index of certificates |
 //! | 4 | the commands `RevokeWithDownloads` and `ChangeAccess`, and what VPN servers need to know of revocations |
 //! | 5 | the commands `Register` and `SpendOnDevice`, the change `RevokeProbe`, and the registry of users, devices and machines; certificates stay in the index for 400 days after their expiry |
+//! | 6 | the command `Admit`, the changes `SetHostsVpn`, `StartPlainNames`, `EndPlainNames` and `InvitationExpired`, and the records of nodes |
 //!
 //! Version 4 stores a machine's credential as the report of a server, and the upgrade moves it to the
 //! registry. While a member lacks version 5, a node refuses `Register`, and sends `Spend` or `Issue`
 //! for `SpendOnDevice`.
+//!
+//! With version 5, an expired invitation was noted as an email to a placeholder address. The upgrade
+//! to version 6 removes that address from any user who still has it.
 //!
 //! `docs/reference/formats.md` says when a change needs a new version, and how to add one.
 
@@ -49,8 +53,12 @@ impl StateVersion {
     pub const ACCESS_CHANGES: Self = Self(4);
     /// The ledger has the registry of users, devices and machines from this version on.
     pub const REGISTRY: Self = Self(5);
+    /// The ledger has records of its nodes from this version on.
+    pub const NODES: Self = Self(6);
+    /// Expired invitations have a change of their own from this version on.
+    pub const INVITATIONS: Self = Self(6);
     /// The highest version that this jeton supports.
-    pub const NEWEST: Self = Self::REGISTRY;
+    pub const NEWEST: Self = Self::NODES;
 
     /// Returns a version that a later jeton may have.
     #[cfg(all(test, feature = "raft"))]

@@ -23,6 +23,7 @@ impl Topic {
                 || matches!(
                     command,
                     Command::Record { .. }
+                        | Command::Admit { .. }
                         | Command::Register {
                             change: RegistryChange::RecordLink { .. }
                                 | RegistryChange::LinkMailed { .. }

@@ -16,7 +16,8 @@ pub struct UserSettings {
     pub closed_elsewhere: bool,
     /// When the user was last connected, to within a day.
     pub last_seen: Option<UnixSeconds>,
-    /// When a counted link was last mailed, unless the user has downloaded a profile since.
+    /// When a counted link was last mailed or has expired unused, unless the user has downloaded a
+    /// profile since.
     pub invited_at: Option<UnixSeconds>,
     /// The user's account at the sign-in provider.
     pub account: Option<AccountHash>,

@@ -37,8 +37,16 @@ pub struct VolatileLedger {
 
 impl VolatileLedger {
     pub fn new(born_at: UnixSeconds, clock: Arc<dyn Clock>) -> Self {
+        Self::with_version(born_at, clock, StateVersion::NEWEST)
+    }
+
+    pub fn with_version(
+        born_at: UnixSeconds,
+        clock: Arc<dyn Clock>,
+        version: StateVersion,
+    ) -> Self {
         let mut state = State::new(born_at);
-        let upgrade = Command::Upgrade(StateVersion::NEWEST);
+        let upgrade = Command::Upgrade(version);
         state.apply(&Entry { timestamp: UnixSeconds::default(), commands: vec![upgrade] });
         Self {
             state: Mutex::new(state),
@@ -50,6 +58,11 @@ impl VolatileLedger {
             #[cfg(feature = "raft")]
             topics: Topics::default(),
         }
+    }
+
+    /// Raises the state version to the newest one.
+    pub fn upgrade(&self) {
+        self.apply(Command::Upgrade(StateVersion::NEWEST)).unwrap();
     }
 
     /// Returns the record and uses of one token.

@@ -294,10 +294,10 @@ def three_nodes_of_which_one_is_down(site: Site) -> None:
     wait_until("three voters", lambda: site.jeton("cluster", "promote", *learners).returncode == 0)
 
     def knows_that_the_third_has_no_server() -> bool:
-        notes = (site.dir / "node2").rglob("members-without-server")
-        return any(note.read_text().strip() for note in notes)
+        listed = json.loads(site.jeton("cluster", "status", "--format", "json").stdout)["members"]
+        return not any(member["hosts_vpn"] for member in listed if not member["is_this"])
 
-    wait_until("the second node to ask the third", knows_that_the_third_has_no_server)
+    wait_until("the report of the third node", knows_that_the_third_has_no_server)
     nodes[1].kill()
     # It has only just joined.
     wait_until("the second node", lambda: site.get("https://127.0.0.1:21452/readyz") == 200)

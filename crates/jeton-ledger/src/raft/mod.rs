@@ -32,7 +32,7 @@
 //! | `store` | what is on disk and what is applied: log store, state machine, snapshot files, identity, incarnations, clone guard |
 //! | `peers` | the messages between nodes, and how they are sent and checked: transport, openraft's network, snapshot transfer, clock reports |
 //! | `spend` | how a command gets into the log: batching, forwarding to the leader, timestamps |
-//! | `members` | changes of the membership, as the leader makes them |
+//! | `members` | changes of the membership, as the leader makes them: on request, or as the autopilot decides |
 //! | `node` | [`RaftLedger`], the running node: its server side, readiness, the maintenance task |
 //! | `life` | how a ledger is created, opened, and restored from a copy |
 

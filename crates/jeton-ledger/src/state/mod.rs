@@ -12,6 +12,7 @@ pub(super) mod downloads;
 mod forgetting;
 mod machines;
 pub(super) mod mentions;
+pub(super) mod nodes;
 mod registering;
 pub(super) mod registry;
 mod renewals;
@@ -34,6 +35,7 @@ use jeton_core::token::{
 use serde::{Deserialize, Serialize};
 
 use self::access_state::AccessState;
+use self::nodes::NodeRecords;
 use self::registry::Registry;
 use self::shared_map::SharedMap;
 use self::token_table::TokenTable;
@@ -84,6 +86,9 @@ pub(super) struct Parts {
     /// Has a section of its own in snapshots.
     #[serde(skip)]
     pub(super) registry: Registry,
+    /// Has a section of its own in snapshots.
+    #[serde(skip)]
+    pub(super) nodes: Arc<NodeRecords>,
 }
 
 /// All revocations.
@@ -122,6 +127,7 @@ impl State {
         let born_at = born_at.max(self.born_at());
         let mut parts = Parts { born_at, verdicts: Verdicts::default(), ..self.parts };
         parts.access.restart();
+        parts.nodes = Arc::new(parts.nodes.without_members(born_at));
         let is_kept = |token: &TokenUse| born_at <= token.record.issued_at;
         Self::from_parts(parts, self.tokens.iter().filter(is_kept).collect(), self.downloads)
     }
@@ -226,10 +232,7 @@ impl State {
                 });
             }
             Command::Record { record, note } => self.apply_record(record, note),
-            Command::Upgrade(version) => {
-                self.parts.version = self.version().max(*version);
-                self.migrate_credentials();
-            }
+            Command::Upgrade(version) => self.upgrade(*version),
             Command::SetTimeBack(to) => self.set_time_back(*to),
             Command::EndDownloads(rule) if self.version() >= StateVersion::DOWNLOAD_RULES => {
                 self.end_downloads(rule);
@@ -244,9 +247,7 @@ impl State {
             {
                 return self.change_access_once(*request_id, change);
             }
-            Command::Register { request_id, change }
-                if self.version() >= StateVersion::REGISTRY =>
-            {
+            Command::Register { request_id, change } if self.version() >= change.version() => {
                 return self.once((*request_id, NO_TOKEN), |state| {
                     state.register(change);
                     Outcome::Done
@@ -255,15 +256,27 @@ impl State {
             Command::SpendOnDevice(spend) if self.version() >= StateVersion::REGISTRY => {
                 return self.once(spend.request(), |state| state.spend_on_device(spend).into());
             }
+            Command::Admit { node, traits } if self.version() >= StateVersion::NODES => {
+                self.nodes_mut().admit(*node, *traits);
+            }
             // The version in force does not have it.
             Command::EndDownloads(_)
             | Command::Issue(_)
             | Command::RevokeWithDownloads(_)
             | Command::ChangeAccess { .. }
             | Command::Register { .. }
-            | Command::SpendOnDevice(_) => {}
+            | Command::SpendOnDevice(_)
+            | Command::Admit { .. } => {}
         }
         Outcome::Done
+    }
+
+    fn upgrade(&mut self, version: StateVersion) {
+        if self.version() < StateVersion::INVITATIONS && version >= StateVersion::INVITATIONS {
+            self.remove_placeholder_addresses();
+        }
+        self.parts.version = self.version().max(version);
+        self.migrate_credentials();
     }
 
     /// Adds a token that is not known yet. If it is known with the same claims, only its note

@@ -7,6 +7,9 @@ use super::State;
 use super::registry::Registry;
 use crate::{DeviceRef, LinkDetails, RegistryChange, SignInLimits, TokenRecord, TokenUse};
 
+/// The address to which state version 5 noted an expired invitation as mailed.
+const PLACEHOLDER: &str = "no-address@jeton.invalid";
+
 impl State {
     /// Returns what the ledger knows of users and devices.
     #[must_use]
@@ -53,6 +56,14 @@ impl State {
             RegistryChange::UnbindAccount(user) => self.unbind_account(user),
             RegistryChange::AddMachine { name, credential } => self.add_machine(name, *credential),
             RegistryChange::Reminded(device) => self.record_reminder(device),
+            RegistryChange::InvitationExpired(token) => self.record_invitation(*token),
+            RegistryChange::SetHostsVpn { node, hosts_vpn } => {
+                self.nodes_mut().set_hosts_vpn(*node, *hosts_vpn);
+            }
+            RegistryChange::StartPlainNames(node) => self.nodes_mut().start_plain_names(*node),
+            RegistryChange::EndPlainNames { node, at } => {
+                self.nodes_mut().end_plain_names(*node, *at);
+            }
         }
     }
 
@@ -84,14 +95,26 @@ impl State {
         let now = self.log_time();
         let details = LinkDetails { mailed_at: Some(now), ..self.link_details(token) };
         self.parts.registry.links.insert(token, details);
-
-        // The ledger may never learn of the use of an unlimited link.
-        let is_invitation = link.used == 0 && link.uses_left().is_some();
         self.parts.registry.edit_user(&link.record.user, |settings| {
             settings.email.get_or_insert_with(|| to.clone());
-            if is_invitation {
-                settings.invited_at = Some(now);
-            }
+        });
+        self.record_invitation(token);
+    }
+
+    fn record_invitation(&mut self, token: TokenId) {
+        let now = self.log_time();
+        // The ledger may never learn of the use of an unlimited link.
+        if let Some(link) = self.token(token)
+            && link.used == 0
+            && link.uses_left().is_some()
+        {
+            self.parts.registry.edit_user(&link.record.user, |user| user.invited_at = Some(now));
+        }
+    }
+
+    pub(super) fn remove_placeholder_addresses(&mut self) {
+        self.parts.registry.edit_users(|settings| {
+            settings.email.take_if(|email| email.as_str() == PLACEHOLDER);
         });
     }
 }

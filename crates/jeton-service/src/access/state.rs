@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jeton_core::os::{durable, input};
 use jeton_core::token::{AdminRole, UnixSeconds, UserName};
-use jeton_ledger::{Ledger, State};
+use jeton_ledger::{Ledger, State, StateVersion, Topic};
 use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 
@@ -18,6 +18,7 @@ use crate::enforce::coordinator::Coordinator;
 use crate::peers::caller::NodeCaller;
 use crate::people::sources::PeopleSources;
 use crate::redeem::ProfileStore;
+use crate::wake;
 
 /// What [`Access`] shares with the rest of the service.
 pub(crate) struct AccessParts {
@@ -43,6 +44,7 @@ pub(crate) struct Access {
     /// Held while requests for the PKI are recorded.
     pub(super) block_cursor: tokio::sync::Mutex<BlockCursor>,
     pub(super) intrusions: Mutex<Intrusions>,
+    /// The time from the file of jeton 0.5.0, until the ledger has it.
     pub(super) plain_names_until: Mutex<Option<UnixSeconds>>,
     pub(super) started_at: UnixSeconds,
 }
@@ -80,12 +82,20 @@ impl Access {
         self.ledger.status().staleness.is_stale()
     }
 
-    /// Writes to the audit log what jeton `did` about `user` without being asked.
-    pub(super) fn record_own_action(&self, user: &UserName, did: String) {
+    /// Completes once this node has applied the upgrade to `version`.
+    pub(crate) async fn version_in_force(&self, version: StateVersion) {
+        let mut changes = self.ledger.watch(Topic::Access);
+        while self.state().version() < version {
+            wake::next(&mut changes).await;
+        }
+    }
+
+    /// Writes to the audit log what jeton `did` without being asked, and the `user` whom it concerns.
+    pub(crate) fn record_own_action(&self, user: Option<&UserName>, did: String) {
         let Ok(operator) = UserName::new("jeton") else { return };
         let role = AdminRole::Admin;
         tracing::info!(target: "jeton::audit", operator = ?operator.as_str(), %role, did);
-        let kind = EventKind::Operation { operator, role, user: Some(user.clone()), did };
+        let kind = EventKind::Operation { operator, role, user: user.cloned(), did };
         self.activity.record(Event::new(self.ledger.now(), None, kind));
     }
 }
@@ -102,6 +112,14 @@ impl NoteFile {
     pub(super) fn open(path: PathBuf, empty: &[u8]) -> Self {
         let saved = input::regular(&path, input::LIST_MAX).map(|bytes| bytes.to_vec());
         Self { path, saved: saved.unwrap_or_else(|_| empty.to_vec()) }
+    }
+
+    /// Deletes the file, unless it is empty or missing.
+    pub(super) async fn remove(&mut self) {
+        if !std::mem::take(&mut self.saved).is_empty() {
+            let path = self.path.clone();
+            let _ = spawn_blocking(move || std::fs::remove_file(path)).await;
+        }
     }
 
     /// Writes `bytes`, unless the file has them.

@@ -2,7 +2,7 @@
 
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::{MemberRole, NodeId};
+use jeton_ledger::{MemberRole, MemberTraits, NodeId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zeroize::Zeroizing;
@@ -60,6 +60,16 @@ pub struct MemberInfo {
     #[serde(deserialize_with = "plain")]
     #[schema(required = true)]
     pub version: Option<String>,
+    /// Whether it is a learner that keeps nothing and never votes.
+    #[serde(default)]
+    pub is_ephemeral: bool,
+    /// Whether a VPN server runs on its host. This is `true` until it has reported otherwise.
+    #[serde(default = "may_host_vpn")]
+    pub hosts_vpn: bool,
+}
+
+const fn may_host_vpn() -> bool {
+    MemberTraits::UNKNOWN.hosts_vpn
 }
 
 /// Exactly one of these.

@@ -153,13 +153,14 @@ impl ClusterLink {
 
 /// Returns the options for the ledger of a node that has `link`, or none.
 pub(super) fn options(config: &ClusterConfig, link: Option<&ClusterLink>) -> Options {
-    let ClusterConfig { max_staleness, election_timeout, .. } = *config;
+    let ClusterConfig { max_staleness, election_timeout, voters, .. } = *config;
     match link {
         Some(link) => Options {
             transport: Arc::clone(&link.peers) as _,
             address: Some(link.address.to_string()),
             max_staleness,
             election_timeout,
+            voters,
         },
         None => Options { max_staleness, ..Options::default() },
     }

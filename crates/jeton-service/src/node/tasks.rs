@@ -12,7 +12,8 @@
 //! | `ending_access` | revokes devices after a last day | the next last day, a change of access | 1 min |
 //! | `following_blocks` | requests PKI revocations for the blocks of other nodes | a change of access | |
 //! | `watching_intruders` | closes the tunnels of blocked users | a list of tunnels, a change of access | 1 min |
-//! | `following_members` | learns which members have no VPN server | a change of access | its timer, in a cluster |
+//! | `following_members` | records whether this member has a VPN server | a change of access, `comparing` | its timer, in a cluster |
+//! | `auditing_members` | logs automatic changes of the members | such a change | |
 //! | `following_names` | notes until when devices had their user's name | `comparing` | |
 //! | `following_remotes` | has the other addresses in the profiles probed | `comparing` | its timer |
 //! | `noting_invitations` | keeps expired invitations visible | its timer | 1 h |
@@ -113,6 +114,7 @@ impl Runner {
             following_blocks,
             watching_intruders,
             following_members,
+            self.audit_members(),
             following_names,
             following_remotes,
             noting_invitations,
@@ -129,6 +131,12 @@ impl Runner {
             comparing_nodes
         );
         Ok(())
+    }
+
+    async fn audit_members(&self) {
+        while let Some(did) = self.ledger.next_automatic_change().await {
+            self.service.access.record_own_action(None, format!("cluster: {did}"));
+        }
     }
 
     async fn wipe_secrets(&self) {

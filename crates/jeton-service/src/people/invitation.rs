@@ -2,12 +2,7 @@
 //!
 //! The ledger forgets a link a day or two after its expiry. Before that, the service notes the
 //! invitation in the user's settings, where it stays visible for 30 days.
-//!
-//! The only change that sets [`UserSettings::invited_at`] is [`RegistryChange::LinkMailed`], and a
-//! new change would need a state version that older nodes cannot apply. So the service registers the
-//! expired link as mailed to a placeholder, and then removes the placeholder again.
 
-use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{RegistryChange, State, TokenRecord, TokenState, TokenUse, UserSettings};
 
@@ -18,9 +13,6 @@ use crate::api::users::Invitation;
 
 /// For how long an invitation stays visible after it has expired.
 const VISIBLE_S: u64 = 30 * DAY_S;
-
-/// No email can reach this address. Source: RFC 2606, section 2.
-const PLACEHOLDER: &str = "no-address@jeton.invalid";
 
 /// Returns `true` if `link` has expired unused in the last 30 days, and was an invitation: counted,
 /// not revoked, no renewal, and not from signing in.
@@ -44,18 +36,7 @@ fn is_noted(state: &State, link: &TokenRecord) -> bool {
     state.registry().user(&link.user).and_then(|user| user.invited_at) >= Some(link.expires_at)
 }
 
-/// Returns the changes that remove the placeholder from the users who have it as their address.
-pub(crate) fn placeholder_removals(state: &State) -> Vec<RegistryChange> {
-    let users = state.registry().users().filter(|(_, settings)| has_placeholder(settings));
-    users.map(|(user, _)| RegistryChange::SetEmail { user: user.clone(), email: None }).collect()
-}
-
-fn has_placeholder(settings: &UserSettings) -> bool {
-    settings.email.as_ref().map(MailAddress::as_str) == Some(PLACEHOLDER)
-}
-
-/// Returns the `stored` settings without the placeholder, and without an invitation that is too old
-/// or was withdrawn.
+/// Returns the `stored` settings without an invitation that is too old or was withdrawn.
 pub(super) fn visible_settings(
     state: &State,
     user: &UserName,
@@ -64,11 +45,7 @@ pub(super) fn visible_settings(
 ) -> UserSettings {
     let is_visible =
         |at: &UnixSeconds| now < at.plus(VISIBLE_S) && !are_links_revoked(state, user, *at);
-    UserSettings {
-        email: stored.email.clone().filter(|_| !has_placeholder(stored)),
-        invited_at: stored.invited_at.filter(is_visible),
-        ..stored.clone()
-    }
+    UserSettings { invited_at: stored.invited_at.filter(is_visible), ..stored.clone() }
 }
 
 impl Person {
@@ -124,13 +101,10 @@ impl Person {
 
 impl People {
     /// Returns the changes that note each expired invitation that the ledger would otherwise forget.
-    /// [`placeholder_removals`] must follow them.
     pub(crate) fn unnoted_invitations(&self, state: &State) -> Vec<RegistryChange> {
         let invited = self.users().filter(|person| person.has_expired_invitation());
         let links = invited.filter_map(|person| person.missed_link.as_ref());
-        let change = |link: &TokenRecord| {
-            Some(RegistryChange::LinkMailed { token: link.token, to: PLACEHOLDER.parse().ok()? })
-        };
-        links.filter(|link| !is_noted(state, link)).filter_map(change).collect()
+        let unnoted = links.filter(|link| !is_noted(state, link));
+        unnoted.map(|link| RegistryChange::InvitationExpired(link.token)).collect()
     }
 }

@@ -6,7 +6,7 @@ use jeton_ledger::StateVersion;
 use tokio::time::sleep;
 
 use super::{Service, ServiceError};
-use crate::people::invitation::{has_unnoted_links, placeholder_removals};
+use crate::people::invitation::has_unnoted_links;
 
 const LOG_TARGET: &str = "jeton::node::people_watch";
 
@@ -22,6 +22,8 @@ const NOTES_MAX: usize = 10_000;
 impl Service {
     /// Notes expired invitations at the start, and then every hour. Never returns.
     pub(crate) async fn keep_invitations(&self) {
+        // Until then, the members with an older release note the invitations.
+        self.access.version_in_force(StateVersion::INVITATIONS).await;
         let mut pause = FIRST_PAUSE;
         loop {
             sleep(pause).await;
@@ -41,16 +43,12 @@ impl Service {
             return Err(ServiceError::behind());
         }
         let state = self.ledger.copy().state;
-        if state.version() < StateVersion::REGISTRY {
-            return Ok(());
-        }
         if has_unnoted_links(&state, self.now()) {
             let mut notes = self.people().await?.unnoted_invitations(&state);
             notes.truncate(NOTES_MAX);
             self.ledger.register(notes).await?;
         }
-        // This also completes a pass that was interrupted.
-        Ok(self.ledger.register(placeholder_removals(&self.ledger.copy().state)).await?)
+        Ok(())
     }
 }
 

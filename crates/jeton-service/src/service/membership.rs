@@ -46,6 +46,8 @@ impl MemberInfo {
             lag: member.lag,
             clock_offset: member.clock_offset,
             version: member.version.clone(),
+            is_ephemeral: member.traits.is_ephemeral,
+            hosts_vpn: member.traits.hosts_vpn,
         }
     }
 }

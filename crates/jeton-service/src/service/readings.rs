@@ -75,6 +75,7 @@ impl Service {
         ClusterReadings {
             voters: count(MemberRole::Voter),
             learners: count(MemberRole::Learner),
+            ephemeral: list.members.iter().filter(|one| one.traits.is_ephemeral).count(),
             is_leader: ledger.leader == Some(ledger.node_id),
             knows_leader: ledger.leader.is_some(),
             staleness: ledger.staleness.age,
@@ -83,7 +84,8 @@ impl Service {
             clock_offset_s: ledger.clock_fault.map(ClockFault::offset),
             spends_forwarded: self.cluster.spends_forwarded(),
             members: if list.is_by_leader {
-                list.members.iter().map(member).collect()
+                // Each start of an ephemeral node would add time series, and each stop an alert.
+                list.members.iter().filter(|one| !one.traits.is_ephemeral).map(member).collect()
             } else {
                 Vec::new()
             },

@@ -119,7 +119,9 @@ pub(super) fn run(command: &ChangeCommand, global: &Global) -> Result<(), Failur
     let request = if let ChangeCommand::Promote { all: true, .. } = command {
         let promote = members::wait_for_learners(&node, output::remark)?;
         if promote.is_empty() {
-            let answer = MembersChanged { changed: "nothing changed: all nodes are voters".into() };
+            let answer = MembersChanged {
+                changed: "nothing changed: all nodes are voters or ephemeral".into(),
+            };
             return output::show_change(*format, &answer.changed, &answer);
         }
         NewMemberChange::Promote(Promotion { promote })

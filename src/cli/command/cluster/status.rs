@@ -97,7 +97,7 @@ fn for_people(members: &[MemberInfo]) -> Table {
         &[
             ("node", |member| member.node_id.to_string().into()),
             ("address", |member| mark(!member.address.is_empty(), &member.address)),
-            ("role", |member| member.role.as_str().into()),
+            ("role", |member| role(member).into()),
             ("leader", |member| mark(member.is_leader, "leader")),
             ("up", |member| known(member.is_reachable)),
             ("lag", |member| known(member.lag)),
@@ -118,6 +118,10 @@ fn vpn_servers(servers: &[ServerInfo]) -> Table {
             ("reported", |server| known(server.reported_at.map(|at| at.to_string()))),
         ],
     )
+}
+
+const fn role(member: &MemberInfo) -> &'static str {
+    if member.is_ephemeral { "ephemeral" } else { member.role.as_str() }
 }
 
 fn clock(offset: i64) -> String {
@@ -145,6 +149,8 @@ fn for_programs(members: &[MemberInfo]) -> Table {
             ("lag", |member| member.lag.into()),
             ("clock_offset", |member| member.clock_offset.into()),
             ("version", |member| member.version.clone().into()),
+            ("is_ephemeral", |member| member.is_ephemeral.into()),
+            ("hosts_vpn", |member| member.hosts_vpn.into()),
         ],
     )
 }

@@ -282,7 +282,8 @@ pub(super) fn membership_advice(members: &[MemberInfo], servers: &[&str]) -> Opt
         .iter()
         .filter(|one| one.role == MemberRole::Voter && one.is_reachable == Some(false));
     let (Some(dead), None) = (silent.next(), silent.next()) else {
-        let when = if members.len().is_multiple_of(2) { "After one more node" } else { "Now" };
+        let persistent = members.iter().filter(|one| !one.is_ephemeral).count();
+        let when = if persistent.is_multiple_of(2) { "After one more node" } else { "Now" };
         return Some(format!("{when}, let the new nodes vote: jeton cluster promote --all"));
     };
 
@@ -316,7 +317,14 @@ fn remove_earlier_attempts(
 ) -> Result<(), Failure> {
     for other in earlier_attempts(&list.members) {
         let change = NewMemberChange::Remove(Removal { remove: vec![other.node_id] });
-        let _: MembersChanged = node.post(AdminRole::Admin, "cluster/changes", &change)?;
+        let removed: Result<MembersChanged, _> =
+            node.post(AdminRole::Admin, "cluster/changes", &change);
+        // The leader may have removed the learner by itself.
+        if let Err(error) = removed
+            && members::request(node)?.members.iter().any(|one| one.node_id == other.node_id)
+        {
+            return Err(error.into());
+        }
         report(&format!("Removed the learner {}, which had this address.", other.node_id));
     }
     Ok(())

@@ -13,6 +13,7 @@ use jeton_core::os::{file_access, random};
 use openraft::{Config, SnapshotPolicy};
 use tokio::sync::watch;
 
+use crate::autopilot::VoterCount;
 use crate::log::{Disk, FileDisk, LedgerId, Log, LogError, LogState, Recovery, SegmentLen, Writer};
 use crate::raft::members::Changes;
 use crate::raft::node::{Announcement, Maintenance, MaintenanceContext, RaftLedger, Reachability};
@@ -61,6 +62,8 @@ pub struct Options {
     pub max_staleness: Duration,
     /// How long a candidate waits for votes.
     pub election_timeout: ElectionTimeout,
+    /// How many voters this node maintains while it leads; `None` leaves that to the operator.
+    pub voters: Option<VoterCount>,
 }
 
 impl Default for Options {
@@ -71,6 +74,7 @@ impl Default for Options {
             address: None,
             max_staleness: Duration::from_secs(10),
             election_timeout: ElectionTimeout::default(),
+            voters: None,
         }
     }
 }
@@ -179,7 +183,7 @@ impl RaftLedger {
     /// Starts a node: reads its disks, then starts the engine and the tasks around it.
     pub(crate) async fn start(opening: Opening) -> Result<Self, OpenError> {
         let Opening { dir, identity, log, snapshots, home, boot_id, clock, options, .. } = opening;
-        let Options { transport, address, max_staleness, election_timeout: timeout } = options;
+        let Options { transport, address, max_staleness, election_timeout: timeout, .. } = options;
         // Nothing is written until every file is known to have a format that this jeton reads.
         check_formats(&home)?;
         let (disks, first) = ((log, snapshots), (opening.first, opening.newest_version));
@@ -194,22 +198,15 @@ impl RaftLedger {
         let peers =
             Peers::new(identity, clock, incarnations, state, log.clone(), messages, timeout);
         let peers = Arc::new(peers);
-        let raft = Raft::new(
-            identity.node_id,
-            Arc::new(config(opening.kept_entries, timeout).map_err(OpenError::engine)?),
-            RaftConnections(Arc::clone(&peers)),
-            log.clone(),
-            StateMachine::new(applied.clone(), snapshots.clone()),
-        );
-        let panics = Panics::default();
-        let raft = panics.watch(raft).await.map_err(OpenError::engine)?;
-        peers.metrics.get_or_init(|| raft.metrics());
+        let (raft, panics) = start_engine(&peers, &log, &snapshots, opening.kept_entries).await?;
         let view = View::new(raft.clone(), identity.node_id, panics.clone());
         let announcement = Announcement::begin(view.clone(), Arc::clone(&peers));
         let forwarder = Forwarder::new(raft.clone(), view.clone(), Arc::clone(&peers), log.clone());
         let forwarder = Arc::new(forwarder);
         let reachability = Reachability::new(view.clone(), Arc::clone(&peers), address.clone());
-        let changes = Arc::new(Changes::new(raft.clone(), view.clone(), peers.clone(), address));
+        let changes =
+            Changes::new(raft.clone(), view.clone(), peers.clone(), forwarder.clone(), address);
+        let changes = Arc::new(changes);
         let every = opening.snapshot_every;
         let compactor = Arc::new(Compactor::new(raft.clone(), snapshots, writer.clone(), every));
         let len_max = opening.segment_len.payload_len_max();
@@ -225,6 +222,7 @@ impl RaftLedger {
             reachability: reachability.clone(),
             announcement: announcement.clone(),
             panics,
+            voters: options.voters,
         });
         Ok(Self {
             identity,
@@ -243,6 +241,7 @@ impl RaftLedger {
             incoming: IncomingSnapshot::default(),
             maintenance,
             max_staleness,
+            voters: options.voters,
             incarnation: opening.incarnation,
             requests: AtomicU64::new(0),
             log_closed,
@@ -271,6 +270,26 @@ impl RaftLedger {
         self.peers.clock.believe();
         self.peers.clock.persist().map_err(OpenError::io("write", Path::new("clock")))
     }
+}
+
+/// Starts openraft. Also returns where the panics of its tasks are noted.
+async fn start_engine(
+    peers: &Arc<Peers>,
+    log: &LogStore,
+    snapshots: &SnapshotFiles,
+    kept_entries: u64,
+) -> Result<(Raft, Panics), OpenError> {
+    let raft = Raft::new(
+        peers.identity.node_id,
+        Arc::new(config(kept_entries, peers.election_timeout).map_err(OpenError::engine)?),
+        RaftConnections(Arc::clone(peers)),
+        log.clone(),
+        StateMachine::new(peers.applied.clone(), snapshots.clone()),
+    );
+    let panics = Panics::default();
+    let raft = panics.watch(raft).await.map_err(OpenError::engine)?;
+    peers.metrics.get_or_init(|| raft.metrics());
+    Ok((raft, panics))
 }
 
 fn check_formats([runs, clock]: &[Box<dyn Disk>; 2]) -> Result<(), OpenError> {

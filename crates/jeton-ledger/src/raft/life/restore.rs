@@ -87,6 +87,7 @@ impl LedgerCopy {
             }
         }
         let others = members.nodes().filter(|(id, _)| **id != identity.node_id);
+        let others = others.filter(|(id, _)| !state.nodes().is_ephemeral(**id));
         let others = others.map(|(_, other)| other.address.clone()).collect();
         Ok(Self { dir: dir.to_owned(), state, others, _locked: Some(disk) })
     }
@@ -129,7 +130,7 @@ impl LedgerCopy {
         self.state.hold_bindings();
     }
 
-    /// Returns the addresses of the other members, as far as the copy knows.
+    /// Returns the addresses of the other persistent members, as far as the copy knows.
     #[must_use]
     pub fn others(&self) -> &[String] {
         &self.others

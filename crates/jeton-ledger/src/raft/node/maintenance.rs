@@ -7,13 +7,14 @@
 //! - A node stands for election once its start is announced, unless its clock is off, it has
 //!   forgotten what it acknowledged, or its state differs from that of others.
 //! - A node of which a task has panicked stops, so that another one leads.
-//! - The leader finishes a half-done change of the members.
+//! - The leader finishes a half-done change of the members, and runs the autopilot.
 //! - The leader raises the state version once all members support a higher one.
 //! - The leader notes which members make no progress.
 //! - A node whose address has changed reports it.
 //! - A node that no other one reaches logs that once.
 //! - Voters that do not lead keep connections to each other open, which an election would need.
 //! - What the other nodes have acknowledged is written to disk.
+//! - Ephemeral nodes that have left are forgotten.
 //! - A snapshot is made if one is due, even without spends.
 //! - Space is kept back for the log.
 //!
@@ -28,7 +29,8 @@ use tokio::task::JoinHandle;
 
 use super::announcement::Announcement;
 use super::reachability::Reachability;
-use crate::raft::members::Changes;
+use crate::autopilot::VoterCount;
+use crate::raft::members::{Autopilot, CHANGE_MAX, Changes};
 use crate::raft::peers::{MemberChange, Peers, Request, View};
 use crate::raft::runtime::{Instant, Panics, off_thread, sleep, spawn, timeout};
 use crate::raft::spend::Forwarder;
@@ -87,6 +89,7 @@ pub(crate) struct MaintenanceContext {
     pub(crate) reachability: Reachability,
     pub(crate) announcement: Announcement,
     pub(crate) panics: Panics,
+    pub(crate) voters: Option<VoterCount>,
 }
 
 impl Maintenance {
@@ -98,6 +101,7 @@ impl Maintenance {
         let panics = node.panics.clone();
         let persisting = persist_records(node.view.clone(), Arc::clone(&node.peers));
         let mut maintenance = MaintenanceLoop {
+            autopilot: Arc::new(Autopilot::new(Arc::clone(&node.changes), node.voters)),
             node,
             is_stopped: false,
             may_lead: false,
@@ -110,6 +114,7 @@ impl Maintenance {
             has_reserved: false,
             leading: BackgroundJob::default(),
             handing_over: BackgroundJob::default(),
+            changing_members: BackgroundJob::default(),
         };
         let running = async move {
             loop {
@@ -131,6 +136,7 @@ impl Maintenance {
 async fn persist_records(view: View, peers: Arc<Peers>) {
     sleep(PERSIST_EVERY).await;
     while view.runs() {
+        peers.forget_departed();
         peers.incarnations.follow(peers.applied.version());
         let shared = Arc::clone(&peers);
         if let Err(error) = off_thread(move || shared.incarnations.persist()).await {
@@ -149,6 +155,7 @@ async fn persist_records(view: View, peers: Arc<Peers>) {
 
 struct MaintenanceLoop {
     node: MaintenanceContext,
+    autopilot: Arc<Autopilot>,
     is_stopped: bool,
     /// Whether elections are enabled.
     may_lead: bool,
@@ -163,6 +170,7 @@ struct MaintenanceLoop {
     leading: BackgroundJob,
     /// A leader that cannot hand over must go on with its other work.
     handing_over: BackgroundJob,
+    changing_members: BackgroundJob,
 }
 
 /// Work that does not delay the loop. The flag says whether it is running.
@@ -170,14 +178,14 @@ struct MaintenanceLoop {
 struct BackgroundJob(Arc<AtomicBool>);
 
 impl BackgroundJob {
-    /// Starts `job`, unless the last one is still running.
-    fn start(&self, job: impl Future<Output = ()> + Send + 'static) {
+    /// Starts `job`, unless the last one is still running. Drops it after `within`.
+    fn start(&self, within: Duration, job: impl Future<Output = ()> + Send + 'static) {
         if self.0.swap(true, Ordering::AcqRel) {
             return;
         }
         let is_running = Arc::clone(&self.0);
         spawn(async move {
-            let _ = timeout(JOB_MAX, job).await;
+            let _ = timeout(within, job).await;
             is_running.store(false, Ordering::Release);
         });
     }
@@ -204,12 +212,21 @@ impl MaintenanceLoop {
             let forwarder = Arc::clone(&self.node.forwarder);
             spawn(async move { forwarder.ask_leader(&request).await });
         }
+        if self.autopilot.next_step().is_some() {
+            let autopilot = Arc::clone(&self.autopilot);
+            self.changing_members.start(CHANGE_MAX, async move { autopilot.take_step().await });
+        }
         if self.node.view.is_leader() {
+            let applied = &self.node.peers.applied;
+            let can_upgrade = applied.version() < applied.newest_version();
+            let absent = can_upgrade.then(|| self.autopilot.absent());
             let forwarder = Arc::clone(&self.node.forwarder);
             let changes = Arc::clone(&self.node.changes);
-            self.leading.start(async move {
+            self.leading.start(JOB_MAX, async move {
                 changes.tidy().await;
-                forwarder.upgrade(JOB_MAX).await;
+                if let Some(absent) = absent {
+                    forwarder.upgrade(&absent, JOB_MAX).await;
+                }
                 forwarder.write_if_quiet(QUIET_MAX, JOB_MAX).await;
                 forwarder.write_if_idle(JOB_MAX).await;
             });
@@ -297,7 +314,7 @@ impl MaintenanceLoop {
         }
         if !is_able && self.node.view.is_leader() {
             let changes = Arc::clone(&self.node.changes);
-            self.handing_over.start(async move {
+            self.handing_over.start(JOB_MAX, async move {
                 let _ = changes.transfer_leader(None).await;
             });
         }
@@ -349,7 +366,7 @@ mod tests {
         let (job, starts) = (BackgroundJob::default(), Arc::new(AtomicU32::new(0)));
         for expected in [1, 1, 2] {
             let counter = Arc::clone(&starts);
-            job.start(async move {
+            job.start(JOB_MAX, async move {
                 counter.fetch_add(1, Ordering::Relaxed);
                 std::future::pending::<()>().await;
             });

@@ -4,20 +4,21 @@ use std::collections::BTreeSet;
 use std::pin::Pin;
 use std::time::Duration;
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Level, Problem};
 
 use super::RaftLedger;
+use crate::autopilot::VoterCount;
 use crate::membership::{Membership, MembershipFuture};
+use crate::raft::members::{CHANGE_MAX, list_members};
 use crate::raft::peers::{CallError, MemberChange, Request, Response, RoleChange};
 use crate::raft::runtime::{Instant, sleep, timeout};
-use crate::raft::types::Member;
 use crate::{
-    ChangeUnavailable, MemberList, MemberRole, MemberStatus, MembershipError, NodeId,
-    OutcomeUnknown, StalledMember,
+    ChangeUnavailable, MemberList, MemberStatus, MemberTraits, MembershipError, NodeId,
+    OutcomeUnknown, StalledMember, StateVersion, Unavailable,
 };
 
-/// How long a change may take, including all attempts.
-const DEADLINE: Duration = Duration::from_secs(15);
+/// How long a node that stops tries to leave, beyond the time that an election may take.
+const LEAVE_MARGIN: Duration = Duration::from_secs(1);
 
 /// How long to wait before the next attempt.
 const RETRY: Duration = Duration::from_millis(100);
@@ -26,9 +27,41 @@ const RETRY: Duration = Duration::from_millis(100);
 const LIST_WITHIN: Duration = Duration::from_secs(1);
 
 impl RaftLedger {
+    /// Removes this ephemeral node from the cluster. Call this after its last download.
+    ///
+    /// # Errors
+    ///
+    /// [`MembershipError`] if no leader has confirmed that within the time of an election. The leader
+    /// then removes the node once it has been silent for a minute.
+    pub async fn leave(&self) -> Result<(), MembershipError> {
+        let give_up = Instant::now() + self.failover_time() + LEAVE_MARGIN;
+        loop {
+            match self.try_change(&MemberChange::Leave, give_up).await {
+                Ok(()) | Err(MembershipError::NotAMember(_)) => return Ok(()),
+                Err(_) if self.peers.is_non_member() => return Ok(()),
+                Err(error) if Instant::now() + RETRY >= give_up => return Err(error),
+                Err(_) => sleep(RETRY).await,
+            }
+        }
+    }
+
+    /// Returns `true` if the members refuse this node as a non-member, and it hears from no leader.
+    /// A removed node finds that out within about five seconds, also after a restart, if it reaches
+    /// any persistent member that it knows.
+    #[must_use]
+    pub fn is_removed(&self) -> bool {
+        self.peers.is_non_member() && self.live_leader().is_none()
+    }
+
+    /// Waits until this node, as the leader, has changed the members without an operator's request.
+    /// Returns the change in words, for the audit log.
+    pub async fn next_automatic_change(&self) -> Option<String> {
+        self.changes.next_step_taken().await
+    }
+
     /// Has the leader change the members, and follows changes of the leader.
     async fn change_members(&self, change: MemberChange) -> Result<(), MembershipError> {
-        let give_up = Instant::now() + DEADLINE;
+        let give_up = Instant::now() + CHANGE_MAX;
         loop {
             match self.try_change(&change, give_up).await {
                 Err(MembershipError::Unavailable(_) | MembershipError::InProgress)
@@ -51,11 +84,12 @@ impl RaftLedger {
         let Some(leader) = self.view.leader() else {
             return unavailable(ChangeUnavailable::NoLeader);
         };
+        let change = self.supported(change)?;
         if leader.node_id == self.identity.node_id {
-            return self.change_here(leader.node_id, change.clone()).await;
+            return self.change_here(leader.node_id, change).await;
         }
         let within = give_up.saturating_duration_since(Instant::now());
-        let request = Request::Change(change.clone());
+        let request = Request::Change(change);
         match self.peers.ask(&leader, &request, within).await {
             Ok(Response::Change(changed)) => changed,
             Ok(Response::NotLeader) => unavailable(ChangeUnavailable::LeaderChanged),
@@ -73,41 +107,46 @@ impl RaftLedger {
         from: NodeId,
         change: MemberChange,
     ) -> Result<(), MembershipError> {
-        let changed = timeout(DEADLINE, self.changes.carry_out(from, change));
+        let changed = timeout(CHANGE_MAX, self.changes.carry_out(from, change));
         let unconfirmed = MembershipError::OutcomeUnknown(OutcomeUnknown::NotConfirmed);
         changed.await.unwrap_or(Err(unconfirmed))
     }
 
     /// Lists the members as this node sees them.
     pub(crate) fn members_here(&self) -> Vec<MemberStatus> {
-        let (members, voters) = self.view.listed();
-        let last = self.view.metrics(|metrics| metrics.last_log_index);
-        let (own, leader) = (self.identity.node_id, self.live_leader());
-        let clock = self.peers.clock.now();
-        let status = |(node_id, member): (NodeId, Member)| {
-            // A leader that is cut off does not know how far the others are.
-            let matched = self.view.matched(node_id).filter(|_| leader == Some(own));
-            let (last_contact, clock_offset, version) = if node_id == own {
-                (Some(Duration::ZERO), Some(0), Some(env!("CARGO_PKG_VERSION").to_owned()))
-            } else {
-                let report = self.peers.reports.of(node_id);
-                let last_contact = self.view.acknowledged(node_id);
-                let clock_offset = self.peers.reports.offset(node_id, clock);
-                (last_contact, clock_offset, report.map(|report| report.version))
-            };
-            let is_voter = voters.contains(&node_id);
-            MemberStatus {
-                node_id,
-                address: member.address,
-                role: if is_voter { MemberRole::Voter } else { MemberRole::Learner },
-                is_leader: leader == Some(node_id),
-                lag: matched.map(|at| last.unwrap_or_default().saturating_sub(at)),
-                last_contact,
-                clock_offset,
-                version,
-            }
-        };
-        members.into_iter().map(status).collect()
+        let mut members = list_members(&self.view, &self.peers, self.live_leader());
+        if members.len() > 1 && self.records_traits() && !self.staleness().is_stale() {
+            // For a moment, the log can list a new node whose traits are not applied yet. It must
+            // not be taken for a silent host of a VPN server.
+            members.retain(|one| {
+                one.traits != MemberTraits::UNKNOWN
+                    || one.node_id == self.identity.node_id
+                    || self.applied.member(one.node_id).is_some()
+                        && !self.traits(one.node_id).is_ephemeral
+            });
+        }
+        members
+    }
+
+    /// Answers another node's request for the members, in the newest form that all nodes read.
+    pub(super) fn members_response(&self) -> Response {
+        let members = self.members_here();
+        if !self.records_traits() {
+            return Response::Members(members);
+        }
+        let traits: Vec<_> = members.iter().map(|member| member.traits).collect();
+        Response::MembersWithTraits(members.into_iter().zip(traits).collect())
+    }
+
+    /// Returns `change` in a form that the state version in force allows.
+    fn supported(&self, change: &MemberChange) -> Result<MemberChange, MembershipError> {
+        let MemberChange::Admit(id, address, traits) = change else { return Ok(change.clone()) };
+        match self.require(StateVersion::NODES) {
+            Ok(()) => Ok(change.clone()),
+            Err(Unavailable::OldMember) if traits.is_ephemeral => Err(MembershipError::OldMember),
+            Err(Unavailable::OldMember) => Ok(MemberChange::AddLearner(*id, address.clone())),
+            Err(_) => Err(MembershipError::Unavailable(ChangeUnavailable::NoLeader)),
+        }
     }
 
     fn change_roles(&self, change: RoleChange) -> MembershipFuture<'_, ()> {
@@ -121,15 +160,18 @@ impl Membership for RaftLedger {
             let leader = self.view.leader();
             let other = leader.filter(|leader| leader.node_id != self.identity.node_id);
             let Some(leader) = other else { return self.members_known_here() };
-            match self.peers.ask(&leader, &Request::Members, LIST_WITHIN).await {
-                Ok(Response::Members(members)) => {
-                    // A leader that lost its majority may not know its successor.
-                    let is_by_leader = members.iter().any(|member| member.is_leader);
-                    let is_half_changed = self.view.settled_voters().is_none();
-                    MemberList { members, is_by_leader, is_half_changed }
-                }
-                Ok(_) | Err(_) => self.members_known_here(),
-            }
+            let members = match self.peers.ask(&leader, &Request::Members, LIST_WITHIN).await {
+                Ok(Response::Members(members)) => members,
+                Ok(Response::MembersWithTraits(members)) => members
+                    .into_iter()
+                    .map(|(one, traits)| MemberStatus { traits, ..one })
+                    .collect(),
+                Ok(_) | Err(_) => return self.members_known_here(),
+            };
+            // A leader that lost its majority may not know its successor.
+            let is_by_leader = members.iter().any(|member| member.is_leader);
+            let is_half_changed = self.view.settled_voters().is_none();
+            MemberList { members, is_by_leader, is_half_changed }
         })
     }
 
@@ -148,17 +190,22 @@ impl Membership for RaftLedger {
         if self.peers.refusal().is_some() {
             return Vec::new();
         }
-        let members = self.view.members();
+        let members = self.members_here();
         let differing = if self.peers.is_doubtful() { Vec::new() } else { self.peers.differing() };
-        let errors = self.peers.errors.list().into_iter().chain(differing);
-        // Skip members that were just removed.
-        let present = errors.filter(|(node_id, _)| members.contains_key(node_id));
-        let present = present.map(|(node_id, why)| {
-            Problem::fault(format!("node {node_id}: {why}"))
-                .named("node-error")
-                .with_remedy("`jeton status` on that node, or its log, says more")
-        });
-        self.reachability.alarm().into_iter().chain(present).collect()
+        let errors = self.peers.errors.list();
+        let mut problems = Vec::from_iter(self.reachability.alarm());
+        for member in &members {
+            // A state that differs is a bug, whichever member has it.
+            for (all, level) in [(&errors, member.absence()), (&differing, Some(Level::Fault))] {
+                let found = all.iter().find(|(node_id, _)| *node_id == member.node_id);
+                let Some(((node_id, why), level)) = found.zip(level) else { continue };
+                let problem = Problem::fault(format!("node {node_id}: {why}"))
+                    .named("node-error")
+                    .with_remedy("`jeton status` on that node, or its log, says more");
+                problems.push(Problem { level, ..problem });
+            }
+        }
+        problems
     }
 
     fn stalled_members(&self) -> Vec<StalledMember> {
@@ -167,6 +214,27 @@ impl Membership for RaftLedger {
 
     fn add_learner(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {
         Box::pin(self.change_members(MemberChange::AddLearner(node_id, address)))
+    }
+
+    fn admit(
+        &self,
+        node_id: NodeId,
+        address: String,
+        traits: MemberTraits,
+    ) -> MembershipFuture<'_, ()> {
+        Box::pin(self.change_members(MemberChange::Admit(node_id, address, traits)))
+    }
+
+    fn records_traits(&self) -> bool {
+        self.applied.version() >= StateVersion::NODES
+    }
+
+    fn traits(&self, node_id: NodeId) -> MemberTraits {
+        self.applied.traits(node_id)
+    }
+
+    fn wanted_voters(&self) -> Option<VoterCount> {
+        self.voters
     }
 
     fn set_address(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {

@@ -29,6 +29,7 @@ use jeton_core::os::disk_fault::DiskFault;
 use jeton_core::token::{UnixSeconds, UseLimit, UserName, VerifiedToken};
 use tokio::sync::watch;
 
+use crate::autopilot::VoterCount;
 use crate::log::Writer;
 use crate::raft::members::Changes;
 use crate::raft::peers::{IncomingSnapshot, PeerRefusal, Peers, View};
@@ -84,6 +85,7 @@ pub struct RaftLedger {
     pub(super) incoming: IncomingSnapshot,
     pub(super) maintenance: Maintenance,
     pub(super) max_staleness: Duration,
+    pub(super) voters: Option<VoterCount>,
     /// The number of this start, which is random.
     pub(super) incarnation: u64,
     /// How many request ids were drawn since.
@@ -171,10 +173,12 @@ impl RaftLedger {
                 change:
                     RegistryChange::RecordLink { .. }
                     | RegistryChange::LinkMailed { .. }
+                    | RegistryChange::InvitationExpired(_)
                     | RegistryChange::Seen { .. },
                 ..
             }
             | Command::Record { .. }
+            | Command::Admit { .. }
             | Command::Upgrade(_)
             | Command::SetTimeBack(_) => false,
             Command::Revoke(_)
@@ -348,10 +352,10 @@ impl Ledger for RaftLedger {
 
     fn register(&self, changes: Vec<RegistryChange>) -> LedgerFuture<'_, ()> {
         Box::pin(async move {
-            if changes.is_empty() {
+            let Some(version) = changes.iter().map(RegistryChange::version).max() else {
                 return Ok(());
-            }
-            self.require(StateVersion::REGISTRY).map_err(LedgerError::Unavailable)?;
+            };
+            self.require(version).map_err(LedgerError::Unavailable)?;
 
             let was_leader = self.is_leader();
             for batch in changes.chunks(CHANGES_AT_ONCE) {

@@ -87,14 +87,23 @@ impl RaftLedger {
                 Err(PeerRefusal::NotMember)
             }
             Request::Vote(rpc) | Request::PreVote(rpc) => is_by(&rpc.vote, from),
-            // Only the leader handles these, and it knows all members.
+            // The leader knows all members. A removed node may not know where the leader is.
             Request::Forward(..) | Request::Change(_) | Request::Members
-                if !is_member && leader == Some(self.identity.node_id) =>
+                if !is_member
+                    && (leader == Some(self.identity.node_id) || self.is_outsider(from)) =>
             {
                 Err(PeerRefusal::NotMember)
             }
             Request::Forward(..) | Request::Change(_) | Request::Members => Ok(()),
         }
+    }
+
+    /// Returns `true` if `node` is not a member, although this node has applied everything that was
+    /// committed before the last message of `node`. It is then not merely new.
+    fn is_outsider(&self, node: NodeId) -> bool {
+        let ages = self.staleness().age.zip(self.peers.reports.of(node));
+        ages.is_some_and(|(age, report)| age < report.at.elapsed())
+            && self.applied.member(node).is_none()
     }
 
     async fn answer(&self, from: NodeId, request: Request) -> Response {
@@ -136,7 +145,7 @@ impl RaftLedger {
             Request::Forward(since, commands) => self.carry_out(since, commands).await,
             Request::Change(_) | Request::Members if !self.is_leader() => Response::NotLeader,
             Request::Change(change) => Response::Change(self.change_here(from, change).await),
-            Request::Members => Response::Members(self.members_here()),
+            Request::Members => self.members_response(),
         }
     }
 

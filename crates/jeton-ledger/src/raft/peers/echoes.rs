@@ -85,6 +85,10 @@ impl Echoes {
         }
     }
 
+    pub(super) fn forget(&self, peer: NodeId) {
+        self.received.lock().remove(&peer);
+    }
+
     /// Returns the last message received from each node.
     pub(crate) fn received(&self) -> LastReceived {
         self.received.lock().clone()

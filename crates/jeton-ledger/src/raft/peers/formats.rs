@@ -40,6 +40,10 @@ impl Formats {
         self.older.lock().get(&to).copied().unwrap_or_else(|| self.newest())
     }
 
+    pub(super) fn forget(&self, peer: NodeId) {
+        self.older.lock().remove(&peer);
+    }
+
     /// Notes that `peer` sent a message in `format`.
     pub(crate) fn receive(&self, peer: NodeId, format: u16) {
         let mut older = self.older.lock();

@@ -21,12 +21,12 @@ use crate::raft::types::{
     VoteRequest, VoteResponse,
 };
 use crate::{
-    Command, LedgerError, MemberStatus, MembershipError, NodeId, Outcome, OutcomeUnknown,
-    StateVersion, Unavailable, UnknownStateVersion,
+    Command, LedgerError, MemberStatus, MemberTraits, MembershipError, NodeId, Outcome,
+    OutcomeUnknown, StateVersion, Unavailable, UnknownStateVersion,
 };
 
-/// The newest message format. Any change of the bytes raises it, except a new [`Command`]: no node
-/// sends one before the state version shows that all members know it.
+/// The newest message format. Any change of the bytes raises it, except a new [`Command`] or another
+/// variant that no node sends before the state version shows that all members know it.
 pub const MESSAGE_FORMAT: u16 = 4;
 
 /// The formats that nodes of this version speak. To change a message, raise [`MESSAGE_FORMAT`], keep
@@ -128,6 +128,10 @@ pub(crate) enum MemberChange {
     Roles(RoleChange),
     /// Transfers the leadership to a voter, or to the one that is least behind.
     TransferLeader(Option<NodeId>),
+    /// Records the traits of a node, and adds it at an address. From [`StateVersion::NODES`] on.
+    Admit(NodeId, String, MemberTraits),
+    /// Removes the sender. From [`StateVersion::NODES`] on.
+    Leave,
 }
 
 /// The learners to promote, the voters to demote and the members to remove, in one change.
@@ -159,6 +163,8 @@ pub(crate) enum Response {
     Refused(PeerRefusal),
     /// The request failed.
     Failed(String),
+    /// Answers [`Request::Members`] from [`StateVersion::NODES`] on.
+    MembersWithTraits(Vec<(MemberStatus, MemberTraits)>),
 }
 
 /// Why a forwarded command has no outcome.
@@ -280,14 +286,17 @@ mod tests {
 
     use super::*;
 
-    /// A seed in an older format would be refused at its first bytes. These are the bytes that
+    /// A seed in an older format would be refused at its first bytes. The header is the one that
     /// 0.1.0 sends.
     #[test]
     fn the_seeds_of_the_fuzzer_are_current() {
         let newest_version = StateVersion::CERTIFICATES;
         let head = Envelope { newest_version, ..Envelope::first([7; 16], NodeId(1), NodeId(2)) };
         let upgrade = vec![Command::Upgrade(newest_version)];
+        let admit = MemberChange::Admit(NodeId(3), "host:9".to_owned(), MemberTraits::EPHEMERAL);
         for (name, request) in [
+            ("admit", Request::Change(admit)),
+            ("leave", Request::Change(MemberChange::Leave)),
             ("members", Request::Members),
             ("learner", Request::Change(MemberChange::AddLearner(NodeId(3), "host:9".to_owned()))),
             ("forward", Request::Forward(UnixSeconds::new(9), upgrade)),

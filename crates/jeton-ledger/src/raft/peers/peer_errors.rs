@@ -37,6 +37,11 @@ impl PeerErrors {
         self.0.lock().remove(&node_id);
     }
 
+    /// Drops the errors that are no longer listed.
+    pub(super) fn forget_ended(&self) {
+        self.0.lock().retain(|_, error| !error.is_over());
+    }
+
     /// Returns the present error of each node that has one.
     pub(crate) fn list(&self) -> Vec<(NodeId, String)> {
         let all = self.0.lock();

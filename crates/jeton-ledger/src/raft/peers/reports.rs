@@ -69,8 +69,8 @@ impl PeerReports {
     /// Returns how far the clock of `node_id` is ahead of this node's, which shows `own`, in
     /// seconds, if there is a fresh report.
     pub(crate) fn offset(&self, node_id: NodeId, own: UnixSeconds) -> Option<i64> {
-        let fresh = self.of(node_id).filter(|one| one.at.elapsed() <= FRESH);
-        fresh.map(|one| one.offset(own))
+        let all = self.last.lock();
+        all.get(&node_id).filter(|one| one.at.elapsed() <= FRESH).map(|one| one.offset(own))
     }
 
     /// Returns the highest state version that `node_id` supports, if there is a fresh report.
@@ -79,12 +79,14 @@ impl PeerReports {
         fresh.map(|one| one.newest_version)
     }
 
-    /// Returns how far the clocks with a fresh report are ahead of this node's, which shows `own`,
-    /// in seconds.
-    pub(crate) fn offsets(&self, own: UnixSeconds) -> Vec<i64> {
-        let all = self.last.lock();
-        let fresh = all.values().filter(|one| one.at.elapsed() <= FRESH);
-        fresh.map(|one| one.offset(own)).collect()
+    /// Returns the [offset](Self::offset) of each of `nodes` that has a fresh report.
+    pub(crate) fn offsets(&self, nodes: &[NodeId], own: UnixSeconds) -> Vec<i64> {
+        nodes.iter().filter_map(|node_id| self.offset(*node_id, own)).collect()
+    }
+
+    pub(super) fn forget(&self, node_id: NodeId) {
+        self.last.lock().remove(&node_id);
+        self.moves.lock().remove(&node_id);
     }
 
     /// Notes that `node_id` has moved. Committing its new address may need that node's own copy.
@@ -127,7 +129,7 @@ mod tests {
             (now + 3_600, [-3_595, -3_600]),
             (now - 3_600, [3_605, 3_600]),
         ] {
-            assert_eq!(reports.offsets(at(own)), offsets, "{own}");
+            assert_eq!(reports.offsets(&[NodeId(1), NodeId(2)], at(own)), offsets, "{own}");
         }
     }
 
@@ -141,7 +143,7 @@ mod tests {
             tokio::time::advance(wait).await;
             let own = now.plus(FRESH.as_secs());
             assert_eq!(reports.offset(node, own).is_some(), is_used);
-            assert_eq!(reports.offsets(own).len(), usize::from(is_used));
+            assert_eq!(reports.offsets(&[node], own).len(), usize::from(is_used));
             assert_eq!(reports.newest_version(node).is_some(), is_used);
             assert_eq!(reports.moved_to(node).is_some(), is_used);
         }

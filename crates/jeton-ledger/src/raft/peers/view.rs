@@ -9,12 +9,10 @@ use openraft::{Instant, ServerState};
 
 use super::transport::PeerAddress;
 use crate::NodeId;
+use crate::autopilot::ANSWERED;
 use crate::raft::runtime::{Panics, timeout};
 use crate::raft::store::Raft;
 use crate::raft::types::{LeaderId, Member, MetricsWatch, RaftMetrics, StoredMembership};
-
-/// How recently a member must have answered to be promoted or to become the leader.
-const ANSWERED: Duration = Duration::from_secs(2);
 
 /// How often an idle lone node checks what causes no entry: its clock, and the space on its disk.
 const IDLE_CHECK: Duration = Duration::from_secs(5);

@@ -1,5 +1,6 @@
 //! One attempt to have commands decided: by this node if it leads, else by the leader.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -18,7 +19,8 @@ use crate::raft::store::{LogStore, Raft};
 use crate::raft::types::WriteError;
 use crate::size::Size;
 use crate::{
-    Command, Entry, LastDayState, LedgerError, Outcome, OutcomeUnknown, Unavailable, Unready,
+    Command, Entry, LastDayState, LedgerError, NodeId, Outcome, OutcomeUnknown, Unavailable,
+    Unready,
 };
 
 const LOG_TARGET: &str = "jeton::ledger::raft::spend::forward";
@@ -73,7 +75,7 @@ impl Forwarder {
     /// Returns `true` if the verdict of a command that was first offered at `since`, by the time of
     /// the log, may be forgotten by now.
     pub(crate) fn is_forgotten(&self, since: UnixSeconds) -> bool {
-        self.is_forgotten_at(since, self.clock.now(self.view.is_lone()))
+        self.is_forgotten_at(since, self.clock.now())
     }
 
     /// Returns the same for an entry with this timestamp. Entries before it may have later ones.
@@ -126,7 +128,7 @@ impl Forwarder {
         // No entry with a later time may come between the check and this entry: none of this
         // leader, and no other leader.
         let turn = self.turn.lock().await;
-        let timestamp = self.clock.now(self.view.is_lone());
+        let timestamp = self.clock.now();
         let (responder, answer) = ProgressResponder::complete_only();
         let mut write = self.raft.write(Entry { timestamp, commands }).responder(responder);
         if let Some(since) = repeats_since {
@@ -176,7 +178,7 @@ impl Forwarder {
     /// pending. Otherwise an idle weekend would look like a leap of the clock, which holds the date.
     pub(crate) async fn write_if_idle(&self, within: Duration) {
         let due_at = self.log_time().plus(IDLE_MAX.get() as u64);
-        if !self.view.is_lone() || self.clock.now(true) < due_at {
+        if !self.view.is_lone() || self.clock.now() < due_at {
             return;
         }
         let is_pending = self.peers.applied.show(|state| {
@@ -188,11 +190,18 @@ impl Forwarder {
         }
     }
 
-    /// Raises the state version, as the leader, once all members support a higher one.
-    pub(crate) async fn upgrade(&self, within: Duration) {
+    /// Writes a command that may be repeated, as the leader. Returns `true` once it is committed.
+    pub(crate) async fn commit_as_leader(&self, command: Command, within: Duration) -> bool {
+        let written = self.append(None, vec![command], Instant::now() + within).await;
+        matches!(written, BatchResult::Answered(_))
+    }
+
+    /// Raises the state version, as the leader, once all members but the `absent` ones support a
+    /// higher one.
+    pub(crate) async fn upgrade(&self, absent: &BTreeSet<NodeId>, within: Duration) {
         let reports = &self.peers.reports;
-        let others = self.view.others();
-        let others = others.iter().map(|other| reports.newest_version(other.node_id));
+        let others = self.view.others().into_iter().filter(|one| !absent.contains(&one.node_id));
+        let others = others.map(|other| reports.newest_version(other.node_id));
         // Without a report of one of them, this is `None`.
         let supported = others.chain([Some(self.peers.applied.newest_version())]).min().flatten();
         if let Some(version) = supported.filter(|one| *one > self.peers.applied.version()) {
@@ -201,19 +210,15 @@ impl Forwarder {
                 %version, "all nodes support a higher state version"
             );
             // If it fails, it is tried again soon.
-            let upgrade = vec![Command::Upgrade(version)];
-            let _ = self.append(None, upgrade, Instant::now() + within).await;
+            self.commit_as_leader(Command::Upgrade(version), within).await;
         }
     }
 
-    /// Sends a request to the leader, or to all members if no leader is known, and ignores the
-    /// response. A new address goes to all: the known leader may be dead, and no later one reaches a
-    /// node that has moved.
+    /// Sends a request to all members that may lead, and ignores the responses. The known leader may
+    /// be dead, and no later one reaches a node that has moved or was removed.
     pub(crate) async fn ask_leader(&self, request: &Request) {
-        // openraft names this node for as long as it knows no later leader.
-        let leader = self.view.leader().filter(|one| one.node_id != self.peers.identity.node_id);
-        let leader = leader.filter(|_| !matches!(request, Request::Change(_)));
-        let asked = leader.map_or_else(|| self.view.others(), |leader| vec![leader]);
+        let asked = self.peers.persistent_others().into_iter();
+        let asked: Vec<_> = asked.filter_map(|id| self.peers.address(id)).collect();
         let asked = asked.iter().map(|one| self.peers.ask(one, request, FORWARD_WITHIN));
         futures_util::future::join_all(asked).await;
     }

@@ -27,12 +27,14 @@ impl LeaderClock {
         Self { peers }
     }
 
-    /// Returns the timestamp for an entry; `is_lone` if there are no other members.
-    pub(crate) fn now(&self, is_lone: bool) -> UnixSeconds {
+    /// Returns the timestamp for an entry.
+    pub(crate) fn now(&self) -> UnixSeconds {
         let own = self.peers.clock.now();
         let ledger = self.peers.applied.log_time();
-        // A lone node has only its own clock to compare with.
-        let offsets = if is_lone { vec![0] } else { self.peers.reports.offsets(own) };
+        let others = self.peers.persistent_others();
+        // The only persistent node has only its own clock to compare with.
+        let offsets =
+            if others.is_empty() { vec![0] } else { self.peers.reports.offsets(&others, own) };
         let is_believed = self.peers.clock.is_believed();
         entry_time(own, ledger.now, ledger.since.elapsed(), &offsets, is_believed)
     }

@@ -15,6 +15,9 @@
 //! marks its directory as old then, for good. And every message contains what the sender has
 //! acknowledged, which the receiver keeps in memory and writes every 10 s; no message waits for that.
 //!
+//! An ephemeral peer starts only once and never votes, so its record stays in memory, and is dropped
+//! after it has left.
+//!
 //! ```text
 //! DIR/runs = "jeton runs 4\n", then an IncarnationFile as in checksummed.rs
 //!          | "jeton runs 2\n", then its incarnations, Peers2 and, if any, an IncarnationFile
@@ -23,7 +26,7 @@
 //! A file of format 2 keeps that format until the state version is raised, so that the node can go
 //! back to the jeton that wrote it. That one ignores the last part.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::{io, mem};
 
 use parking_lot::Mutex;
@@ -80,6 +83,9 @@ struct IncarnationFile {
     /// The peers as format 2 had them, while the file keeps that format.
     #[serde(skip)]
     format_2: Option<Peers2>,
+    /// The peers whose records are left out of the file.
+    #[serde(skip)]
+    ephemeral: BTreeSet<NodeId>,
 }
 
 /// What is known of a peer.
@@ -217,6 +223,35 @@ impl Incarnations {
         without_write().map_or_else(write, Ok)
     }
 
+    /// Does what [`Incarnations::check`] does, in memory only.
+    pub(crate) fn check_ephemeral(
+        &self,
+        peer: NodeId,
+        sent: PeerRecord,
+        history: Option<&History>,
+    ) -> Verdict {
+        let mut inner = self.inner.lock();
+        inner.mark_ephemeral(peer);
+        inner.known.admit(peer, sent, history)
+    }
+
+    /// Notes that the peers in `ephemeral` are so. Then drops the records of all ephemeral peers that
+    /// are not `members`, and returns their ids.
+    pub(crate) fn forget_departed(
+        &self,
+        ephemeral: &[NodeId],
+        members: &BTreeSet<NodeId>,
+    ) -> BTreeSet<NodeId> {
+        let mut inner = self.inner.lock();
+        ephemeral.iter().for_each(|peer| inner.mark_ephemeral(*peer));
+        let departed = &inner.known.ephemeral - members;
+        for peer in &departed {
+            inner.known.ephemeral.remove(peer);
+            inner.known.peers.remove(peer);
+        }
+        departed
+    }
+
     /// Returns `true` if the record of this node that the peer `by` has sent in `incarnation` shows
     /// that this directory is old. This node has acknowledged `now`.
     ///
@@ -281,10 +316,18 @@ impl Incarnations {
     ) -> io::Result<T> {
         let mut known = self.inner.lock().known.clone();
         change(&mut known);
+        known.peers.retain(|peer, _| !known.ephemeral.contains(peer));
         let bytes = known.encode().map_err(io::Error::other)?;
         disk.replace(FILE, UNFINISHED, &bytes)?;
         // Peers may have acknowledged more meanwhile.
         Ok(change(&mut self.inner.lock().known))
+    }
+}
+
+impl Inner {
+    fn mark_ephemeral(&mut self, peer: NodeId) {
+        // A peer that sent a message before this node had applied its admission is in the file.
+        self.is_ahead |= self.known.ephemeral.insert(peer) && self.known.peers.contains_key(&peer);
     }
 }
 

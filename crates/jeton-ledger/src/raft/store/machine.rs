@@ -21,8 +21,8 @@ use crate::raft::runtime::{Instant, off_thread, sleep, spawn};
 use crate::raft::types::{LogId, Member, RaftEntry, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::topic::{Topic, Topics};
 use crate::{
-    LedgerError, NodeId, Outcome, State, StateAt, StateVersion, Unavailable, UnknownStateVersion,
-    snapshot,
+    LedgerError, MemberTraits, NodeId, Outcome, State, StateAt, StateVersion, Unavailable,
+    UnknownStateVersion, snapshot,
 };
 
 /// How long to wait before another attempt to save a snapshot that the leader sent.
@@ -146,6 +146,11 @@ impl Applied {
         self.inner().membership.get_node(&node_id).cloned()
     }
 
+    /// Returns the recorded traits of a node, or else the cautious assumption.
+    pub(crate) fn traits(&self, node_id: NodeId) -> MemberTraits {
+        self.inner().state.nodes().traits(node_id).unwrap_or_default()
+    }
+
     /// Returns the voters of the last applied membership.
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
         self.inner().membership.voter_ids().collect()
@@ -250,6 +255,9 @@ impl Inner {
                 (outcomes, is_due.then(copy))
             }
             EntryPayload::Membership(membership) => {
+                let old = self.membership.nodes().map(|(id, _)| *id).collect();
+                let new = membership.nodes().map(|(id, _)| *id).collect();
+                self.state.change_members(&old, &new);
                 self.membership = StoredMembership::new(Some(entry.log_id), membership);
                 (Vec::new(), None)
             }

@@ -88,6 +88,10 @@ impl ReplicaHashes {
         was_equal && peer.differs_since.is_some()
     }
 
+    pub(crate) fn forget(&self, peer: NodeId) {
+        self.0.lock().peers.remove(&peer);
+    }
+
     /// Returns the nodes whose state differs from this node's.
     pub(crate) fn differing(&self) -> Vec<NodeId> {
         let inner = self.0.lock();

@@ -43,7 +43,7 @@ fn a_second_copy_of_a_refused_forward_is_never_carried_out() {
         let second = Envelope { number, introduction: Some(history), ..first.clone() };
         assert!(matches!(deliver(&world, &first, &forward).await, Response::Introduce));
         let introduced = deliver(&world, &second, &Request::Members).await;
-        assert!(matches!(introduced, Response::Members(_)), "{introduced:?}");
+        assert!(matches!(introduced, Response::MembersWithTraits(_)), "{introduced:?}");
         let again = deliver(&world, &first, &forward).await;
         assert!(matches!(again, Response::Failed(_)), "{again:?}");
         assert!(world.converged().await.token(spend(1, 3, 1).token).is_none());

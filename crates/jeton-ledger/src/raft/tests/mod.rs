@@ -1,5 +1,7 @@
 //! `RaftLedger`: openraft's own test suite, restarts, refusals.
 
+mod autopilot;
+mod churn;
 mod clocks;
 mod copies;
 mod disks;

@@ -1,12 +1,14 @@
 //! Simulation runs: clients at all nodes, and a dozen random faults.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use jeton_core::token::Nonce;
 use tokio::time::{Instant, sleep};
 
+use super::churn::{self, ChurnEvent};
 use super::history::{ClientHistory, ResponseCounts};
 use super::link::CLIENTS;
 use super::network::NetworkFaults;
@@ -18,10 +20,10 @@ use crate::size::IS_SHIPPED;
 use crate::{Ledger as _, Note, Spend, StateVersion};
 
 /// Small enough that a run takes several snapshots and that a lagging node needs one.
-const LOG_RETENTION: LogRetention = LogRetention { snapshot_every: 8_000, entries: 5 };
+pub(super) const LOG_RETENTION: LogRetention = LogRetention { snapshot_every: 8_000, entries: 5 };
 
 /// The number of faults in a run.
-const FAULTS: usize = 12;
+pub(super) const FAULTS: usize = 12;
 
 /// How many kinds of faults a run has. A few kinds that occur often find more than all kinds that
 /// occur once. Source: Groce et al., "Swarm Testing", ISSTA 2012.
@@ -29,6 +31,9 @@ const KINDS: usize = 6;
 
 /// One of this many seeds gives a run of [`sole_voter`].
 const SOLE_VOTER_EVERY: u64 = 10;
+
+/// Of every ten seeds, these give a run of [`churn`].
+const CHURN_SEEDS: [u64; 2] = [3, 7];
 
 /// How many runs cover all cases.
 const COVERING: usize = 1_000;
@@ -110,7 +115,7 @@ async fn run(world: World, faults: &Faults) -> Coverage {
 }
 
 /// Checks that nodes that are not members are soon not ready.
-async fn check_non_members(world: &World) {
+pub(super) async fn check_non_members(world: &World) {
     let began = Instant::now();
     for node in world.non_members() {
         while world.read(node, |ledger| ledger.status().ready.is_ok()) == Some(true) {
@@ -123,7 +128,13 @@ async fn check_non_members(world: &World) {
 
 #[test]
 fn simulated_faults_never_add_uses_or_lose_grants() {
+    let churn_events = Mutex::new(BTreeSet::new());
     let runs = seeds::run_seeds(30, FAULTS, |seed, faults| {
+        if CHURN_SEEDS.contains(&(seed % 10)) {
+            let events = simulate(seed, |world| churn::run(world, faults));
+            churn_events.lock().unwrap().extend(events);
+            return None;
+        }
         if (seed + 1).is_multiple_of(SOLE_VOTER_EVERY) {
             simulate(seed, async |world| sole_voter::run(&world, faults).await);
             return None;
@@ -134,6 +145,8 @@ fn simulated_faults_never_add_uses_or_lose_grants() {
     if runs.len() < COVERING {
         return;
     }
+    let churn_events = churn_events.into_inner().unwrap();
+    assert_eq!(churn_events.len(), ChurnEvent::COUNT, "{churn_events:?}");
     let runs: Vec<_> = runs.into_iter().flatten().collect();
     let some = |count: &dyn Fn(&Coverage) -> usize| runs.iter().map(count).sum::<usize>() > 0;
     assert!(runs.iter().any(|run| run.responses.granted > 20));

@@ -27,6 +27,7 @@ use super::sim_disk::{Dice, DiskFailure, SimDisk, Survivors};
 use super::story::{Story, is_quiet, note};
 use super::trace::{self, Tracing};
 use super::*;
+use crate::autopilot::VoterCount;
 use crate::log::{LedgerId, Log, SegmentLen, Turn, Writer};
 use crate::size::IS_SHIPPED;
 use crate::{Membership as _, NodeId, StateVersion, snapshot};
@@ -114,6 +115,8 @@ pub(super) struct Inner {
     log_retention: LogRetention,
     /// For nodes that start from now on.
     pub(super) election_timeout: ElectionTimeout,
+    /// For nodes that start from now on.
+    pub(super) voters: Option<VoterCount>,
     /// How often machines were suspended.
     suspensions: u32,
 }
@@ -188,6 +191,7 @@ impl World {
             network: Network::default(),
             log_retention: LogRetention { snapshot_every: SNAPSHOT_EVERY, entries: KEPT_ENTRIES },
             election_timeout: ElectionTimeout::default(),
+            voters: None,
             suspensions: 0,
         })))
     }
@@ -306,7 +310,7 @@ impl World {
         let (opening, processor) = {
             let mut inner = self.inner();
             inner.run += 1;
-            let Inner { run, log_retention, election_timeout, .. } = *inner;
+            let Inner { run, log_retention, election_timeout, voters, .. } = *inner;
             let machine = inner.nodes.get_mut(&node).unwrap();
             machine.run = run;
             machine.processor = Processor::new(node);
@@ -324,7 +328,13 @@ impl World {
                 home,
                 boot_id: "simulated".to_owned(),
                 clock: Arc::clone(&machine.clock) as Arc<dyn Clock>,
-                options: Options { transport, address, election_timeout, ..Options::default() },
+                options: Options {
+                    transport,
+                    address,
+                    election_timeout,
+                    voters,
+                    ..Options::default()
+                },
                 snapshot_every: log_retention.snapshot_every,
                 kept_entries: log_retention.entries,
                 incarnation: run,
@@ -441,6 +451,13 @@ impl World {
         tokio::task::yield_now().await;
     }
 
+    /// Cuts the power of a machine, and discards it with its disks. Returns its address.
+    pub(super) async fn destroy(&self, node: u64) -> String {
+        self.crash(node).await;
+        note!("node {node} is gone for good");
+        self.inner().nodes.remove(&node).unwrap().address
+    }
+
     /// Has the engine of a node panic, in its main task or in another one.
     pub(super) async fn plant_panic(&self, node: u64, is_main_task: bool) {
         let panicking = self.node(node);
@@ -476,7 +493,7 @@ impl World {
     }
 
     /// Returns the newest membership that a running node knows to be committed.
-    fn membership(&self) -> Arc<StoredMembership> {
+    pub(super) fn membership(&self) -> Arc<StoredMembership> {
         let running = self.ids().into_iter().filter_map(|id| self.running(id));
         let known = running
             .map(|one| one.view.metrics(|metrics| metrics.committed_membership_config.clone()));

@@ -2,6 +2,7 @@
 
 mod access;
 mod devices;
+mod nodes;
 mod sign_in;
 mod versions;
 

@@ -183,7 +183,7 @@ impl Access {
             let (user, server) = (&person.name, &found.list.server);
             if self.intrusions.lock().note(user, server, found.tunnel, self.ledger.now()) {
                 let did = format!("found {user} connected to {server} after the block");
-                self.record_own_action(user, did);
+                self.record_own_action(Some(user), did);
             }
         }
 

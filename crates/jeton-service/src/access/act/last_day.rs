@@ -71,7 +71,7 @@ impl Access {
             let day = state.registry().user(user).and_then(|settings| settings.last_day);
             if day == Some(LastDay { until: *until, state: LastDayState::Enforced }) {
                 self.record_own_action(
-                    user,
+                    Some(user),
                     format!("revoked the devices of {user}: access ended at {until}"),
                 );
             }

@@ -100,7 +100,7 @@ impl Access {
             facts,
             is_relayed: !covered.is_empty() && !self.machine.has_named_server(),
             clients: self.people.connections.names(),
-            plain_names_until: *self.plain_names_until.lock(),
+            plain_names_until: self.last_plain_name(),
         })
     }
 

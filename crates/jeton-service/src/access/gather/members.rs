@@ -7,19 +7,20 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use jeton_core::token::UserName;
 use jeton_ledger::raft::PeerAddress;
-use jeton_ledger::{NodeId, Topic};
+use jeton_ledger::{NodeId, RegistryChange, StateVersion, Topic};
 use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use crate::access::state::{Access, NoteFile};
+use crate::error::ServiceError;
 use crate::peers::calls::{NodeCallError, NodeTopic};
 use crate::wake;
 
 /// How long a member gets to say whether it has a VPN server.
 const REPORT_WITHIN: Duration = Duration::from_secs(2);
 
-/// How often the members are asked that, and how often one that has never answered.
+/// How often that is found out again, and how often while there is no answer.
 const ASK_EVERY: Duration = Duration::from_secs(10);
 const ASK_NEW_EVERY: Duration = Duration::from_secs(1);
 
@@ -70,7 +71,10 @@ impl Access {
         within: Duration,
     ) -> MemberAnswers<T> {
         let reporting = &self.coordinator.nodes_with_servers();
-        let is_needed = &|node: NodeId| self.members.lock().is_needed(node, reporting);
+        let is_needed = &|node: NodeId| {
+            let recorded = self.state().nodes().traits(node);
+            self.members.lock().is_needed(node, recorded, reporting)
+        };
         let asked = self.nodes.members().into_iter().map(|node| async move {
             if !is_needed(node.node_id) {
                 self.ask_for_report(&node).await;
@@ -114,12 +118,54 @@ impl Access {
         let _ = self.ask_member::<IgnoredAny>(node, topic, &nobody, REPORT_WITHIN).await;
     }
 
-    /// Keeps track of which members have a VPN server, also in a file in the ledger's directory
+    /// Keeps track of which members have a VPN server. Each member reports that to the ledger. Until
+    /// the state version allows that, this node asks them, and keeps a file in the ledger's directory
     /// `dir`. Never returns.
     pub(crate) async fn follow_members(&self, dir: &Path) {
         let mut file = NoteFile::open(dir.join("members-without-server"), b"");
         self.members.lock().restore(&String::from_utf8_lossy(&file.saved));
+        tokio::select! {
+            biased;
+            () = self.version_in_force(StateVersion::NODES) => {}
+            () = self.keep_asking_members(&mut file) => {}
+        }
 
+        let mut changes = self.ledger.watch(Topic::Access);
+        let mut settings = self.machine.watch();
+        while !self.state().nodes().is_ephemeral(self.ledger.status().node_id) {
+            let members = self.member_ids();
+            if members.iter().all(|member| self.state().nodes().traits(*member).is_some()) {
+                file.remove().await;
+            }
+            if members.is_empty() {
+                if wake::changed(&mut changes, wake::SLOW_RECHECK).await {
+                    // The engine lists a new member a moment after the change is announced.
+                    sleep(wake::POLL).await;
+                }
+            } else {
+                let is_reported = self.report_own_server().await.is_ok();
+                // A server that no setting names starts without an event.
+                wake::changed(&mut settings, if is_reported { ASK_EVERY } else { ASK_NEW_EVERY })
+                    .await;
+            }
+        }
+        std::future::pending().await
+    }
+
+    /// Records whether this machine has a VPN server, unless the ledger already says so.
+    async fn report_own_server(&self) -> Result<(), ServiceError> {
+        let node = self.ledger.status().node_id;
+        let hosts_vpn =
+            self.coordinator.nodes_with_servers().contains(&node) || self.has_server().await?;
+        if self.state().nodes().traits(node).map(|traits| traits.hosts_vpn) != Some(hosts_vpn) {
+            self.ledger.status().check_fresh()?;
+            self.ledger.register(vec![RegistryChange::SetHostsVpn { node, hosts_vpn }]).await?;
+        }
+        Ok(())
+    }
+
+    /// Asks the members whether they have a VPN server, and saves the answers. Never returns.
+    async fn keep_asking_members(&self, file: &mut NoteFile) {
         let mut changes = self.ledger.watch(Topic::Access);
         let mut ask_all_at = Instant::now();
         loop {

@@ -94,16 +94,37 @@ async fn knows_after_a_restart_that_older_devices_have_plain_names() {
     let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
     let node = site.bare_node();
     node.access.machine.configure(AccessSettings { has_plain_names: true, ..Default::default() });
-    let file = dir.path().join("plain-names-until");
-    run_until(node.access.follow_common_names(dir.path()), || file.exists()).await;
+    let is_plain =
+        || site.ledger.copy().state.nodes().has_plain_names(site.ledger.status().node_id);
+    run_until(node.access.follow_common_names(dir.path()), is_plain).await;
     site.issue("mira").await;
 
     let node = site.node().await;
-    let is_known = || node.access.plain_names_until.lock().is_some();
-    run_until(node.access.follow_common_names(dir.path()), is_known).await;
+    run_until(node.access.follow_common_names(dir.path()), || !is_plain()).await;
     let _pki = add_pki(&node, &[]);
     node.connect("mira");
     assert_eq!(node.block("mira").await.doubts, [""; 0]);
+}
+
+#[tokio::test]
+async fn the_upgrade_moves_the_end_of_plain_names_from_its_file_into_the_ledger() {
+    let earlier = day(0).minus(9);
+    for (saved, expected) in [
+        ("still\n".to_owned(), Some(day(0))),
+        (format!("{}\n", earlier.get()), Some(earlier)),
+        ("damaged".to_owned(), None),
+    ] {
+        let (site, dir) = (Site::before_upgrade(), tempfile::tempdir().unwrap());
+        let (node, file) = (site.bare_node(), dir.path().join("plain-names-until"));
+        std::fs::write(&file, saved).unwrap();
+        let mut task = Box::pin(node.access.follow_common_names(dir.path()));
+        run_until(&mut task, || node.access.last_plain_name() == expected).await;
+        assert!(file.exists());
+
+        site.ledger.upgrade();
+        run_until(&mut task, || !file.exists()).await;
+        assert_eq!(site.bare_node().access.last_plain_name(), expected);
+    }
 }
 
 #[tokio::test]

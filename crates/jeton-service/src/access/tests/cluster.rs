@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use jeton_ledger::NodeId;
 use jeton_ledger::raft::PeerAddress;
+use jeton_ledger::{Ledger as _, NodeId, RegistryChange};
 use jeton_openvpn::findings::UnnamedServer;
 use serde_json::json;
 use tokio::time::{Instant, timeout};
@@ -128,7 +128,7 @@ async fn a_server_on_a_member_without_settings_counts_at_each_node() {
 #[tokio::test]
 async fn a_member_that_is_down_is_a_doubt_unless_its_last_report_listed_no_server() {
     for (has_server, expected) in [(Some(false), Out), (Some(true), Unchecked), (None, Unchecked)] {
-        let site = Site::new();
+        let site = Site::before_upgrade();
         let ([first, second], [to_second, _]) = cluster(&site).await;
         if has_server == Some(true) {
             start_unnamed_server(&second, "b");
@@ -145,7 +145,7 @@ async fn a_member_that_is_down_is_a_doubt_unless_its_last_report_listed_no_serve
 
 #[tokio::test]
 async fn the_report_of_a_member_outlasts_a_restart() {
-    let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
+    let (site, dir) = (Site::before_upgrade(), tempfile::tempdir().unwrap());
     let ([first, second], _lines) = cluster(&site).await;
     let file = dir.path().join("members-without-server");
     run_until(first.access.follow_members(dir.path()), || file.exists()).await;
@@ -156,6 +156,38 @@ async fn the_report_of_a_member_outlasts_a_restart() {
     let has_answered = || restarted.access.members.lock().has_answered(NodeId(2));
     run_until(restarted.access.follow_members(dir.path()), has_answered).await;
     assert_eq!(restarted.block("mira").await.verdict, Some(Out));
+}
+
+#[tokio::test]
+async fn a_node_that_never_met_a_member_goes_by_its_report_in_the_ledger() {
+    for (hosts_vpn, expected) in [(false, Out), (true, Unchecked)] {
+        let site = Site::new();
+        let ([first, _], [to_second, _]) = cluster(&site).await;
+        to_second.is_down.store(true, Ordering::Relaxed);
+        let report = RegistryChange::SetHostsVpn { node: NodeId(2), hosts_vpn };
+        site.ledger.register(vec![report]).await.unwrap();
+        assert_eq!(first.block("mira").await.verdict, Some(expected));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_the_upgrade_each_member_reports_its_server_and_the_file_goes() {
+    let (site, dir) = (Site::before_upgrade(), tempfile::tempdir().unwrap());
+    let (node, file) = (site.bare_node(), dir.path().join("members-without-server"));
+    line(&node, &site.bare_node(), 2);
+    let mut task = Box::pin(node.access.follow_members(dir.path()));
+    run_until(&mut task, || file.exists()).await;
+
+    site.ledger.upgrade();
+    let reported = || node.access.state().nodes().traits(NodeId(1)).map(|it| it.hosts_vpn);
+    run_until(&mut task, || reported() == Some(false)).await;
+    start_unnamed_server(&node, "b");
+    run_until(&mut task, || reported() == Some(true)).await;
+
+    assert!(file.exists(), "the other member has not reported yet");
+    let report = RegistryChange::SetHostsVpn { node: NodeId(2), hosts_vpn: false };
+    site.ledger.register(vec![report]).await.unwrap();
+    run_until(&mut task, || !file.exists()).await;
 }
 
 #[tokio::test]
@@ -219,7 +251,7 @@ async fn a_node_without_a_server_refers_to_the_member_that_has_one() {
 
 #[tokio::test(start_paused = true)]
 async fn asks_a_new_member_for_its_servers_each_second_and_a_known_one_every_ten() {
-    let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
+    let (site, dir) = (Site::before_upgrade(), tempfile::tempdir().unwrap());
     let ([first, second], [to_second, _]) = cluster(&site).await;
     let file = dir.path().join("members-without-server");
     fs::write(&file, "0000000000000009\n").unwrap();

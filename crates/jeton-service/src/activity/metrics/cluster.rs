@@ -15,6 +15,8 @@ pub struct ClusterReadings {
     pub voters: usize,
     /// The number of learners.
     pub learners: usize,
+    /// How many of the learners are ephemeral.
+    pub ephemeral: usize,
     /// Whether this node leads.
     pub is_leader: bool,
     /// Whether a leader is known and was heard from recently.
@@ -29,7 +31,7 @@ pub struct ClusterReadings {
     pub clock_offset_s: Option<i64>,
     /// How many spends were forwarded to the leader.
     pub spends_forwarded: u64,
-    /// The members, if this node leads.
+    /// The persistent members, if this node leads.
     pub members: Vec<MemberReading>,
 }
 
@@ -56,6 +58,7 @@ impl ClusterReadings {
         show("cluster_leader_known", help, self.knows_leader.into());
         let help = "Whether this node has not heard from a majority for too long: 1 or 0";
         show("cluster_stale", help, self.is_stale.into());
+        show("cluster_ephemeral_members", "Learners that are ephemeral", self.ephemeral as u64);
         show("cluster_term", "The current Raft term: elections so far, won or not", self.term);
         let help = "Whether this node's clock is off by more than a minute: 1 or 0";
         show("cluster_clock_off", help, self.clock_offset_s.is_some().into());

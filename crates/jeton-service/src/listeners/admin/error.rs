@@ -367,6 +367,12 @@ const fn membership_code_and_hint(error: &MembershipError) -> (&'static str, &'s
         ),
         MembershipError::Behind(..) => ("behind", "wait until its lag is small, then try again"),
         MembershipError::WrongClock(_) => ("wrong_clock", "set its clock (NTP), then try again"),
+        MembershipError::IsEphemeral(_) => {
+            ("is_ephemeral", "choose a learner that keeps its ledger; see `jeton cluster status`")
+        }
+        MembershipError::OldMember => {
+            ("old_member", "upgrade or remove the older members that `jeton cluster status` lists")
+        }
         MembershipError::Silent(_) => {
             ("silent", "check that it is running and that its address is right")
         }

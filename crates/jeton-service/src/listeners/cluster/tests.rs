@@ -103,6 +103,7 @@ impl Membership for Members {
             last_contact: None,
             clock_offset: None,
             version: None,
+            traits: jeton_ledger::MemberTraits::UNKNOWN,
         };
         let members = self.added.lock().unwrap().iter().cloned().map(member).collect();
         MemberList { members, is_by_leader: true, is_half_changed: false }

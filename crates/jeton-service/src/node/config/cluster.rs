@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use jeton_ledger::autopilot::VoterCount;
 use jeton_ledger::raft::ElectionTimeout;
 
 use super::document::Settings;
@@ -23,6 +24,8 @@ pub struct ClusterConfig {
     pub max_staleness: Duration,
     /// How long a candidate waits for votes.
     pub election_timeout: ElectionTimeout,
+    /// How many voters the leader maintains; `None` leaves that to the administrator.
+    pub voters: Option<VoterCount>,
 }
 
 /// The cluster listener.
@@ -53,7 +56,13 @@ impl ClusterConfig {
         let staleness = settings.take::<NonZeroU32>("cluster.max_staleness_s");
         let staleness = staleness.map(|seconds| Duration::from_secs(seconds.get().into()));
         let election_timeout = settings.take("cluster.election_timeout_ms").unwrap_or_default();
-        Self { listener, max_staleness: staleness.unwrap_or(MAX_STALENESS), election_timeout }
+        let voters = settings.take("cluster.voters");
+        Self {
+            listener,
+            max_staleness: staleness.unwrap_or(MAX_STALENESS),
+            election_timeout,
+            voters,
+        }
     }
 }
 
@@ -81,6 +90,14 @@ mod tests {
         assert_eq!(parse("election_timeout_ms = 2000"), (None, vec![]));
         let (_, faults) = parse("election_timeout_ms = 2");
         assert!(faults[0].contains("from 300 to 2000"), "{faults:?}");
+    }
+
+    #[test]
+    fn the_number_of_voters_is_3_or_5() {
+        for count in 0..8 {
+            let (_, faults) = parse(&format!("voters = {count}"));
+            assert_eq!(faults.is_empty(), count == 3 || count == 5, "{faults:?}");
+        }
     }
 
     #[test]

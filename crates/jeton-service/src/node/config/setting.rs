@@ -7,6 +7,7 @@ use std::str::FromStr;
 
 use jeton_core::token::IpNetwork;
 use jeton_core::token::url::PublicUrl;
+use jeton_ledger::autopilot::VoterCount;
 use jeton_ledger::raft::ElectionTimeout;
 use toml::de::DeValue;
 
@@ -125,6 +126,13 @@ impl FromSetting for ElectionTimeout {
             let (min, max) = Self::MILLIS.into_inner();
             format!("must be a whole number from {min} to {max}, without quotes")
         })
+    }
+}
+
+impl FromSetting for VoterCount {
+    fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
+        let count = NonZeroU32::from_setting(raw).ok().and_then(|count| Self::new(count.get()));
+        count.ok_or_else(|| "must be 3 or 5, without quotes".to_owned())
     }
 }
 

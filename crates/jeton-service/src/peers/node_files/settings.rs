@@ -75,6 +75,7 @@ impl SharedSetting {
         shared("profiles.duplicate_cn", Flag, OfProfiles),
         shared("cluster.max_staleness_s", Number, Compared),
         shared("cluster.election_timeout_ms", Number, Compared),
+        shared("cluster.voters", Number, Compared),
         shared("sign_in.issuer", Text, SIGN_IN),
         shared("sign_in.client_id", Text, SIGN_IN),
         shared("sign_in.users", Set, SIGN_IN),

@@ -9,7 +9,7 @@ use jeton_ledger::{
 };
 
 use super::office::{Office, day, user};
-use crate::people::invitation::{has_unnoted_links, placeholder_removals};
+use crate::people::invitation::has_unnoted_links;
 use crate::people::{People, ViewOf, ViewScope};
 
 const HOUR_S: u64 = 3_600;
@@ -45,7 +45,6 @@ impl Office {
         let count = notes.len();
         assert!(count == 0 || has_unnoted_links(&self.state, self.now));
         notes.into_iter().for_each(|change| self.register(change));
-        placeholder_removals(&self.state).into_iter().for_each(|change| self.register(change));
         count
     }
 
@@ -326,13 +325,13 @@ fn each_expired_invitation_is_noted_once_and_keeps_the_address() {
 }
 
 #[test]
-fn an_interrupted_pass_shows_no_address() {
+fn a_note_stores_no_address_and_no_email() {
     let mut office = Office::new();
-    office.link("carol", None);
+    let link = office.link("carol", None);
     office.now = EXPIRY;
     let note = office.view().unnoted_invitations(&office.state).remove(0);
     office.register(note);
 
     assert_eq!(office.view().user(&user("carol")).unwrap().settings.email, None);
-    assert_eq!(placeholder_removals(&office.state).len(), 1);
+    assert_eq!(office.state.registry().link(link.token), None);
 }

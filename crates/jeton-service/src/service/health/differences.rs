@@ -159,6 +159,7 @@ mod tests {
             last_contact: None,
             clock_offset: None,
             version: None,
+            traits: jeton_ledger::MemberTraits::UNKNOWN,
         };
         let members = (1..=count).map(member).collect();
         MemberList { members, is_by_leader: true, is_half_changed: false }

@@ -39,7 +39,7 @@ impl Service {
     pub(crate) fn problems(&self, members: &MemberList, survey: &Survey) -> Vec<Problem> {
         let status = self.ledger.status();
         let state = self.ledger.copy().state;
-        let mut problems = node::ledger_problems(&status, members);
+        let mut problems = node::ledger_problems(&status, members, self.cluster.wanted_voters());
         problems.extend(self.stall_problems(members));
         problems.extend(node::set_back(state.access().loss()));
         problems.extend(self.cluster.peer_errors());

@@ -1,8 +1,9 @@
 //! The problems of the ledger, of the nodes that share it, and of the audit log. Pure.
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Level, Problem};
 use jeton_core::text::counted;
 use jeton_core::token::UnixSeconds;
+use jeton_ledger::autopilot::{self, AutopilotStep, VoterCount};
 use jeton_ledger::{
     CLOCK_OFFSET_MAX, ClockFault, LedgerStatus, Loss, MemberList, MemberRole, MemberStatus, NodeId,
     Unready,
@@ -28,8 +29,13 @@ fn fault(name: &'static str, cause: impl Into<String>, remedy: impl Into<String>
     Problem::fault(cause).named(name).with_remedy(remedy)
 }
 
-/// Returns the problems of this node, and then those of the members.
-pub(super) fn ledger_problems(status: &LedgerStatus, list: &MemberList) -> Vec<Problem> {
+/// Returns the problems of this node, and then those of the members. The leader maintains the
+/// `wanted` number of voters.
+pub(super) fn ledger_problems(
+    status: &LedgerStatus,
+    list: &MemberList,
+    wanted: Option<VoterCount>,
+) -> Vec<Problem> {
     let mut problems: Vec<_> = readiness(status).into_iter().collect();
     let is_reported = matches!(status.ready, Err(Unready::NoLeader(_) | Unready::Stale(_)));
     if status.leader.is_none() && !is_reported {
@@ -38,8 +44,9 @@ pub(super) fn ledger_problems(status: &LedgerStatus, list: &MemberList) -> Vec<P
     }
     problems.extend(status.clock_fault.map(clock));
     problems.extend(voters(list));
-    problems
-        .extend(list.members.iter().filter_map(|one| member_problem(one, list, status.node_id)));
+    problems.extend(
+        list.members.iter().filter_map(|one| member_problem(one, list, status.node_id, wanted)),
+    );
     problems
 }
 
@@ -89,7 +96,12 @@ fn voters(list: &MemberList) -> Option<Problem> {
 }
 
 /// Returns the worst problem of a member.
-fn member_problem(member: &MemberStatus, list: &MemberList, this: NodeId) -> Option<Problem> {
+fn member_problem(
+    member: &MemberStatus,
+    list: &MemberList,
+    this: NodeId,
+    wanted: Option<VoterCount>,
+) -> Option<Problem> {
     let id = member.node_id;
     if is_reachable(member, list, this) == Some(false) {
         let silence = member.last_contact.map_or_else(
@@ -97,18 +109,42 @@ fn member_problem(member: &MemberStatus, list: &MemberList, this: NodeId) -> Opt
             |ago| format!("has not been heard from for {} s", ago.as_secs()),
         );
         let cause = format!("node {id} at {} {silence}", member.address);
-        return Some(fault("node-silent", cause, "start it, or replace it if it is gone for good"));
+        let remedy = silence_remedy(member, list, wanted);
+        return Some(Problem { level: member.absence()?, ..fault("node-silent", cause, remedy) });
     }
     if !list.is_by_leader {
         return None;
     }
-    if let Some(lag) = member.lag.filter(|lag| *lag > LAG_MAX) {
+    // An ephemeral node is behind after each start.
+    if let Some(lag) = member.lag.filter(|lag| *lag > LAG_MAX && !member.traits.is_ephemeral) {
         let cause = format!("node {id} is {lag} log entries behind the leader");
         return Some(fault("node-behind", cause, "if that grows, check its disk and its network"));
     }
     let offset = member.clock_offset.filter(|offset| offset.unsigned_abs() > CLOCK_OFFSET_MAX)?;
     let cause = format!("the clock of node {id} is {offset:+} s off the leader's");
-    Some(fault(CLOCK_WRONG, cause, "run NTP there"))
+    Some(Problem { level: level_at(member), ..fault(CLOCK_WRONG, cause, "run NTP there") })
+}
+
+/// Returns the level of a problem that a running member has.
+pub(super) const fn level_at(member: &MemberStatus) -> Level {
+    if member.traits.is_ephemeral { Level::Warning } else { Level::Fault }
+}
+
+/// Says what to do about a member that does not answer.
+fn silence_remedy(member: &MemberStatus, list: &MemberList, wanted: Option<VoterCount>) -> String {
+    let id = member.node_id;
+    let action = match (autopilot::step_without(id, &list.members), wanted) {
+        _ if member.role == MemberRole::Learner => format!("run `jeton cluster remove {id}`"),
+        (Some(AutopilotStep::Replace { new, .. }), None) => {
+            format!("run `jeton cluster replace {id} --by {new}`")
+        }
+        (Some(AutopilotStep::Replace { .. }), Some(_)) => {
+            "a learner takes its place after five minutes".to_owned()
+        }
+        (_, None) => format!("join a new node, and run `jeton cluster replace {id} --by NEW`"),
+        (_, Some(_)) => "add a persistent node, which then takes its place".to_owned(),
+    };
+    format!("start it. If it is gone for good, {action}")
 }
 
 /// Returns the fault for revocations that a VPN server had and the ledger lacked.
@@ -142,12 +178,12 @@ mod tests {
     use std::time::Duration;
 
     use jeton_core::os::disk_fault::DiskFault;
-    use jeton_ledger::Staleness;
+    use jeton_ledger::{MemberTraits, Staleness};
 
     use super::*;
 
     fn alarms(status: &LedgerStatus, list: &MemberList) -> Vec<String> {
-        let problems = ledger_problems(status, list);
+        let problems = ledger_problems(status, list, None);
         assert!(problems.iter().all(|problem| problem.name.is_some() && problem.remedy.is_some()));
         problems.iter().map(Problem::to_unnamed_line).collect()
     }
@@ -179,6 +215,7 @@ mod tests {
             last_contact: Some(Duration::ZERO),
             clock_offset: Some(60),
             version: None,
+            traits: MemberTraits::UNKNOWN,
         }
     }
 
@@ -245,12 +282,52 @@ mod tests {
         ] {
             let mut members = three();
             (members[1].lag, members[1].clock_offset) = (Some(lag), Some(offset));
-            let problems = ledger_problems(&status(0, Some(1)), &list(members, is_by_leader));
+            let problems = ledger_problems(&status(0, Some(1)), &list(members, is_by_leader), None);
             assert!(problems.iter().all(Problem::is_fault));
             assert_eq!(
                 Vec::from_iter(problems.iter().map(|it| it.name.unwrap())),
                 expected.as_slice()
             );
+        }
+    }
+
+    #[test]
+    fn the_level_of_a_silent_member_depends_on_what_the_cluster_needs_it_for() {
+        let without_vpn = MemberTraits { is_ephemeral: false, hosts_vpn: false };
+        for (role, traits, level) in [
+            (MemberRole::Voter, without_vpn, Some(Level::Fault)),
+            (MemberRole::Learner, MemberTraits::UNKNOWN, Some(Level::Fault)),
+            (MemberRole::Learner, without_vpn, Some(Level::Warning)),
+            (MemberRole::Learner, MemberTraits::EPHEMERAL, None),
+        ] {
+            let silent = MemberStatus { last_contact: None, traits, ..member(4, role) };
+            let problem = member_problem(&silent, &list(three(), true), NodeId(1), None);
+            assert_eq!(problem.map(|problem| problem.level), level, "{role:?} {traits:?}");
+        }
+    }
+
+    #[test]
+    fn an_ephemeral_node_that_is_catching_up_is_no_problem() {
+        let (traits, lag) = (MemberTraits::EPHEMERAL, Some(50_000));
+        let new = MemberStatus { traits, lag, ..member(4, MemberRole::Learner) };
+        assert_eq!(member_problem(&new, &list(three(), true), NodeId(1), None), None);
+    }
+
+    #[test]
+    fn the_hint_for_a_dead_member_is_the_command_unless_the_leader_acts() {
+        let (persistent, ephemeral) = (MemberTraits::UNKNOWN, MemberTraits::EPHEMERAL);
+        for (dead, traits, voters, end) in [
+            (3, persistent, 0, "`jeton cluster replace 0000000000000003 --by 0000000000000004`"),
+            (3, ephemeral, 0, "`jeton cluster replace 0000000000000003 --by NEW`"),
+            (3, persistent, 3, "after five minutes"),
+            (3, ephemeral, 3, "add a persistent node, which then takes its place"),
+            (4, persistent, 3, "`jeton cluster remove 0000000000000004`"),
+        ] {
+            let mut all = list(three(), true);
+            all.members.push(MemberStatus { traits, ..member(4, MemberRole::Learner) });
+            all.members[dead - 1].last_contact = Some(Duration::from_secs(6));
+            let remedy = silence_remedy(&all.members[dead - 1], &all, VoterCount::new(voters));
+            assert!(remedy.ends_with(end), "{remedy}");
         }
     }
 
@@ -266,7 +343,7 @@ mod tests {
             (status(11, None).ready, None, None, NO_MAJORITY, START_VOTERS),
         ] {
             let status = LedgerStatus { ready, disk, clock_fault, ..status(0, Some(1)) };
-            let problems = ledger_problems(&status, &list(three(), true));
+            let problems = ledger_problems(&status, &list(three(), true), None);
             assert_eq!(Vec::from_iter(problems.iter().map(|it| it.name)), [Some(name)]);
             assert!(problems[0].remedy.as_ref().unwrap().contains(remedy), "{problems:?}");
         }

@@ -7,6 +7,7 @@ use jeton_core::problem::Problem;
 use jeton_ledger::{MemberList, StalledMember};
 use tokio::time::sleep;
 
+use super::node::level_at;
 use crate::peers::calls::NodeTopic;
 use crate::service::Service;
 
@@ -40,7 +41,7 @@ impl Service {
     }
 }
 
-/// Returns a fault for each of `stalled` that still is a member, and is not known to have caught up.
+/// Returns a problem for each of `stalled` that is a member, and is not known to have caught up.
 fn problems(stalled: &[StalledMember], list: &MemberList) -> Vec<Problem> {
     let problem = |StalledMember { node_id, seconds }: &StalledMember| {
         let member = list.members.iter().find(|it| it.node_id == *node_id && it.lag != Some(0))?;
@@ -50,7 +51,8 @@ fn problems(stalled: &[StalledMember], list: &MemberList) -> Vec<Problem> {
         );
         let remedy = "check its disk, and that the network from the leader carries large packets and \
                       at least 300 kbit/s";
-        Some(Problem::fault(cause).named("node-stalled").with_remedy(remedy))
+        let problem = Problem::fault(cause).named("node-stalled").with_remedy(remedy);
+        Some(Problem { level: level_at(member), ..problem })
     };
     stalled.iter().filter_map(problem).collect()
 }
@@ -74,6 +76,7 @@ mod tests {
                 last_contact: None,
                 clock_offset: None,
                 version: None,
+                traits: jeton_ledger::MemberTraits::UNKNOWN,
             };
             let list =
                 MemberList { members: vec![member], is_by_leader: true, is_half_changed: false };

@@ -195,6 +195,7 @@ fn lagging_member() -> MemberList {
         last_contact: Some(Duration::ZERO),
         clock_offset: None,
         version: None,
+        traits: jeton_ledger::MemberTraits::UNKNOWN,
     };
     MemberList { members: vec![member], is_by_leader: true, is_half_changed: false }
 }

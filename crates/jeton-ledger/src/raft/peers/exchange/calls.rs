@@ -183,7 +183,8 @@ impl Peers {
                 | PeerRefusal::Format
                 | PeerRefusal::OldDirectory
         ) {
-            if is_news {
+            // The address of an ephemeral node is often reused at once.
+            if is_news && !self.applied.traits(by).is_ephemeral {
                 tracing::warn!(
                     target: LOG_TARGET,
                     node_id = %by, "another node refused: {refusal}"

@@ -16,10 +16,10 @@ impl Peers {
         self.others_ahead().is_some()
     }
 
-    /// Returns how far the clocks of most other nodes are ahead of this node's, in seconds, if they
-    /// show that it is off.
+    /// Returns how far the clocks of most other members are ahead of this node's, in seconds, if they
+    /// show that it is off. Ephemeral members do not count, because many may share one wrong clock.
     pub(crate) fn others_ahead(&self) -> Option<i64> {
-        let mut offsets = self.reports.offsets(self.clock.now());
+        let mut offsets = self.reports.offsets(&self.persistent_others(), self.clock.now());
         offsets.sort_unstable();
         offsets.get(offsets.len() / 2).copied().filter(|_median| is_off(&offsets))
     }

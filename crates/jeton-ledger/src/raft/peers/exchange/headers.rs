@@ -74,7 +74,11 @@ impl Peers {
 
     /// Checks the incarnation of the sender of `head`, and records it if it is known.
     pub(super) fn judge(&self, head: &Envelope) -> io::Result<Verdict> {
-        self.incarnations.check(head.from, head.sender_record(), head.introduction.as_ref())
+        let (sent, history) = (head.sender_record(), head.introduction.as_ref());
+        if self.applied.traits(head.from).is_ephemeral {
+            return Ok(self.incarnations.check_ephemeral(head.from, sent, history));
+        }
+        self.incarnations.check(head.from, sent, history)
     }
 
     /// Marks this node's directory as old if it lacks what the sender of `head` has recorded of it.

@@ -140,6 +140,35 @@ impl Peers {
         Some(PeerAddress { node_id, address: self.reports.moved_to(node_id).or_else(logged)? })
     }
 
+    /// Returns the ids of the other members, by this node's log.
+    fn others(&self) -> Vec<NodeId> {
+        let Some(metrics) = self.metrics.get() else { return Vec::new() };
+        let metrics = metrics.borrow_watched();
+        let members = metrics.membership_config.nodes().map(|(id, _)| *id);
+        members.filter(|id| *id != self.identity.node_id).collect()
+    }
+
+    /// Returns the ids of the other members that are not ephemeral.
+    pub(crate) fn persistent_others(&self) -> Vec<NodeId> {
+        let mut others = self.others();
+        others.retain(|id| !self.applied.traits(*id).is_ephemeral);
+        others
+    }
+
+    /// Drops everything that this node remembers of ephemeral nodes that are no longer members.
+    pub(crate) fn forget_departed(&self) {
+        let ephemeral: Vec<_> = self.applied.show(|state| state.nodes().ephemeral().collect());
+        let members = self.others().into_iter().collect();
+        for peer in self.incarnations.forget_departed(&ephemeral, &members) {
+            self.reports.forget(peer);
+            self.echoes.forget(peer);
+            self.formats.forget(peer);
+            self.forwards.lock().remove(&peer);
+            self.applied.hashes().forget(peer);
+        }
+        self.errors.forget_ended();
+    }
+
     /// Returns `true` while this leader is silent, so that another one can be elected.
     pub(crate) fn is_pause(&self) -> bool {
         self.metrics.get().is_some_and(|metrics| self.pauses.is_pause(&metrics.borrow_watched()))
@@ -154,6 +183,12 @@ impl Peers {
     pub(crate) fn refusal(&self) -> Option<PeerRefusal> {
         let other = || self.refused.lock().clone();
         self.is_old().then_some(PeerRefusal::OldDirectory).or_else(other)
+    }
+
+    /// Returns `true` if the cluster has refused this node as a non-member, and no leader has
+    /// replicated to it since.
+    pub(crate) fn is_non_member(&self) -> bool {
+        *self.refused.lock() == Some(PeerRefusal::NotMember)
     }
 
     /// Notes that this node is a member (again): a leader replicates to it, or it commits as one.

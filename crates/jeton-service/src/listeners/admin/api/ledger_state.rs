@@ -58,7 +58,9 @@ pub(super) async fn backup(
     Fields::none(&request)?;
     let own = listener.service.ledger.status().node_id;
     let members = listener.service.cluster.members_known_here().members.into_iter();
-    let others = members.filter(|member| member.node_id != own).map(|member| member.address);
+    let others = members
+        .filter(|member| member.node_id != own && !member.traits.is_ephemeral)
+        .map(|member| member.address);
     let others = others.collect::<Vec<_>>();
     let state = listener.service.ledger.copy().state;
     let bytes = web::block(move || encode_backup(&state, &others)).await?;

@@ -66,9 +66,15 @@ pub(super) async fn show(
 
 fn count(members: &[MemberInfo]) -> String {
     let voters = members.iter().filter(|member| member.role == MemberRole::Voter).count();
-    let learners = members.len() - voters;
-    let voters = counted(voters, "voter");
-    if learners == 0 { voters } else { format!("{voters}, {}", counted(learners, "learner")) }
+    let ephemeral = members.iter().filter(|member| member.is_ephemeral).count();
+    let learners = members.len().saturating_sub(voters + ephemeral);
+    let mut text = counted(voters, "voter");
+    for (number, noun) in [(learners, "learner"), (ephemeral, "ephemeral node")] {
+        if number > 0 {
+            text += &format!(", {}", counted(number, noun));
+        }
+    }
+    text
 }
 
 impl ServerInfo {
@@ -96,6 +102,7 @@ impl MemberInfo {
     const fn role_name(&self) -> &'static str {
         match self.role {
             MemberRole::Voter => "Voter",
+            MemberRole::Learner if self.is_ephemeral => "Ephemeral",
             MemberRole::Learner => "Learner",
         }
     }

@@ -1,24 +1,38 @@
 //! Changes of the membership, as the leader makes them.
 
+mod admission;
+mod driver;
+mod listing;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::ChangeMembers;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, mpsc};
 
+use crate::autopilot::{AutopilotStep, LAG_MAX};
 use crate::raft::peers::{MemberChange, Peers, RoleChange, View};
 use crate::raft::runtime::{Instant, sleep};
+use crate::raft::spend::Forwarder;
 use crate::raft::store::Raft;
 use crate::raft::types::{Member, WriteError};
 use crate::{CLOCK_OFFSET_MAX, ChangeUnavailable, MembershipError, NodeId, OutcomeUnknown};
 
+pub(crate) use driver::Autopilot;
+pub(crate) use listing::list_members;
+
+const LOG_TARGET: &str = "jeton::ledger::raft::members::changes";
+
+/// How long a change may take, including all attempts.
+pub(crate) const CHANGE_MAX: Duration = Duration::from_secs(15);
+
 /// How long learners may take to catch up once they are to become voters.
 const CATCH_UP_MAX: Duration = Duration::from_secs(5);
 
-/// How many entries a learner may be behind when it becomes a voter.
-const LAG_MAX: u64 = 100;
+/// How many automatic changes may wait for the audit log. Further ones are only logged.
+const STEPS_MAX: usize = 1_024;
 
 /// How often to check whether a condition holds yet.
 const POLL: Duration = Duration::from_millis(20);
@@ -28,15 +42,26 @@ pub(crate) struct Changes {
     raft: Raft,
     view: View,
     peers: Arc<Peers>,
+    forwarder: Arc<Forwarder>,
     /// Where the others reach this node.
     address: Option<String>,
     /// Held during a change: it has two steps, and no other change may come between them.
     one_at_a_time: Mutex<()>,
+    /// The queue of automatic changes for the audit log.
+    steps: (mpsc::Sender<String>, Mutex<mpsc::Receiver<String>>),
 }
 
 impl Changes {
-    pub(crate) fn new(raft: Raft, view: View, peers: Arc<Peers>, address: Option<String>) -> Self {
-        Self { raft, view, peers, address, one_at_a_time: Mutex::const_new(()) }
+    pub(crate) fn new(
+        raft: Raft,
+        view: View,
+        peers: Arc<Peers>,
+        forwarder: Arc<Forwarder>,
+        address: Option<String>,
+    ) -> Self {
+        let (sender, receiver) = mpsc::channel(STEPS_MAX);
+        let steps = (sender, Mutex::new(receiver));
+        Self { raft, view, peers, forwarder, address, one_at_a_time: Mutex::const_new(()), steps }
     }
 
     /// Makes a change that node `from` asks for, if this node leads.
@@ -46,9 +71,13 @@ impl Changes {
         change: MemberChange,
     ) -> Result<(), MembershipError> {
         let _one_at_a_time = self.one_at_a_time.lock().await;
-        tracing::info!(target: "jeton::ledger::raft::members::changes", %from, ?change, "a node asks for a change of the members");
+        tracing::info!(target: LOG_TARGET, %from, ?change, "a node asks for a change of the members");
         match change {
-            MemberChange::AddLearner(id, address) => self.add_learner(id, address).await,
+            MemberChange::AddLearner(id, address) => self.add_learner(id, address, None).await,
+            MemberChange::Admit(id, address, traits) => {
+                self.add_learner(id, address, Some(traits)).await
+            }
+            MemberChange::Leave => self.take_step(AutopilotStep::Leave(from)).await,
             MemberChange::SetAddress(id, address) => self.set_address(id, address).await,
             MemberChange::Roles(change) => self.change_roles(change).await,
             MemberChange::TransferLeader(to) => self.transfer_leader(to).await,
@@ -105,22 +134,6 @@ impl Changes {
         self.address.clone().filter(|address| known.any(|known| known.address != *address))
     }
 
-    async fn add_learner(&self, id: NodeId, address: String) -> Result<(), MembershipError> {
-        match self.view.members().get(&id) {
-            Some(known) if known.address == address => return self.confirm().await,
-            Some(_) => return Err(MembershipError::IsMember(id)),
-            // Its incarnation is remembered; what its directory remembers is not known.
-            None if self.peers.incarnations.peer(id).is_some() => {
-                return Err(MembershipError::WasMember(id));
-            }
-            None => {}
-        }
-        self.check_address(&address)?;
-        self.record_address().await?;
-        let added = self.raft.add_learner(id, Member { address }, false).await;
-        added.map(|_| ()).map_err(not_changed)
-    }
-
     async fn set_address(&self, id: NodeId, address: String) -> Result<(), MembershipError> {
         match self.view.members().get(&id) {
             None => return Err(MembershipError::NotAMember(id)),
@@ -130,20 +143,43 @@ impl Changes {
         self.propose(ChangeMembers::SetNodes(BTreeMap::from([(id, Member { address })]))).await
     }
 
-    /// Rejects an address at which a member answers. A new node may have that of a lost one: each
-    /// connection checks the node's id.
-    fn check_address(&self, address: &str) -> Result<(), MembershipError> {
-        let answers = |id: NodeId| id == self.own() || self.view.answers(id);
-        let taken = |(id, member): &(NodeId, Member)| member.address == address && answers(*id);
-        match self.view.members().into_iter().find(taken) {
-            Some((other, _)) => Err(MembershipError::AddressTaken(other, address.to_owned())),
-            None => Ok(()),
+    /// Makes a change that no operator has asked for, and queues it for the audit log.
+    async fn take_step(&self, step: AutopilotStep) -> Result<(), MembershipError> {
+        let changed = self.change_roles(RoleChange::from(step.clone())).await;
+        let line = match changed {
+            Ok(()) => step.to_string(),
+            Err(MembershipError::OutcomeUnknown(_)) => format!("may have {step}"),
+            Err(_) => return changed,
+        };
+        if let Err(unread) = self.steps.0.try_send(line) {
+            tracing::info!(target: LOG_TARGET, "{}", unread.into_inner());
         }
+        changed
+    }
+
+    /// Waits for the next change that no operator has asked for, and returns it in words.
+    pub(crate) async fn next_step_taken(&self) -> Option<String> {
+        self.steps.1.lock().await.recv().await
+    }
+
+    /// Rejects the promotion of an ephemeral node.
+    fn check_may_vote(&self, id: NodeId) -> Result<(), MembershipError> {
+        // A new leader may not have applied the node's admission yet.
+        if self.peers.applied.member(id).is_none() {
+            return Err(MembershipError::InProgress);
+        }
+        if self.peers.applied.traits(id).is_ephemeral {
+            return Err(MembershipError::IsEphemeral(id));
+        }
+        Ok(())
     }
 
     async fn change_roles(&self, change: RoleChange) -> Result<(), MembershipError> {
         let members = self.view.members();
         let old = self.voters()?;
+        for id in change.promote.iter().filter(|id| members.contains_key(id)) {
+            self.check_may_vote(*id)?;
+        }
         let new = change.voters(&members, &old)?;
         if new != old {
             self.change_voters(&old, &new).await?;
@@ -277,6 +313,20 @@ impl Changes {
     async fn propose(&self, change: ChangeMembers<NodeId, Member>) -> Result<(), MembershipError> {
         let changed = self.raft.change_membership(change, true).await;
         changed.map(|_| ()).map_err(not_changed)
+    }
+}
+
+impl From<AutopilotStep> for RoleChange {
+    fn from(step: AutopilotStep) -> Self {
+        let none = Self::default();
+        match step {
+            AutopilotStep::Promote(promote) => Self { promote, ..none },
+            AutopilotStep::Replace { old, new } => {
+                Self { promote: [new].into(), demote: [old].into(), ..none }
+            }
+            AutopilotStep::Remove(remove) => Self { remove, ..none },
+            AutopilotStep::Leave(node) => Self { remove: [node].into(), ..none },
+        }
     }
 }
 
