@@ -176,6 +176,7 @@ impl Reference {
             Command::Record { .. }
             | Command::Register { .. }
             | Command::SetTimeBack(_)
+            | Command::Admit { .. }
             | Command::Upgrade(_)
             | Command::PermitOnce { .. }
             | Command::ChangeAccess { .. }

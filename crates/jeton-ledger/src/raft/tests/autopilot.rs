@@ -227,6 +227,24 @@ fn a_removed_node_finds_out_although_it_does_not_know_the_new_leader() {
 }
 
 #[test]
+fn a_new_member_that_reaches_only_a_former_leader_does_not_take_itself_for_removed() {
+    simulate(1, async |world| {
+        world.create_cluster(3).await;
+        world.converged().await;
+        world.isolate(1);
+        wait_secs(5).await;
+        world.join(4, PERSISTENT).await;
+        wait_secs(2).await;
+        for other in [2, 3] {
+            world.cut(other, 4);
+        }
+        wait_secs(10).await;
+        assert!(world.node(4).peers.refusal().is_some());
+        assert!(!world.node(4).is_removed());
+    });
+}
+
+#[test]
 fn only_a_running_ephemeral_node_delays_a_new_state_version() {
     simulate(1, async |world| {
         world.create_cluster(1).await;

@@ -16,7 +16,7 @@ use super::seeds::Faults;
 use super::simulation::{FAULTS, LOG_RETENTION, check_non_members};
 use super::story::note;
 use super::world::World;
-use super::{liveness, wait_secs};
+use super::{RaftLedger, liveness, wait_secs};
 use crate::autopilot::VoterCount;
 use crate::{MemberTraits, Membership as _, MembershipError, NodeId};
 
@@ -123,6 +123,9 @@ async fn watch_members(world: World, history: ClientHistory) -> BTreeSet<ChurnEv
         sleep(Duration::from_millis(50)).await;
         let now = world.membership();
         assert!(now.voter_ids().all(|id| id.0 < EPHEMERAL_IDS), "an ephemeral node votes");
+        for node in world.ids().into_iter().filter(|id| *id < EPHEMERAL_IDS) {
+            assert_ne!(world.read(node, RaftLedger::is_removed), Some(true), "node {node}");
+        }
         if now.log_id() <= before.log_id() || now.membership().get_joint_config().len() > 1 {
             continue;
         }
@@ -156,7 +159,7 @@ impl Orchestrator {
         match (world.roll(6), node > EPHEMERAL_IDS) {
             (0, _) if ids.len() < MACHINES_MAX => self.start(PERSISTENT, None).await,
             (1 | 2, _) if ids.len() < MACHINES_MAX => {
-                self.start(MemberTraits::EPHEMERAL, None).await
+                self.start(MemberTraits::EPHEMERAL, None).await;
             }
             (3, true) => {
                 // If that fails, the leader has to notice.

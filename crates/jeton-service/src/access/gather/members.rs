@@ -149,7 +149,7 @@ impl Access {
                     .await;
             }
         }
-        std::future::pending().await
+        std::future::pending::<()>().await;
     }
 
     /// Records whether this machine has a VPN server, unless the ledger already says so.

@@ -116,7 +116,7 @@ async fn the_upgrade_moves_the_end_of_plain_names_from_its_file_into_the_ledger(
     ] {
         let (site, dir) = (Site::before_upgrade(), tempfile::tempdir().unwrap());
         let (node, file) = (site.bare_node(), dir.path().join("plain-names-until"));
-        std::fs::write(&file, saved).unwrap();
+        fs::write(&file, saved).unwrap();
         let mut task = Box::pin(node.access.follow_common_names(dir.path()));
         run_until(&mut task, || node.access.last_plain_name() == expected).await;
         assert!(file.exists());

@@ -1,6 +1,7 @@
 //! Calls: sends a request to another node, and decides whether its answer counts.
 
 use std::io;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use thiserror::Error;
@@ -95,6 +96,10 @@ impl Peers {
             if let Response::Refused(refusal) = response {
                 if refusal == PeerRefusal::Format && self.formats.refuse(to.node_id, sent, format) {
                     continue;
+                }
+                // A former leader that was cut off does not know the members that joined later.
+                if refusal == PeerRefusal::NotMember && head.acknowledged >= self.acknowledged() {
+                    self.is_non_member.store(true, Ordering::Relaxed);
                 }
                 self.note_refusal(to.node_id, &refusal);
                 return Err(NotDone::Refused(refusal).into());

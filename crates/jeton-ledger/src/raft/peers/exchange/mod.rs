@@ -50,6 +50,7 @@ pub(crate) struct Peers {
     forwards: Mutex<BTreeMap<NodeId, (u64, BTreeSet<u64>)>>,
     /// Why the cluster refuses this node, if it does for another reason than an old disk.
     refused: Mutex<Option<PeerRefusal>>,
+    is_non_member: AtomicBool,
     pub(crate) errors: PeerErrors,
     pub(crate) pauses: Pauses,
     pub(crate) stalls: Stalls,
@@ -81,6 +82,7 @@ impl Peers {
             echoes: Echoes::default(),
             forwards: Mutex::default(),
             refused: Mutex::default(),
+            is_non_member: AtomicBool::new(false),
             errors: PeerErrors::default(),
             pauses: Pauses::new(election_timeout),
             stalls: Stalls::default(),
@@ -185,14 +187,15 @@ impl Peers {
         self.is_old().then_some(PeerRefusal::OldDirectory).or_else(other)
     }
 
-    /// Returns `true` if the cluster has refused this node as a non-member, and no leader has
-    /// replicated to it since.
+    /// Returns `true` if a node with a newer log has refused this node as a non-member, and no leader
+    /// has replicated to it since.
     pub(crate) fn is_non_member(&self) -> bool {
-        *self.refused.lock() == Some(PeerRefusal::NotMember)
+        self.is_non_member.load(Ordering::Relaxed)
     }
 
     /// Notes that this node is a member (again): a leader replicates to it, or it commits as one.
     pub(crate) fn note_membership(&self) {
+        self.is_non_member.store(false, Ordering::Relaxed);
         let mut refused = self.refused.lock();
         if refused.as_ref() == Some(&PeerRefusal::NotMember) {
             *refused = None;
