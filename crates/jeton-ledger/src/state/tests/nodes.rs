@@ -1,8 +1,8 @@
 //! The records of nodes, the step from state version 5 to 6, and the bytes of version 6.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::path::Path;
-use std::{env, fs};
 
 use super::*;
 use crate::MemberTraits;
@@ -107,10 +107,6 @@ fn commands_and_snapshots_of_version_6_keep_their_bytes() {
     state.change_members(&ids(1..=4), &ids(1..=3));
 
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/data/state-version-6");
-    if env::var("SNAPSHOTS").is_ok() {
-        fs::write(path.with_extension("entry"), postcard::to_stdvec(&entry).unwrap()).unwrap();
-        fs::write(path.with_extension("snapshot"), snapshot::encode(&state)).unwrap();
-    }
     let [stored_entry, stored] =
         ["entry", "snapshot"].map(|extension| fs::read(path.with_extension(extension)).unwrap());
     assert_eq!(postcard::from_bytes(&stored_entry), Ok(entry));
