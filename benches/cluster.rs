@@ -298,6 +298,7 @@ async fn open(
     };
     let ledger = Arc::new(RaftLedger::open(&ledger_dir, clock, options).await.unwrap());
     let listener = Arc::new(ClusterListener {
+        greeter: None,
         acme: None,
         sign_in: None,
         answers: None,

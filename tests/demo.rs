@@ -53,6 +53,18 @@ fn links_give_one_profile_each_also_across_a_restart() {
 }
 
 #[test]
+fn one_node_of_the_demo_refuses_the_link_that_another_has_delivered() {
+    let (demo, output, dir) = demo(&["--nodes", "3"]);
+    let links: Vec<_> = output.lines().filter_map(|line| line.split('"').nth(1)).collect();
+    assert_ne!(links[0], links[1]);
+    assert_eq!(links.iter().map(|link| fetch(&dir, link).0).collect::<Vec<_>>(), [200, 410]);
+    demo.signal(Signal::TERM);
+    // This reads standard error to its end, so it also shows that the other nodes have exited.
+    assert_eq!(demo.wait().0, Some(0));
+    assert!(!dir.exists());
+}
+
+#[test]
 fn the_demo_exits_when_its_terminal_closes() {
     let (demo, _, dir) = demo(&[]);
     demo.signal(Signal::HUP);

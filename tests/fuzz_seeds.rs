@@ -36,6 +36,8 @@ const TARGETS: &[(&str, Body)] = &[
     #[cfg(feature = "server")]
     ("http_framing", jeton_service::net::fuzzing::framing),
     #[cfg(feature = "server")]
+    ("join_message", jeton_service::listeners::cluster::fuzzing::join_message),
+    #[cfg(feature = "server")]
     ("node_message", jeton_ledger::raft::fuzzing::message),
     #[cfg(feature = "server")]
     ("orders_csv", jeton_service::tables::fuzzing::orders),

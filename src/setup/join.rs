@@ -1,27 +1,32 @@
 //! Creates a new node of a cluster, completely or not at all.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_core::keyring;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::durable;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyPurpose, UnixSeconds};
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::{self, Identity};
 use jeton_service::listeners::cluster::{
-    self, Authority, JoinError, JoinLine, NodeAddress, Welcome,
+    self, Authority, AuthorityFingerprint, JoinError, JoinLine, JoiningMachine, NodeAddress,
+    NodeSupplies, Welcome,
 };
+use jeton_service::node::config::NODE_KEY_DIR;
 use jeton_service::node::startup::runtime;
+use jeton_service::peers::node_files::OWN_KEY_PREFIX;
 
 use crate::setup::layout::Layout;
 use crate::setup::ledger::draw_node_id;
-use crate::setup::staging::Staging;
+use crate::setup::staging::{Staging, write_if_missing};
 use crate::setup::{certificate, new_node};
 
 /// The files and directories to create. The ledger is first, so that an interrupted run never gets a
 /// new one. jeton.toml is last, so that a directory with it is complete.
-const NAMES: [&str; 4] = ["ledger", "keys", "tls", "jeton.toml"];
+const NAMES: [&str; 5] = ["ledger", "keys", NODE_KEY_DIR, "tls", "jeton.toml"];
 
 /// Joins the cluster of `line`, and creates the node. Returns it, and the public URL of the cluster.
 pub(crate) fn join(
@@ -34,6 +39,7 @@ pub(crate) fn join(
     let write = |staging: &Staging, welcome: &Welcome| {
         let public_url: PublicUrl = welcome.public_url.parse().map_err(|_| bad_answer())?;
         certificate::write(staging, &public_url, SystemClock.now())?;
+        write_admin_key(&staging.path(NODE_KEY_DIR))?;
         staging.write(
             "jeton.toml",
             0o644,
@@ -47,7 +53,7 @@ pub(crate) fn join(
              remove {id}` there, fix the problem, and join with a new invitation"
         )
     };
-    let applicant = Applicant { line, address: &address, wants_files: false };
+    let applicant = Applicant { line, address: &address, wants_files: false, machine: None };
     let (node_id, public_url) = add_member(&applicant, &layout, &NAMES, write, hint)?;
     Ok((NewNode { node_id, address, layout }, public_url))
 }
@@ -58,29 +64,96 @@ pub(super) struct Applicant<'a> {
     pub(super) address: &'a NodeAddress,
     /// Whether it wants the files for profiles, and the secrets of the invitation.
     pub(super) wants_files: bool,
+    /// `None` if unknown, or if the cluster cannot record it. It is sent only with `wants_files`.
+    pub(super) machine: Option<JoiningMachine>,
+}
+
+/// A node that the cluster has added, and that has no files yet.
+pub(super) struct Admitted {
+    pub(super) node_id: NodeId,
+    pub(super) welcome: Welcome,
+    /// The cluster's CA according to the join line.
+    fingerprint: AuthorityFingerprint,
+}
+
+impl Applicant<'_> {
+    /// Has the cluster add this node under a new id.
+    pub(super) fn apply(&self) -> Result<Admitted, Failure> {
+        let node_id = draw_node_id()?;
+        runtime()?.block_on(self.send(node_id)).map_err(|error| explain(&error, node_id))
+    }
+
+    /// Does the same, without hints about an invitation that no person has created.
+    pub(super) fn apply_by_secret(&self) -> Result<Admitted, Failure> {
+        let sent = runtime()?.block_on(self.send(draw_node_id()?));
+        sent.map_err(|error| {
+            Failure::new(&error, "if this persists, run `jeton status` on a member")
+        })
+    }
+
+    async fn send(&self, node_id: NodeId) -> Result<Admitted, JoinError> {
+        let (Self { line, address, .. }, version) = (self, env!("CARGO_PKG_VERSION"));
+        let welcome = if self.wants_files {
+            cluster::join_with_files(line, node_id, address, version, self.machine).await?
+        } else {
+            cluster::join(line, node_id, address, version).await?
+        };
+        Ok(Admitted { node_id, welcome, fingerprint: line.fingerprint })
+    }
+}
+
+impl Admitted {
+    pub(super) fn supplies(&self) -> Result<&NodeSupplies, Failure> {
+        self.welcome.supplies.as_ref().ok_or_else(bad_answer)
+    }
+
+    /// Creates the node's ledger, with the CA of its cluster, in the new directory `dir`.
+    pub(super) async fn write_ledger(&self, dir: &Path) -> Result<(), Failure> {
+        let Welcome { ledger_id, ca, ca_key, born_at, .. } = &self.welcome;
+        let ledger_id =
+            u128::from_str_radix(ledger_id, 16).map_err(|_| bad_answer())?.to_be_bytes();
+        let authority = Authority::from_pem(ledger_id, ca, ca_key)?;
+        if authority.fingerprint() != self.fingerprint {
+            return Err(bad_answer());
+        }
+        let identity =
+            Identity { ledger_id, node_id: self.node_id, born_at: UnixSeconds::new(*born_at) };
+        raft::create_joined(dir, identity)
+            .await
+            .map_err(|error| Failure::new(&error, "check that the disk is not full"))?;
+        Ok(authority.write(dir)?)
+    }
+
+    /// Writes the cluster's trusted keys into the directory `trusted`.
+    pub(super) fn write_keys(&self, trusted: &Path) -> Result<(), Failure> {
+        for file in &self.welcome.trusted {
+            let purpose = KeyPurpose::ALL.into_iter().find(|known| known.as_str() == file.purpose);
+            let key = keyring::decode_public(&file.pem).ok();
+            let (purpose, key) = purpose.zip(key).ok_or_else(bad_answer)?;
+            let path = trusted.join(format!("{purpose}/{}.pem", key.id()));
+            write_if_missing(&path, 0o644, keyring::encode_public(&key).as_bytes())?;
+        }
+        Ok(())
+    }
 }
 
 /// Joins the cluster, and creates the files `names`, all or none. `write` adds those beyond the ledger
 /// and the trusted keys. `hint` says what to do if that fails after the cluster has added the node.
 pub(super) fn add_member<T>(
-    &Applicant { line, address, wants_files }: &Applicant<'_>,
+    applicant: &Applicant<'_>,
     layout: &Layout,
     names: &[&str],
     write: impl FnOnce(&Staging, &Welcome) -> Result<T, Failure>,
     hint: impl FnOnce(NodeId) -> String,
 ) -> Result<(NodeId, T), Failure> {
     let staging = Staging::begin(layout, names)?;
-    let (node_id, runtime, version) = (draw_node_id()?, runtime()?, env!("CARGO_PKG_VERSION"));
-    let joined = if wants_files {
-        runtime.block_on(cluster::join_with_files(line, node_id, address, version))
-    } else {
-        runtime.block_on(cluster::join(line, node_id, address, version))
-    };
-    let welcome = joined.map_err(|error| explain(&error, node_id))?;
+    let admitted = applicant.apply()?;
+    let node_id = admitted.node_id;
 
     let create = || {
-        runtime.block_on(write_member(&staging, line, &welcome, node_id))?;
-        let written = write(&staging, &welcome)?;
+        admitted.write_keys(&staging.path("keys/trusted"))?;
+        runtime()?.block_on(admitted.write_ledger(&staging.path("ledger")))?;
+        let written = write(&staging, &admitted.welcome)?;
         staging.publish(names).map(|()| (node_id, written))
     };
     create().map_err(|failure| Failure::say(failure.reason(), hint(node_id)))
@@ -122,7 +195,7 @@ listen = \"{admin}\"
 [keys]
 # The trusted keys of the inviting node. Copy new keys to every node.
 trusted = \"keys/trusted\"
-# To administer the cluster from this machine, put an admin-*.pem here.
+# To mint on this machine, put a profile-*.pem here. Admin commands use node-key.
 #signing = \"keys/signing\"
 
 {profiles}
@@ -148,39 +221,13 @@ impl NewNode {
     }
 }
 
-/// Writes the ledger of the member `node_id`, the CA of its cluster, and its trusted keys.
-async fn write_member(
-    staging: &Staging,
-    line: &JoinLine,
-    welcome: &Welcome,
-    node_id: NodeId,
-) -> Result<(), Failure> {
-    let ledger_id = u128::from_str_radix(&welcome.ledger_id, 16).map_err(|_| bad_answer())?;
-    let ledger_id = ledger_id.to_be_bytes();
-    let authority = Authority::from_pem(ledger_id, &welcome.ca, &welcome.ca_key);
-    let authority = authority?;
-    if authority.fingerprint() != line.fingerprint {
-        return Err(bad_answer());
-    }
-    write_keys(staging, welcome)?;
-    let born_at = UnixSeconds::new(welcome.born_at);
-    let identity = Identity { ledger_id, node_id, born_at };
-    let ledger = staging.path("ledger");
-    raft::create_joined(&ledger, identity)
-        .await
-        .map_err(|error| Failure::new(&error, "check that the disk is not full"))?;
-    Ok(authority.write(&ledger)?)
-}
-
-fn write_keys(staging: &Staging, welcome: &Welcome) -> Result<(), Failure> {
-    for file in &welcome.trusted {
-        let purpose = KeyPurpose::ALL.into_iter().find(|known| known.as_str() == file.purpose);
-        let key = keyring::decode_public(&file.pem).ok();
-        let (purpose, key) = purpose.zip(key).ok_or_else(bad_answer)?;
-        let name = format!("keys/trusted/{purpose}/{}.pem", key.id());
-        staging.write(&name, 0o644, &keyring::encode_public(&key))?;
-    }
-    Ok(())
+/// Creates an admin key that no other node will trust, in `trusted` and `signing` below `dir`.
+pub(super) fn write_admin_key(dir: &Path) -> Result<(), Failure> {
+    let (key, pair) =
+        new_node::create_key(&dir.join("trusted"), &dir.join("signing"), KeyPurpose::Admin)?;
+    let name = format!("{OWN_KEY_PREFIX}{}.pem", key.verifying_key().id());
+    let unwritable = Failure::cannot("rename", &pair.public, "check that the disk is not full");
+    durable::rename(&pair.public, &pair.public.with_file_name(name)).map_err(unwritable)
 }
 
 /// Returns where to listen for the other nodes, and where they connect to.
@@ -200,7 +247,7 @@ pub(super) fn addresses(
 /// to the inviting node.
 fn own_address(listen: SocketAddr, inviter: &NodeAddress) -> Result<NodeAddress, Failure> {
     let is_any = listen.ip().is_unspecified();
-    let ip = if is_any { local_address(inviter) } else { Some(listen.ip()) };
+    let ip = if is_any { local_address(inviter.as_str()) } else { Some(listen.ip()) };
     let address = ip.map(|ip| SocketAddr::new(ip, listen.port()).to_string());
     address.and_then(|address| address.parse().ok()).ok_or_else(|| {
         Failure::say(
@@ -217,11 +264,11 @@ fn listener_for(address: &NodeAddress, any: SocketAddr) -> SocketAddr {
 }
 
 /// Returns the local address for connections to `inviter`. It sends nothing.
-fn local_address(inviter: &NodeAddress) -> Option<IpAddr> {
+pub(super) fn local_address(inviter: &str) -> Option<IpAddr> {
     let any = [IpAddr::from(Ipv4Addr::UNSPECIFIED), Ipv6Addr::UNSPECIFIED.into()];
     any.into_iter().find_map(|any| {
         let socket = UdpSocket::bind((any, 0)).ok()?;
-        socket.connect(inviter.as_str()).ok()?;
+        socket.connect(inviter).ok()?;
         Some(socket.local_addr().ok()?.ip())
     })
 }

@@ -5,9 +5,10 @@
 //! VPN server, [`authority`] creates the authority for downloads, and [`ledger`] and [`restore`]
 //! create a ledger. [`check`] finds the faults of a configuration, and [`grant`] lets the node read
 //! what it names. [`doctor`] proves that a link gives a profile that connects. [`guided`] does all
-//! that a first node needs.
+//! that a first node needs, and [`automatic`] joins a node without any command.
 
 pub(crate) mod authority;
+pub(crate) mod automatic;
 mod certificate;
 pub(crate) mod check;
 pub(crate) mod demo;

@@ -10,7 +10,7 @@ use jeton_core::os::clock::Clock;
 use jeton_core::os::random;
 use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
-use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
+use jeton_core::token::{KeyId, KeyPurpose, SigningKey, UnixSeconds};
 use jeton_service::net::listener;
 use jeton_service::node::config::ADMIN_LISTEN;
 use zeroize::Zeroizing;
@@ -22,7 +22,7 @@ use super::staging::Staging;
 use super::{authority, certificate, demo, ledger};
 
 /// The directory of the private keys with which commands sign.
-const SIGNING_KEYS: &str = "keys/signing";
+pub(super) const SIGNING_KEYS: &str = "keys/signing";
 
 /// The directory of the service's own key. `jeton mint` would choose a key in [`SIGNING_KEYS`].
 const SERVICE_KEYS: &str = "keys/service";
@@ -90,6 +90,16 @@ pub(crate) fn create(
     clock: &dyn Clock,
 ) -> Result<CreatedKeys, Failure> {
     let now = clock.now();
+    create_born_at(layout, plan, now, now)
+}
+
+/// Does the same with a ledger that refuses the links that were minted before `born_at`.
+pub(crate) fn create_born_at(
+    layout: &Layout,
+    plan: &Plan,
+    now: UnixSeconds,
+    born_at: UnixSeconds,
+) -> Result<CreatedKeys, Failure> {
     let mut names = vec!["keys", "ledger", "tls"];
     match &plan.vpn {
         Vpn::Demo => names.push("openvpn"),
@@ -104,7 +114,7 @@ pub(crate) fn create(
     let staging = Staging::begin(layout, &names)?;
     let profile_key = write_key(&staging, SIGNING_KEYS, KeyPurpose::Profile)?;
     let admin_key = write_key(&staging, SIGNING_KEYS, KeyPurpose::Admin)?;
-    ledger::create(&staging.path("ledger"), now)?;
+    ledger::create(&staging.path("ledger"), born_at)?;
     certificate::write(&staging, &plan.public_url, now)?;
     match &plan.vpn {
         Vpn::Demo => {
@@ -135,14 +145,20 @@ pub(crate) fn create(
 }
 
 fn write_key(staging: &Staging, dir: &str, purpose: KeyPurpose) -> Result<SigningKey, Failure> {
-    let seed = Zeroizing::new(random::bytes()?);
-    let key = SigningKey::from_seed(&seed);
-    let trusted = staging.path("keys/trusted");
-    let signing = staging.path(dir);
-    keyring::write_new(&trusted, &signing, purpose, &key, None).map_err(|error| {
+    Ok(create_key(&staging.path("keys/trusted"), &staging.path(dir), purpose)?.0)
+}
+
+/// Creates a key, and writes its two halves into the directories `trusted` and `signing`.
+pub(super) fn create_key(
+    trusted: &Path,
+    signing: &Path,
+    purpose: KeyPurpose,
+) -> Result<(SigningKey, keyring::KeyPair), Failure> {
+    let key = SigningKey::from_seed(&Zeroizing::new(random::bytes()?));
+    let files = keyring::write_new(trusted, signing, purpose, &key, None).map_err(|error| {
         Failure::new(&error, "nothing was created; check that the disk is not full")
     })?;
-    Ok(key)
+    Ok((key, files))
 }
 
 fn jeton_toml(layout: &Layout, plan: &Plan, key_id: impl Display) -> Result<String, Failure> {

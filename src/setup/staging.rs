@@ -155,6 +155,16 @@ impl Staging {
     }
 }
 
+/// Creates a file atomically, unless it exists. Directories above it are created for their owner only.
+pub(super) fn write_if_missing(path: &Path, mode: u32, bytes: &[u8]) -> Result<(), Failure> {
+    if path.exists() {
+        return Ok(());
+    }
+    durable::create_dirs(durable::parent(path), 0o700)
+        .and_then(|()| durable::replace(path, mode, bytes))
+        .map_err(Failure::cannot("write", path, "check that the disk is not full"))
+}
+
 /// Finishes a run that was killed while its files moved. Removes the hidden directories of a run
 /// that was killed before that.
 pub(crate) fn finish_interrupted(layout: &Layout) -> Result<(), Failure> {
@@ -192,7 +202,7 @@ pub(crate) fn finish_interrupted(layout: &Layout) -> Result<(), Failure> {
 }
 
 /// Creates a directory in `dir` that only its owner can access.
-fn hidden_in(dir: &Path) -> Result<TempDir, Failure> {
+pub(super) fn hidden_in(dir: &Path) -> Result<TempDir, Failure> {
     let hidden = tempfile::Builder::new()
         .prefix(HIDDEN)
         .permissions(Permissions::from_mode(0o700))

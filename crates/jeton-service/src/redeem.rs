@@ -165,11 +165,10 @@ impl Redeemer {
         // Most links are good for one use, and would only crowd the cache after it.
         let comes_again =
             |claims: &Claims| attempt.intent == Intent::Look || claims.uses != UseLimit::ONCE;
-        let token = self
-            .keys
-            .tokens
-            .verify(attempt.token, &keys, comes_again)
-            .map_err(|error| RefusedAttempt { refusal: error.into(), token: None })?;
+        let token =
+            self.keys.tokens.verify(attempt.token, &keys, comes_again).map_err(|error| {
+                RefusedAttempt { refusal: self.keys.refusal(error), token: None }
+            })?;
         let decision = self.decide(attempt, &token).await;
         if let Err(Refusal::Revoked | Refusal::UsedUp) = decision {
             self.keys.tokens.mark_dead(attempt.token, &keys, &token);

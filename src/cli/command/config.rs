@@ -13,6 +13,7 @@ use serde_json::json;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
+use crate::setup::automatic;
 use crate::setup::check::{self, Use};
 use crate::setup::grant::{Granting, grant};
 
@@ -117,7 +118,13 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
     if args.wanted == Use::Serve && args.format == CheckFormat::Text {
         config.check_access()?;
     }
-    let problems = check::all_problems(&config, &faults, args.wanted, &SystemClock);
+    let is_joining = args.wanted == Use::Serve && automatic::has_to_join(&config);
+    let problems = if is_joining {
+        output::remark("This node joins through `cluster.peers`, which supply the other settings.");
+        check::joining_problems(&config)
+    } else {
+        check::all_problems(&config, &faults, args.wanted, &SystemClock)
+    };
     let (faults, warnings): (Vec<_>, Vec<_>) = problems.into_iter().partition(Problem::is_fault);
 
     let file = config.name();
@@ -135,7 +142,11 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
             output::show(&table::to_json(&result)?)?;
         }
     }
-    if args.wanted == Use::Serve && config.openvpn.config.is_empty() && faults.is_empty() {
+    if args.wanted == Use::Serve
+        && !is_joining
+        && config.openvpn.config.is_empty()
+        && faults.is_empty()
+    {
         output::remark(&one_line(&format!("{file}: note: {}", check::vpn::NO_SERVER)));
     }
     for problem in warnings.iter().chain(&faults) {

@@ -11,7 +11,7 @@ use jeton_core::token::UnixSeconds;
 use jeton_openvpn::findings::VpnFinding;
 use jeton_service::api::people::ProblemInfo;
 use jeton_service::net::tls;
-use jeton_service::node::config::Config;
+use jeton_service::node::config::{Config, LocalSettings};
 use jeton_service::node::opening;
 use jeton_service::service::CertificateState;
 use serde_json::json;
@@ -59,7 +59,7 @@ pub(crate) struct HealthcheckArgs {
 pub(crate) fn run(args: HealthcheckArgs, global: &Global) -> Result<(), Failure> {
     let mut config = None;
     let mut header = ProxyHeader::default();
-    let url = match args.url {
+    let url = match args.url.map_or_else(|| ephemeral_url(global), |url| Ok(Some(url)))? {
         Some(url) => url,
         None => {
             let public = &config.insert(global.load()?).public;
@@ -94,6 +94,19 @@ pub(crate) fn run(args: HealthcheckArgs, global: &Global) -> Result<(), Failure>
         )),
         Err(error) => Err(Failure::say(format!("{url} does not answer: {error}"), START_HINT)),
     }
+}
+
+/// Returns the URL of this node if it is ephemeral. Only its cluster knows whether it uses TLS.
+fn ephemeral_url(global: &Global) -> Result<Option<String>, Failure> {
+    let settings = LocalSettings::read(global.config.as_deref())?;
+    let Some(settings) = settings.filter(|one| one.partial.cluster.is_ephemeral) else {
+        return Ok(None);
+    };
+    let mut public = settings.partial.public;
+    let usual = local(&public);
+    public.plain_http = true;
+    let mut urls = [usual.clone(), local(&public)].into_iter();
+    Ok(Some(urls.find(|url| ask(url, ProxyHeader::default()).is_ok()).unwrap_or(usual)))
 }
 
 /// Returns the problems of the service. If it cannot be asked, returns what its files show, if

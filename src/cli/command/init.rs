@@ -4,15 +4,18 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
-use jeton_core::os::clock::SystemClock;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::{Config, Environment, LocalSettings};
 
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
+use crate::setup::automatic;
 use crate::setup::layout::Layout;
 use crate::setup::new_node::{
-    Front, MintingKey, Plan, Vpn, admin_beside, create, listen, next_steps,
+    Front, MintingKey, Plan, Vpn, admin_beside, create_born_at, listen, next_steps,
 };
 use crate::setup::openvpn_server::{self, DevicesWish, ServerSearch};
 
@@ -39,6 +42,9 @@ so move it to the machine that mints.";
 ///
 /// This creates everything or, if it fails, nothing. It never changes an existing file. The HTTPS
 /// certificate is self-signed, whereas `jeton setup` gets a trusted one.
+///
+/// With `cluster.peers`, run this on one node only. It checks that no peer has a ledger, and adds only
+/// the keys and settings that are missing. If keys exist, links from before the next minute are refused.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct InitArgs {
@@ -96,10 +102,48 @@ pub(crate) struct InitArgs {
     /// Create an OpenVPN PKI as well: a CA, a server, and the users alice, bob and carol
     #[arg(long, conflicts_with = "openvpn")]
     demo: bool,
+
+    /// Confirm that the nodes in `cluster.peers` will never serve an older ledger again
+    #[arg(long)]
+    others_are_gone: bool,
 }
 
-pub(crate) fn run(args: InitArgs, _: &Global) -> Result<(), Failure> {
+pub(crate) fn run(args: InitArgs, global: &Global) -> Result<(), Failure> {
     let layout = Layout::choose(args.dir.as_deref());
+    let named = global.config.clone().filter(|_| args.dir.is_none());
+    let file = named.unwrap_or_else(|| layout.path("jeton.toml"));
+    automatic::check_no_other_ledger(Some(&file), args.others_are_gone)?;
+
+    match LocalSettings::read(Some(&file))?.filter(|_| !args.demo && args.openvpn.is_empty()) {
+        Some(local) => found_cluster(&local, &args.public_url),
+        None => create_node(args, &layout),
+    }
+}
+
+fn found_cluster(local: &LocalSettings, url: &PublicUrl) -> Result<(), Failure> {
+    let now = SystemClock.now();
+    let born_at = automatic::first_start_time(&local.partial.keys.trusted, now);
+    for path in automatic::found(local, url, born_at)? {
+        output::show(&format!("{}\n", path.display()))?;
+    }
+    if local.partial.profiles.is_none() {
+        output::remark(&format!("Set [profiles] in {}.", local.path.display()));
+    }
+    output::remark("The other nodes join as soon as `jeton serve` runs here.");
+    mention_start_time(now, born_at);
+    Ok(())
+}
+
+fn mention_start_time(now: UnixSeconds, born_at: UnixSeconds) {
+    if born_at > now {
+        output::remark(&format!(
+            "Wait one minute before you mint: the keys are older than this ledger, so it refuses \
+             links minted before {born_at}."
+        ));
+    }
+}
+
+fn create_node(args: InitArgs, layout: &Layout) -> Result<(), Failure> {
     let mut listen = listen(&args.public_url);
     let mut front = Front::None;
 
@@ -120,8 +164,8 @@ pub(crate) fn run(args: InitArgs, _: &Global) -> Result<(), Failure> {
             vpn_port: args.vpn_port,
             issues: args.issue,
         };
-        let mut found = openvpn_server::find(&search, &layout)?;
-        found.create_authority(args.public_url.host(), &layout, &args.passphrase)?;
+        let mut found = openvpn_server::find(&search, layout)?;
+        found.create_authority(args.public_url.host(), layout, &args.passphrase)?;
         front = found.peers_dir.clone().map_or(front, Front::SharedPort);
         listen = found.shared_port.unwrap_or(listen);
         Vpn::Found(Box::new(found))
@@ -136,8 +180,14 @@ pub(crate) fn run(args: InitArgs, _: &Global) -> Result<(), Failure> {
         vpn,
         minting,
     };
-    let keys = create(&layout, &plan, &SystemClock)?;
-    output::show(&keys.paths(&layout))?;
-    output::remark(&next_steps(&layout, &plan));
+    // A variable may point to keys that are older than the ones that this command creates.
+    let variables = Environment::from_variables(std::env::vars_os());
+    let (config, _) = Config::parse("", &variables, &layout.path("jeton.toml"));
+    let now = SystemClock.now();
+    let born_at = automatic::first_start_time(&config.keys.trusted, now);
+    let keys = create_born_at(layout, &plan, now, born_at)?;
+    output::show(&keys.paths(layout))?;
+    output::remark(&next_steps(layout, &plan));
+    mention_start_time(now, born_at);
     Ok(())
 }

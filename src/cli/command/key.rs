@@ -403,6 +403,8 @@ mod tests {
     fn retires_a_key_unless_it_is_the_last() {
         let root = tempfile::tempdir().unwrap();
         let keys = Keys {
+            node_trusted: "none".into(),
+            node_signing: "none".into(),
             trusted: root.path().join("trusted"),
             signing: Some(root.path().join("signing")),
         };

@@ -26,8 +26,10 @@ use jeton_ledger::raft::{self, Identity, OpenError};
 use jeton_openvpn::findings::{FindingName, VpnFinding};
 use jeton_service::certificates::acme;
 use jeton_service::certificates::ca::{CaError, CertificateAuthority};
-use jeton_service::listeners::cluster::Authority;
-use jeton_service::node::config::{Config, ConfigFault, ProfilesConfig, Public, source};
+use jeton_service::listeners::cluster::{Authority, SharedSecrets};
+use jeton_service::node::config::{
+    Config, ConfigFault, LocalSettings, ProfilesConfig, Public, source,
+};
 use jeton_service::node::{audit_target, opening};
 use rustix::fs::{Access, access};
 
@@ -89,8 +91,9 @@ pub(crate) fn node_problems(
         problems.extend(profiles(config, clock.now()));
         problems.extend(tls_key(config));
         problems.extend(own_ca(config, clock.now()));
-        problems.extend(ledger(&config.ledger.dir));
+        problems.extend(ledger(config));
         problems.extend(cluster_ca(config));
+        problems.extend(shared_secret(config));
         problems.extend(audit_log(config));
         problems.extend(sign_in::problems(config));
     }
@@ -103,6 +106,17 @@ pub(crate) fn node_problems(
     }
     problems.extend(mail::problems(config));
     problems.sort_by_key(|problem| problem.level);
+    problems
+}
+
+/// Returns the problems that keep a node from asking its peers. Its other settings are incomplete
+/// until it has joined.
+pub(crate) fn joining_problems(config: &Config) -> Vec<Problem> {
+    let mut problems: Vec<_> = config.warnings.iter().map(Problem::warning).collect();
+    if let Err(failure) = LocalSettings::read(config.file.as_deref()) {
+        problems.push(Problem::fault(failure.reason()));
+    }
+    problems.extend(shared_secret(config));
     problems
 }
 
@@ -169,7 +183,7 @@ fn certificate(config: &Config, clock: &dyn Clock) -> Vec<Problem> {
 /// node trusts.
 fn trusted_keys(config: &Config) -> Vec<Problem> {
     let dir = &config.keys.trusted;
-    let keys = match Keyring::load(dir) {
+    let keys = match config.keys.load_trusted() {
         Ok(keys) => keys,
         Err(error) => {
             return vec![Problem::fault(error_chain(&error)).about_setting("keys.trusted")];
@@ -295,14 +309,15 @@ fn profiles(config: &Config, now: UnixSeconds) -> Vec<Problem> {
     errors.iter().map(to_problem).collect()
 }
 
-fn ledger(dir: &Path) -> Option<Problem> {
+fn ledger(config: &Config) -> Option<Problem> {
+    let dir = &config.ledger.dir;
     let found = Identity::read(dir).map_err(OpenError::from);
     let checked = found.and_then(|_| raft::check_clone_guard(dir)).and_then(|()| {
         let writable = access(dir, Access::WRITE_OK).map_err(io::Error::from);
         writable.map_err(OpenError::io("write to", dir))
     });
     let Err(error) = checked else { return exposed("ledger.dir", dir, &[]) };
-    let failure = opening::explain_ledger(&error);
+    let failure = opening::explain_ledger_of(config, &error);
     Some(Problem::from_failure(Level::Fault, &failure).about_setting("ledger.dir"))
 }
 
@@ -314,6 +329,20 @@ fn cluster_ca(config: &Config) -> Option<Problem> {
     let identity = Identity::read(&config.ledger.dir).ok()?;
     let read = Authority::read(&config.ledger.dir, identity.ledger_id);
     read.err().map(|error| Problem::fault(error_chain(&error)).about_setting("cluster"))
+}
+
+/// Returns an error if the shared secret is unusable, and a warning if other users can read it.
+fn shared_secret(config: &Config) -> Option<Problem> {
+    let path = config.cluster.secret_file.as_deref()?;
+    let problem = match SharedSecrets::read(path) {
+        Err(failure) => Problem::from_failure(Level::Fault, &failure),
+        Ok(_) if file_access::is_readable_by_others(path, &config.users()) => {
+            Problem::warning(format!("other users can read {}, and so join", path.display()))
+                .with_remedy(format!("run `chmod go= {}`", shell::path(path)))
+        }
+        Ok(_) => return None,
+    };
+    Some(problem.about_setting("cluster.secret_file"))
 }
 
 fn audit_log(config: &Config) -> Option<Problem> {

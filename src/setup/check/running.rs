@@ -5,6 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use jeton_core::keyring::SigningKeys;
+use jeton_core::token::KeyPurpose;
 use jeton_service::api::node::NodeFindings;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
@@ -19,7 +20,7 @@ pub(super) fn ask(config: &Config) -> Option<NodeFindings> {
     if !config.admin.socket.exists() {
         return None;
     }
-    SigningKeys::load(config.keys.signing.as_deref()?, None).ok()?;
+    SigningKeys::load(config.keys.dir_to_sign_with(KeyPurpose::Admin).ok()?, None).ok()?;
     let node = AdminClient::open(config, None, &PassphraseArgs::default()).ok()?;
 
     let (sender, receiver) = mpsc::channel();

@@ -1,5 +1,6 @@
 //! What the demo needs: a directory, free ports, a small VPN, and a link.
 
+pub(crate) mod cluster;
 pub(super) mod openvpn;
 pub(super) mod pki;
 

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
-use jeton_core::keyring::Keyring;
 use jeton_core::os::acl::{ENTER, READ};
 use jeton_core::os::copies;
 use jeton_core::token::{KeyPurpose, ProfileKind, UserName};
@@ -52,8 +51,7 @@ impl Needs {
     /// Returns what the settings name, the trusted keys, and the files of each profile.
     pub(super) fn read(config: &Config) -> Result<Self, Failure> {
         let mut needs = Self::from_settings(config);
-        let keys =
-            Keyring::load(&config.keys.trusted).map_err(|error| Failure::new(&error, HINT))?;
+        let keys = config.keys.load_trusted().map_err(|error| Failure::new(&error, HINT))?;
         needs.add(keys.iter().map(|(path, _)| path), AccessMethod::Entry, NeededBy::Service);
 
         let Some(profiles) = &config.profiles else { return Ok(needs) };
@@ -86,6 +84,10 @@ impl Needs {
         let trusted = &config.keys.trusted;
         needs.add([trusted], Entry, Service);
         needs.add(KeyPurpose::ALL.map(|purpose| trusted.join(purpose.as_str())), Entry, Service);
+        if config.keys.node_trusted.is_dir() {
+            let own = &config.keys.node_trusted;
+            needs.add([own, &own.join(KeyPurpose::Admin.as_str())], Entry, Service);
+        }
         needs.add(&config.admin.signing_key, Entry, Service);
         needs.add(&config.public.port_share_dir, Entry, Service);
         needs.add(&config.gate_status, EntryThenCopy, Service);
@@ -93,6 +95,7 @@ impl Needs {
         needs.add(&config.file, Copy, Service);
         needs.add(&config.public.tls_cert, Copy, Service);
         needs.add(&config.public.tls_key, Copy, Service);
+        needs.add(&config.cluster.secret_file, Copy, Service);
         needs.add(&config.share.logo, Copy, Service);
         needs.add(mail_files(config), Copy, Service);
         needs.add(sign_in(config).into_iter().flat_map(SignInSettings::files), Copy, Service);

@@ -4,6 +4,7 @@
 
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
+use std::os::fd::AsFd as _;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
@@ -13,6 +14,9 @@ use thiserror::Error;
 
 /// How much of the end of the file a starting node reads: more events than it keeps in memory.
 const READ_MAX: u64 = 4 << 20;
+
+/// The path by which messages refer to standard output.
+pub(super) const STDOUT: &str = "/dev/stdout";
 
 /// Why the audit log cannot be used.
 #[derive(Debug, Error)]
@@ -97,6 +101,13 @@ impl AuditFile {
         reject_exposed(path, &metadata)?;
         let is_torn = metadata.is_file() && !ends_with_line(path, metadata.len()).map_err(error)?;
         Ok(Self { file, is_torn })
+    }
+
+    /// Uses standard output. Opening it by its path would fail for a socket or another user's pipe.
+    pub(super) fn stdout() -> Result<Self, AuditError> {
+        let descriptor = io::stdout().as_fd().try_clone_to_owned();
+        let descriptor = descriptor.map_err(|source| io_error(Path::new(STDOUT), source))?;
+        Ok(Self { file: descriptor.into(), is_torn: false })
     }
 
     /// Appends whole lines, and leaves in `left` what an error has kept from being written. First

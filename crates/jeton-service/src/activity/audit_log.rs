@@ -15,7 +15,7 @@ use jeton_core::text::plain_text::visible_json;
 use jeton_core::token::UnixSeconds;
 use parking_lot::Mutex;
 
-use super::audit_file::{AuditError, AuditFile};
+use super::audit_file::{AuditError, AuditFile, STDOUT};
 use super::event::Event;
 use super::line::EventLine;
 
@@ -70,11 +70,18 @@ enum Queued {
 impl AuditLog {
     /// Opens or creates the file at `path`, and starts the thread.
     pub(super) fn open(path: &Path) -> Result<Self, AuditError> {
-        let file = AuditFile::open(path)?;
+        Self::start(AuditFile::open(path)?, Some(path.to_owned()))
+    }
+
+    /// Starts a thread that writes to standard output.
+    pub(super) fn on_stdout() -> Result<Self, AuditError> {
+        Self::start(AuditFile::stdout()?, None)
+    }
+
+    fn start(file: AuditFile, path: Option<PathBuf>) -> Result<Self, AuditError> {
         let state = Arc::<AuditState>::default();
         let (queue, queued) = mpsc::sync_channel(QUEUE_MAX);
         let (ending, done) = mpsc::channel();
-        let path = path.to_owned();
         let shared = Arc::clone(&state);
         let writer = AuditWriter {
             path,
@@ -146,7 +153,8 @@ impl AuditState {
 
 /// The state of the writing thread.
 struct AuditWriter {
-    path: PathBuf,
+    /// `None` for standard output.
+    path: Option<PathBuf>,
     file: AuditFile,
     state: Arc<AuditState>,
     /// The lines for the next write, and the time of the last one's event.
@@ -218,7 +226,7 @@ impl AuditWriter {
             Err(error) => {
                 if self.failed == 0 {
                     self.fault = DiskFault::behind(&error);
-                    let path = self.path.display();
+                    let path = self.path.as_deref().unwrap_or_else(|| Path::new(STDOUT)).display();
                     tracing::error!(
                         target: "jeton::audit", %path, %error,
                         "audit log lines are lost"
@@ -235,11 +243,11 @@ impl AuditWriter {
 
     fn reopen(&mut self) {
         self.write();
-        let path = self.path.display();
-        match AuditFile::open(&self.path) {
+        let Some(path) = &self.path else { return };
+        match AuditFile::open(path) {
             Ok(file) => {
                 self.file = file;
-                tracing::info!(target: "jeton::audit", %path, "reopened the audit log");
+                tracing::info!(target: "jeton::audit", path = %path.display(), "reopened the audit log");
             }
             Err(error) => {
                 let cause = std::error::Error::source(&error).map(ToString::to_string);

@@ -132,6 +132,11 @@ impl Activity {
         Ok(Self { audit, recent: Mutex::new(recent), ..Self::default() })
     }
 
+    /// Writes all events to standard output as well.
+    pub(crate) fn with_audit_on_stdout() -> Result<Self, AuditError> {
+        Ok(Self { audit: Some(AuditLog::on_stdout()?), ..Self::default() })
+    }
+
     /// Records an event, and returns how many were left out since the last one. Returns `None` if
     /// this one is left out as well, because clients can repeat themselves without end; it must not
     /// be logged then. Never waits for the audit log.

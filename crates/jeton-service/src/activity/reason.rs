@@ -55,6 +55,8 @@ reasons! {
     Embedded = "embedded",
     /// The token has expired.
     Expired = "expired",
+    /// Most voters trust the key of the token, but this node does not.
+    KeyMissing = "key-missing",
     /// Too many requests are waiting for the ledger.
     LedgerOverloaded = "ledger-overloaded",
     /// The ledger is unavailable.

@@ -1,26 +1,26 @@
 //! The part of a node that communicates with other nodes: the cluster listener, the outgoing
 //! connections, and the node certificate.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::keyring;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::os::random;
 use jeton_core::token::url::PublicUrl;
 use jeton_ledger::raft::{Identity, JOINED, Options, RaftLedger};
-use jeton_ledger::{Ledger as _, Membership as _, NodeId, Unready};
+use jeton_ledger::{Ledger as _, MemberRole, Membership as _, NodeId, Unready};
 use rustls::ServerConfig;
 use zeroize::Zeroizing;
 
+use super::inviting::{GreetedMember, InvitingNode};
 use crate::certificates::acme::Acme;
 use crate::certificates::issuing::IssuingPeers;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
 use crate::listeners::cluster::{
-    Authority, AuthorityError, ClusterListener, Invites, Issuers, JoinLine, NodeAddress,
-    NodeCertificate, OtherNodes, PeerNetwork, Secret, Sponsor, TrustedKeyFile,
+    Authority, AuthorityError, ClusterListener, Greeter, Invites, Issuers, NodeAddress,
+    NodeCertificate, OtherNodes, PeerNetwork, SharedSecrets, Sponsor, TrustedKeyFile,
 };
 use crate::node::config::{ClusterConfig, Config};
 use crate::peers::calls::NodeCalls;
@@ -33,6 +33,9 @@ const LOG_TARGET: &str = "jeton::node::cluster_link";
 /// How much longer than a failover a leader that stops waits for the transfer of its leadership.
 const TRANSFER_MARGIN: Duration = Duration::from_secs(1);
 
+/// How often the connections to former members are dropped.
+const PRUNED_EVERY: Duration = Duration::from_secs(10);
+
 /// What a node needs to be a member of a cluster. A single node has none.
 #[derive(Debug)]
 pub(super) struct ClusterLink {
@@ -44,6 +47,8 @@ pub(super) struct ClusterLink {
     invites: Arc<Invites>,
     /// Whether the authority was just created and is in memory only.
     is_new: bool,
+    secret_file: Option<PathBuf>,
+    is_ephemeral: bool,
 }
 
 impl ClusterLink {
@@ -53,6 +58,7 @@ impl ClusterLink {
         let Some(listener) = &config.cluster.listener else {
             return Ok(None);
         };
+        config.cluster.secret_file.as_deref().map(SharedSecrets::read).transpose()?;
         let now = SystemClock.now();
         let known = Authority::read(&config.ledger.dir, identity.ledger_id)?;
         let is_new = known.is_none();
@@ -69,6 +75,8 @@ impl ClusterLink {
             peers: Arc::new(peers),
             invites: Arc::default(),
             is_new,
+            secret_file: config.cluster.secret_file.clone(),
+            is_ephemeral: config.cluster.is_ephemeral,
         }))
     }
 
@@ -96,6 +104,22 @@ impl ClusterLink {
         self.certificate.keep_fresh(&SystemClock).await;
     }
 
+    /// Drops the connections to former members while the future is polled.
+    pub(super) async fn keep_pruning(&self, ledger: &RaftLedger) {
+        loop {
+            tokio::time::sleep(PRUNED_EVERY).await;
+            self.peers.keep_only(&ledger.members_known_here().members);
+        }
+    }
+
+    fn inviting_node(&self) -> InvitingNode {
+        InvitingNode {
+            invites: Arc::clone(&self.invites),
+            address: self.address.clone(),
+            fingerprint: self.certificate.authority().fingerprint(),
+        }
+    }
+
     /// Wipes the secrets in invitations that are no longer valid. Returns `true` if others are left.
     pub(super) fn forget_invitations(&self) -> bool {
         self.invites.forget_ended()
@@ -116,7 +140,14 @@ impl ClusterLink {
     ) -> Arc<ClusterListener> {
         let keys = Arc::clone(&service.redeemer.keys);
         let own = Arc::clone(service);
+        let node = Arc::new(GreetedMember {
+            ledger_id: self.identity.ledger_id,
+            is_ephemeral: self.is_ephemeral,
+            inviting: self.inviting_node(),
+            service: Arc::clone(service),
+        });
         Arc::new(ClusterListener {
+            greeter: self.secret_file.clone().map(|secret_file| Greeter { secret_file, node }),
             identity: self.identity,
             receiver: Arc::clone(ledger) as _,
             membership: Arc::clone(ledger) as _,
@@ -186,12 +217,14 @@ fn is_alone(ledger: &RaftLedger) -> bool {
     ledger.members_known_here().members.len() <= 1
 }
 
-/// Transfers the leadership before this node stops, if it leads other nodes. The cluster listener must
+/// Transfers the leadership before this node stops, if it leads other voters. The cluster listener must
 /// still be open.
 pub(super) async fn transfer_leadership(ledger: &RaftLedger) {
     let status = ledger.status();
     let has_stopped = matches!(status.ready, Err(Unready::Log(_) | Unready::Stopped(_)));
-    if has_stopped || status.leader != Some(status.node_id) || is_alone(ledger) {
+    let members = ledger.members_known_here().members;
+    let voters = members.iter().filter(|member| member.role == MemberRole::Voter).count();
+    if has_stopped || status.leader != Some(status.node_id) || voters <= 1 {
         return;
     }
     let within = ledger.failover_time() + TRANSFER_MARGIN;
@@ -211,10 +244,7 @@ impl Inviter for ClusterLink {
         by: Operator,
         enclosures: Enclosures,
     ) -> Result<(Zeroizing<String>, u64), NoInvitation> {
-        let secret = Secret::new(random::bytes()?);
-        self.invites.open(&secret, Box::new(by), enclosures).map_err(|_| NoInvitation::TooMany)?;
-        let fingerprint = self.certificate.authority().fingerprint();
-        let line = JoinLine { address: self.address.clone(), fingerprint, secret };
+        let line = self.inviting_node().invite(Box::new(by), enclosures)?;
         Ok((line.to_text(), Invites::LIFETIME.as_secs()))
     }
 }

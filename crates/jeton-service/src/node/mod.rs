@@ -8,13 +8,17 @@
 //! `enforcing` keeps those current. `minter` mints, [`signals`] stop and reload the node,
 //! `open_files` limits the connections, `public_port` says when users can connect, and
 //! [`audit_target`] checks the path of the audit log. [`logging`] sets up the
-//! process.
+//! process. `inviting` admits new nodes, `ephemeral` has the extra steps of a download node that keeps
+//! nothing, and [`handle`] lets the caller follow the cluster.
 
 pub mod audit_target;
 mod certificate;
 pub(crate) mod cluster_link;
 pub mod config;
 mod enforcing;
+mod ephemeral;
+pub mod handle;
+mod inviting;
 pub mod journal;
 pub mod logging;
 mod mailer;
@@ -48,10 +52,12 @@ use jeton_ledger::{Ledger, Unready};
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use sd_notify::NotifyState;
+use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use self::cluster_link::ClusterLink;
+use self::handle::NodeHandle;
 use self::open_files::Connections;
 use self::public_port::PublicPort;
 use self::vpn_watch::VpnWatch;
@@ -95,6 +101,8 @@ struct AdminSockets {
 /// connections at once.
 struct Runner {
     config: Config,
+    /// The configuration that a reload applies, on a node whose cluster supplies it.
+    supplied: watch::Sender<Option<Config>>,
     public_url: PublicUrl,
     certificate: Option<Arc<ReloadingCertificate>>,
     acme: Option<Arc<Acme>>,
@@ -127,7 +135,8 @@ impl Node {
         let monitoring =
             config.metrics.map(|address| opening::bind("metrics.listen", address)).transpose()?;
         let identity = Identity::read(&config.ledger.dir);
-        let identity = identity.map_err(|error| opening::explain_ledger(&error.into()))?;
+        let identity =
+            identity.map_err(|error| opening::explain_ledger_of(&config, &error.into()))?;
         let link = ClusterLink::open(&config, identity)?.map(Arc::new);
         let cluster = config.cluster.listener.as_ref();
         let cluster =
@@ -159,6 +168,7 @@ impl Node {
         let runner = Runner {
             vpn_watch: VpnWatch::new(&config),
             ca_cert: Arc::new(Mutex::new(config.ca_cert().map(PathBuf::from))),
+            supplied: watch::Sender::new(config.cluster.is_ephemeral.then(|| config.clone())),
             config,
             public_url,
             certificate,
@@ -177,11 +187,17 @@ impl Node {
         self.runner.ledger.as_ref()
     }
 
-    /// Serves until `stop` completes, or until the ledger has stopped for good and needs a restart.
+    /// Returns a view of the node for the time in which it serves.
+    pub fn handle(&self) -> NodeHandle {
+        let Runner { ledger, service, supplied, .. } = &self.runner;
+        NodeHandle::new(Arc::clone(ledger), Arc::clone(service), supplied.clone())
+    }
+
+    /// Serves until `stopped` is canceled, and cancels it if the ledger stops for good and needs a restart.
     /// Then finishes the downloads that have begun. Reloads the files each time `reload` completes.
     pub async fn serve(
         self,
-        stop: impl Future<Output = ()> + Send + 'static,
+        stopped: CancellationToken,
         reload: impl AsyncFnMut(),
     ) -> Result<(), Failure> {
         self.runner.vpn_watch.begin(&self.runner.service).await;
@@ -191,7 +207,7 @@ impl Node {
         let Self { public, operators, cluster, runner } = self;
         let wanted = runner.config.limits.public.connections;
         let connections = open_files::divide(wanted, cluster.is_some());
-        let stopped = CancellationToken::new();
+        let stop = stopped.clone().cancelled_owned();
         let long_polls = runner.service.coordinator.work.closed.clone();
         let stopping = (long_polls.drop_guard(), stopped.clone().drop_guard());
         let ledger = Arc::clone(&runner.ledger);
@@ -201,7 +217,6 @@ impl Node {
                 why = ledger.stopped() => Err(ledger_stopped(&why, ledger.status().disk)),
             };
             tracing::info!(target: LOG_TARGET, "stopping: finishing the downloads that have begun");
-            tell_systemd(NotifyState::Stopping);
             drop(stopping);
             end
         });
@@ -214,11 +229,17 @@ impl Node {
                     public_port::wait_for_majority(&*runner.ledger, runner.ledger.failover_time());
                 stopped.run_until_cancelled(ready).await;
             }
+            if runner.config.cluster.is_ephemeral {
+                stopped.run_until_cancelled(Box::pin(runner.prepare_ephemeral())).await;
+            }
             let open = Box::pin(runner.open_listeners(public, operators, connections, &stopped));
             let served = tokio::select! {
                 served = open => served,
                 never = runner.run_tasks(reload) => never,
             };
+            if runner.config.cluster.is_ephemeral {
+                runner.leave().await;
+            }
             cluster_link::transfer_leadership(&runner.ledger).await;
             drop(closing_cluster);
             served

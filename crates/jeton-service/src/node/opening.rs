@@ -30,11 +30,14 @@ use crate::net::listener;
 use crate::net::tls::{CertificateStore, ReloadingCertificate};
 use crate::node::config::{Config, ProfilesConfig, Public, source};
 
-/// Reads the trusted keys. At least one for profiles is required.
+/// Reads the trusted keys. At least one for profiles is required, except on an ephemeral node, which
+/// must be able to drop its last key when the voters do.
 pub(super) fn trusted_keys(config: &Config) -> Result<Keyring, Failure> {
-    let keys = Keyring::load(&config.keys.trusted)
+    let keys = config
+        .keys
+        .load_trusted()
         .map_err(|error| Failure::new(&error, "`jeton config check` lists every problem"))?;
-    if !keys.has(KeyPurpose::Profile) {
+    if !keys.has(KeyPurpose::Profile) && !config.cluster.is_ephemeral {
         return Err(Failure::say(
             format!("{} has no key for profiles", config.keys.trusted.display()),
             "create one with `jeton key new`, or copy a public key into its directory `profile`",
@@ -139,12 +142,17 @@ pub fn certificate_host(config: &Config) -> Option<&str> {
 
 /// Opens the audit log, if there is one.
 pub(super) fn activity(config: &Config) -> Result<Activity, Failure> {
+    if config.cluster.is_ephemeral && config.log.audit.is_none() {
+        return Activity::with_audit_on_stdout().map_err(|error| {
+            Failure::new(&error, "keep standard output open, or set `log.audit`")
+        });
+    }
     let Some(path) = config.log.audit.as_deref() else { return Ok(Activity::default()) };
     Activity::with_audit_log(path).map_err(|error| audit_target::explain(path, &error))
 }
 
 /// Binds a listener to `address`, the value of the setting `key`.
-pub(super) fn bind(key: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
+pub fn bind(key: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
     listener::bind(address).map_err(|error| cannot_listen(key, address, &error))
 }
 
@@ -198,14 +206,29 @@ const ACCESS: &str = "let the user that runs this command read and write the led
      everything in it";
 
 /// The hint for a ledger that has lost data for good.
-const DAMAGED: &str = "keep the directory for analysis: move it away. Then `jeton ledger restore` \
-     creates one from a backup, and `jeton ledger new` an empty one. Both refuse all older links. A \
-     member of a cluster joins again instead";
+const DAMAGED: &str = "keep the directory for analysis: move it away. A member of a cluster then \
+     joins again. Only on a single machine, `jeton ledger restore` creates a ledger from a backup, and \
+     `jeton ledger new` an empty one. Both refuse all older links";
 
 /// The hint for a directory that lacks a part of the ledger.
 const INCOMPLETE: &str = "if a part of it is on a disk that is not mounted, mount that disk. If it was \
-     copied, copy the whole directory. Otherwise move it away: `jeton ledger restore` creates one \
-     from a backup, and `jeton ledger new` an empty one, and both refuse all older links";
+     copied, copy the whole directory. Otherwise move it away. A member of a cluster then joins again. \
+     Only on a single machine, `jeton ledger restore` creates a ledger from a backup, and `jeton ledger \
+     new` an empty one, and both refuse all older links";
+
+/// The hint for a missing ledger on a node that listens for other nodes.
+const JOIN: &str = "if its disk is not mounted, mount it. Otherwise join the cluster: run `jeton cluster \
+     invite` on a member, and `jeton cluster join -` here. Run `jeton init` only if no node has a \
+     ledger yet, because two ledgers would each allow all uses of a link";
+
+/// Does what [`explain_ledger`] does, but never advises a second ledger to a node of a cluster.
+pub fn explain_ledger_of(config: &Config, error: &OpenError) -> Failure {
+    let is_missing = matches!(error, OpenError::Identity(IdentityError::Missing(_)));
+    if is_missing && config.cluster.listener.is_some() {
+        return Failure::new(error, JOIN);
+    }
+    explain_ledger(error)
+}
 
 /// Adds a hint to an error of opening the ledger. No hint gives up links if anything else helps.
 pub fn explain_ledger(error: &OpenError) -> Failure {
@@ -214,9 +237,10 @@ pub fn explain_ledger(error: &OpenError) -> Failure {
     }
     let hint = match error {
         OpenError::Identity(IdentityError::Missing(_)) => {
-            "if its disk is not mounted, mount it. `jeton init` creates a new installation. If \
-             this ledger was lost, `jeton ledger restore` creates one from a backup, and `jeton \
-             ledger new` an empty one. Both refuse all older links"
+            "if its disk is not mounted, mount it. A member of a cluster must join again. `jeton \
+             init` creates a new installation. If the only ledger was lost, `jeton ledger restore` \
+             creates one from a backup, and `jeton ledger new` an empty one. Both refuse all older \
+             links"
         }
         OpenError::Identity(IdentityError::Io { .. })
         | OpenError::SnapshotFile(SnapshotFileError::Io { .. })

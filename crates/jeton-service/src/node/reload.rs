@@ -11,7 +11,8 @@ const LOG_TARGET: &str = "jeton::node::reload";
 
 impl Runner {
     pub(super) fn reload(&self) {
-        let config = match Config::load(self.config.file.as_deref()) {
+        let supplied = self.supplied.borrow().clone();
+        let config = match supplied.map_or_else(|| Config::load(self.config.file.as_deref()), Ok) {
             Ok(new) => self.reloaded(&new),
             Err(error) => {
                 let error = error_chain(&error);
@@ -49,35 +50,13 @@ impl Runner {
                 error, "new certificate rejected, the old one stays in use"
             );
         }
+        self.service.comparisons.reloaded.notify_one();
     }
 
     /// Returns the configuration with what can change while the node runs: the places of keys and
     /// profiles, `[mail]` and `[sign_in]`. Warns of other changes.
     fn reloaded(&self, new: &Config) -> Config {
-        let mut config = self.config.clone();
-        config.keys = new.keys.clone();
-        config.profiles = new.profiles.clone();
-        config.openvpn = new.openvpn.clone();
-        config.mail = new.mail.clone();
-        config.sign_in = new.sign_in.clone();
-        config.admin.signing_key = new.admin.signing_key.clone();
-        let sections = [
-            ("public_url", config.public_url != new.public_url),
-            ("[public]", config.public != new.public),
-            ("[share]", config.share != new.share),
-            ("[acme]", config.acme != new.acme),
-            ("[admin]", config.admin != new.admin),
-            ("[metrics]", config.metrics != new.metrics),
-            ("[ledger]", config.ledger != new.ledger),
-            ("[cluster]", config.cluster != new.cluster),
-            ("gate.rules", config.gate_rules != new.gate_rules),
-            ("gate.crl", config.gate_crl != new.gate_crl),
-            ("gate.status", config.gate_status != new.gate_status),
-            ("[limits]", config.limits != new.limits),
-            ("[log]", config.log != new.log),
-        ];
-        let changed: Vec<_> =
-            sections.into_iter().filter(|(_, is_new)| *is_new).map(|(name, _)| name).collect();
+        let (config, changed) = self.config.reloaded_with(new);
         if !changed.is_empty() {
             let changed = changed.join(", ");
             tracing::warn!(
@@ -169,5 +148,37 @@ impl Runner {
                 );
             }
         }
+    }
+}
+
+impl Config {
+    /// Returns the configuration that is in effect after a reload with `new`, and the changed sections
+    /// that only a restart applies.
+    pub fn reloaded_with(&self, new: &Self) -> (Self, Vec<&'static str>) {
+        let mut config = self.clone();
+        config.keys = new.keys.clone();
+        config.profiles = new.profiles.clone();
+        config.openvpn = new.openvpn.clone();
+        config.mail = new.mail.clone();
+        config.sign_in = new.sign_in.clone();
+        config.admin.signing_key = new.admin.signing_key.clone();
+        let sections = [
+            ("public_url", config.public_url != new.public_url),
+            ("[public]", config.public != new.public),
+            ("[share]", config.share != new.share),
+            ("[acme]", config.acme != new.acme),
+            ("[admin]", config.admin != new.admin),
+            ("[metrics]", config.metrics != new.metrics),
+            ("[ledger]", config.ledger != new.ledger),
+            ("[cluster]", config.cluster != new.cluster),
+            ("gate.rules", config.gate_rules != new.gate_rules),
+            ("gate.crl", config.gate_crl != new.gate_crl),
+            ("gate.status", config.gate_status != new.gate_status),
+            ("[limits]", config.limits != new.limits),
+            ("[log]", config.log != new.log),
+        ];
+        let changed: Vec<_> =
+            sections.into_iter().filter(|(_, is_new)| *is_new).map(|(name, _)| name).collect();
+        (config, changed)
     }
 }

@@ -1,11 +1,14 @@
 //! The signals that stop and reload a node.
 
+use std::future::pending;
 use std::io;
 
 use jeton_core::failure::Failure;
+use sd_notify::NotifyState;
 use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio_util::sync::CancellationToken;
 
-use crate::node::Node;
+use crate::node::{Node, tell_systemd};
 
 /// What SIGHUP does.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -41,42 +44,54 @@ impl Signals {
         self.stop.next().await;
     }
 
-    /// Serves until a stop signal. A second one does not wait for downloads.
-    pub async fn serve(self, node: Node, hangup: Hangup) -> Result<(), Failure> {
-        let Self { mut stop, mut force, hangup: mut hung_up } = self;
-        let served = async {
-            match hangup {
-                Hangup::Reloads => {
-                    let reload = async || {
-                        hung_up.recv().await;
-                    };
-                    node.serve(async move { stop.next().await }, reload).await
-                }
-                Hangup::Stops => {
-                    let stop = async move {
-                        tokio::select! {
-                            () = stop.next() => {}
-                            _ = hung_up.recv() => {}
-                        }
-                    };
-                    node.serve(stop, std::future::pending).await
-                }
-            }
+    /// Serves until a stop signal, or until `end` completes, whose output it then returns. A second
+    /// signal does not wait for downloads.
+    pub async fn serve<T>(
+        &mut self,
+        node: Node,
+        hangup: Hangup,
+        end: impl Future<Output = T>,
+    ) -> Result<Option<T>, Failure> {
+        let Self { stop, force, hangup: signal } = self;
+        let (mut reloads, mut stops) = match hangup {
+            Hangup::Reloads => (Some(signal), None),
+            Hangup::Stops => (None, Some(signal)),
         };
+        let (stopping, mut output) = (CancellationToken::new(), None);
+        let watching = async {
+            tokio::select! {
+                () = stop.next() => tell_systemd(NotifyState::Stopping),
+                () = received(&mut stops) => {}
+                // The node cancels this when its ledger stops. `end` must not outlive that ledger.
+                () = stopping.cancelled() => {}
+                ended = end => output = Some(ended),
+            }
+            stopping.cancel();
+        };
+        let serving = Box::pin(node.serve(stopping.clone(), async || received(&mut reloads).await));
+        let served = async { tokio::join!(serving, watching).0 };
         let forced = async {
             force.next().await;
             force.next().await;
         };
         tokio::select! {
-            served = served => served,
+            served = served => served.map(|()| output),
             () = forced => {
                 tracing::warn!(
                     target: "jeton::cli::command::serve",
                     "stopping at once: downloads that have begun are aborted"
                 );
-                Ok(())
+                Ok(None)
             }
         }
+    }
+}
+
+/// Completes at the next `signal`, and never if there is none.
+async fn received(signal: &mut Option<&mut Signal>) {
+    match signal {
+        Some(signal) => signal.recv().await.unwrap_or_default(),
+        None => pending().await,
     }
 }
 

@@ -5,7 +5,7 @@
 //!
 //! | task | does | waits for | or else |
 //! |---|---|---|---|
-//! | `reloading` | reloads the configuration | SIGHUP | |
+//! | `reloading` | reloads the configuration | SIGHUP; on an ephemeral node, a change at the voters | |
 //! | `answering_reloads` | does the same | a request on the local socket | |
 //! | `announcing` | wakes the enforcement loops, and answers long polls | a change of access, a probe's deadline, a request for tunnels | |
 //! | `enforcing` | writes the files in `[gate]`; stands in for `jeton enforce` | `announcing`, its files | 5 s |
@@ -33,6 +33,9 @@
 //! | `renewing` | checks this node's own certificate | 2 s |
 //! | `following_stalls` | asks the leader which members make no progress | 5 s |
 //! | `comparing_nodes` | compares this node with the others, and takes a renewed HTTPS certificate | 10 s |
+//! | `announcing_files` | sends a persistent node's digests to all members | reload |
+//! | `checking_signer` | checks that an ephemeral node can have certificates signed | 1 s |
+//! | `pruning` | drops the connections to former members | 10 s |
 //!
 //! The ledger has a maintenance task of its own.
 
@@ -44,6 +47,7 @@ use jeton_ledger::Topic;
 use tokio::time::sleep;
 
 use super::Runner;
+use super::cluster_link::ClusterLink;
 use crate::node::config::ProfilesConfig;
 use crate::people::connections::gate_status;
 use crate::wake::{self, SLOW_RECHECK};
@@ -62,14 +66,9 @@ async fn with<T>(part: Option<T>, work: impl AsyncFnOnce(T)) {
 
 impl Runner {
     /// Runs all tasks, and reloads each time `reload` completes. Never returns.
-    pub(super) async fn run_tasks(&self, mut reload: impl AsyncFnMut()) -> io::Result<()> {
+    pub(super) async fn run_tasks(&self, reload: impl AsyncFnMut()) -> io::Result<()> {
         let Self { config, certificate, link, ledger, service, .. } = self;
-        let reloading = async {
-            loop {
-                reload().await;
-                self.reload();
-            }
-        };
+        let reloading = self.keep_reloading(reload);
         let answering_reloads = service.reloads.answer(|| self.reload());
         let tunnel_requests = service.people_sources.connections.watch_requests();
         let announcing = Box::pin(service.coordinator.announce_work(tunnel_requests));
@@ -87,7 +86,8 @@ impl Runner {
         let counting = service.count_expiring_users();
         let wiping = self.wipe_secrets();
         let watching_certificate = with(certificate.clone(), async |served| served.watch().await);
-        let ordering = with(self.acme.as_ref(), async |acme| Box::pin(acme.keep()).await);
+        let acme = self.acme.as_ref().filter(|_| !config.cluster.is_ephemeral);
+        let ordering = with(acme, async |acme| Box::pin(acme.keep()).await);
         let watching_clients = with(config.gate_status.as_ref(), async |_| {
             let is_plain = config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names);
             let connections = &service.people_sources.connections;
@@ -100,11 +100,8 @@ impl Runner {
             )
             .await;
         });
-        let renewing = with(link.as_ref(), async |link| link.keep_fresh().await);
-        let following_stalls =
-            with(link.as_ref(), async |_| Box::pin(service.follow_stalls()).await);
-        let comparing_nodes =
-            with(link.as_ref(), async |_| Box::pin(service.keep_comparing_nodes()).await);
+        let in_cluster =
+            with(link.as_ref(), async |link| Box::pin(self.run_cluster_tasks(link)).await);
         tokio::join!(
             reloading,
             answering_reloads,
@@ -126,9 +123,7 @@ impl Runner {
             watching_certificate,
             ordering,
             watching_clients,
-            renewing,
-            following_stalls,
-            comparing_nodes
+            in_cluster
         );
         Ok(())
     }
@@ -136,6 +131,36 @@ impl Runner {
     async fn audit_members(&self) {
         while let Some(did) = self.ledger.next_automatic_change().await {
             self.service.access.record_own_action(None, format!("cluster: {did}"));
+        }
+    }
+
+    async fn run_cluster_tasks(&self, link: &ClusterLink) {
+        let is_ephemeral = self.config.cluster.is_ephemeral;
+        let renewing = link.keep_fresh();
+        let comparing_nodes = self.service.keep_comparing_nodes(is_ephemeral);
+        let pruning = link.keep_pruning(&self.ledger);
+        if is_ephemeral {
+            let checking_signer = self.keep_checking_signer();
+            tokio::join!(renewing, comparing_nodes, pruning, checking_signer);
+        } else {
+            let following_stalls = self.service.follow_stalls();
+            let announcing_files = self.service.keep_announcing_files();
+            tokio::join!(renewing, comparing_nodes, pruning, following_stalls, announcing_files);
+        }
+    }
+
+    async fn keep_reloading(&self, mut signal: impl AsyncFnMut()) {
+        let mut supplied = self.supplied.subscribe();
+        // The cluster may have supplied new files while the node was catching up.
+        if self.config.cluster.is_ephemeral {
+            supplied.mark_changed();
+        }
+        loop {
+            tokio::select! {
+                () = signal() => {}
+                _ = supplied.changed() => {}
+            }
+            self.reload();
         }
     }
 

@@ -23,6 +23,10 @@ impl NodeCaller {
         self.0.get().map(|nodes| nodes.members()).unwrap_or_default()
     }
 
+    pub(crate) fn ephemeral_members(&self) -> Vec<PeerAddress> {
+        self.0.get().map(|nodes| nodes.ephemeral_members()).unwrap_or_default()
+    }
+
     /// Asks the node `to`, and waits at most `within`.
     pub(crate) async fn ask<A: DeserializeOwned>(
         &self,

@@ -8,7 +8,6 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use jeton_ledger::NodeId;
 use jeton_ledger::raft::{MESSAGE_LEN_MAX, PeerAddress};
 use thiserror::Error;
 use zeroize::Zeroizing;
@@ -86,8 +85,13 @@ pub type AnswerBytes = Zeroizing<Vec<u8>>;
 
 /// Carries questions to the other members.
 pub trait NodeCalls: Debug + Send + Sync {
-    /// Returns the other members, as far as this node knows them.
+    /// Returns the other persistent members, as far as this node knows them.
     fn members(&self) -> Vec<PeerAddress>;
+
+    /// Returns the other ephemeral members. They receive news, but nothing depends on their answers.
+    fn ephemeral_members(&self) -> Vec<PeerAddress> {
+        Vec::new()
+    }
 
     /// Returns `false` until a node that has joined has learned who the members are.
     fn knows_members(&self) -> bool;
@@ -100,16 +104,4 @@ pub trait NodeCalls: Debug + Send + Sync {
         question: Vec<u8>,
         within: Duration,
     ) -> BoxFuture<'a, Result<AnswerBytes, NodeCallError>>;
-}
-
-/// Answers the questions of the other members.
-pub trait NodeAnswers: Send + Sync {
-    /// Returns the answer to the member `from`; `None` if the question is malformed, or if this node
-    /// cannot answer now.
-    fn answer<'a>(
-        &'a self,
-        from: NodeId,
-        topic: NodeTopic,
-        question: &'a [u8],
-    ) -> BoxFuture<'a, Option<Vec<u8>>>;
 }

@@ -1,7 +1,7 @@
 //! The reasons for which a redemption gives no profile.
 
 use jeton_core::profile::ProfileError;
-use jeton_core::token::{Claims, IpNetwork, TimeError, UnixSeconds, VerifyError};
+use jeton_core::token::{Claims, IpNetwork, KeyId, TimeError, UnixSeconds, VerifyError};
 use jeton_ledger::{LedgerError, SpendRefusal};
 use thiserror::Error;
 
@@ -15,6 +15,9 @@ pub enum Refusal {
     /// The text is not a token that a trusted key signed.
     #[error("token not verified")]
     Unverified(#[from] VerifyError),
+    /// It names a key that most voters trust, but this node does not yet.
+    #[error("this node does not trust the key {0}, which most voters trust")]
+    KeyMissing(KeyId),
     /// It is an admin token.
     #[error("an admin token gives no profile")]
     NotAProfileToken,
@@ -87,6 +90,7 @@ impl Refusal {
     pub const fn reason(&self) -> Reason {
         match self {
             Self::Unverified(_) => Reason::Unverified,
+            Self::KeyMissing(_) => Reason::KeyMissing,
             Self::NotAProfileToken => Reason::AdminToken,
             Self::NotYet(_) => Reason::NotYet,
             Self::Expired(_) => Reason::Expired,

@@ -39,6 +39,7 @@ mod revocation_matches;
 mod roster;
 mod state;
 mod user_certificates;
+mod voters;
 
 pub(crate) use crate::error::ServiceError;
 pub use health::CertificateState;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use jeton_core::keyring::Keyring;
 use jeton_core::text::plain_text::error_chain;
 use jeton_ledger::NodeId;
@@ -29,19 +30,39 @@ const LOG_TARGET: &str = "jeton::tls";
 const COMPARED_EVERY: Duration = Duration::from_secs(10);
 
 /// How long to wait for the digests or the files of a node.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
+pub(super) const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
 
 impl Service {
-    /// Repeats the comparison in the background. Never returns.
-    pub(crate) async fn keep_comparing_nodes(&self) {
+    /// Repeats the comparison in the background. Never returns. A node that `is_ephemeral` takes its
+    /// HTTPS certificate from most voters instead of from any node that has renewed it.
+    pub(crate) async fn keep_comparing_nodes(&self, is_ephemeral: bool) {
         let mut refusals = BTreeMap::new();
         loop {
             self.compare_nodes().await;
-            if self.take_renewed_certificate(&mut refusals).await {
+            if !is_ephemeral && self.take_renewed_certificate(&mut refusals).await {
                 // The other nodes would report a difference until the next round.
                 self.compare_nodes().await;
             }
             let _ = timeout(COMPARED_EVERY, self.comparisons.renewal_seen.notified()).await;
+        }
+    }
+
+    /// Sends this node's digests to all members at the start and after each reload, so that they learn
+    /// of a new key before its first link arrives. Never returns.
+    pub(crate) async fn keep_announcing_files(&self) {
+        loop {
+            if let Some(own) = self.read_own(FileSources::digests).await {
+                for node in self.other_nodes().into_iter().chain(self.nodes.ephemeral_members()) {
+                    let (nodes, own) = (Arc::clone(&self.nodes), own.clone());
+                    // A silent node must not delay the next announcement.
+                    tokio::spawn(async move {
+                        nodes
+                            .ask::<NodeDigests>(&node, NodeTopic::Digests, &own, ANSWERED_WITHIN)
+                            .await
+                    });
+                }
+            }
+            self.comparisons.reloaded.notified().await;
         }
     }
 
@@ -90,14 +111,23 @@ impl Service {
 
     /// Exchanges digests with all other nodes, so that each side knows the other's present state.
     async fn compare_nodes(&self) {
-        if self.other_nodes().is_empty() {
+        let others = self.other_nodes();
+        if others.is_empty() {
             return self.comparisons.known.lock().clear();
         }
-        let Some(own) = self.read_own(FileSources::digests).await else { return };
-        let answers = self.ask_nodes(NodeTopic::Digests, &own, ANSWERED_WITHIN).await;
-        let others = answers.into_iter().map(|(node, answer)| (node.node_id, answer));
-        let own = (self.ledger.status().node_id, Ok(own));
-        *self.comparisons.known.lock() = others.chain([own]).collect();
+        let Some(own) = &self.read_own(FileSources::digests).await else { return };
+        {
+            let mut known = self.comparisons.known.lock();
+            known.retain(|id, _| others.iter().any(|node| node.node_id == *id));
+            known.insert(self.ledger.status().node_id, Ok(own.clone()));
+        }
+        let exchanges = others.iter().map(|node| async move {
+            let answer = self.ask_node(node, NodeTopic::Digests, own, ANSWERED_WITHIN).await;
+            let mut known = self.comparisons.known.lock();
+            known.insert(node.node_id, answer);
+            self.note_voters(&known);
+        });
+        join_all(exchanges).await;
     }
 
     /// Takes the digests of the member `from`, and returns those of this node.
@@ -107,6 +137,9 @@ impl Service {
         theirs: NodeDigests,
     ) -> Option<NodeDigests> {
         let own = self.read_own(FileSources::digests).await?;
+        if self.cluster.traits(from).is_ephemeral {
+            return Some(own);
+        }
         let this = self.ledger.status().node_id;
         let mut known = self.comparisons.known.lock();
 
@@ -117,6 +150,7 @@ impl Service {
             self.comparisons.renewal_seen.notify_one();
         }
         known.extend([(from, Ok(theirs)), (this, Ok(own.clone()))]);
+        self.note_voters(&known);
         Some(own)
     }
 

@@ -10,7 +10,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Service;
-use crate::peers::calls::{NodeAnswers, NodeCallError, NodeCalls, NodeTopic};
+use crate::peers::answers::NodeAnswers;
+use crate::peers::calls::{NodeCallError, NodeCalls, NodeTopic};
+use crate::peers::node_files::VoterFiles;
 
 impl Service {
     /// Reaches the other nodes through `nodes` from now on.
@@ -18,7 +20,7 @@ impl Service {
         self.nodes.reach(nodes);
     }
 
-    /// Returns the other members; none if this node has no cluster listener.
+    /// Returns the other persistent members; none if this node has no cluster listener.
     pub(crate) fn other_nodes(&self) -> Vec<PeerAddress> {
         self.nodes.members()
     }
@@ -34,7 +36,7 @@ impl Service {
         self.nodes.ask(to, topic, question, within).await
     }
 
-    /// Asks all other members at once, and waits at most `within`.
+    /// Asks all other persistent members at once, and waits at most `within`.
     pub(crate) async fn ask_nodes<A: DeserializeOwned>(
         &self,
         topic: NodeTopic,
@@ -50,6 +52,10 @@ impl Service {
 }
 
 impl NodeAnswers for Service {
+    fn voter_files(&self) -> BoxFuture<'_, VoterFiles> {
+        Box::pin(self.fetch_voter_files())
+    }
+
     fn answer<'a>(
         &'a self,
         from: NodeId,

@@ -5,12 +5,15 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
+use jeton_ledger::NodeId;
 use jeton_service::listeners::cluster::NodeAddress;
+use jeton_service::node::config::Config;
 use serde_json::json;
 
 use crate::cli::join_line;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
+use crate::setup::automatic::join_again;
 use crate::setup::join::join;
 use crate::setup::layout::Layout;
 
@@ -21,7 +24,7 @@ Examples:
   jeton cluster join - --listen 0.0.0.0:7443 --address node2.example.com:7443
 
 The line comes from `jeton cluster invite` on a running node. This creates jeton.toml,
-keys/trusted, ledger and tls. It copies no private key, so the new node cannot mint. Next,
+keys/trusted, ledger, tls, and an admin key in node-key. The new node cannot mint. Next,
 set the source of profiles in jeton.toml and start the node. It is a learner and serves
 links like any other node; `jeton cluster promote` makes it a voter.
 
@@ -29,8 +32,9 @@ links like any other node; `jeton cluster promote` makes it a voter.
 
 /// Only join a cluster; `jeton setup --join` does this and the rest
 ///
-/// This creates a complete node or, if it fails, nothing. It never changes an existing file. It
-/// talks only to the cluster that the line names.
+/// This creates a complete node or, if it fails, nothing. It talks only to the cluster that the line
+/// names. A node that was removed from that cluster, or has lost its ledger, gets a new ledger and
+/// keeps its settings and keys.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct JoinArgs {
@@ -60,9 +64,25 @@ pub(crate) struct JoinArgs {
 pub(super) fn run(args: JoinArgs) -> Result<(), Failure> {
     let line = join_line::read(&args.line)?;
     let layout = Layout::choose(args.dir.as_deref());
+    let existing = Config::load(Some(&layout.path("jeton.toml"))).ok();
+    if let Some(config) = &existing
+        && let Some(own) = &config.cluster.listener
+    {
+        if args.address.is_some_and(|address| address != own.address) {
+            return Err(Failure::say(
+                format!("{} already exists, with the address {}", config.name(), own.address),
+                "nothing was changed; edit `cluster.address` there, or name a new directory with --dir DIR",
+            ));
+        }
+        return show(args.format, join_again(config, &line, &own.address)?, &own.address);
+    }
     let (node, public_url) = join(&line, args.listen, args.address, layout)?;
-    let json = json!({ "node_id": node.node_id, "address": node.address.to_string() });
-    output::show_change(args.format, node.node_id, &json)?;
+    show(args.format, node.node_id, &node.address)?;
     output::remark(&node.next_step(&public_url));
     Ok(())
+}
+
+fn show(format: ChangeFormat, node_id: NodeId, address: &NodeAddress) -> Result<(), Failure> {
+    let json = json!({ "node_id": node_id, "address": address.to_string() });
+    output::show_change(format, node_id, &json)
 }

@@ -11,6 +11,7 @@ use serde_json::json;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
+use crate::setup::automatic::check_no_other_ledger;
 use crate::setup::ledger::replace_lost;
 
 const EXAMPLES: &str = "\
@@ -38,12 +39,17 @@ pub(super) struct NewArgs {
     #[arg(long)]
     forget_downloads: bool,
 
+    /// Confirm that the nodes in `cluster.peers` will never serve an older ledger again
+    #[arg(long)]
+    others_are_gone: bool,
+
     /// Output format
     #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
     format: ChangeFormat,
 }
 
 pub(super) fn run(args: &NewArgs, global: &Global) -> Result<(), Failure> {
+    check_no_other_ledger(global.config.as_deref(), args.others_are_gone)?;
     let config = global.load()?;
     let dir = &config.ledger.dir;
     if let Some(secret) = config.profiles.as_ref().and_then(signer_of_downloads)
@@ -73,6 +79,12 @@ pub(super) fn run(args: &NewArgs, global: &Global) -> Result<(), Failure> {
          it.\n\
          Check this machine's clock, and wait until {born_at} before you mint."
     ));
+    if config.cluster.listener.is_some() && config.cluster.peers.is_empty() {
+        output::warn(
+            "if other nodes still serve the old ledger, delete this one and join them instead, \
+             because each ledger allows all uses of a link",
+        );
+    }
     if config.sign_in.is_some() {
         output::report(&binding::hold_warning());
     }

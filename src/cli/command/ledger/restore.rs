@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
+use crate::setup::automatic::check_no_other_ledger;
 use crate::setup::restore::{Restored, restore};
 use crate::setup::takeover::Takeover;
 
@@ -66,6 +67,7 @@ pub(super) struct RestoreArgs {
 }
 
 pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
+    check_no_other_ledger(global.config.as_deref(), args.others_are_gone)?;
     let config = global.load()?;
     let Restored { copy, born_at, is_set_back, holds_bindings, takeover } =
         restore(&config, &args.dir, args.others_are_gone, args.trust_clock)?;

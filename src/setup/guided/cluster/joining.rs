@@ -3,23 +3,18 @@
 use std::net::SocketAddr;
 
 use jeton_core::failure::Failure;
-use jeton_core::keyring::{self, Keyring};
+use jeton_core::keyring::Keyring;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::os::{durable, random};
 use jeton_core::token::url::PublicUrl;
-use jeton_core::token::{KeyPurpose, SigningKey};
 use jeton_core::x509::Certificate;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::Identity;
 use jeton_service::listeners::cluster::{
-    self, Authority, JoinLine, NodeAddress, NodeSupplies, Welcome,
+    self, Authority, JoinLine, JoiningMachine, NodeAddress, NodeSupplies, Welcome,
 };
 use jeton_service::node::config::{ClusterAddresses, Config, Environment};
 use jeton_service::node::startup::runtime;
-use jeton_service::peers::node_files::{
-    InvitationTerms, LINKS_KEY, OWN_KEY_PREFIX, PUBLIC_URL, is_own_key,
-};
-use zeroize::Zeroizing;
+use jeton_service::peers::node_files::{InvitationTerms, LINKS_KEY, PUBLIC_URL, is_own_key};
 
 use super::inviting::{check_free, listener_for};
 use super::local_servers::LocalServers;
@@ -143,10 +138,13 @@ impl<'a> JoinPlan<'a> {
 
     /// Joins the cluster and creates the node. Returns what starts it.
     pub(crate) fn carry_out(self) -> Result<NodeStart<'a>, Failure> {
-        let applicant = Applicant { line: self.line, address: &self.address, wants_files: true };
+        let machine = JoiningMachine::Persistent { hosts_vpn: !self.servers.is_empty() };
+        let machine = self.terms.records_traits().then_some(machine);
+        let applicant =
+            Applicant { line: self.line, address: &self.address, wants_files: true, machine };
         let write = |staging: &Staging, welcome: &Welcome| {
             self.write_files(staging, welcome.supplies.as_ref().ok_or_else(join::bad_answer)?)?;
-            write_admin_key(staging)?;
+            join::write_admin_key(&staging.path("keys"))?;
             staging.write("jeton.toml", 0o644, &self.settings.to_toml(self.layout))
         };
         join::add_member(&applicant, self.layout, &self.names(), write, retry_hint)?;
@@ -200,12 +198,12 @@ impl<'a> JoinPlan<'a> {
 }
 
 /// Asks the inviting node what an invitation gives. The invitation stays valid.
-pub(super) fn terms(line: &JoinLine) -> Result<InvitationTerms, Failure> {
+pub(crate) fn terms(line: &JoinLine) -> Result<InvitationTerms, Failure> {
     let terms = runtime()?.block_on(cluster::invitation_terms(line));
     terms.map_err(|error| join::explain(&error, NodeId::default()))
 }
 
-pub(super) fn public_url(terms: &InvitationTerms) -> Result<PublicUrl, Failure> {
+pub(crate) fn public_url(terms: &InvitationTerms) -> Result<PublicUrl, Failure> {
     let url = terms.settings.get(PUBLIC_URL).and_then(|url| url.as_str()?.trim().parse().ok());
     url.ok_or_else(join::bad_answer)
 }
@@ -232,15 +230,6 @@ pub(super) fn retry_hint(_: NodeId) -> String {
 pub(crate) fn is_joined(config: &Config) -> bool {
     let keys = Keyring::load(&config.keys.trusted);
     keys.is_ok_and(|keys| keys.iter().any(|(file, _)| is_own_key(file)))
-}
-
-pub(super) fn write_admin_key(staging: &Staging) -> Result<(), Failure> {
-    let key = SigningKey::from_seed(&Zeroizing::new(random::bytes()?));
-    let (trusted, signing) = (staging.path("keys/trusted"), staging.path("keys/signing"));
-    let pair = keyring::write_new(&trusted, &signing, KeyPurpose::Admin, &key, None)?;
-    let name = format!("{OWN_KEY_PREFIX}{}.pem", key.verifying_key().id());
-    let unwritable = Failure::cannot("rename", &pair.public, "check that the disk is not full");
-    durable::rename(&pair.public, &pair.public.with_file_name(name)).map_err(unwritable)
 }
 
 /// Rejects an existing node that is not the result of an earlier run with an invitation of the same

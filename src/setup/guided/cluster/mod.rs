@@ -30,9 +30,11 @@ mod tests;
 
 pub(crate) use following::FollowPlan;
 pub(crate) use inviting::{CLUSTER_PORT, invite};
-pub(crate) use joining::{JoinPlan, check_same_cluster, is_joined};
+pub(crate) use joining::{JoinPlan, check_same_cluster, is_joined, public_url, terms};
 pub(crate) use key_changes::KeyName;
 pub(crate) use local_servers::LocalServers;
-pub(crate) use rejoining::RejoinPlan;
+pub(crate) use node_settings::{NodeSettings, forget_local_proxy};
+pub(crate) use rejoining::{RejoinPlan, check_keys_are_from};
 pub(crate) use restored_pki::RestoredPki;
+pub(crate) use settings_file::listener_changes;
 pub(crate) use starting::{NodeStart, StartOutcome};

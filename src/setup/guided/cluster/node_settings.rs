@@ -31,8 +31,8 @@ const TO_COPY: [(&str, &str); 4] = [
 const BEHIND_PROXY: u16 = 8080;
 
 /// The settings of a new node, without those that [`Layout`] writes.
-pub(super) struct NodeSettings {
-    values: SettingValues,
+pub(crate) struct NodeSettings {
+    pub(crate) values: SettingValues,
     /// The files that the inviting node sends, and this node uses.
     pub(super) files: Vec<&'static NodeFile>,
     /// Whether a web server of this machine has the port of the links.
@@ -42,7 +42,7 @@ pub(super) struct NodeSettings {
 impl NodeSettings {
     /// Takes from `terms` only settings that name no file or command, and chooses each path itself.
     /// `own` has the settings of this machine. `is_taken` says whether another program listens at an address.
-    pub(super) fn new(
+    pub(crate) fn new(
         terms: &InvitationTerms,
         url: &PublicUrl,
         own: Vec<SettingChange>,
@@ -85,15 +85,12 @@ impl NodeSettings {
         url: &PublicUrl,
         is_taken: impl Fn(SocketAddr) -> bool,
     ) -> SocketAddr {
-        let theirs = self.values.get("public.listen").and_then(Value::as_str);
-        let theirs = theirs.and_then(|text| text.parse::<SocketAddr>().ok());
+        let theirs = public_listen(&self.values);
         let mut listen = new_node::listen(url);
         if let Some(theirs) = theirs.filter(|theirs| !theirs.ip().is_loopback()) {
             listen.set_port(theirs.port());
         }
-        if theirs.is_some_and(|theirs| is_behind_local_proxy(theirs, !self.has_tls(), url)) {
-            self.values.retain(|name, _| section_of(name) != "public");
-        }
+        forget_local_proxy(&mut self.values, url);
 
         if is_taken(listen) {
             listen = proxy::free_from(BEHIND_PROXY);
@@ -107,7 +104,7 @@ impl NodeSettings {
     }
 
     pub(super) fn has_tls(&self) -> bool {
-        self.values.get("public.plain_http") != Some(&Value::Bool(true))
+        !is_plain_http(&self.values)
     }
 
     fn set(&mut self, name: &str, value: impl Into<Value>) {
@@ -136,6 +133,22 @@ impl NodeSettings {
         }
         text + &layout.sections()
     }
+}
+
+/// Removes `[public]` from the settings of a node that is behind a proxy on its own machine.
+pub(crate) fn forget_local_proxy(values: &mut SettingValues, url: &PublicUrl) {
+    if public_listen(values).is_some_and(|at| is_behind_local_proxy(at, is_plain_http(values), url))
+    {
+        values.retain(|name, _| section_of(name) != "public");
+    }
+}
+
+fn public_listen(values: &SettingValues) -> Option<SocketAddr> {
+    values.get("public.listen")?.as_str()?.parse().ok()
+}
+
+fn is_plain_http(values: &SettingValues) -> bool {
+    values.get("public.plain_http") == Some(&Value::Bool(true))
 }
 
 #[cfg(test)]

@@ -43,11 +43,7 @@ impl<'a> RejoinPlan<'a> {
         (listen, address): (Option<SocketAddr>, Option<&str>),
     ) -> Result<Self, Failure> {
         check_ledger_place(&config.ledger.dir, layout)?;
-        let keyring = Keyring::load(&config.keys.trusted)?;
-        let for_links =
-            keyring.iter().filter(|(_, trusted)| trusted.purpose == KeyPurpose::Profile);
-        let keys = for_links.map(|(_, trusted)| trusted.key.sha256()).collect();
-        check_origin(config, &keys, &joining::terms(line)?)?;
+        check_keys_are_from(config, &joining::terms(line)?)?;
 
         let known = config.cluster.listener.as_ref();
         let new = choose_listener(known, line, (listen, address))?;
@@ -76,7 +72,12 @@ impl<'a> RejoinPlan<'a> {
         // The ledger is last, because a run that finds one takes the join for done.
         NodeStart::mark_unfinished(self.layout)?;
         self.edit.iter().try_for_each(SettingsEdit::write)?;
-        let applicant = Applicant { line: self.line, address: &self.address, wants_files: false };
+        let applicant = Applicant {
+            line: self.line,
+            address: &self.address,
+            wants_files: false,
+            machine: None,
+        };
         join::add_member(&applicant, self.layout, &["ledger"], |_, _| Ok(()), joining::retry_hint)?;
         Ok(NodeStart::new(self.layout, Config::load(Some(&self.layout.path("jeton.toml")))?))
     }
@@ -107,6 +108,13 @@ fn check_ledger_place(configured: &Path, layout: &Layout) -> Result<(), Failure>
         format!("{} is missing, and a join cannot create a ledger there", configured.display()),
         format!("set `ledger.dir` to {}, and run this again", usual.display()),
     ))
+}
+
+/// Checks that the trusted keys of `config` are those of the cluster with `terms`.
+pub(crate) fn check_keys_are_from(config: &Config, terms: &InvitationTerms) -> Result<(), Failure> {
+    let keyring = Keyring::load(&config.keys.trusted)?;
+    let for_links = keyring.iter().filter(|(_, trusted)| trusted.purpose == KeyPurpose::Profile);
+    check_origin(config, &for_links.map(|(_, trusted)| trusted.key.sha256()).collect(), terms)
 }
 
 /// Rejects the configuration of another installation, which trusts the link `keys`. The cluster has

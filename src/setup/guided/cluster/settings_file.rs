@@ -45,7 +45,7 @@ impl SettingsEdit {
         if let Some(fault) = faults.first() {
             return Err(by_hand(&fault.to_string()));
         }
-        if can_serve_links(&parse(&old).0) && !can_serve_links(&changed) {
+        if parse(&old).0.has_https() && !changed.has_https() {
             return Err(by_hand("this node would need `public.tls_cert` and `public.tls_key`"));
         }
         Ok(Self { file, old, new })
@@ -65,10 +65,6 @@ impl SettingsEdit {
     }
 }
 
-const fn can_serve_links(config: &Config) -> bool {
-    config.public.plain_http || config.acme.is_some() || config.public.tls_cert.is_some()
-}
-
 /// Restarts the packaged service. If it does not start, takes `edit` back, so that the links of this
 /// machine work again.
 pub(super) fn restart_service(edit: Option<&SettingsEdit>) -> Result<(), Failure> {
@@ -82,7 +78,7 @@ pub(super) fn restart_service(edit: Option<&SettingsEdit>) -> Result<(), Failure
 }
 
 /// Returns the settings of the cluster listener.
-pub(super) fn listener_changes(listener: &ClusterAddresses) -> [SettingChange; 2] {
+pub(crate) fn listener_changes(listener: &ClusterAddresses) -> [SettingChange; 2] {
     let ClusterAddresses { listen, address } = listener;
     [("cluster.address", address.to_string()), ("cluster.listen", listen.to_string())]
         .map(|(name, value)| (name.to_owned(), Some(value.into())))

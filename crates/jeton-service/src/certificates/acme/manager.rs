@@ -1,7 +1,7 @@
 //! Keeps the certificate current. A handshake never waits for this.
 //!
-//! Of the nodes that reach each other, the node with the lowest id begins the orders. That needs no
-//! majority: if two nodes order at once, the ACME server only issues one more certificate. An open
+//! Of the persistent nodes that reach each other, the one with the lowest id begins the orders. That
+//! needs no majority: if two nodes order at once, the ACME server only issues one more certificate. An open
 //! order stays with the node that began it. Let's Encrypt issues only five certificates a week for
 //! one host, so the nodes do not each order their own.
 
@@ -17,6 +17,7 @@ use jeton_core::os::clock::Clock;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::NodeId;
+use jeton_ledger::raft::PeerAddress;
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use tokio::sync::Notify;
@@ -180,6 +181,13 @@ impl Acme {
         }
     }
 
+    /// Takes the certificate from the persistent nodes, and never orders one.
+    pub(crate) async fn fetch(&self) {
+        if let Some((_, peers)) = &self.cluster {
+            self.exchange_with(&**peers, &peers.members(), ChallengeNews::Unchanged).await;
+        }
+    }
+
     /// Does everything that is due now.
     pub(super) async fn tick(&self) {
         let has_lowest_id = self.exchange(ChallengeNews::Unchanged).await;
@@ -280,21 +288,38 @@ impl Acme {
         Ok(())
     }
 
-    /// Exchanges news with the other nodes. Returns `true` if no node with a lower id answers.
+    /// Exchanges news with the other nodes. Returns `true` if no persistent node with a lower id
+    /// answers.
     async fn exchange(&self, challenge: ChallengeNews) -> bool {
         let Some((own, peers)) = &self.cluster else { return true };
         // A new node would order a second certificate, and no other node would answer its challenge.
-        let mut has_lowest_id = peers.knows_members();
-        let (nodes, own_news) = (peers.members(), self.news(challenge));
+        let knows_members = peers.knows_members();
+        let mut nodes = peers.members();
+        let lower: Vec<_> = nodes.iter().map(|node| node.node_id).filter(|id| id < own).collect();
+        // A load balancer may send the ACME server's challenge to an ephemeral node.
+        nodes.extend(peers.ephemeral_members());
+        let answered = self.exchange_with(&**peers, &nodes, challenge).await;
+        knows_members && !lower.iter().any(|id| answered.contains(id))
+    }
+
+    /// Exchanges news with `nodes`, and returns those that have answered.
+    async fn exchange_with(
+        &self,
+        peers: &dyn NodeCalls,
+        nodes: &[PeerAddress],
+        challenge: ChallengeNews,
+    ) -> Vec<NodeId> {
+        let own_news = self.news(challenge);
         let calls = nodes
             .iter()
             .map(|to| peers.call(to, NodeTopic::Acme, own_news.to_vec(), ANSWERED_WITHIN));
+        let mut answered = Vec::new();
         for (node, answer) in nodes.iter().zip(join_all(calls).await) {
             let Some(news) = answer.ok().and_then(|answer| self.decode(&answer)) else { continue };
             self.merge(news);
-            has_lowest_id &= *own < node.node_id;
+            answered.push(node.node_id);
         }
-        has_lowest_id
+        answered
     }
 
     fn news(&self, challenge: ChallengeNews) -> Zeroizing<Vec<u8>> {

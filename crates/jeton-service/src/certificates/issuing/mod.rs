@@ -24,6 +24,7 @@ mod probe;
 mod tests;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
@@ -81,6 +82,8 @@ pub struct Issuing {
     /// Recent certificates, so that a repeated request gets the same certificate.
     signed: DigestCache<Arc<str>>,
     crls: CrlCache,
+    /// Whether the last [`Self::check_signer`] has failed.
+    lacks_signer: AtomicBool,
 }
 
 impl Issuing {
@@ -92,6 +95,7 @@ impl Issuing {
             ledger,
             issuer: ArcSwapOption::empty(),
             curve: ArcSwap::default(),
+            lacks_signer: AtomicBool::new(false),
             peers,
             keys: DigestCache::with_lifetime(KEPT_MAX, KEPT),
             signed: DigestCache::with_lifetime(KEPT_MAX, KEPT),
@@ -114,10 +118,32 @@ impl Issuing {
     ///
     /// [`IssuingError::NoIssuer`], [`IssuingError::OtherAuthority`] or [`IssuingError::Peer`].
     pub async fn ready(&self, key_id: KeyId, authority: AuthorityId) -> Result<(), IssuingError> {
+        self.find_signer(IssuerNeeds { key_id: Some(key_id), authority: Some(authority) }).await
+    }
+
+    /// Checks that some node can sign with `authority`, if profiles need one, and keeps the result
+    /// for [`Self::lacks_signer`].
+    pub(crate) async fn check_signer(
+        &self,
+        authority: Option<AuthorityId>,
+    ) -> Result<(), IssuingError> {
+        let found = match authority {
+            Some(_) => self.find_signer(IssuerNeeds { key_id: None, authority }).await,
+            None => Ok(()),
+        };
+        self.lacks_signer.store(found.is_err(), Ordering::Relaxed);
+        found
+    }
+
+    /// Returns `true` if no node could sign at the last check. Only ephemeral nodes check.
+    pub(crate) fn lacks_signer(&self) -> bool {
+        self.lacks_signer.load(Ordering::Relaxed)
+    }
+
+    async fn find_signer(&self, needs: IssuerNeeds) -> Result<(), IssuingError> {
         if self.issuer.load().is_some() {
-            return self.own_issuer(Some(authority)).map(drop);
+            return self.own_issuer(needs.authority).map(drop);
         }
-        let needs = IssuerNeeds { key_id: Some(key_id), authority: Some(authority) };
         let answer = self.peers.ask(None, IssuingQuestion::Ready(needs)).await?;
         if answer.is_ready() { Ok(()) } else { Err(answer.into()) }
     }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures_util::future::OptionFuture;
 use hyper::StatusCode;
 use jeton_ledger::raft::MESSAGE_FORMATS;
 use jeton_ledger::{Membership, MembershipError};
@@ -11,6 +12,7 @@ use super::address::NodeAddress;
 use super::invite::{Invites, OpenInvite, Secret};
 use super::welcome::{JoinRefusal, JoinRequest, NodeSupplies, TermsRequest};
 use crate::net::connection_limit::Slot;
+use crate::peers::answers::NodeAnswers;
 use crate::peers::node_files::{FileContents, FileSources, InvitationTerms};
 
 /// Filters of logs depend on this name.
@@ -27,6 +29,7 @@ pub(super) struct Admission<'a> {
     pub(super) invites: &'a Invites,
     pub(super) membership: &'a dyn Membership,
     pub(super) files: Arc<FileSources>,
+    pub(super) service: Option<&'a dyn NodeAnswers>,
 }
 
 impl Admission<'_> {
@@ -60,12 +63,16 @@ impl Admission<'_> {
             }
         };
 
+        let traits = request.traits();
+        let voters = self.service.filter(|_| traits.is_ephemeral).map(NodeAnswers::voter_files);
+        let voters = OptionFuture::from(voters).await;
+
         // Adding a member again succeeds. The caller would get the key, and no list would show it.
         let members = self.membership.members().await.members;
         let added = if members.iter().any(|member| member.node_id == request.node_id) {
             Err(MembershipError::IsMember(request.node_id))
         } else {
-            self.membership.add_learner(request.node_id, address.to_string()).await
+            self.membership.admit(request.node_id, address.to_string(), traits).await
         };
         if let Err(error) = added {
             let is_unknown = matches!(error, MembershipError::OutcomeUnknown(_));
@@ -82,7 +89,7 @@ impl Admission<'_> {
         let JoinRequest { node_id, version, .. } = request;
         tracing::info!(target: LOG_TARGET, %node_id, %address, version, "a node joined");
         invite.sponsor.joined(node_id, &address);
-        Ok(files.map(|files| NodeSupplies { files, enclosures: invite.enclosures }))
+        Ok(files.map(|files| NodeSupplies { files, enclosures: invite.enclosures, voters }))
     }
 
     fn take_invitation(&self, secret: &str, slot: &Slot) -> Result<OpenInvite, Rejection> {

@@ -16,10 +16,13 @@ use rustls::{CertificateError, ClientConfig};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
+use super::shared_secret::ChannelBinding;
+
 /// A connection to an authenticated node.
 pub(super) struct PeerConnection {
     sender: SendRequest<Full<Bytes>>,
     host: String,
+    pub(super) binding: ChannelBinding,
 }
 
 /// A complete response.
@@ -70,12 +73,13 @@ impl PeerConnection {
             let stream = TcpStream::connect(address).await?;
             stream.set_nodelay(true)?;
             let stream = TlsConnector::from(tls).connect(server, stream).await?;
+            let binding = ChannelBinding::of(stream.get_ref().1)?;
             let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
             tokio::spawn(async move {
                 // The caller of `post` gets the error.
                 let _ = connection.await;
             });
-            Ok::<_, Box<dyn Error + Send + Sync>>(Self { sender, host: name })
+            Ok::<_, Box<dyn Error + Send + Sync>>(Self { sender, host: name, binding })
         };
         opened.await.map_err(|error| {
             let cause = error_chain(&*error);

@@ -52,7 +52,7 @@ impl fmt::Debug for OpenInvite {
     }
 }
 
-/// The operator who has made an invitation.
+/// The operator who has made an invitation, or the shared secret by which a node has asked for it.
 pub trait Sponsor: fmt::Debug + Send + Sync {
     /// Returns `true` if the operator's access was revoked since, which ends the invitation.
     fn is_revoked(&self) -> bool;

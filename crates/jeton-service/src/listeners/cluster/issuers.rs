@@ -82,7 +82,9 @@ impl Issuers {
     /// Returns the first node that says that it can sign, and meets these needs. The last issuer is
     /// asked first, so that a download does not cause a message to every node.
     async fn find(&self, needs: IssuerNeeds) -> Result<PeerAddress, IssuingError> {
-        let others = self.others();
+        // An ephemeral node could leave between the spend and the signature, which would waste a use.
+        let mut others = self.others();
+        others.retain(|node| !self.membership.traits(node.node_id).is_ephemeral);
         let last = self.last.lock().as_ref().map(|last| last.node.node_id);
         let (first, rest): (Vec<_>, Vec<_>) =
             others.iter().partition(|to| Some(to.node_id) == last);

@@ -27,7 +27,10 @@ use super::address::NodeAddress;
 use super::authority::AuthorityFingerprint;
 use super::connection::{CallFailure, ConnectError, PeerConnection};
 use super::invite::JoinLine;
-use super::welcome::{self, JoinRefusal, JoinRequest, TermsRequest, WELCOME_LEN_MAX, Welcome};
+use super::name;
+use super::welcome::{
+    self, JoinRefusal, JoinRequest, JoiningMachine, TermsRequest, WELCOME_LEN_MAX, Welcome,
+};
 use crate::peers::node_files::InvitationTerms;
 
 /// How long to wait for a connection.
@@ -92,14 +95,17 @@ pub async fn join(
     call(line, welcome::JOIN_PATH, &join_request(line, node_id, own, version)).await
 }
 
-/// Does what [`join`] does, and also asks for the files for profiles.
+/// Does what [`join`] does, and also asks for the files for profiles. Older nodes refuse a `machine`,
+/// so describe it only if the terms of the invitation say that the ledger records it.
 pub async fn join_with_files(
     line: &JoinLine,
     node_id: NodeId,
     own: &NodeAddress,
     version: &str,
+    machine: Option<JoiningMachine>,
 ) -> Result<Welcome, JoinError> {
-    let request = JoinRequest { wants_files: true, ..join_request(line, node_id, own, version) };
+    let request =
+        JoinRequest { wants_files: true, machine, ..join_request(line, node_id, own, version) };
     call(line, welcome::JOIN_PATH, &request).await
 }
 
@@ -120,6 +126,7 @@ fn join_request(line: &JoinLine, node_id: NodeId, own: &NodeAddress, version: &s
         version: version.to_owned(),
         format: MESSAGE_FORMAT,
         wants_files: false,
+        machine: None,
     }
 }
 
@@ -129,9 +136,9 @@ async fn call<T: DeserializeOwned>(
     request: &impl Serialize,
 ) -> Result<T, JoinError> {
     let address = &line.address;
-    let tls = Arc::new(client_config(line.fingerprint)?);
+    let tls = Arc::new(client_config(Some(line.fingerprint))?);
     // Any node of the cluster will do, so the verifier ignores the name.
-    let opening = PeerConnection::open(address.as_str(), "cluster.jeton".to_owned(), tls);
+    let opening = PeerConnection::open(address.as_str(), name::ANY_NODE.to_owned(), tls);
     let opened = timeout(CONNECT_TIME, opening).await.unwrap_or_else(|_| {
         let why = "the node does not accept a connection".to_owned();
         Err(ConnectError { why, is_other_node: false, is_other_cluster: false })
@@ -164,7 +171,11 @@ fn unreachable(address: &NodeAddress, error: ConnectError) -> JoinError {
     JoinError::Unreachable { address: address.clone(), why: error.why }
 }
 
-fn client_config(fingerprint: AuthorityFingerprint) -> Result<ClientConfig, rustls::Error> {
+/// Returns the TLS configuration of a caller without a certificate. Without a `fingerprint`, it accepts
+/// any node, and the caller must authenticate the connection in another way.
+pub(super) fn client_config(
+    fingerprint: Option<AuthorityFingerprint>,
+) -> Result<ClientConfig, rustls::Error> {
     let provider = Arc::new(aws_lc_rs::default_provider());
     let verifier = Arc::new(UnderAuthority { fingerprint, provider: Arc::clone(&provider) });
     let mut config = ClientConfig::builder_with_provider(provider)
@@ -180,7 +191,7 @@ fn client_config(fingerprint: AuthorityFingerprint) -> Result<ClientConfig, rust
 /// sends the authority's certificate after its own.
 #[derive(Debug)]
 struct UnderAuthority {
-    fingerprint: AuthorityFingerprint,
+    fingerprint: Option<AuthorityFingerprint>,
     provider: Arc<CryptoProvider>,
 }
 
@@ -193,8 +204,11 @@ impl ServerCertVerifier for UnderAuthority {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
+        let Some(fingerprint) = self.fingerprint else {
+            return Ok(ServerCertVerified::assertion());
+        };
         let is_named = |sent: &&CertificateDer<'_>| {
-            AuthorityFingerprint::from_certificate(sent) == self.fingerprint
+            AuthorityFingerprint::from_certificate(sent) == fingerprint
         };
         let authority = intermediates.iter().find(is_named);
         let authority = authority.ok_or(CertificateError::UnknownIssuer)?;
@@ -247,7 +261,8 @@ mod tests {
     fn the_authority_must_have_issued_the_certificate_of_the_node() {
         let now = UnixSeconds::new(1_790_000_000);
         let [authority, other] = [(); 2].map(|()| Authority::make([7; 16], now).unwrap());
-        let (fingerprint, provider) = (authority.fingerprint(), aws_lc_rs::default_provider());
+        let (fingerprint, provider) =
+            (Some(authority.fingerprint()), aws_lc_rs::default_provider());
         let verifier = UnderAuthority { fingerprint, provider: Arc::new(provider) };
         let is_trusted = |issuer: &Authority| {
             let issued = issuer.issue(NodeId(1), now).unwrap();

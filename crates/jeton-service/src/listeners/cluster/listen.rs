@@ -17,6 +17,7 @@ use std::time::Duration;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use jeton_core::token::UnixSeconds;
 use jeton_ledger::NodeId;
 use rustls::ServerConfig;
 use rustls::server::Acceptor;
@@ -27,9 +28,13 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::TlsStream;
 
+use super::authority::Authority;
 use super::callers::Callers;
-use super::listener::ClusterListener;
+use super::certificate::NodeCertificate;
+use super::greeter::Greeter;
+use super::listener::{ClusterListener, ListeningNode};
 use super::name;
+use super::shared_secret::ChannelBinding;
 use crate::net::connection_limit::{ConnectionLimit, Eviction, Slot};
 
 const LOG_TARGET: &str = "jeton::cluster::listen";
@@ -68,9 +73,12 @@ const PEEK_AGAIN: Duration = Duration::from_millis(20);
 /// How long to wait after an accept error, such as for lack of files.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
+/// How many callers a node that waits to join serves at a time.
+const WAITING_SLOTS: NonZeroUsize = NonZeroUsize::new(64).unwrap();
+
 /// What all connections share.
 struct Listener {
-    listener: Arc<ClusterListener>,
+    node: ListeningNode,
     tls: Arc<ServerConfig>,
     node_connections: Semaphore,
     callers: Callers,
@@ -92,11 +100,40 @@ pub async fn run(
     slots: NonZeroUsize,
     shutdown: impl Future<Output = ()>,
 ) -> io::Result<()> {
+    accept(socket, tls, ListeningNode::Member(listener), slots, shutdown).await
+}
+
+/// Answers greetings for a node that waits to join, until the future is dropped.
+///
+/// # Errors
+///
+/// Returns the system's error if the listener cannot be used.
+pub async fn run_waiting(
+    socket: TcpListener,
+    greeter: Greeter,
+    now: UnixSeconds,
+) -> io::Result<()> {
+    // TLS needs a certificate, although the sender of a greeting does not check it.
+    let authority = Authority::make([0; 16], now).map_err(io::Error::other)?;
+    let certificate = NodeCertificate::issue(Arc::new(authority), NodeId::default(), now);
+    let certificate = Arc::new(certificate.map_err(io::Error::other)?);
+    let tls = certificate.server_config().map_err(io::Error::other)?;
+    accept(socket, tls, ListeningNode::Waiting(greeter), WAITING_SLOTS, std::future::pending())
+        .await
+}
+
+async fn accept(
+    socket: TcpListener,
+    tls: ServerConfig,
+    node: ListeningNode,
+    slots: NonZeroUsize,
+    shutdown: impl Future<Output = ()>,
+) -> io::Result<()> {
     socket.set_nonblocking(true)?;
     let socket = tokio::net::TcpListener::from_std(socket)?;
     let (closing, closed) = watch::channel(false);
     let shared = Arc::new(Listener {
-        listener,
+        node,
         tls: Arc::new(tls),
         node_connections: Semaphore::new(NODE_CONNECTIONS_MAX),
         callers: Callers::new(),
@@ -190,6 +227,12 @@ impl Listener {
             return Err(io::ErrorKind::InvalidData.into());
         }
         let hello = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
+        // Members may still call the node that had this address. Hang up on them, because they would
+        // report the temporary certificate as that of another cluster.
+        let is_for_member = hello.client_hello().server_name() != Some(name::ANY_NODE);
+        if is_for_member && matches!(self.node, ListeningNode::Waiting(_)) {
+            return Err(io::ErrorKind::ConnectionRefused.into());
+        }
         slot.step_completed();
         let stream = hello.into_stream(Arc::clone(&self.tls)).await?;
         slot.step_completed();
@@ -199,14 +242,16 @@ impl Listener {
     /// Returns the node that the client certificate names.
     fn caller(&self, stream: &TlsStream<TcpStream>) -> Option<NodeId> {
         let leaf = stream.get_ref().1.peer_certificates()?.first()?;
-        name::node_of(leaf, self.listener.identity.ledger_id)
+        let ListeningNode::Member(member) = &self.node else { return None };
+        name::node_of(leaf, member.identity.ledger_id)
     }
 
     /// Serves the requests of one connection: one, if it is unauthenticated.
     async fn serve(&self, stream: TlsStream<TcpStream>, caller: Option<NodeId>, slot: Slot) {
+        let Ok(binding) = ChannelBinding::of(stream.get_ref().1) else { return };
         let slot = Arc::new(slot);
         let handler = service_fn(|request| {
-            Arc::clone(&self.listener).handle(request, caller, Arc::clone(&slot))
+            self.node.clone().handle(request, caller, binding, Arc::clone(&slot))
         });
         let mut http = http1::Builder::new();
         http.timer(TokioTimer::new());

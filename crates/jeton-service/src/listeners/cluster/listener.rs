@@ -1,5 +1,6 @@
 //! The requests at the cluster listener: `POST /raft`, `/issuing` and the path of each
-//! [`NodeTopic`] from nodes with a certificate, and `POST /invitation` and `/join` from invited nodes.
+//! [`NodeTopic`] from nodes with a certificate, `POST /greeting` from nodes with the shared secret,
+//! and `POST /invitation` and `/join` from invited nodes.
 //!
 //! The listener only authenticates the sender of a message. The ledger knows who is a member.
 //! So a removed node can still connect, and its requests are refused. One that lies can stop any node
@@ -27,13 +28,17 @@ use tokio::time::timeout;
 
 use super::admission::{Admission, Rejection};
 use super::authority::Authority;
+use super::greeter::Greeter;
+use super::greeting::GREETING_PATH;
 use super::invite::Invites;
+use super::shared_secret::ChannelBinding;
 use super::welcome::{self, NodeSupplies, TrustedKeyFile, Welcome};
 use crate::certificates::acme::Acme;
 use crate::certificates::issuing::IssuingPeers;
 use crate::net::connection_limit::Slot;
-use crate::peers::calls::{NodeAnswers, NodeTopic};
-use crate::peers::node_files::{FileSources, InvitationTerms};
+use crate::peers::answers::NodeAnswers;
+use crate::peers::calls::NodeTopic;
+use crate::peers::node_files::{FileSources, InvitationTerms, InvitingCluster};
 use crate::sign_in::SignIn;
 
 /// The path to which nodes send messages.
@@ -97,6 +102,8 @@ pub struct ClusterListener {
     pub answers: Option<Arc<dyn NodeAnswers>>,
     /// The open invitations of this node.
     pub invites: Arc<Invites>,
+    /// Invites the nodes that know the shared secret, if there is one.
+    pub greeter: Option<Greeter>,
     /// The authority of all members.
     pub authority: Arc<Authority>,
     /// The URL at which users reach the nodes.
@@ -107,19 +114,46 @@ pub struct ClusterListener {
     pub files: Box<dyn Fn() -> Arc<FileSources> + Send + Sync>,
 }
 
-impl ClusterListener {
+/// The node behind a cluster listener.
+#[derive(Clone)]
+pub(super) enum ListeningNode {
+    Member(Arc<ClusterListener>),
+    /// It waits to join, and answers only greetings.
+    Waiting(Greeter),
+}
+
+impl ListeningNode {
     /// Handles a request. `caller` is the authenticated node, if any.
     pub(super) async fn handle(
+        self,
+        request: Request<Incoming>,
+        caller: Option<NodeId>,
+        binding: ChannelBinding,
+        slot: Arc<Slot>,
+    ) -> Result<Response<ResponseBody>, Infallible> {
+        let is_greeting = request.method() == Method::POST && request.uri().path() == GREETING_PATH;
+        let response = match (self, is_greeting) {
+            (Self::Member(member), true) => greet(member.greeter.clone(), request, binding).await,
+            (Self::Member(member), false) => member.handle(request, caller, slot).await,
+            (Self::Waiting(greeter), true) => greet(Some(greeter), request, binding).await,
+            (Self::Waiting(_), false) => Err(StatusCode::SERVICE_UNAVAILABLE),
+        };
+        Ok(response.unwrap_or_else(empty))
+    }
+}
+
+impl ClusterListener {
+    async fn handle(
         self: Arc<Self>,
         request: Request<Incoming>,
         caller: Option<NodeId>,
         slot: Arc<Slot>,
-    ) -> Result<Response<ResponseBody>, Infallible> {
+    ) -> Handled {
         let path = request.uri().path();
         if let Some(topic) = NodeTopic::at(path).filter(|_| request.method() == Method::POST) {
-            return Ok(self.answer_member(caller, topic, request).await.unwrap_or_else(empty));
+            return self.answer_member(caller, topic, request).await;
         }
-        let response = match (request.method(), path, caller) {
+        match (request.method(), path, caller) {
             (&Method::POST, MESSAGE_PATH, Some(caller)) => self.receive(caller, request).await,
             (&Method::POST, ISSUING_PATH, Some(caller)) => self.answer(caller, request).await,
             // Answered without reading the body.
@@ -127,8 +161,7 @@ impl ClusterListener {
             (&Method::POST, welcome::TERMS_PATH, _) => self.show_terms(request, slot).await,
             (&Method::POST, welcome::JOIN_PATH, _) => self.join(request, slot).await,
             _ => Err(StatusCode::NOT_FOUND),
-        };
-        Ok(response.unwrap_or_else(empty))
+        }
     }
 
     /// Passes a message to the ledger. A message that was received completely is carried out even
@@ -192,7 +225,13 @@ impl ClusterListener {
             let terms = self.admission().terms(&body, &slot)?;
             let keys =
                 (self.trusted)().iter().filter_map(TrustedKeyFile::sha256_for_links).collect();
-            Ok(InvitationTerms { keys, ..terms })
+            let members = self.membership.members_known_here().members;
+            let cluster = Some(InvitingCluster {
+                ledger_id: self.identity.ledger_id,
+                members: members.iter().map(|member| member.node_id).collect(),
+                records_traits: self.membership.records_traits(),
+            });
+            Ok(InvitationTerms { keys, cluster, ..terms })
         });
         respond(terms.await)
     }
@@ -208,7 +247,12 @@ impl ClusterListener {
     }
 
     fn admission(&self) -> Admission<'_> {
-        Admission { invites: &self.invites, membership: &*self.membership, files: (self.files)() }
+        Admission {
+            invites: &self.invites,
+            membership: &*self.membership,
+            files: (self.files)(),
+            service: self.answers.as_deref(),
+        }
     }
 
     fn welcome(&self, supplies: Option<NodeSupplies>) -> Welcome {
@@ -225,6 +269,18 @@ impl ClusterListener {
             supplies,
         }
     }
+}
+
+/// Answers a greeting. A node without a shared secret answers as if the caller's secret were wrong.
+async fn greet(
+    greeter: Option<Greeter>,
+    request: Request<Incoming>,
+    binding: ChannelBinding,
+) -> Handled {
+    let body = read(request.into_body(), welcome::REQUEST_LEN_MAX, JOIN_REQUEST_TIME).await?;
+    let reply = tokio::task::spawn_blocking(move || greeter?.reply(&body, binding)).await;
+    let reply = reply.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
+    json(StatusCode::OK, &reply.ok_or(StatusCode::FORBIDDEN)?)
 }
 
 /// Returns the response to an invited node.

@@ -17,3 +17,6 @@ pub(super) fn node_of(certificate: &CertificateDer<'_>, ledger_id: [u8; 16]) -> 
     let node_id = name.split('.').next()?.parse().ok()?;
     (name == of(node_id, ledger_id)).then_some(node_id)
 }
+
+/// The server name of a caller that wants to join, and accepts any node of the cluster.
+pub(super) const ANY_NODE: &str = "cluster.jeton";

@@ -21,11 +21,25 @@ pub(crate) struct OtherNodes {
     pub(crate) membership: Arc<dyn Membership>,
 }
 
+impl OtherNodes {
+    /// Returns the other members that are ephemeral, or else those that are persistent.
+    fn others(&self, are_ephemeral: bool) -> Vec<PeerAddress> {
+        let members = self.membership.members_known_here().members.into_iter();
+        members
+            .filter(|member| member.node_id != self.own)
+            .filter(|member| member.traits.is_ephemeral == are_ephemeral)
+            .map(|member| PeerAddress { node_id: member.node_id, address: member.address })
+            .collect()
+    }
+}
+
 impl NodeCalls for OtherNodes {
     fn members(&self) -> Vec<PeerAddress> {
-        let members = self.membership.members_known_here().members.into_iter();
-        let others = members.filter(|member| member.node_id != self.own);
-        others.map(|one| PeerAddress { node_id: one.node_id, address: one.address }).collect()
+        self.others(false)
+    }
+
+    fn ephemeral_members(&self) -> Vec<PeerAddress> {
+        self.others(true)
     }
 
     fn knows_members(&self) -> bool {

@@ -16,8 +16,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use hyper::StatusCode;
-use jeton_ledger::NodeId;
 use jeton_ledger::raft::{MESSAGE_LEN_MAX, PeerAddress, Reply, Transport, TransportError};
+use jeton_ledger::{MemberStatus, NodeId};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::sync::oneshot;
@@ -46,6 +46,10 @@ const OPEN_TIME: Duration = Duration::from_secs(3);
 /// How late an answer may be for its connection to be kept.
 const LATE: Duration = Duration::from_secs(1);
 
+/// How long a node that was never reached may be silent without a warning. The cluster admits a node
+/// a moment before that node opens its listener.
+const STARTING_TIME: Duration = Duration::from_secs(3);
+
 /// Sends messages to the other nodes of a ledger.
 pub struct PeerNetwork {
     ledger_id: [u8; 16],
@@ -54,9 +58,9 @@ pub struct PeerNetwork {
 }
 
 /// The idle connections to one node.
-#[derive(Default)]
 struct Pool {
     address: String,
+    created: Instant,
     idle: Mutex<Vec<Idle>>,
     /// The node has been reached at this address.
     is_reached: AtomicBool,
@@ -83,6 +87,11 @@ impl PeerNetwork {
         })
     }
 
+    /// Closes the connections to all nodes but `members`, and forgets those nodes.
+    pub(crate) fn keep_only(&self, members: &[MemberStatus]) {
+        self.pools.lock().retain(|id, _| members.iter().any(|member| member.node_id == *id));
+    }
+
     /// Sends a message and returns the answer. Logs when a node stops answering, and when it
     /// answers again.
     pub(super) async fn ask(
@@ -93,7 +102,11 @@ impl PeerNetwork {
         within: Duration,
     ) -> Result<Vec<u8>, TransportError> {
         let pool = self.pool(to);
+        let may_be_starting = pool.may_be_starting();
         let answered = self.exchange(&pool, to, (path, message), within).await.and_then(body);
+        if may_be_starting {
+            return answered;
+        }
         let was_silent = pool.is_silent.swap(answered.is_err(), Ordering::Relaxed);
         match &answered {
             Ok(_) if was_silent => {
@@ -179,7 +192,7 @@ impl PeerNetwork {
         if let Some(pool) = known {
             return Arc::clone(pool);
         }
-        let pool = Arc::new(Pool { address: to.address.clone(), ..Pool::default() });
+        let pool = Arc::new(Pool::new(to.address.clone()));
         pools.insert(to.node_id, Arc::clone(&pool));
         pool
     }
@@ -197,6 +210,20 @@ fn not_accepted(address: &str) -> String {
 }
 
 impl Pool {
+    fn new(address: String) -> Self {
+        Self {
+            address,
+            created: Instant::now(),
+            idle: Mutex::default(),
+            is_reached: false.into(),
+            is_silent: false.into(),
+        }
+    }
+
+    fn may_be_starting(&self) -> bool {
+        !self.is_reached.load(Ordering::Relaxed) && self.created.elapsed() < STARTING_TIME
+    }
+
     /// Hides why no connection was opened to an address where the node has never been reached. A
     /// new node names its own address, and could otherwise learn from the alarms of this node which
     /// ports of other machines are open. The log has the cause.
@@ -211,7 +238,7 @@ impl Pool {
             if is_other_node || self.is_reached.load(Ordering::Relaxed) {
                 return why;
             }
-            if !self.is_silent.load(Ordering::Relaxed) {
+            if !self.is_silent.load(Ordering::Relaxed) && !self.may_be_starting() {
                 tracing::warn!(
                     target: LOG_TARGET,
                     address = self.address, why, "cannot connect to a node"

@@ -167,6 +167,7 @@ impl TestNode {
         let (echo, members) = (Arc::new(Echo::default()), Arc::new(Members::default()));
         let invites = Arc::new(Invites::default());
         let listener = Arc::new(ClusterListener {
+            greeter: None,
             acme: None,
             sign_in: None,
             answers: None,
@@ -456,12 +457,15 @@ async fn the_key_of_the_ca_travels_only_in_the_join_that_redeems_its_invitation(
     assert!(!invitation_terms(&plain).await.unwrap().has_ca_key);
     assert!(node.members.added.lock().unwrap().is_empty());
 
-    assert_eq!(ca_key(join_with_files(&plain, NodeId(2), &address, "1").await.unwrap()), None);
-    let key = ca_key(join_with_files(&signer, NodeId(3), &address, "1").await.unwrap());
+    assert_eq!(
+        ca_key(join_with_files(&plain, NodeId(2), &address, "1", None).await.unwrap()),
+        None
+    );
+    let key = ca_key(join_with_files(&signer, NodeId(3), &address, "1", None).await.unwrap());
     assert_eq!(key, with_ca_key().ca_key);
 
     for id in [3, 4] {
-        let again = join_with_files(&signer, NodeId(id), &address, "1").await;
+        let again = join_with_files(&signer, NodeId(id), &address, "1", None).await;
         assert!(matches!(again, Err(JoinError::Refused { .. })), "{again:?}");
     }
     assert!(matches!(invitation_terms(&signer).await, Err(JoinError::Refused { .. })));

@@ -4,13 +4,13 @@ use std::fmt;
 
 use jeton_core::keyring;
 use jeton_core::token::KeyPurpose;
-use jeton_ledger::NodeId;
+use jeton_ledger::{MemberTraits, NodeId};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use crate::peers::node_files::{Enclosures, FileContents};
+use crate::peers::node_files::{Enclosures, FileContents, VoterFiles};
 
-/// The two paths for callers without a certificate.
+/// The paths for callers with an invitation.
 pub(super) const JOIN_PATH: &str = "/join";
 pub(super) const TERMS_PATH: &str = "/invitation";
 
@@ -44,6 +44,32 @@ pub struct JoinRequest {
     /// Whether it wants the files for profiles, too. jeton 0.3.0 refuses a request with this field.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_files: bool,
+    /// What the new node knows about its machine. jeton 0.5.0 refuses a request with this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub machine: Option<JoiningMachine>,
+}
+
+/// The kind of machine that a new node runs on.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum JoiningMachine {
+    /// It keeps nothing, and hosts no VPN server.
+    Ephemeral,
+    /// It keeps its ledger.
+    Persistent { hosts_vpn: bool },
+}
+
+impl JoinRequest {
+    /// Returns what the ledger records about the new node.
+    pub(super) const fn traits(&self) -> MemberTraits {
+        match self.machine {
+            Some(JoiningMachine::Ephemeral) => MemberTraits::EPHEMERAL,
+            Some(JoiningMachine::Persistent { hosts_vpn }) => {
+                MemberTraits { is_ephemeral: false, hosts_vpn }
+            }
+            None => MemberTraits::UNKNOWN,
+        }
+    }
 }
 
 /// What a new member needs, including the key of the cluster's authority.
@@ -75,6 +101,9 @@ pub struct Welcome {
 pub struct NodeSupplies {
     pub files: FileContents,
     pub enclosures: Enclosures,
+    /// For an ephemeral node, which follows the voters where most of them differ from the inviting node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub voters: Option<VoterFiles>,
 }
 
 /// A public key that nodes trust.

@@ -158,7 +158,11 @@ impl PublicListener {
         if !self.redeemer.keys.keyring().has(KeyPurpose::Profile) {
             return Err("no key for profiles is trusted".to_owned());
         }
-        self.ledger.status().ready.map_err(|why| why.in_public())
+        self.ledger.status().ready.map_err(|why| why.in_public())?;
+        if self.redeemer.issuing.lacks_signer() {
+            return Err("no node that can sign certificates answers".to_owned());
+        }
+        Ok(())
     }
 
     /// Returns the address that a request came from.

@@ -127,6 +127,7 @@ fn refusal_notice(refusal: &Refusal, language: Language, now: UnixSeconds) -> No
         Refusal::LedgerUnavailable(_)
         | Refusal::LedgerOverloaded
         | Refusal::CannotConnect(_)
+        | Refusal::KeyMissing(_)
         | Refusal::NoIssuer(_)
         | Refusal::ProfileUnreadable(_) => notice("shortly", "shortly-text").unspent().try_again(),
         Refusal::OutcomeUnknown(_) | Refusal::NotIssued(_) => {

@@ -233,9 +233,10 @@ fn redemption_row(refusal: &Refusal) -> RefusalRow {
             let text = "profile not available, ask your administrator";
             row(StatusCode::NOT_FOUND, text, Severity::Warn, reason)
         }
-        Refusal::ProfileUnreadable(_) | Refusal::NoIssuer(_) | Refusal::LedgerUnavailable(_) => {
-            try_again(Severity::Error, reason, LEDGER_RETRY_S)
-        }
+        Refusal::ProfileUnreadable(_)
+        | Refusal::KeyMissing(_)
+        | Refusal::NoIssuer(_)
+        | Refusal::LedgerUnavailable(_) => try_again(Severity::Error, reason, LEDGER_RETRY_S),
         Refusal::CannotConnect(_) => {
             let text = "the VPN server would not accept this profile; tell your administrator, and \
                         try again later, nothing was used up";
@@ -319,6 +320,7 @@ mod tests {
             (Refusal::ProfileUnreadable(unreadable), 503, "nothing was used up"),
             (Refusal::CannotConnect(String::new()), 503, "nothing was used up"),
             (Refusal::NotSigned, 400, "signs no certificate requests"),
+            (Refusal::KeyMissing("01020304".parse().unwrap()), 503, "nothing was used up"),
             (Refusal::NoIssuer(IssuingError::NoIssuer), 503, "nothing was used up"),
             (Refusal::UsedUp, 410, "used up"),
             (Refusal::DeviceLimit, 409, "limit of devices"),

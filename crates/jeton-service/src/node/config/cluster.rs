@@ -2,24 +2,46 @@
 
 use std::net::SocketAddr;
 use std::num::NonZeroU32;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use jeton_ledger::autopilot::VoterCount;
 use jeton_ledger::raft::ElectionTimeout;
 
 use super::document::Settings;
-use super::error::Origin;
-use super::setting::Switchable;
+use super::error::{ConfigFault, Origin};
+use super::setting::{FromSetting, Raw, Switchable, list};
 use crate::listeners::cluster::NodeAddress;
 
 /// The default of `max_staleness_s`.
 const MAX_STALENESS: Duration = Duration::from_secs(10);
+
+/// The maximum number of names in `peers`, and of the addresses that are used for one name.
+pub const PEERS_MAX: usize = 64;
+
+/// The settings that an ephemeral node refuses, because it keeps no files and hosts no VPN server.
+const NOT_EPHEMERAL: [&str; 8] = [
+    "gate.crl",
+    "gate.rules",
+    "gate.status",
+    "ledger.dir",
+    "openvpn.config",
+    "openvpn.management",
+    "openvpn.pki",
+    "openvpn.revoke_in_pki",
+];
 
 /// `[cluster]`: how this node takes part in a cluster.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct ClusterConfig {
     /// The cluster listener; `None` if it is off.
     pub listener: Option<ClusterAddresses>,
+    /// The file with the secrets by which nodes admit each other.
+    pub secret_file: Option<PathBuf>,
+    /// The nodes through which this one joins if it has no ledger.
+    pub peers: Vec<NodeAddress>,
+    /// Whether this is a download node that keeps nothing.
+    pub is_ephemeral: bool,
     /// How long this node keeps delivering profiles without hearing from a majority (`<=`).
     pub max_staleness: Duration,
     /// How long a candidate waits for votes.
@@ -39,6 +61,10 @@ pub struct ClusterAddresses {
 
 impl ClusterConfig {
     pub(super) fn read(settings: &mut Settings<'_>) -> Self {
+        let peers_origin = settings.origin("cluster.peers");
+        let PeerList(peers) = settings.take("cluster.peers").unwrap_or_default();
+        let secret_file = settings.take_path("cluster.secret_file");
+        let is_ephemeral = read_ephemeral(settings, &peers);
         let origin = settings.origin("cluster.listen");
         let Switchable(listen) = settings.take("cluster.listen").unwrap_or(Switchable(None));
         let has_address = settings.origin("cluster.address") != Origin::Nowhere;
@@ -53,16 +79,63 @@ impl ClusterConfig {
                 "`cluster.address` is missing: set the HOST:PORT that other nodes connect to";
             settings.fault("cluster.address", origin, what);
         }
+        for (key, is_set) in
+            [("cluster.secret_file", secret_file.is_some()), ("cluster.listen", listen.is_some())]
+        {
+            if !peers.is_empty() && !is_set {
+                settings.fault(key, peers_origin.clone(), format!("`cluster.peers` needs `{key}`"));
+            }
+        }
         let staleness = settings.take::<NonZeroU32>("cluster.max_staleness_s");
         let staleness = staleness.map(|seconds| Duration::from_secs(seconds.get().into()));
         let election_timeout = settings.take("cluster.election_timeout_ms").unwrap_or_default();
         let voters = settings.take("cluster.voters");
         Self {
             listener,
+            secret_file,
+            peers,
+            is_ephemeral,
             max_staleness: staleness.unwrap_or(MAX_STALENESS),
             election_timeout,
             voters,
         }
+    }
+}
+
+fn read_ephemeral(settings: &mut Settings<'_>, peers: &[NodeAddress]) -> bool {
+    let origin = settings.origin("cluster.ephemeral");
+    if settings.take("cluster.ephemeral") != Some(true) {
+        return false;
+    }
+    if peers.is_empty() {
+        settings.fault("cluster.ephemeral", origin, "`cluster.ephemeral` needs `cluster.peers`");
+    }
+    true
+}
+
+/// Returns a fault for each local setting that an ephemeral node refuses.
+pub(super) fn refused_by_ephemeral(settings: &Settings<'_>) -> Vec<ConfigFault> {
+    let faults = NOT_EPHEMERAL.map(|key| ConfigFault {
+        key: Some(key.to_owned()),
+        origin: settings.origin(key),
+        what: format!("`{key}` contradicts `cluster.ephemeral`: that node keeps nothing, and hosts no VPN server"),
+    });
+    faults.into_iter().filter(|fault| fault.origin != Origin::Nowhere).collect()
+}
+
+#[derive(Default)]
+struct PeerList(Vec<NodeAddress>);
+
+impl FromSetting for PeerList {
+    fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
+        let texts = list(raw, "node1.example.com:7443")?;
+        if texts.len() > PEERS_MAX {
+            return Err(format!("must have at most {PEERS_MAX} addresses"));
+        }
+        let peers = texts
+            .iter()
+            .map(|text| text.parse().map_err(|why| format!("contains \"{text}\": {why}")));
+        peers.collect::<Result<_, _>>().map(Self)
     }
 }
 

@@ -119,7 +119,7 @@ impl<'a> Settings<'a> {
     }
 
     /// Returns where `key` is set. Call this before [`Settings::take`].
-    pub(super) fn origin(&self, key: &'static str) -> Origin {
+    pub(super) fn origin(&self, key: &str) -> Origin {
         let name = variable(key);
         if self.environment.get(&name).is_some() {
             return Origin::Environment(name);

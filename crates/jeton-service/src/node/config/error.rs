@@ -29,6 +29,9 @@ pub enum ConfigError {
         /// The place where they can.
         source: OpenToOthers,
     },
+    /// The settings are incomplete, because the cluster of an ephemeral node supplies the rest.
+    #[error("this node is ephemeral, so it can only serve links")]
+    Ephemeral,
     /// At least one setting is wrong or unknown.
     #[error("{}", first_of(name, faults))]
     Faults {
@@ -45,7 +48,7 @@ impl ConfigError {
         match self {
             Self::NotFound => true,
             Self::Io { source, .. } => source.kind() == io::ErrorKind::NotFound,
-            Self::OpenToOthers { .. } | Self::Faults { .. } => false,
+            Self::OpenToOthers { .. } | Self::Ephemeral | Self::Faults { .. } => false,
         }
     }
 }
@@ -65,6 +68,7 @@ impl From<ConfigError> for Failure {
                 "check its content first, then keep it below directories that only root and its owner can \
                  change. The file of another user must also be named with --config FILE"
             }
+            ConfigError::Ephemeral => "run this on a persistent node",
             ConfigError::Faults { .. } => "`jeton config check` lists every problem",
         };
         Self::new(&error, hint)

@@ -17,6 +17,7 @@ mod for_other_nodes;
 #[doc(hidden)]
 pub mod fuzzing;
 mod limits;
+mod local;
 mod log;
 mod mail;
 mod openvpn;
@@ -49,15 +50,17 @@ use crate::texts::share::ShareConfig;
 use document::Settings;
 use setting::{HostNames, Switchable};
 
-pub use cluster::{ClusterAddresses, ClusterConfig};
+pub use cluster::{ClusterAddresses, ClusterConfig, PEERS_MAX};
 pub use document::Environment;
 pub use editing::{with_setting, with_value, without_setting};
 pub use error::{ConfigError, ConfigFault, Origin};
 pub use for_other_nodes::is_behind_local_proxy;
 pub use limits::Limits;
+pub use local::LocalSettings;
 pub use log::{LogConfig, LogFormat, LogLevel};
 pub use openvpn::OpenVpnConfig;
 pub use profiles::{ControlKey, ProfilesConfig};
+pub use signing_dir::{Keys, NODE_KEY_DIR};
 
 /// Every key with its default and a comment, as `jeton config example` prints it.
 pub const EXAMPLE: &str = include_str!("example.toml");
@@ -153,15 +156,6 @@ pub struct Admin {
     pub signing_key: Option<PathBuf>,
 }
 
-/// `[keys]`: the directories of the keys.
-#[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Keys {
-    /// The public keys that this node trusts, `PURPOSE/ID.pem`.
-    pub trusted: PathBuf,
-    /// The private keys, `PURPOSE-ID.pem`, on machines that sign.
-    pub signing: Option<PathBuf>,
-}
-
 /// `[ledger]`: the ledger.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct LedgerConfig {
@@ -190,6 +184,11 @@ impl Config {
     pub fn mailer(&self, public_url: &PublicUrl) -> Result<Mailer, Failure> {
         let mail = self.mail.as_ref().ok_or_else(|| self.missing("mail.host"))?;
         Mailer::open(mail, self.share.open()?, public_url.host())
+    }
+
+    /// Returns `true` if the settings say where the HTTPS certificate comes from, or that a proxy has it.
+    pub const fn has_https(&self) -> bool {
+        self.public.plain_http || self.acme.is_some() || self.public.tls_cert.is_some()
     }
 
     /// Returns the file of the certificate that the public listener presents, if it has TLS.
@@ -292,6 +291,9 @@ impl Config {
         let is_named = explicit.is_some() || environment.get("JETON_CONFIG").is_some();
         if let Some(file) = &config.file {
             config.check_writers(file, is_named || file.is_absolute())?;
+        }
+        if config.cluster.is_ephemeral && !config.cluster.peers.is_empty() {
+            return Err(ConfigError::Ephemeral);
         }
         if faults.is_empty() {
             return Ok(config);
@@ -444,17 +446,6 @@ impl Admin {
     }
 }
 
-impl Keys {
-    fn read(settings: &mut Settings<'_>) -> Self {
-        Self {
-            trusted: settings
-                .take_path("keys.trusted")
-                .unwrap_or_else(|| settings.resolve("keys/trusted")),
-            signing: settings.take_path("keys.signing"),
-        }
-    }
-}
-
 impl LedgerConfig {
     fn read(settings: &mut Settings<'_>) -> Self {
         Self { dir: settings.take_path("ledger.dir").unwrap_or_else(|| settings.resolve("ledger")) }
@@ -476,8 +467,9 @@ fn find(
     // counts as "exists".
     let exists = |place: &Path| place.try_exists().unwrap_or(true);
     let found = PLACES.map(PathBuf::from).into_iter().find(|place| exists(place));
-    // Serving and minting both need this setting.
-    if found.is_none() && environment.get("JETON_PUBLIC_URL").is_none() {
+    // Serving and minting both need the public URL, unless the cluster supplies it.
+    let essential = ["JETON_PUBLIC_URL", "JETON_CLUSTER_PEERS", "JETON_CLUSTER_EPHEMERAL"];
+    if found.is_none() && essential.iter().all(|name| environment.get(name).is_none()) {
         return Err(ConfigError::NotFound);
     }
     Ok(found)

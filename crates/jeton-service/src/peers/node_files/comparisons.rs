@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use arc_swap::ArcSwap;
 use jeton_ledger::NodeId;
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use super::digests::NodeDigests;
 use super::sources::FileSources;
@@ -21,4 +21,8 @@ pub(crate) struct Comparisons {
     pub(crate) known: Mutex<KnownDigests>,
     /// Starts the next comparison early, because a node has a renewed HTTPS certificate.
     pub(crate) renewal_seen: Notify,
+    /// Sends this node's digests to the others at once, because it has reloaded.
+    pub(crate) reloaded: Notify,
+    /// The digests of each voter, or `None` for a voter that does not answer.
+    pub(crate) voters: watch::Sender<Vec<Option<NodeDigests>>>,
 }

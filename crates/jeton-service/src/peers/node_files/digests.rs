@@ -17,7 +17,7 @@ pub type SettingValues = BTreeMap<String, Value>;
 const SOURCE: &str = "profiles.source";
 
 /// What a node has of the things that all nodes share. It holds no secret.
-#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(default)]
 pub struct NodeDigests {
     /// The SHA-256 of each trusted key for links.
@@ -40,7 +40,7 @@ pub struct NodeDigests {
     pub changed_at: u64,
 }
 
-#[derive(Clone, Debug, Deserialize, Serialize)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct FileDigest {
     /// Where the node has the file.
     pub path: String,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use jeton_ledger::NodeId;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -15,7 +16,7 @@ pub const COMPARISON_PATH: &str = "/nodes/v1/comparison";
 pub const RELOAD_PATH: &str = "/nodes/v1/reload";
 
 /// The bytes of a file, in base64.
-#[derive(Deserialize, Serialize)]
+#[derive(Clone, Deserialize, Eq, PartialEq, Serialize)]
 pub struct FileContent(Zeroizing<String>);
 
 /// Files, by the settings that name them.
@@ -63,6 +64,24 @@ pub struct InvitationTerms {
     /// The SHA-256 of each trusted key for links, by which a restored node recognizes its cluster.
     /// jeton 0.4.0 sends none.
     pub keys: BTreeSet<String>,
+    /// jeton 0.5.0 sends none.
+    pub cluster: Option<InvitingCluster>,
+}
+
+/// The cluster of an inviting node.
+#[derive(Debug, Deserialize, Serialize)]
+pub struct InvitingCluster {
+    pub ledger_id: [u8; 16],
+    pub members: BTreeSet<NodeId>,
+    /// Whether the ledger can record that a node is ephemeral, or hosts no VPN server.
+    pub records_traits: bool,
+}
+
+impl InvitationTerms {
+    /// Returns `true` if the request to join may describe the machine of the new node.
+    pub fn records_traits(&self) -> bool {
+        self.cluster.as_ref().is_some_and(|cluster| cluster.records_traits)
+    }
 }
 
 /// What a node passes on to another member.

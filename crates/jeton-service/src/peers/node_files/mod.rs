@@ -8,6 +8,7 @@
 //! sources             where this node has them
 //! comparisons         what the service knows of the other nodes
 //! messages            what a new node and a member get
+//! majority            what most voters have, which ephemeral nodes follow
 //! ```
 //!
 //! The service sends only files of the catalog. Neither the key of the CA nor a key that mints is
@@ -17,6 +18,7 @@ mod catalog;
 mod comparisons;
 mod digests;
 mod https_certificate;
+mod majority;
 mod messages;
 mod settings;
 mod sources;
@@ -26,9 +28,11 @@ pub(crate) use comparisons::{Comparisons, KnownDigests};
 pub use digests::{
     CertificateDigest, CertificateSigner, Difference, FileDigest, NodeDigests, SettingValues,
 };
+pub(crate) use majority::keys_of_majority;
+pub use majority::{SharedItems, VoterFiles};
 pub use messages::{
     COMPARISON_PATH, Enclosures, FileContent, FileContents, INVITATION_PATH, InvitationTerms,
-    MemberFiles, NodeComparison, OfferedCertificate, RELOAD_PATH, ReferenceNode,
+    InvitingCluster, MemberFiles, NodeComparison, OfferedCertificate, RELOAD_PATH, ReferenceNode,
 };
 pub(crate) use settings::ValueKind;
 pub use settings::{PUBLIC_URL, SensitiveTopic, SharedSetting, Sharing, needs_restart, section_of};

@@ -11,11 +11,12 @@ use jeton_service::peers::node_files::FileContent;
 use serde_json::{Value, json};
 
 use super::super::inviting::{ca_key, own_address};
-use super::super::joining::{addresses, check_repeated, write_admin_key};
+use super::super::joining::{addresses, check_repeated};
 use super::super::rejoining::choose_listener;
 use super::super::starting::{earlier_attempts, membership_advice};
 use super::super::{JoinPlan, LocalServers, NodeStart, check_same_cluster, is_joined};
 use super::{TestNode, URL, key};
+use crate::setup::join::write_admin_key;
 use crate::setup::layout::Layout;
 use crate::setup::staging::Staging;
 use crate::setup::tests::{Machine, assert_has};
@@ -161,7 +162,7 @@ fn a_joined_node_is_known_by_an_admin_key_that_no_other_node_gets() {
     assert!(!is_joined(&TestNode::new("").config()));
     let machine = Machine::new();
     let staging = Staging::begin(&Layout::in_one(&machine.path("node")), &[]).unwrap();
-    write_admin_key(&staging).unwrap();
+    write_admin_key(&staging.path("keys")).unwrap();
     staging.publish(&["keys"]).unwrap();
     machine.write("node/keys/trusted/admin/inviter.pem", &keyring::encode_public(&key(1)));
     assert!(is_joined(&machine.config("")));

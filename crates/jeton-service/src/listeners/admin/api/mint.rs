@@ -180,7 +180,9 @@ async fn look(listener: &AdminListener, minted: &Minted) -> Result<Delivery, Ref
 /// Returns why a new token would give no profile.
 fn unusable(refusal: Refusal) -> AdminError {
     match refusal {
-        Refusal::Unverified(_) | Refusal::NotAProfileToken => AdminError::UntrustedSigningKey,
+        Refusal::Unverified(_) | Refusal::KeyMissing(_) | Refusal::NotAProfileToken => {
+            AdminError::UntrustedSigningKey
+        }
         Refusal::AutologinDenied => AdminError::NeedAutologin,
         Refusal::NoProfile(error) => AdminError::NoProfile(error),
         Refusal::ProfileUnreadable(error) => AdminError::Profiles(error),

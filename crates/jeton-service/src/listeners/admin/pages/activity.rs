@@ -227,6 +227,7 @@ const fn refused(reason: Reason) -> &'static str {
         Reason::CertificateRequest => "The certificate request was not valid",
         Reason::CannotConnect => "The profile would not connect: see Overview",
         Reason::NotSigned => "jeton is not set up to sign certificate requests",
+        Reason::KeyMissing => "This node does not trust the link's key yet",
         Reason::NoIssuer => "The CA was not available: see the log",
         Reason::NotIssued => "A use was spent, but its certificate was not signed: see the log",
         Reason::BodyTooLarge => "The request was too large",
