@@ -101,7 +101,7 @@ fuzz-smoke: ## run each fuzz target for 3 seconds, unoptimized; accepts T and S,
 fuzz-short: ## fuzz-smoke for tokens, keys, profiles and the ledger, without the long build of the service
 	FUZZ_SERVICE=no $(MAKE) fuzz-smoke
 
-chaos: ## run three nodes under 200 faults, and upgrade them meanwhile: make chaos OLD=older/jeton (root)
+chaos: ## run real nodes under 200 faults, and replace or upgrade them meanwhile: make chaos OLD=older/jeton (root)
 	$(NEEDS) system
 	$(BUILD_TESTED)
 	JETON_FIRST=$(OLD) CHAOS_FAULTS=$(or $(FAULTS),200) CHAOS_TOKENS=$(or $(TOKENS),10000) tests/e2e/run.sh test_chaos

@@ -19,7 +19,7 @@ import types
 import unittest
 from pathlib import Path
 
-from processes import HARNESS, JETON, LOOPBACK, TIMEOUT_S, Node, free_port, must, run
+from processes import HARNESS, JETON, LOOPBACK, TIMEOUT_S, Node, config_option, free_port, must, run
 from web import REST, Response, request
 
 
@@ -124,7 +124,7 @@ class World:
         """Runs a jeton command with this configuration and returns its
         `CompletedProcess`."""
         command, *rest = arguments
-        words = [self.program, command, "--config", self.config, *rest]
+        words = [self.program, command, *config_option(self), *rest]
         return run([*self.host.command_prefix, *map(str, words)], **options)
 
     def must(self, *arguments, **options):

@@ -146,6 +146,11 @@ def tree(directory):
     }
 
 
+def config_option(world):
+    """Returns the option that names a node's configuration file, if it has one."""
+    return ["--config", world.config] if world.config else []
+
+
 class Node:
     """A running `jeton serve`. Its output goes to the world's log."""
 
@@ -163,7 +168,7 @@ class Node:
                     *shell,
                     *world.host.command_prefix,
                     *under,
-                    *(world.program, "serve", "--config", world.config, *options),
+                    *(world.program, "serve", *config_option(world), *options),
                 ],
                 env={**ENVIRONMENT, **(environment or {})},
                 stdin=subprocess.DEVNULL,

@@ -277,9 +277,8 @@ class LoadGenerator:
 class Probers:
     """One client per node that redeems a long-lived token there all the time."""
 
-    INTERVAL_S = 0.02
-
-    def __init__(self, worlds, history, tokens):
+    def __init__(self, worlds, history, tokens, interval_s=0.02):
+        self.interval_s = interval_s
         self.stopping = threading.Event()
         self.worlds, self.history = worlds, history
         self.threads = [
@@ -299,7 +298,7 @@ class Probers:
 
     def probe(self, node, token):
         client = Client(self.worlds, self.history)
-        while not self.stopping.wait(self.INTERVAL_S):
+        while not self.stopping.wait(self.interval_s):
             client.redeem(token, node)
         client.close()
 

@@ -5,6 +5,8 @@ killed and paused, their disks fail or are slow, and links are cut, lossy and sl
 test prints the seed of its fault plan; JETON_SEED=N repeats that plan. CHAOS_FAULTS and
 CHAOS_TOKENS set the number of faults and of tokens. JETON_FIRST=PROGRAM has the nodes begin
 with an older jeton, and upgrades them meanwhile.
+
+`AutomaticMembers` replaces nodes instead, and CHAOS_ROUNDS sets how often each event occurs.
 """
 
 import collections
@@ -19,8 +21,11 @@ from pathlib import Path
 
 from chaos import Nemesis, plan
 from checks import check_counts, check_same_state, check_steps
+from churn import Churn
+from clocks import remove_shared_memory
 from cluster import start_three_voters
 from fixtures import Case, World
+from fleet import Fleet
 from namespaces import Network, require_namespaces
 from processes import JETON, wait_until
 from redeemers import History, LoadGenerator, Probers, mint
@@ -32,14 +37,19 @@ def size(name, default):
     return int(os.environ.get(f"CHAOS_{name.upper()}") or default)
 
 
+def choose_seed():
+    seed = int(os.environ.get("JETON_SEED") or random.randrange(1 << 32))
+    print(f"        JETON_SEED={seed}", flush=True)
+    return seed
+
+
 class Chaos(Case):
     faults, tokens = 70, 3_000
     base = (0.0, 0.0)
 
     def test_faults_exceed_no_limit_and_lose_no_download(self):
         require_namespaces()
-        seed = int(os.environ.get("JETON_SEED") or random.randrange(1 << 32))
-        print(f"        JETON_SEED={seed}", flush=True)
+        seed = choose_seed()
         with ExitStack() as stack:
             network = stack.enter_context(Network(3, seed))
             worlds = start_three_voters(stack, hosts=network.hosts())
@@ -112,6 +122,48 @@ class BadNetwork(Chaos):
 
     faults, tokens = 70, 1_500
     base = (0.05, 0.05)
+
+
+class AutomaticMembers(Case):
+    def test_lost_nodes_are_replaced_without_a_command_and_add_no_use(self):
+        require_namespaces()
+        self.addCleanup(remove_shared_memory)
+        seed = choose_seed()
+        with ExitStack() as stack:
+            network = stack.enter_context(Network(5, seed))
+            fleet = Fleet(stack, network.hosts()[:3])
+            worlds = [*fleet.voters, *map(fleet.download_node, network.hosts()[3:])]
+            churn = Churn(fleet, worlds, network, History(), seed)
+            try:
+                self.replace_nodes(churn, seed)
+            except BaseException as error:
+                error.add_note(f"JETON_SEED={seed}, logs in {save_logs(worlds, churn)}")
+                raise
+
+    def replace_nodes(self, churn, seed):
+        worlds, history, rounds = churn.worlds, churn.history, size("rounds", 1)
+        churn.start(0)
+        worlds[0].node.wait_until_ready()
+        tokens = mint(worlds[0], [1 + number % 2 * 2 for number in range(size("tokens", 600))])
+        probe_tokens = mint(worlds[0], [1_000_000] * len(worlds))
+        load = LoadGenerator(worlds, history, tokens, seed, CLIENTS)
+        with Probers(worlds, history, probe_tokens, interval_s=0.5):
+            try:
+                load.start()
+                churn.run(rounds, load.allow)
+                load.finish()
+            finally:
+                load.abort()
+        voters, learners = len(churn.seen["voter"]), len(churn.seen["learner"])
+        print(f"        {len(churn.log)} faults, {voters} voters, {learners} download nodes")
+        print(f"        outcomes: {dict(history.outcomes)}", flush=True)
+
+        self.assertEqual(history.violations, [])
+        check_same_state(churn.fleet.voters)
+        check_counts(worlds, [*tokens, *probe_tokens])
+        # Each event has brought a node with a new identity.
+        self.assertEqual(voters, 3 + 2 * rounds)
+        self.assertGreaterEqual(learners, 2 + 3 * rounds)
 
 
 def check_upgraded(world):
