@@ -1,4 +1,4 @@
-//! Merges the announcement of a commit into the entries that follow it.
+//! Reduces the number of messages that a leader sends to replicate its log.
 //!
 //! openraft announces each commit to each follower in a message without entries, and only one
 //! message is under way to a follower at a time. The next entries would wait until the empty
@@ -10,12 +10,18 @@ use std::time::Duration;
 
 use futures_util::stream::{Stream, StreamExt as _, unfold};
 
-use crate::raft::runtime::{Instant, timeout_at};
+use crate::raft::runtime::{Instant, sleep, timeout_at};
 use crate::raft::types::AppendEntriesRequest;
 
 /// How long the announcement of a commit waits for entries. It delays revocations on the other nodes by at
 /// most this.
 const WAIT_MAX: Duration = Duration::from_millis(5);
+
+/// The interval between the messages to an ephemeral node under sustained load.
+const PACE: Duration = Duration::from_millis(50);
+
+/// How many messages may follow each other at once before [`PACE`] applies.
+const BURST: u32 = 8;
 
 /// Returns `requests` without those that carry no entry and are followed by another one within
 /// [`WAIT_MAX`]: no request has a lower commit index than the one before it.
@@ -38,12 +44,35 @@ pub(crate) fn merge_commits(
     })
 }
 
+/// Takes one of `requests` per [`PACE`], after a [`BURST`]. openraft puts all entries that have
+/// accumulated in the meantime into the next request.
+///
+/// No commit waits for an ephemeral node, but a message for each entry and node would take most of the
+/// leader's CPU time. A node that is catching up is not slowed down.
+pub(crate) fn pace(
+    requests: impl Stream<Item = AppendEntriesRequest> + Unpin,
+) -> impl Stream<Item = AppendEntriesRequest> {
+    // This is a leaky bucket: each message adds `PACE` to the time at which it is empty.
+    unfold((requests, Instant::now()), async |(mut requests, mut empty_at)| {
+        let wait = empty_at.saturating_duration_since(Instant::now() + PACE * (BURST - 1));
+        if !wait.is_zero() {
+            sleep(wait).await;
+        }
+        let request = requests.next().await?;
+        let is_catching_up =
+            request.entries.last().is_some_and(|last| Some(last.log_id) < request.leader_commit);
+        if !is_catching_up {
+            empty_at = empty_at.max(Instant::now()) + PACE;
+        }
+        Some((request, (requests, empty_at)))
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use futures_util::stream;
     use openraft::EntryPayload;
     use openraft::vote::RaftLeaderId as _;
-    use tokio::time::sleep;
 
     use super::*;
     use crate::NodeId;
@@ -100,5 +129,16 @@ mod tests {
     async fn does_not_delay_entries() {
         let requests = vec![(0, request(1, &[2])), (0, request(1, &[3, 4]))];
         assert_eq!(sent(requests).await, [(1, 1, 0), (1, 2, 0)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn paces_entries_after_a_burst_unless_the_node_is_catching_up() {
+        for (committed, last_three_ms) in [(0, [0, 50, 100]), (99, [0, 0, 0])] {
+            let begun = Instant::now();
+            let requests = stream::iter(1..=10).map(|index| request(committed, &[index]));
+            let sent_at: Vec<_> =
+                pace(requests).map(|_| begun.elapsed().as_millis()).collect().await;
+            assert_eq!(sent_at[7..], last_three_ms);
+        }
     }
 }

@@ -12,7 +12,7 @@
 //! | `raft_network` | openraft's network, over [`Peers`] |
 //! | `election_timeout` | the setting from which the time limits of Raft follow |
 //! | `pauses` | when a leader that is of no use is silent, so that another one can be elected |
-//! | `append_stream` | merges the announcement of a commit into the entries that follow it |
+//! | `append_stream` | merges commit announcements into entries, and paces ephemeral nodes |
 //! | `snapshot_transfer` | a snapshot, sent in pieces |
 //! | `stalls` | which members answer, but make no progress |
 //! | `view` | [`View`]: leader, voters and progress, as openraft reports them |

@@ -13,7 +13,7 @@ use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::StreamAppendResult;
 
-use super::append_stream::merge_commits;
+use super::append_stream::{merge_commits, pace};
 use super::exchange::{CallError, Peers};
 use super::message::{Request, Response};
 use super::snapshot_transfer::{SnapshotPiece, SnapshotProgress};
@@ -167,7 +167,11 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
     where
         S: Stream<Item = AppendEntriesRequest> + OptionalSend + Unpin + 'static,
     {
-        stream_append_sequential(self, Box::pin(merge_commits(input)), option)
+        let mut requests: BoxStream<'static, _> = Box::pin(merge_commits(input));
+        if self.peers.applied.traits(self.target.node_id).is_ephemeral {
+            requests = Box::pin(pace(requests));
+        }
+        stream_append_sequential(self, requests, option)
     }
 
     async fn vote(&mut self, rpc: VoteRequest, option: RPCOption) -> RpcResult<VoteResponse> {
