@@ -248,11 +248,19 @@ fn minter_hint(error: &KeyringError) -> &'static str {
 
 fn signing_keys(dir: &Path, users: &[u32]) -> Option<Problem> {
     match SigningKeys::load(dir, None) {
+        // Loading has checked the mode of each key. The directory of a Kubernetes Secret has a
+        // fixed mode, and nobody can add a key to it.
+        Ok(_) if is_mounted_read_only(dir) => None,
         Ok(_) => exposed("keys.signing", dir, users),
         // The commands that sign need the passphrase; this one does not.
         Err(KeyringError::File { source: KeyFileError::PassphraseNeeded, .. }) => None,
         Err(error) => Some(Problem::fault(error_chain(&error)).about_setting("keys.signing")),
     }
+}
+
+fn is_mounted_read_only(dir: &Path) -> bool {
+    rustix::fs::statvfs(dir)
+        .is_ok_and(|mount| mount.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY))
 }
 
 /// Returns a fault if the server beside the template has a TLS key, and the profiles have none.

@@ -143,7 +143,7 @@ class Container:
         try:
             wait_until(what, succeeded)
         except AssertionError as error:
-            error.add_note(f"{done}\n{self.log.read_text()}")
+            error.add_note((done.stdout + done.stderr if done else "") + self.log.read_text())
             raise
         return done.stdout
 

@@ -112,6 +112,11 @@ class Automatic(Running):
         self.assertEqual(pods[DOWNLOAD].terminate(), 0)
         pods["vpn-2"].wait_for("a status without errors", "jeton", "status")
 
+    def test_a_pod_accepts_the_keys_of_a_secret(self):
+        first = self.install(["vpn-0"], voters=1, adminMinting=True, **MOUNTED_KEYS)["vpn-0"]
+        first.must("jeton", "config", "check")
+        self.assertIn("/keys/signing/profile-", first.must("jeton", "key", "list"))
+
     def test_a_download_node_serves_mounted_profiles(self):
         items = [{"key": file.replace("/", "-"), "path": file} for file in PKI]
         pki = {"secret": {"secretName": "pki", "defaultMode": 0o440, "items": items}}

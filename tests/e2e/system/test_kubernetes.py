@@ -7,7 +7,7 @@ import console
 from api_server import ApiServer
 from containers import GUIDE, PACKAGING
 from pods import DOWNLOADS, SLOW, VOTERS, Pods, key_pair, old_chart
-from processes import TIMEOUT_S, must, wait_until
+from processes import JETON_MINT, TIMEOUT_S, must, wait_until
 from test_chart import DOWNLOAD, THREE, Running, new_secrets
 from tiers import long_story
 
@@ -41,10 +41,7 @@ class Kubernetes(Running):
         self.write({"fullchain.pem": tls["tls.crt"], "privkey.pem": tls["tls.key"]})
         self.write({"profiles/alice.ovpn": profile})
         for step in steps:
-            if key := re.fullmatch(r"jeton-mint keygen (\S+)\.pem", step.command):
-                self.write(key_pair(key[1]))
-            else:
-                self.api.must(step.command)
+            self.api.must(step.command.replace("jeton-mint", shlex.quote(JETON_MINT)))
         manifests = self.upgrade(*(f"settings.{name}={value}" for name, value in SLOW.items()))
         self.pods = Pods(self, manifests, self.api.secrets(), [*THREE, DOWNLOAD])
         self.pods.start()
