@@ -12,7 +12,7 @@ use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyId, KeyPurpose, SigningKey, UnixSeconds};
 use jeton_service::net::listener;
-use jeton_service::node::config::ADMIN_LISTEN;
+use jeton_service::node::config::{ADMIN_LISTEN, Config};
 use zeroize::Zeroizing;
 
 use super::check::SELF_SIGNED;
@@ -258,21 +258,24 @@ impl CreatedKeys {
     }
 }
 
-pub(crate) fn next_steps(layout: &Layout, plan: &Plan) -> String {
+/// Returns the advice after `init`. It omits the steps that the environment's `variables` cover.
+pub(crate) fn next_steps(layout: &Layout, plan: &Plan, variables: &Config) -> String {
+    let has_profiles = variables.profiles.is_some();
     let named = layout.config_option();
     let mut found = String::new();
     let mut steps = Vec::new();
     match &plan.vpn {
-        Vpn::Unknown => {
+        Vpn::Unknown if !has_profiles => {
             steps.push(format!("set [profiles] in {}", layout.path("jeton.toml").display()));
         }
         Vpn::Found(server) => found = server.summary(&named),
-        Vpn::Demo => {}
+        Vpn::Unknown | Vpn::Demo => {}
     }
     if !matches!(plan.vpn, Vpn::Demo) {
         steps.push(format!("jeton config check{named}"));
     }
-    steps.push(layout.start_command());
+    let remark = if has_profiles { "   # a container does this by itself" } else { "" };
+    steps.push(layout.start_command() + remark);
     if matches!(plan.vpn, Vpn::Found(_)) && layout.service {
         steps.push("systemctl enable --now jeton-enforce".to_owned());
     }
@@ -281,7 +284,10 @@ pub(crate) fn next_steps(layout: &Layout, plan: &Plan) -> String {
     }
     let user = if let Vpn::Found(server) = &plan.vpn { server.user.as_str() } else { "alice" };
     steps.push(format!("jeton mint{named} {}", shell::option("--user", user)));
-    format!("{found}\n{SELF_SIGNED}\n\nNext:\n  {}", steps.join("\n  "))
+    if variables.public.tls_cert.is_none() {
+        found = format!("{found}\n{SELF_SIGNED}\n");
+    }
+    format!("{found}\nNext:\n  {}", steps.join("\n  "))
 }
 
 /// Returns the address to listen on for `url`: loopback if the host is, otherwise all addresses.

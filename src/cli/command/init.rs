@@ -187,7 +187,7 @@ fn create_node(args: InitArgs, layout: &Layout) -> Result<(), Failure> {
     let born_at = automatic::first_start_time(&config.keys.trusted, now);
     let keys = create_born_at(layout, &plan, now, born_at)?;
     output::show(&keys.paths(layout))?;
-    output::remark(&next_steps(layout, &plan));
+    output::remark(&next_steps(layout, &plan, &config));
     mention_start_time(now, born_at);
     Ok(())
 }

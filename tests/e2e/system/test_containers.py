@@ -121,6 +121,7 @@ class Containers(Case):
         for command in documented("docker exec jeton"):
             done = container.execute(*command)
             self.assertEqual(done.returncode, 0, done)
+            self.assertNotIn("set [profiles]", done.stderr)
             container.wait_for("the node", *self.image.healthcheck)
         target = re.search(r"/rest/\S+", done.stdout)[0]
         url = f"https://{network.addresses[0]}:{port}{target}"
