@@ -71,8 +71,8 @@ impl Laptop {
     }
 }
 
-/// Returns `text` as Windows editors and PowerShell save it.
-fn saved_on_windows(text: &str) -> [Vec<u8>; 4] {
+/// Returns `text` as Windows editors and PowerShell save it, and as copied from a console.
+fn saved_on_windows(text: &str) -> [Vec<u8>; 5] {
     let crlf = text.replace('\n', "\r\n");
     let marked = format!("\u{feff}{crlf}");
     [
@@ -80,6 +80,7 @@ fn saved_on_windows(text: &str) -> [Vec<u8>; 4] {
         marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
         marked.into_bytes(),
         crlf.into_bytes(),
+        text.replace('\n', "  \r\n").into_bytes(),
     ]
 }
 
@@ -143,6 +144,7 @@ fn an_encrypted_key_needs_its_passphrase_in_any_encoding() {
 fn names_the_cause_of_a_mistake() {
     let laptop = Laptop::with_key();
     laptop.succeeds("keygen other.pem");
+    fs::write(laptop.path("empty.pem"), "").unwrap();
     let link = laptop.succeeds(&format!("{MINT} --format url"));
     for (arguments, reason) in [
         (MINT.replace("laptop.pem", "laptop.pub.pem"), "found a PUBLIC KEY"),
@@ -151,6 +153,7 @@ fn names_the_cause_of_a_mistake() {
         (format!("{MINT} --expires 2001-01-01"), "in the past"),
         (format!("inspect {link} --keys laptop.pem"), "contains a private key"),
         (format!("inspect {link} --keys other.pub.pem"), "not trusted"),
+        (format!("inspect {link} --keys empty.pem"), "does not contain a key"),
     ] {
         laptop.fails(&arguments, reason);
     }

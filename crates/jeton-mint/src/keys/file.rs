@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::keyring::{self, Encryption, FILE_LEN_MAX, KeyFileError, Keyring, KeyringError};
 use jeton_core::os::{durable, input, random};
+use jeton_core::text::encoding;
 use jeton_core::token::{KeyPurpose, SigningKey, TrustedKey, VerifyingKey};
 use zeroize::Zeroizing;
 
@@ -73,10 +74,12 @@ pub fn load(
 
 fn read_private(path: &Path, passphrase: &Passphrase) -> Result<SigningKey, KeyringError> {
     if cfg!(unix) {
-        let result = keyring::read_private(path, passphrase.as_str());
-        // Anyone may read a public key, so report the mix-up instead of the permissions.
-        if !matches!(result, Err(KeyringError::Exposed(_))) || read_public(path).is_err() {
-            return result;
+        match keyring::read_private(path, passphrase.as_str()) {
+            // Anyone may read a public key, so report the mix-up instead of the permissions.
+            Err(KeyringError::Exposed(_)) if read_public(path).is_ok() => {}
+            // The permissions are safe, and `read_text` may be able to repair the text.
+            Err(KeyringError::File { source: KeyFileError::Pem, .. }) => {}
+            result => return result,
         }
     }
     keyring::decode_private(&read_text(path)?, passphrase.as_str())
@@ -109,6 +112,7 @@ pub fn read_trusted(path: &Path) -> Result<Keyring, Failure> {
     Ok(Keyring::new([(path.into(), key)])?)
 }
 
+/// Reads a key file without the trailing spaces that copying from a terminal can add.
 fn read_text(path: &Path) -> Result<Zeroizing<String>, KeyringError> {
     let bytes = if path == Path::new("-") {
         input::stream(io::stdin(), FILE_LEN_MAX)
@@ -117,7 +121,12 @@ fn read_text(path: &Path) -> Result<Zeroizing<String>, KeyringError> {
     };
     let bytes =
         bytes.map_err(|source| KeyringError::Io { action: "read", path: path.into(), source })?;
-    keyring::file_text(path, &bytes)
+    let source = match encoding::decode_pem(keyring::file_text(path, &bytes)?.as_bytes()) {
+        Ok(text) if text.contains("-----BEGIN") => return Ok(text),
+        Ok(_) => KeyFileError::Malformed,
+        Err(_) => KeyFileError::Pem,
+    };
+    Err(KeyringError::File { path: path.into(), source })
 }
 
 /// Replaces the default hints that assume the key directories of a server.
