@@ -634,8 +634,10 @@ class Impostors(ClusterCase):
         foreign = enable_cluster_listener(self.enter(World()))
         foreign.change(f":{foreign.cluster_port}", f":{lost.cluster_port}")
         foreign.serve()
-        reported = wait_until("an alarm", lambda: [
-            alarm for alarm in alarms(first) if lost.id in alarm and "cluster CAs" in alarm
+        # For a learner without a VPN server, this is only a warning.
+        reported = wait_until("a problem", lambda: [
+            one["cause"] for one in Operator(first).must("GET", "overview")["problems"]
+            if lost.id in one["cause"] and "cluster CAs" in one["cause"]
         ])
         self.assertIn("correct `cluster.address`", reported[0])
         for world in (first, foreign):
