@@ -1,9 +1,11 @@
 """Renders the Helm chart, and runs its pods in namespaces with the volumes that a kubelet gives."""
 
 import copy
+import functools
 import json
 import os
 import re
+import time
 from pathlib import Path
 
 import helm_python.chart
@@ -80,8 +82,11 @@ class Pods:
         for name in names or self.names:
             wait_until(f"the log of {name}", self[name].log.read_text)
 
+    def workload(self, name):
+        return self.manifests[DOWNLOADS if "download" in name else VOTERS]
+
     def container(self, name):
-        workload = self.manifests[DOWNLOADS if "download" in name else VOTERS]
+        workload = self.workload(name)
         spec = workload["spec"]["template"]["spec"]
         (container,) = spec["containers"]
         volumes = {one["name"]: self.volume(one) for one in spec["volumes"]}
@@ -135,7 +140,20 @@ class Pods:
 
     def wait_until_ready(self, *names):
         for name in names or self.names:
-            self[name].wait_for(name, *self.image.healthcheck)
+            try:
+                wait_until(f"{name} to be ready", functools.partial(self.is_ready, name))
+            except AssertionError as error:
+                error.add_note(self[name].log.read_text())
+                raise
+
+    def is_ready(self, name):
+        """Sends the readiness probe of the pod. After a failure, curl waits for a second."""
+        (container,) = self.workload(name)["spec"]["template"]["spec"]["containers"]
+        probe = container["readinessProbe"]["httpGet"]
+        port = {one["name"]: one["containerPort"] for one in container["ports"]}[probe["port"]]
+        url = f"{probe['scheme']}://{self.addresses[name]}:{port}{probe['path']}"
+        options = ["--max-time", "10", "--retry", "1", "--retry-all-errors", "--noproxy", "*"]
+        return run(["curl", "-skf", *options, url]).returncode == 0
 
     def roll_out(self, manifests):
         """Restarts the running pods one by one, from the last to the first."""
@@ -157,6 +175,8 @@ class Pods:
 
     def wait_for_voters(self, name, count):
         def are_up():
+            # Each look starts a container, and promotions need healthy pods with CPU time left.
+            time.sleep(1)
             voters = [one for one in self.members(name) if one["role"] != "learner"]
             return [one["is_reachable"] for one in voters] == [True] * count
 

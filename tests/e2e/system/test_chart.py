@@ -109,6 +109,7 @@ class Automatic(Running):
         pods = self.install([*THREE, DOWNLOAD], settings=ISSUE | SLOW, profilesSecret="ca")
         self.assert_delivered_once(pods, pods.mint("vpn-0"), DOWNLOAD, "vpn-2")
         pods.wait_for_voters("vpn-1", 3)
+        pods[DOWNLOAD].wait_for("the health check of the image", *pods.image.healthcheck)
         self.assertEqual(pods[DOWNLOAD].terminate(), 0)
         pods["vpn-2"].wait_for("a status without errors", "jeton", "status")
 
