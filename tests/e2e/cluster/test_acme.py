@@ -14,6 +14,7 @@ from unittest import mock
 
 from cluster import ClusterCase, alarms
 from fixtures import World
+from fleet import download_node_of, share_secret
 from pebble import Pebble, loopback_certificate
 from processes import ENVIRONMENT, TIMEOUT_S, file_contents, free_port, must, wait_until
 from tiers import long_story
@@ -277,6 +278,23 @@ class Acme(ClusterCase):
         for node in nodes:
             for file, content in file_contents(node.dir).items():
                 self.assertEqual(key in content, file.name == "certificate.pem", file)
+
+    def test_a_download_node_answers_the_challenge_and_gets_the_certificate(self):
+        world = share_secret(self.world)
+        early, late = (self.stack.enter_context(download_node_of(world)) for _ in range(2))
+        pebble = self.pebble(tls_port=early.port)
+        use_acme(world, pebble, challenge="tls-alpn-01")
+        world.start()
+        wait_for_failure(world)
+        early.start()
+        wait_until("the download node", lambda: early.jeton("healthcheck").returncode == 0)
+        world.node.send_sighup()
+        leaf = wait_until("a certificate", lambda: trusted(early, pebble))
+
+        late.start()
+        wait_until("the next one", lambda: late.jeton("healthcheck").returncode == 0)
+        self.assertEqual(trusted(late, pebble), leaf)
+        self.assertEqual(pebble.count("Issued certificate"), 1)
 
     def test_says_what_is_wrong_with_its_settings(self):
         before = self.world.config.read_text()

@@ -9,6 +9,7 @@ import time
 
 import cluster
 from accounts import SESSION, SignInCase, Visitor, add_sign_in, assert_no_secrets, at_once
+from fleet import download_node_of, share_secret
 from processes import must, wait_until
 from scripted_provider import account
 from web import REST, Response, request
@@ -28,6 +29,17 @@ def add_two_nodes(case, first, issuer, **settings):
         others.append(other)
     cluster.promote(first, *others)
     return others
+
+
+class DownloadNode(SignInCase):
+    def test_a_user_signs_in_and_adds_a_device_at_an_ephemeral_node(self):
+        share_secret(self.world)
+        self.serve()
+        node = self.enterContext(download_node_of(self.world))
+        node.serve()
+        visitor = Visitor(self.provider, node).sign_in(account("alice"))
+        self.assert_profile(visitor.send(f"{REST}?token={visitor.link('phone')}"))
+        self.assertEqual(list(wait_until("the device", visitor.devices).values()), ["phone"])
 
 
 class ThreeNodes(SignInCase):

@@ -3,9 +3,10 @@
 import secrets
 import shutil
 import tempfile
+import tomllib
 from pathlib import Path
 
-from cluster import status
+from cluster import enable_cluster_listener, status
 from fixtures import World, vpn_directory
 from processes import JETON, LOOPBACK, TIMEOUT_S, free_port, must, wait_until
 
@@ -112,3 +113,22 @@ class Fleet:
                 return None
             (voter.id,) = own
         return members
+
+
+def share_secret(world):
+    """Lets a single node admit others by a secret. It must restart then."""
+    (world.dir / "secret").touch(0o600)
+    (world.dir / "secret").write_text(secrets.token_hex(32))
+    enable_cluster_listener(world).change("[cluster]", '[cluster]\nsecret_file = "secret"')
+    return world
+
+
+def download_node_of(world):
+    """Returns an ephemeral node for such a node, with its PKI mounted. It is not started yet."""
+    node = FleetNode(LOOPBACK)
+    peer, secret = f"{world.host.address}:{world.cluster_port}", world.dir / "secret"
+    node.set(cluster_peers=peer, cluster_secret_file=secret, cluster_ephemeral="true")
+    if pki := tomllib.loads(world.config.read_text())["profiles"].get("pki"):
+        node.set(profiles_pki=world.dir / pki)
+    (node.dir / "tls").symlink_to(world.dir / "tls")
+    return node
