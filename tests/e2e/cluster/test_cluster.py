@@ -338,14 +338,12 @@ class Joining(Case):
         line = self.world.must("cluster", "invite")
         done = run(join_command("-", self.directory / "node", free_port()), input=line)
         self.assertIn(done.stdout.strip(), status(self.world), done)
-        # The new node has no private key. Commands that need one say which.
-        for command, hint in (
-            (["mint", "--user", "alice"], r"hint: mint on the machine .*profile-\*\.pem"),
-            (["list"], r"hint: .*copy admin-\*\.pem"),
-        ):
-            done = jeton(*command, "--config", self.directory / "node" / "jeton.toml")
-            self.assert_failed(done, "`keys.signing` is not set")
-            self.assertRegex(done.stderr, hint)
+        # The new node has an admin key, but none that mints.
+        config = "--config", self.directory / "node" / "jeton.toml"
+        done = jeton("mint", "--user", "alice", *config)
+        self.assert_failed(done, "`keys.signing` is not set")
+        self.assertRegex(done.stderr, r"hint: mint on the machine .*profile-\*\.pem")
+        self.assert_failed(jeton("list", *config), "cannot reach the service")
 
     def test_a_node_with_a_wrong_address_reports_it_and_the_remedy(self):
         with Member(self.world, address=f"127.0.0.1:{free_port()}") as lost:
