@@ -36,8 +36,8 @@ pub(crate) fn text(bytes: &[u8]) -> String {
 pub(crate) fn free_port() -> u16 {
     static NEXT: AtomicU16 = AtomicU16::new(20_000);
     loop {
-        // The demo also uses the port above it.
-        let port = NEXT.fetch_add(2, Ordering::Relaxed);
+        // A demo with three nodes also uses the five ports above it.
+        let port = NEXT.fetch_add(6, Ordering::Relaxed);
         if TcpListener::bind(("127.0.0.1", port)).is_ok() {
             return port;
         }
