@@ -137,7 +137,7 @@ impl Service {
         theirs: NodeDigests,
     ) -> Option<NodeDigests> {
         let own = self.read_own(FileSources::digests).await?;
-        if self.cluster.traits(from).is_ephemeral {
+        if theirs.is_ephemeral {
             return Some(own);
         }
         let this = self.ledger.status().node_id;
@@ -169,6 +169,7 @@ impl Service {
         let (mut others, mut unanswered) = (Vec::new(), Vec::new());
         for (node, answer) in answers {
             match answer {
+                Ok(files) if files.digests.is_ephemeral => {}
                 Ok(files) => others.push((node, files)),
                 Err(error) => unanswered.push(format!("the node at {} {error}", node.address)),
             }

@@ -55,6 +55,7 @@ impl Config {
                 .collect(),
             has_server: !self.openvpn.config.is_empty(),
             has_private_keys: self.keys.signing.is_some(),
+            is_ephemeral: self.cluster.is_ephemeral,
         }
     }
 

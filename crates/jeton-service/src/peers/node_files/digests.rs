@@ -36,6 +36,9 @@ pub struct NodeDigests {
     pub has_server: bool,
     /// Whether the node has private keys, and was not made by `jeton setup --join`.
     pub is_original: bool,
+    /// Whether the node follows the voters by itself. The ledger records this too, but a node that
+    /// is catching up may not know yet.
+    pub is_ephemeral: bool,
     /// When one of the files, the keys or `jeton.toml` last changed, in Unix seconds.
     pub changed_at: u64,
 }

@@ -40,6 +40,7 @@ pub struct FileSources {
     pub to_copy: BTreeMap<String, String>,
     pub has_server: bool,
     pub has_private_keys: bool,
+    pub is_ephemeral: bool,
 }
 
 impl FileSources {
@@ -89,6 +90,7 @@ impl FileSources {
             certificate: self.certificate.clone(),
             has_server: self.has_server,
             is_original: self.has_private_keys && !keys.iter().any(|(path, _)| is_own_key(path)),
+            is_ephemeral: self.is_ephemeral,
             changed_at: paths.filter_map(changed_at).max().unwrap_or_default(),
         }
     }

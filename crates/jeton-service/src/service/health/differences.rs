@@ -22,6 +22,7 @@ pub(super) fn problems(known: &KnownDigests, list: &MemberList) -> Vec<Problem> 
     let mut nodes = Vec::new();
     for member in &list.members {
         match known.get(&member.node_id) {
+            Some(Ok(digests)) if digests.is_ephemeral => {}
             Some(Ok(digests)) => nodes.push((member, digests)),
             Some(Err(error @ NodeCallError::TooOld)) => {
                 let cause = format!("{} {error}, so its files are not compared", name(member));
@@ -174,6 +175,15 @@ mod tests {
     fn lines(nodes: Vec<Result<NodeDigests, NodeCallError>>, count: u64) -> Vec<String> {
         let known = (1..).map(NodeId).zip(nodes).collect();
         problems(&known, &members(count)).iter().map(Problem::to_remark).collect()
+    }
+
+    #[test]
+    fn an_ephemeral_node_is_not_compared() {
+        for is_ephemeral in [false, true] {
+            let other = NodeDigests { is_ephemeral, ..digests(&["b"], "y", false) };
+            let found = lines(vec![Ok(digests(&["a"], "x", true)), Ok(other)], 2);
+            assert_eq!(found.is_empty(), is_ephemeral, "{found:?}");
+        }
     }
 
     #[test]
