@@ -4,10 +4,11 @@
 //! [`step_without`] returns as a command. All durations are measured by the leader's monotonic clock
 //! since it began to lead, so neither a wrong clock nor an election makes a member look dead.
 
+use core::time::Duration;
 use std::collections::BTreeSet;
 use std::fmt;
-use std::time::Duration;
 
+pub use crate::voter_count::VoterCount;
 use crate::{CLOCK_OFFSET_MAX, MemberRole, MemberStatus, NodeId};
 
 /// How recently a healthy member has answered.
@@ -28,18 +29,6 @@ const EPHEMERAL_SILENCE_MAX: Duration = Duration::from_secs(60);
 /// How much more recently a successor must have answered than the member whose address it has. Two
 /// running members can be listed at one address for a moment if one of them is moving.
 const SUCCESSOR_MARGIN: Duration = Duration::from_millis(500);
-
-/// The number of voters that the leader maintains: 3 or 5.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct VoterCount(usize);
-
-impl VoterCount {
-    /// Returns `None` unless `count` is 3 or 5.
-    #[must_use]
-    pub const fn new(count: u32) -> Option<Self> {
-        if matches!(count, 3 | 5) { Some(Self(count as usize)) } else { None }
-    }
-}
 
 /// A member, and how long the leader has seen it in its present condition.
 #[derive(Clone, Debug)]

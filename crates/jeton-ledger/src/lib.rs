@@ -52,6 +52,7 @@ mod user_settings;
 #[cfg(feature = "test-support")]
 #[allow(missing_docs, clippy::unwrap_used, clippy::indexing_slicing, reason = "only tests use it")]
 pub mod volatile;
+mod voter_count;
 
 use std::collections::BTreeSet;
 use std::fmt;

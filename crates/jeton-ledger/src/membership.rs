@@ -10,7 +10,7 @@ use jeton_core::problem::{Level, Problem};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::autopilot::VoterCount;
+use super::voter_count::VoterCount;
 use super::{NodeId, OutcomeUnknown};
 
 /// A change of the members, or why it was not made.

@@ -11,6 +11,7 @@ mod devices;
 pub(super) mod downloads;
 mod forgetting;
 mod machines;
+mod members;
 pub(super) mod mentions;
 pub(super) mod nodes;
 mod registering;

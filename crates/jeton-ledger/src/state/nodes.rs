@@ -1,12 +1,10 @@
 //! What the ledger records about the nodes that share it. Pure.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::Arc;
 
 use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 
-use super::State;
 use crate::{MemberTraits, NodeId};
 
 /// How many former ephemeral members are remembered, so that their last messages are recognized.
@@ -90,30 +88,19 @@ impl NodeRecords {
     pub(super) fn without_members(&self, now: UnixSeconds) -> Self {
         Self { plain_names_until: self.plain_names_until(now), ..Self::default() }
     }
-}
 
-impl State {
-    /// Returns what the ledger records about its nodes.
-    #[must_use]
-    pub fn nodes(&self) -> &NodeRecords {
-        &self.parts.nodes
-    }
-
-    pub(super) fn nodes_mut(&mut self) -> &mut NodeRecords {
-        Arc::make_mut(&mut self.parts.nodes)
-    }
-
-    /// Applies a log entry that changes the members from `old` to `new`. Drops the records of all
-    /// other nodes, including those whose admission was interrupted.
-    pub fn change_members(&mut self, old: &BTreeSet<NodeId>, new: &BTreeSet<NodeId>) {
-        let now = self.log_time();
-        let nodes = self.nodes_mut();
-        let departed: Vec<_> = old.difference(new).filter(|id| nodes.is_ephemeral(**id)).collect();
-        nodes.departed.extend(departed);
-        nodes.departed.drain(..nodes.departed.len().saturating_sub(DEPARTED_MAX));
-        nodes.traits.retain(|node, _| new.contains(node));
-        for node in &nodes.with_plain_names - new {
-            nodes.end_plain_names(node, now);
+    pub(super) fn change_members(
+        &mut self,
+        old: &BTreeSet<NodeId>,
+        new: &BTreeSet<NodeId>,
+        now: UnixSeconds,
+    ) {
+        let departed: Vec<_> = old.difference(new).filter(|id| self.is_ephemeral(**id)).collect();
+        self.departed.extend(departed);
+        self.departed.drain(..self.departed.len().saturating_sub(DEPARTED_MAX));
+        self.traits.retain(|node, _| new.contains(node));
+        for node in &self.with_plain_names - new {
+            self.end_plain_names(node, now);
         }
     }
 }
