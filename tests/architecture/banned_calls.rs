@@ -23,6 +23,12 @@ fn lax_verification(key: &SigningKey, signature: &Signature) {
     let _ = key.verify(b"", signature);
 }
 
+#[cfg(feature = "server")]
+fn default_curve() {
+    #[expect(clippy::disallowed_methods, reason = "banned")]
+    let _ = rcgen::KeyPair::generate();
+}
+
 fn unlimited_reads(mut file: std::fs::File) {
     use std::io::Read as _;
 

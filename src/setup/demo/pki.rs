@@ -8,7 +8,7 @@ use std::time::Duration;
 use jeton_core::failure::Failure;
 use jeton_core::os::random;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::params::certificate_params;
+use jeton_core::x509::params::{certificate_params, generate_key};
 use rcgen::{
     BasicConstraints, CertificateRevocationListParams, CertifiedIssuer, ExtendedKeyUsagePurpose,
     IsCa, KeyIdMethod, KeyPair, KeyUsagePurpose, RevokedCertParams, SerialNumber, date_time_ymd,
@@ -81,7 +81,7 @@ fn ca(now: UnixSeconds) -> Result<Ca, rcgen::Error> {
     let valid = now.minus(BACKDATED)..now.plus(CA_LIFETIME);
     let params =
         certificate_params("jeton demo CA", IsCa::Ca(BasicConstraints::Unconstrained), valid);
-    CertifiedIssuer::self_signed(params, KeyPair::generate()?)
+    CertifiedIssuer::self_signed(params, generate_key()?)
 }
 
 /// Issues a certificate that `remote-cert-tls` accepts, and its key; both PEM.
@@ -100,7 +100,7 @@ fn issue(
         params.key_usages.push(KeyUsagePurpose::KeyEncipherment);
     }
     params.extended_key_usages = vec![usage];
-    let key = KeyPair::generate()?;
+    let key = generate_key()?;
     Ok((params.signed_by(&key, ca)?.pem(), key.serialize_pem()))
 }
 

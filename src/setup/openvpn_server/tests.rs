@@ -554,7 +554,8 @@ fn checks_a_server_by_its_name_only_if_its_certificate_has_no_usage() {
         params.is_ca = rcgen::IsCa::ExplicitNoCa;
         params.extended_key_usages.clone_from(&usages);
         params.key_usages.extend(has_key_usage.then_some(rcgen::KeyUsagePurpose::DigitalSignature));
-        let certificate = params.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap();
+        let certificate =
+            params.self_signed(&jeton_core::x509::params::generate_key().unwrap()).unwrap();
 
         let machine = Machine::with("cert server.crt");
         let found = machine.write("server/server.crt", &certificate.pem()).found(false);

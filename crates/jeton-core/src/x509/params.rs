@@ -3,7 +3,10 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use rcgen::{CertificateParams, DnType, IsCa, KeyUsagePurpose, date_time_ymd};
+use rcgen::{
+    CertificateParams, DnType, IsCa, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
+    date_time_ymd,
+};
 
 use crate::token::UnixSeconds;
 
@@ -22,4 +25,14 @@ pub fn certificate_params(name: &str, is_ca: IsCa, valid: Range<UnixSeconds>) ->
     params.not_before = date(valid.start);
     params.not_after = date(valid.end);
     params
+}
+
+/// Generates a P-256 key, which every client accepts and which makes handshakes cheap. The curve of
+/// `KeyPair::generate` depends on the version of rcgen.
+///
+/// # Errors
+///
+/// Fails if there is no randomness.
+pub fn generate_key() -> Result<KeyPair, rcgen::Error> {
+    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
 }

@@ -68,6 +68,7 @@ fn copies_of(root: &Certificate, dir: &Path) -> Vec<Certificate> {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::x509::params::generate_key;
     use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
     use super::*;
@@ -85,7 +86,7 @@ mod tests {
 
     #[test]
     fn a_certificate_that_is_older_than_its_root_ends_with_the_earlier_root() {
-        let (key, other_key) = (KeyPair::generate().unwrap(), KeyPair::generate().unwrap());
+        let (key, other_key) = (generate_key().unwrap(), generate_key().unwrap());
         let serial = PkiSerial::from_bytes(&[1]).unwrap();
         for (issued, copy, expected) in [
             (2026, root(&key, 2016, 2027), None),

@@ -1,6 +1,7 @@
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::time::{Duration, UNIX_EPOCH};
 
+use jeton_core::x509::params::generate_key;
 use rcgen::{CertificateParams, Issuer, KeyPair};
 use tempfile::TempDir;
 
@@ -20,7 +21,7 @@ fn self_signed(key: &KeyPair) -> String {
 
 impl Machine {
     fn new() -> Self {
-        let root_key = KeyPair::generate().unwrap();
+        let root_key = generate_key().unwrap();
         let root = self_signed(&root_key);
         let machine = Self { dir: tempfile::tempdir().unwrap(), root, root_key };
         machine.write("etc/server/ca.crt", &machine.root);
@@ -88,7 +89,7 @@ fn reads_the_servers_ca_in_each_form() {
 #[test]
 fn accepts_a_renewed_or_subordinate_ca_but_no_other_of_the_same_name() {
     let machine = Machine::new();
-    let other_key = KeyPair::generate().unwrap();
+    let other_key = generate_key().unwrap();
     let issuer = Issuer::new(CertificateParams::default(), &machine.root_key);
     let subordinate = CertificateParams::default().signed_by(&other_key, &issuer).unwrap().pem();
     for (what, ca, is_found) in [
@@ -188,7 +189,7 @@ fn takes_the_copy_of_a_pki_that_is_in_use() {
 #[test]
 fn takes_no_pki_of_another_trusted_ca_for_a_copy() {
     let machine = Machine::new();
-    let other = self_signed(&KeyPair::generate().unwrap());
+    let other = self_signed(&generate_key().unwrap());
     machine.write("etc/server/ca.crt", &format!("{}{other}", machine.root));
     let pki = machine.add_copy("a", &machine.root, "V01", 1);
     machine.add_copy("b", &other, "V01 V02", 2);
@@ -198,7 +199,7 @@ fn takes_no_pki_of_another_trusted_ca_for_a_copy() {
 #[test]
 fn reads_a_certificate_once_for_each_ca_and_state() {
     let machine = Machine::new();
-    let other = self_signed(&KeyPair::generate().unwrap());
+    let other = self_signed(&generate_key().unwrap());
     let dirs = [
         machine.add_copy("a", &machine.root, "V01 V02", 1),
         machine.add_copy("b", &machine.root, "V01 R02 V03", 2),

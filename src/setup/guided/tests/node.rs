@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::keyring::encode_any_private;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::x509::params::certificate_params;
+use jeton_core::x509::params::{certificate_params, generate_key};
 use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use jeton_service::net::tls::fault_of_file;
-use rcgen::{BasicConstraints, IsCa, KeyPair};
+use rcgen::{BasicConstraints, IsCa};
 
 use crate::setup::authority::{self, parent::Parent};
 use crate::setup::guided::CertificateChoice::{Device, Pki};
@@ -59,7 +59,7 @@ impl Run {
     /// Gives the PKI a CA below which there may be `limit` further CAs.
     fn limit_path_length(&self, limit: u8) {
         let is_ca = IsCa::Ca(BasicConstraints::Constrained(limit));
-        let key = KeyPair::generate().unwrap();
+        let key = generate_key().unwrap();
         let params = certificate_params("root", is_ca, NOW..NOW.plus(20_000 * DAY_S));
         self.machine.write("vpn/pki/ca.crt", &params.self_signed(&key).unwrap().pem());
         std::fs::write(self.machine.path("vpn/pki/private/ca.key"), key.serialize_pem()).unwrap();

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::params::certificate_params;
+use jeton_core::x509::params::{certificate_params, generate_key};
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, ExtendedKeyUsagePurpose,
     IsCa, Issuer, KeyIdMethod, KeyPair, RevokedCertParams, date_time_ymd,
@@ -69,11 +69,11 @@ impl TestCert {
     }
 
     pub(super) fn root(name: &str) -> Self {
-        Self::new(ca_params(name, VALID), KeyPair::generate().unwrap().into(), None)
+        Self::new(ca_params(name, VALID), generate_key().unwrap().into(), None)
     }
 
     pub(super) fn sign(&self, params: CertificateParams) -> Self {
-        Self::new(params, KeyPair::generate().unwrap().into(), Some(self))
+        Self::new(params, generate_key().unwrap().into(), Some(self))
     }
 
     pub(super) fn client(&self, name: &str) -> Self {

@@ -14,7 +14,8 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
-use rcgen::{CertificateParams, CustomExtension, KeyPair};
+use jeton_core::x509::params::generate_key;
+use rcgen::{CertificateParams, CustomExtension};
 use rustls::ServerConfig;
 use rustls::crypto::aws_lc_rs::sign::any_ecdsa_type;
 use rustls::pki_types::PrivateKeyDer;
@@ -153,7 +154,7 @@ impl ResolvesServerCert for ChallengeResolver {
 fn certificate(host: &str, proof: &str) -> Result<CertifiedKey, Box<dyn std::error::Error>> {
     let mut params = CertificateParams::new([host.to_owned()])?;
     params.custom_extensions = vec![CustomExtension::new_acme_identifier(&Sha256::digest(proof))];
-    let key = KeyPair::generate()?;
+    let key = generate_key()?;
     let chain = vec![params.self_signed(&key)?.into()];
     // `CertifiedKey::from_der` parses the certificate, and refuses its critical extension.
     Ok(CertifiedKey::new(chain, any_ecdsa_type(&PrivateKeyDer::from(key))?))

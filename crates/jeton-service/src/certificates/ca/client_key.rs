@@ -146,6 +146,7 @@ impl ClientPublicKey {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::x509::params::generate_key;
     use rcgen::{CertificateParams, KeyPair, PKCS_ED25519, PKCS_RSA_SHA256};
 
     use super::*;
@@ -179,7 +180,7 @@ mod tests {
 
     #[test]
     fn rejects_requests_that_are_damaged_or_not_signed_by_their_key() {
-        let good = request(&KeyPair::generate().unwrap());
+        let good = request(&generate_key().unwrap());
         for len in 0..good.len() {
             assert_eq!(ClientPublicKey::from_request(&good[..len]), Err(RequestError::Malformed));
         }

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::params::certificate_params;
+use jeton_core::x509::params::{certificate_params, generate_key};
 use rcgen::{ExtendedKeyUsagePurpose, IsCa, KeyPair, SanType};
 use zeroize::Zeroizing;
 
@@ -19,7 +19,7 @@ pub const NAME: &str = "jeton, self-signed";
 /// Returns a certificate for `host`, or for `localhost` and both loopback addresses if `host` is
 /// one of them, and its private key; both PEM.
 pub fn create(host: &str, now: UnixSeconds) -> Result<(String, Zeroizing<String>), rcgen::Error> {
-    let key = KeyPair::generate()?;
+    let key = generate_key()?;
     Ok((sign(host, &key, now)?, Zeroizing::new(key.serialize_pem())))
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use ed25519_dalek::ed25519::signature::Keypair;
 use jeton_core::keyring;
+use jeton_core::x509::params::generate_key;
 use rcgen::{
     KeyPair, PKCS_ECDSA_P256_SHA256, PKCS_ECDSA_P384_SHA384, PKCS_ECDSA_P521_SHA512, PKCS_ED25519,
     PublicKeyData as _, SigningKey as _,
@@ -35,7 +36,7 @@ pub(super) struct SignerPublicKey(Vec<u8>);
 impl Signer {
     /// Creates a P-256 key.
     pub(super) fn generate() -> Result<Self, CaError> {
-        Self::from_key_pair(KeyPair::generate().map_err(|_| CaError::Signature)?)
+        Self::from_key_pair(generate_key().map_err(|_| CaError::Signature)?)
     }
 
     /// Reads the key in `path`: PKCS #8, plain or encrypted, or the older forms that OpenSSL

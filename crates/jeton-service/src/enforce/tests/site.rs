@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::profile::IndexRevocation;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Crl;
-use jeton_core::x509::params::certificate_params;
+use jeton_core::x509::params::{certificate_params, generate_key};
 use jeton_ledger::PkiSerial;
 use rcgen::{BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair};
 use tempfile::TempDir;
@@ -79,7 +79,7 @@ impl Site {
     /// Creates a PKI with a CA of its own, and no other certificate.
     pub(crate) fn pki(&self, name: &str) -> TestPki {
         let params = params(name, true, &[]);
-        let pki = TestPki { dir: self.path(name), params, key: KeyPair::generate().unwrap() };
+        let pki = TestPki { dir: self.path(name), params, key: generate_key().unwrap() };
         write(&pki.path("ca.crt"), &pki.params.self_signed(&pki.key).unwrap().pem());
         write(&pki.path("index.txt"), "");
         write(&pki.path("private/ca.key"), &pki.key.serialize_pem());
@@ -122,7 +122,7 @@ impl TestPki {
     pub(crate) fn issue(&self, number: u8, name: &str, mut params: CertificateParams) {
         params.serial_number = Some(vec![number].into());
         let issuer = Issuer::from_params(&self.params, &self.key);
-        let certificate = params.signed_by(&KeyPair::generate().unwrap(), &issuer).unwrap();
+        let certificate = params.signed_by(&generate_key().unwrap(), &issuer).unwrap();
         write(&self.path(&format!("issued/{name}.crt")), &certificate.pem());
         write(&self.path(&format!("private/{name}.key")), "key");
         write(&self.path(&format!("reqs/{name}.req")), "request");

@@ -21,7 +21,7 @@ use jeton_core::os::{durable, file_access, input};
 use jeton_core::text::hex;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509;
-use jeton_core::x509::params::certificate_params;
+use jeton_core::x509::params::{certificate_params, generate_key};
 use jeton_ledger::NodeId;
 use jeton_ledger::log::FileDisk;
 use rcgen::{
@@ -106,7 +106,7 @@ impl Authority {
     ///
     /// Returns [`AuthorityError::Make`] if there is no randomness.
     pub fn make(ledger_id: [u8; 16], now: UnixSeconds) -> Result<Self, AuthorityError> {
-        let key = KeyPair::generate()?;
+        let key = generate_key()?;
         let certificate = authority_params(ledger_id, now).self_signed(&key)?;
         let pem = certificate.pem();
         Ok(Self { ledger_id, certificate: certificate.into(), pem, key })
@@ -217,7 +217,7 @@ impl Authority {
         params.extended_key_usages =
             vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         params.use_authority_key_identifier_extension = true;
-        let key = KeyPair::generate()?;
+        let key = generate_key()?;
         let issuer = authority_params(self.ledger_id, now);
         let certificate = params.signed_by(&key, &Issuer::from_params(&issuer, &self.key))?;
         let chain = vec![certificate.into(), self.certificate.clone()];

@@ -120,7 +120,7 @@ mod tests {
 
     use jeton_core::os::clock::ManualClock;
     use jeton_core::os::durable;
-    use jeton_core::x509::params::certificate_params;
+    use jeton_core::x509::params::{certificate_params, generate_key};
     use rcgen::{BasicConstraints, IsCa, Issuer, KeyPair, SanType};
 
     use super::*;
@@ -138,7 +138,7 @@ mod tests {
         fn new(name: &str, parent: Option<&Self>) -> Self {
             let is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
             let params = certificate_params(name, is_ca, NOW.minus(999)..NOW.plus(999_999));
-            let key = KeyPair::generate().unwrap();
+            let key = generate_key().unwrap();
             let certificate = match parent {
                 Some(parent) => params.signed_by(&key, &parent.issuer),
                 None => params.self_signed(&key),
@@ -150,7 +150,7 @@ mod tests {
         fn issue(&self, host: &str, seconds: u64, chain: &[&Self]) -> String {
             let mut params = certificate_params(host, IsCa::NoCa, NOW.minus(9)..NOW.plus(seconds));
             params.subject_alt_names = vec![SanType::DnsName(host.try_into().unwrap())];
-            let key = KeyPair::generate().unwrap();
+            let key = generate_key().unwrap();
             let leaf = params.signed_by(&key, &self.issuer).unwrap().pem();
             let above: String = chain.iter().map(|ca| ca.pem.as_str()).collect();
             [key.serialize_pem(), leaf, above].concat()

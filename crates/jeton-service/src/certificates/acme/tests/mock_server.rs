@@ -9,8 +9,9 @@ use hyper::body::Bytes;
 use hyper::{Request, Response};
 use instant_acme::{BodyWrapper, HttpClient};
 use jeton_core::os::clock::{Clock as _, ManualClock};
+use jeton_core::x509::params::generate_key;
 use parking_lot::Mutex;
-use rcgen::{CertificateParams, Issuer, KeyPair, PublicKeyData, SignatureAlgorithm, date_time_ymd};
+use rcgen::{CertificateParams, Issuer, PublicKeyData, SignatureAlgorithm, date_time_ymd};
 use serde_json::{Value, json};
 use x509_cert::der::Decode as _;
 use x509_cert::request::CertReq;
@@ -234,6 +235,6 @@ fn sign(body: &[u8]) -> String {
     let mut params = CertificateParams::new(["vpn.test".to_owned()]).unwrap();
     params.not_before = date_time_ymd(2027, 1, 15);
     params.not_after = date_time_ymd(2027, 4, 15);
-    let issuer = Issuer::new(CertificateParams::default(), KeyPair::generate().unwrap());
+    let issuer = Issuer::new(CertificateParams::default(), generate_key().unwrap());
     params.signed_by(&RequestedKey(request), &issuer).unwrap().pem()
 }

@@ -39,7 +39,7 @@ fn make(days: u8) -> Made {
 }
 
 fn make_for(host: &str, days: u8) -> Made {
-    let key = rcgen::KeyPair::generate().unwrap();
+    let key = jeton_core::x509::params::generate_key().unwrap();
     let mut params = rcgen::CertificateParams::new(vec![host.to_owned()]).unwrap();
     params.not_before = rcgen::date_time_ymd(2020, 1, 1);
     params.not_after = rcgen::date_time_ymd(2030, 1, 1 + days);
