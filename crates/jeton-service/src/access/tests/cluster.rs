@@ -181,7 +181,8 @@ async fn after_the_upgrade_each_member_reports_its_server_and_the_file_goes() {
     site.ledger.upgrade();
     let reported = || node.access.state().nodes().traits(NodeId(1)).map(|it| it.hosts_vpn);
     run_until(&mut task, || reported() == Some(false)).await;
-    start_unnamed_server(&node, "b");
+    let servers = vec!["server.conf".into()];
+    node.access.machine.configure(crate::access::AccessSettings { servers, ..Default::default() });
     run_until(&mut task, || reported() == Some(true)).await;
 
     assert!(file.exists(), "the other member has not reported yet");
