@@ -16,10 +16,6 @@ use super::socket_transport::{SocketConnector, SocketResolver};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How long an idle connection is used again. A node closes it after five seconds, which is just when
-/// `jeton enforce` would send its next request.
-const IDLE_MAX: Duration = Duration::from_secs(3);
-
 /// Where the admin API of a node is.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) enum Endpoint {
@@ -77,7 +73,6 @@ impl Endpoint {
         let connect_timeout = CONNECT_TIMEOUT.min(timeout);
         let config =
             https_client::config(timeout).proxy(None).timeout_connect(Some(connect_timeout));
-        let config = config.max_idle_age(IDLE_MAX);
         match self {
             Self::Socket(path) => {
                 let connector =

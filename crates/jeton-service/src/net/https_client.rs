@@ -8,6 +8,10 @@ use ureq::Agent;
 use ureq::config::ConfigBuilder;
 use ureq::typestate::AgentScope;
 
+/// How long an idle connection is reused. The service closes it after five seconds, and a request that is
+/// sent at that moment fails.
+const IDLE_MAX: Duration = Duration::from_secs(3);
+
 /// Returns the settings of a client that gives up on a request after `timeout`.
 ///
 /// The client follows no redirect, because its target would receive a token or a secret. Every
@@ -17,6 +21,7 @@ pub fn config(timeout: Duration) -> ConfigBuilder<AgentScope> {
         .max_redirects(0)
         .max_redirects_will_error(false)
         .http_status_as_error(false)
+        .max_idle_age(IDLE_MAX)
         .timeout_global(Some(timeout))
 }
 
