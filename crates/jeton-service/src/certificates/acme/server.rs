@@ -13,7 +13,6 @@ use instant_acme::{
 };
 use jeton_core::os::input;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::params::generate_key;
 use rcgen::{CertificateParams, DistinguishedName, KeyPair};
 use zeroize::Zeroizing;
 
@@ -234,7 +233,7 @@ pub(super) async fn renewal_advice(
 
 /// Returns a new private key, as PEM.
 pub(super) fn generate_key() -> Result<Zeroizing<String>, AcmeError> {
-    let key = generate_key().map(Zeroizing::new).map_err(|error| {
+    let key = jeton_core::x509::params::generate_key().map(Zeroizing::new).map_err(|error| {
         AcmeError::new(OrderEffect::Outage, format!("cannot generate a key: {error}"))
     })?;
     Ok(Zeroizing::new(key.serialize_pem()))
