@@ -15,12 +15,12 @@ import tempfile
 import time
 from contextlib import ExitStack
 from functools import partial
-from pathlib import Path
 from statistics import median
 
 import matplotlib.pyplot as plot
 
 import costs as model_costs
+from download_nodes import DownloadNodes, megabytes
 from pages import DOCS, here_and_now, pages_with, table
 from peers import NGINX_GUARDS, QUIET, Contenders, minted, thread_seconds
 from processes import JETON, must, wait_until
@@ -287,6 +287,41 @@ def three_nodes(report, contenders):
     report.table("three nodes compared", head, compared)
 
 
+def download_nodes(report, contenders):
+    """Measures how fast ephemeral nodes come and go, and what they cost the voters."""
+    count, joins = (2, 4) if IS_SMOKE else (10, 500)
+    cluster, rounds = DownloadNodes(contenders, count), range(min(ROUNDS, 3))
+    rows = []
+
+    def add(what, figure):
+        rows.append([what, figure])
+        print(f"{what}: {figure}", flush=True)
+
+    def seconds(measure):
+        return spread([measure() for _ in rounds], " s")
+
+    add("from a node's start to its first download", seconds(cluster.seconds_to_first_download))
+    add(f"{count} nodes start at once, until all are ready", seconds(cluster.seconds_until_all_are_ready))
+
+    before, after = cluster.footprint_after(0), cluster.footprint_after(joins)
+    add(f"the leader's memory before and after {joins} more nodes come and go", f"{before[0]:.1f} and {after[0]:.1f} MB")
+    add("its stored state, without logs", f"{before[1]:,} and {after[1]:,} bytes")
+
+    outcomes = sum((cluster.downloads_while_scaling() for _ in rounds), collections.Counter())
+    scaling = f"failed downloads behind HAProxy, from 3 nodes to {3 + count} and back"
+    add(scaling, f"{outcomes[False]} of {outcomes.total():,}")
+
+    itself, counting, signing = zip(*(cluster.leader_costs(LINKS // 4) for _ in rounds))
+    add("the leader's CPU time for a download that it serves", spread([run.cost for run in itself], " us"))
+    for signer, runs in ("another voter", counting), ("the leader", signing):
+        rate = number(median(run.rate for run in runs))
+        add(f"relative to that, if {count} nodes serve and {signer} signs", f"{spread(ratios(runs, itself))}, at {rate} per second")
+
+    cluster.record_links(MILLION)
+    add("from start to first download, with a million links", seconds(cluster.seconds_to_first_download))
+    report.table("download nodes", ["", "measured"], rows)
+
+
 def costs(report, contenders):
     """Measures the costs of the scaling model, and writes them into it."""
     measured = model_costs.measure(contenders, LINKS, min(ROUNDS, 3))
@@ -327,11 +362,6 @@ def growth(report):
         "memory of the process, MB": {"jeton": figures["memory"]},
     }
     draw(ROOT / "target/growth.svg", "million links", [count / 1e6 for count in links], panels, "linear")
-
-
-def megabytes(world, field):
-    status = Path(f"/proc/{world.node.pid}/status").read_text()
-    return int(re.search(rf"{field}:\s*(\d+)", status)[1]) * 1024 / 1e6
 
 
 def timed(world, *arguments, **options):
@@ -398,6 +428,7 @@ def with_contenders(part):
 PARTS = {
     "operations": operations,
     **{one.__name__: with_contenders(one) for one in (downloads, certificates, anatomy, three_nodes, one_node, costs)},
+    "download_nodes": with_contenders(download_nodes),
     "ledger_alone": ledger_alone,
     "growth": growth,
 }

@@ -72,7 +72,7 @@ missing_packages() {
         [ -e /usr/aarch64-linux-gnu/lib/libc.so.6 ] || echo libc6-arm64-cross
     fi
     if wants bench; then
-        lacking nginx:nginx-core redis-server etcd:etcd-server protoc:protobuf-compiler cfssl:golang-cfssl
+        lacking haproxy nginx:nginx-core redis-server etcd:etcd-server protoc:protobuf-compiler cfssl:golang-cfssl
         compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || echo postgresql
         [ -d /usr/include/google/protobuf ] || echo libprotobuf-dev
     fi

@@ -1,5 +1,6 @@
 """A real HAProxy in front of several nodes, with one host name and one certificate."""
 
+import re
 import shutil
 import socket
 import ssl
@@ -77,6 +78,31 @@ class LoadBalancer:
             f"listen public\n  bind 127.0.0.1:{self.port}\n"
             f"  server node 127.0.0.1:{world.port} {options}\n"
         )
+
+    def balance_connections(self, worlds):
+        """Starts HAProxy as the guide on clusters configures it for scaling, and waits until it has
+        found out which of these nodes are ready."""
+        self.trusted = ssl.create_default_context(cafile=worlds[0].dir / "tls" / "cert.pem")
+        self.servers = len(worlds)
+        self.run(
+            f"defaults\n  mode tcp\n  timeout connect 5s\n  timeout client {TIMEOUT_S}s\n"
+            f"  timeout server {TIMEOUT_S}s\n"
+            f"listen jeton\n  bind 127.0.0.1:{self.port}\n"
+            "  retries 20\n  option redispatch 1\n  option httpchk GET /readyz\n"
+            "  default-server check check-ssl verify none inter 1s\n"
+            "  default-server observe layer4 error-limit 1 on-error mark-down\n"
+            + "".join(f"  server node{one.port} 127.0.0.1:{one.port}\n" for one in worlds)
+        )
+        self.wait_for_servers(sum(world.is_ready() for world in worlds))
+
+    def wait_for_servers(self, count):
+        """Waits until HAProxy's health checks have left exactly this many servers."""
+
+        def active():
+            changes = re.findall(r"(\d+) active and", (self.dir / "log").read_text())
+            return int(changes[-1]) if changes else self.servers
+
+        wait_until(f"{count} active servers", lambda: active() == count)
 
     def run(self, text):
         config = self.dir / "haproxy.cfg"
