@@ -110,7 +110,7 @@ impl State {
         now: UnixSeconds,
     ) -> bool {
         self.registry().user(user).is_some_and(|settings| settings.account == Some(account))
-            && !self.is_sign_in_blocked(user, now)
+            && !self.is_name_blocked(user)
             && !self.parts.revoked.covers_user(user, opened_at)
             && !self.has_access_ended(user, now)
     }
@@ -119,18 +119,6 @@ impl State {
     #[must_use]
     pub fn is_session_revoked(&self, id: TokenId) -> bool {
         self.parts.revoked.covers_token(id)
-    }
-
-    /// Returns `true` if a block keeps the account of `user` from signing in. Blocking a stray `Tim`
-    /// does not affect a `tim` who has a valid device, because he has access anyway.
-    #[must_use]
-    pub fn is_sign_in_blocked(&self, user: &UserName, now: UnixSeconds) -> bool {
-        self.is_blocked(user) || (self.is_name_blocked(user) && !self.has_valid_device(user, now))
-    }
-
-    fn has_valid_device(&self, user: &UserName, now: UnixSeconds) -> bool {
-        let mut devices = self.downloads.of_user(user);
-        devices.any(|device| device.ended_at.is_none() && now < device.not_after)
     }
 
     /// Returns `true` if `user` is blocked in any letter case.

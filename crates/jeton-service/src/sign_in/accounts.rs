@@ -82,7 +82,6 @@ impl OperatorAccount {
     ) -> bool {
         now < self.expires_at()
             && *self.settings == *settings
-            && !state.is_name_blocked(&self.user)
             && state.allows_session(self.hash, &self.user, self.opened_at, now)
     }
 }
@@ -171,10 +170,6 @@ impl Accounts {
         let account = ProviderAccount::new(claims, &self.settings)?;
         let role = account.role().ok_or_else(|| logged(&account, account.not_admitted()))?;
         let user = self.admit(&account, client).await.map_err(|why| logged(&account, why))?;
-        // A valid device shows that someone may use the VPN, but not that they may administer it.
-        if self.state()?.is_name_blocked(&user) {
-            return Err(logged(&account, SignInRefusal::Blocked));
-        }
 
         let settings = Arc::clone(&self.settings);
         Ok(OperatorAccount { user, role, hash: account.hash, opened_at: self.now(), settings })
@@ -240,7 +235,7 @@ impl Accounts {
         };
 
         let state = self.state()?;
-        if state.is_sign_in_blocked(&user, self.now()) {
+        if state.is_name_blocked(&user) {
             return Err(SignInRefusal::Blocked);
         }
         if state.registry().access_until(&user).is_some_and(|until| until <= self.now()) {

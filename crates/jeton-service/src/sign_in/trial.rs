@@ -135,8 +135,7 @@ async fn known_as(
     let state = accounts.state()?;
     let mut users = Vec::new();
     for (user, _) in namesakes(account, &state, &server) {
-        let remark =
-            if state.is_sign_in_blocked(&user, accounts.now()) { " (blocked)" } else { "" };
+        let remark = if state.is_name_blocked(&user) { " (blocked)" } else { "" };
         users.push(format!("{user}{remark}"));
     }
     Ok(if users.is_empty() {

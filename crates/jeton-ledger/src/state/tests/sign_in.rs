@@ -133,22 +133,6 @@ fn each_end_of_access_ends_a_session() {
 }
 
 #[test]
-fn blocking_another_spelling_spares_a_user_only_while_she_has_a_valid_device() {
-    let mut ledger = bound_ledger();
-    let device = ledger.download(link(1)).unwrap();
-    let expiry = ledger.state.downloads().get(device).unwrap().not_after;
-    ledger.change_access(AccessChange::Block { user: name("Alice"), at: START });
-    assert!(ledger.state.allows_session(account("1"), &alice(), START, START));
-    assert!(ledger.state.is_sign_in_blocked(&alice(), expiry));
-    assert!(ledger.state.is_sign_in_blocked(&name("ALICE"), START));
-
-    ledger.change_access(AccessChange::Block { user: alice(), at: START });
-    assert!(ledger.state.is_sign_in_blocked(&alice(), START));
-    ledger.change_access(AccessChange::Unblock(alice()));
-    assert!(ledger.state.is_sign_in_blocked(&alice(), START), "the block revoked her device");
-}
-
-#[test]
 fn revoking_a_key_revokes_the_sessions_that_it_signed() {
     let mut ledger = TestLedger::new();
     let session = link(1).token;
