@@ -53,7 +53,7 @@ impl SharedSecrets {
     pub fn read(path: &Path) -> Result<Self, Failure> {
         let hint = format!(
             "give all nodes the same `cluster.secret_file`. To create the first one: \
-             `openssl rand -hex 32 > {}`",
+             `(umask 077 && openssl rand -hex 32 > {})`",
             shell::path(path)
         );
         let unreadable = Failure::cannot("read", path, &hint);
