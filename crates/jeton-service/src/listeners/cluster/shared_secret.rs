@@ -3,8 +3,8 @@
 //! A proof is an HMAC of the TLS connection's channel binding. The secret therefore never travels,
 //! and a proof is useless on any other connection.
 
-use std::fmt;
 use std::path::Path;
+use std::{fmt, io};
 
 use aws_lc_rs::hmac;
 use jeton_core::failure::Failure;
@@ -23,6 +23,9 @@ const SECRETS_MAX: usize = 8;
 
 /// The maximum size of the file in bytes.
 const FILE_LEN_MAX: usize = 8 * 1024;
+
+/// The command that prints a new secret.
+const NEW_SECRET: &str = "openssl rand -hex 32";
 
 /// The secrets that this node accepts. During a rotation, there are several.
 pub struct SharedSecrets(Vec<hmac::Key>);
@@ -51,15 +54,20 @@ pub(super) enum SecretFileError {
 impl SharedSecrets {
     /// Reads the secrets in the file at `path`, one per line.
     pub fn read(path: &Path) -> Result<Self, Failure> {
-        let hint = format!(
-            "give all nodes the same `cluster.secret_file`. To create the first one: \
-             `(umask 077 && openssl rand -hex 32 > {})`",
-            shell::path(path)
-        );
-        let unreadable = Failure::cannot("read", path, &hint);
-        let text = input::secret(path, FILE_LEN_MAX).map_err(unreadable)?;
-        Self::parse(&text)
-            .map_err(|error| Failure::say(format!("{} {error}", path.display()), &hint))
+        const SAME_FILE: &str = "give all nodes the same `cluster.secret_file`";
+        let text = input::secret(path, FILE_LEN_MAX).map_err(|error| {
+            let hint = if error.kind() == io::ErrorKind::NotFound {
+                let create = format!("(umask 077 && {NEW_SECRET} > {})", shell::path(path));
+                format!("{SAME_FILE}. To create the first one: `{create}`")
+            } else {
+                format!("{SAME_FILE}, and let jeton's user read it")
+            };
+            Failure::cannot("read", path, &hint)(error)
+        })?;
+        Self::parse(&text).map_err(|error| {
+            let hint = format!("correct it, and {SAME_FILE}. `{NEW_SECRET}` prints a new secret");
+            Failure::say(format!("{} {error}", path.display()), hint)
+        })
     }
 
     pub(super) fn parse(text: &str) -> Result<Self, SecretFileError> {
@@ -172,6 +180,25 @@ mod tests {
         assert!(!node.accepts_listener(&answer, other_connection));
         assert!(!node.accepts_listener(&proofs[0], BINDING));
         assert!(node.counter_proof(&[answer, SecretProof(Vec::new())], BINDING).is_none());
+    }
+
+    #[test]
+    fn the_hint_creates_a_missing_file_and_never_overwrites_one() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("the secret");
+        follow_hint(&path);
+        assert!(SharedSecrets::read(&path).is_ok());
+
+        std::fs::write(&path, "short").unwrap();
+        follow_hint(&path);
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "short");
+    }
+
+    fn follow_hint(path: &Path) {
+        let failure = SharedSecrets::read(path).unwrap_err();
+        let command = failure.hint().rsplit('`').nth(1).unwrap();
+        let output = std::process::Command::new("sh").args(["-c", command]).output().unwrap();
+        assert!(output.status.success(), "{command}");
     }
 
     #[test]
