@@ -28,9 +28,9 @@ services:
     # The first time, that container sets jeton up.
     depends_on: {openvpn: {condition: service_healthy}}
     environment:
-      # A published port cannot lead to the container's loopback address.
-      JETON_ADMIN_LISTEN: 0.0.0.0:8444
-      JETON_ADMIN_LINK_URL: https://localhost:8444
+      # Unless you export these two, jeton.toml decides. In a new volume, it has the port below.
+      JETON_ADMIN_LISTEN:
+      JETON_ADMIN_LINK_URL:
       # The admin pages mint links only if you export this variable.
       JETON_ADMIN_SIGNING_KEY:
     ports: ["443:8443", "127.0.0.1:8444:8444"]

@@ -57,6 +57,9 @@ persist-key
 persist-tun
 CONF
     jeton init --openvpn "$PWD" --issue --dir /var/lib/jeton
+    # A published port cannot lead to the container's loopback address.
+    admin='listen = "0.0.0.0:8444"\nlink_url = "https://localhost:8444"'
+    sed -i "/^\[admin]/,/^listen/s|^listen.*|$admin|" /var/lib/jeton/jeton.toml
     chown -R "$jeton_user" /var/lib/jeton
     share_certificates
     touch created

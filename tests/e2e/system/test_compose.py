@@ -85,3 +85,14 @@ class Compose(Case):
         self.project.exported["JETON_ADMIN_SIGNING_KEY"] = key
         self.project.start_jeton()
         self.assertIn("token", json.loads(self.curl(*mint)))
+
+    def test_keeps_the_settings_of_a_volume_behind_a_proxy(self):
+        self.jeton.stop()
+        self.project.stop_openvpn()
+        config = self.project.volumes["jeton"] / "jeton.toml"
+        text = re.sub(r"(?m)^(tls_cert|tls_key|link_url) = .*\n", "", config.read_text())
+        text = text.replace("0.0.0.0:8444", "127.0.0.1:8444")
+        config.write_text(text.replace("[public]", "[public]\nplain_http = true"))
+        self.project.start_openvpn()
+        link = self.project.start_jeton().must("jeton", "admin-link")
+        self.assertTrue(link.startswith("http://127.0.0.1:8444/"))
