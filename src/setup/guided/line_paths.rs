@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use jeton_core::profile::server::syntax::in_quotes;
 use jeton_openvpn::server::VpnServer;
 
 use super::ca_directory;
@@ -24,13 +25,7 @@ pub(super) fn is_plain(path: &Path) -> bool {
 /// Returns `path` as an argument in OpenVPN's configuration.
 pub(super) fn argument(path: &Path) -> Result<String, LeftOut> {
     let text = path.to_str().filter(|text| !text.contains(char::is_control));
-    let word = text.map(|text| {
-        if is_plain(path) {
-            text.to_owned()
-        } else {
-            format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
-        }
-    });
+    let word = text.map(|text| if is_plain(path) { text.to_owned() } else { in_quotes(text) });
     word.filter(|word| word.len() <= PATH_LEN_MAX)
         .ok_or_else(|| LeftOut::UnusualPath(path.to_owned()))
 }

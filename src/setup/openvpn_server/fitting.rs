@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use jeton_core::profile::server::syntax::ConfigOption;
 use jeton_core::profile::{ClientOptions, Rule, Subject, groups, lint, with_blank_tls_auth};
 use jeton_openvpn::client::data_channel::{COMPRESSION_OPTIONS, server_digest};
+use jeton_openvpn::client::routes::GENERATED_LINES;
 use jeton_openvpn::client::{ProfileFix, RULES, handshake};
 use jeton_openvpn::server::{
     ControlChannelKey, ControlChannelKind, DEFAULT_MTU, DeviceType, VpnProtocol, VpnServer,
@@ -15,6 +16,7 @@ use jeton_openvpn::server::{
 };
 use zeroize::Zeroizing;
 
+use super::remotes;
 use super::template::ClientTemplate;
 
 /// The TLS groups that a client offers by itself, if it can use them at all.
@@ -23,10 +25,11 @@ const USUAL_GROUPS: [&str; 4] = ["x25519", "secp256r1", "secp384r1", "x25519mlke
 const SERVER_HAS_IT: &str = "the server has this setting";
 
 /// Returns a template for `server`, to which [`fit`] adds the rest.
-pub(super) fn new_template(server: &VpnServer, host: &str) -> String {
+pub(super) fn new_template(server: &VpnServer, link_host: &str) -> String {
     let options = &server.negotiation;
     let mut lines = vec!["client".to_owned()];
-    if let Some(listener) = server.listeners.first() {
+    if let Some(listener) = remotes::udp_listener(server).or(server.listeners.first()) {
+        let host = remotes::host(listener, link_host);
         let role = if listener.protocol == VpnProtocol::Tcp { "-client" } else { "" };
         lines.push(format!(
             "remote {host} {}\nproto {}{role}",
@@ -45,8 +48,9 @@ pub(super) fn new_template(server: &VpnServer, host: &str) -> String {
     }
     lines.extend(options.compression_line());
     lines.extend(options.tun_mtu.as_ref().map(|mtu| format!("tun-mtu {}", mtu.value)));
+    lines.extend(server.reneg_line());
 
-    lines.push("nobind\npersist-tun\nresolv-retry infinite".to_owned());
+    lines.push(GENERATED_LINES.to_owned());
     lines.push("remote-cert-tls server\nverb 3\n".to_owned());
     lines.join("\n")
 }
@@ -77,6 +81,7 @@ fn is_same_key(left: &ControlChannelKey, right: &ControlChannelKey) -> bool {
 /// Changes what would keep the profiles of `template` from connecting to `server`, or from
 /// exchanging packets with it. Call [`fit_key`] first.
 pub(super) fn fit(template: &mut ClientTemplate, server: &VpnServer) {
+    template.remove(|option| option.name() == "dh", "only a server uses DH parameters");
     for rule in RULES {
         if let Some(mismatch) = rule(&profile_options(template, server), server) {
             template.apply(&mismatch.fix, &mismatch.cause);

@@ -10,6 +10,8 @@ use jeton_openvpn::server::{ServerError, VpnServer};
 
 use super::container;
 use super::error::SearchError;
+use super::fitting::are_alike;
+use super::remotes::udp_listener;
 
 const NAME_THE_FILE: &str = "name the file that the server is started with, such as server.conf";
 
@@ -73,6 +75,20 @@ impl Instances {
 
     pub(super) fn all(&self) -> impl Iterator<Item = &VpnServer> {
         std::iter::once(&self.first).chain(&self.further)
+    }
+
+    /// Makes an instance with UDP the first, because TCP is a slower fallback. `server.conf` stays
+    /// the first if profiles could not connect to both.
+    pub(super) fn prefer_udp(&mut self) {
+        if udp_listener(&self.first).is_some() {
+            return;
+        }
+        let is_main = self.first.name() == "server.conf";
+        for other in &mut self.further {
+            if udp_listener(other).is_some() && (!is_main || are_alike(&self.first, other)) {
+                return std::mem::swap(&mut self.first, other);
+            }
+        }
     }
 
     fn check_multi_client(&self) -> Result<(), Failure> {

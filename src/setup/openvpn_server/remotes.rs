@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv6Addr};
 
 use jeton_openvpn::client::{ClientRemote, Fit, HostKind};
-use jeton_openvpn::server::{IpFamily, VpnListener, VpnServer};
+use jeton_openvpn::server::{IpFamily, VpnListener, VpnProtocol, VpnServer};
 
 use super::template::ClientTemplate;
 
@@ -40,6 +40,12 @@ pub(super) fn host(listener: &VpnListener, known_host: &str) -> String {
         return Ipv6Addr::LOCALHOST.to_string();
     }
     known_host.to_owned()
+}
+
+/// Returns the first UDP socket of `server` that other machines can reach.
+pub(super) fn udp_listener(server: &VpnServer) -> Option<&VpnListener> {
+    let mut reachable = server.listeners.iter().filter(|listener| !is_internal(listener, server));
+    reachable.find(|listener| listener.protocol == VpnProtocol::Udp)
 }
 
 const fn is_public(address: IpAddr) -> bool {
@@ -152,29 +158,32 @@ impl RemoteTargets<'_> {
         }
     }
 
-    /// Adds a `remote` for each socket that the template does not reach.
+    /// Adds a `remote` for each socket that the template does not reach, UDP first.
     fn add_missing(&self, template: &mut ClientTemplate) {
+        let mut sockets = Vec::new();
         for server in self.servers {
-            for listener in &server.listeners {
-                let remotes = template.remotes();
-                let is_reached =
-                    |to: &ClientRemote| to.port.is_some() && to.fit(listener) == Fit::Port;
-                if remotes.iter().any(is_reached) || is_internal(listener, server, &remotes) {
-                    continue;
-                }
-                let known_host = remotes.first().map_or(self.link_host, |remote| &remote.host);
-                let host = host(listener, known_host);
-                let line =
-                    format!("remote {host} {} {}", listener.public_port(), listener.protocol);
-                template.add(&line, &format!("{} listens there", server.name()));
+            sockets.extend(server.listeners.iter().map(|listener| (*server, listener)));
+        }
+        sockets.sort_by_key(|(_, listener)| listener.protocol != VpnProtocol::Udp);
+
+        for (server, listener) in sockets {
+            let remotes = template.remotes();
+            let is_reached =
+                remotes.iter().any(|to| to.port.is_some() && to.fit(listener) == Fit::Port);
+            if is_reached || (is_internal(listener, server) && reach(&remotes, server)) {
+                continue;
             }
+            let known_host = remotes.first().map_or(self.link_host, |remote| &remote.host);
+            let host = host(listener, known_host);
+            let line = format!("remote {host} {} {}", listener.public_port(), listener.protocol);
+            template.add(&line, &format!("{} listens there", server.name()));
         }
     }
 }
 
-/// Returns `true` for a socket that clients cannot reach, of a server that they reach by `remotes`.
-fn is_internal(listener: &VpnListener, server: &VpnServer, remotes: &[ClientRemote]) -> bool {
+/// Returns `true` for a socket that other machines are not known to reach.
+fn is_internal(listener: &VpnListener, server: &VpnServer) -> bool {
     let is_local = listener.local.as_deref().is_some_and(is_loopback);
     let is_unpublished = server.has_own_network && listener.published_port.is_none();
-    (is_local || is_unpublished || listener.port == 0) && reach(remotes, server)
+    is_local || is_unpublished || listener.port == 0
 }

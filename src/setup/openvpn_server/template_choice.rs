@@ -3,9 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
+use jeton_core::profile::server::syntax::readable_options;
 use jeton_core::profile::{Passwords, ProfileError, dropped_lines, read_unchecked_template};
-use jeton_openvpn::client::handshake;
-use jeton_openvpn::findings::PIVPN_TEMPLATE;
+use jeton_core::text::shell;
+use jeton_openvpn::client::{handshake, routes};
+use jeton_openvpn::findings::{PIVPN_TEMPLATE, ServerInspection, route_missing};
 use jeton_openvpn::pki;
 use jeton_openvpn::server::VpnServer;
 use zeroize::Zeroizing;
@@ -13,6 +15,7 @@ use zeroize::Zeroizing;
 use super::certificates::{
     admits_weak_users, has_weak_signatures, missing_authorities, name_without_server_usage,
 };
+use super::existing_profiles::ExistingOptions;
 use super::fitting;
 use super::instances::Instances;
 use super::remotes::{self, RemoteTargets};
@@ -115,6 +118,29 @@ fn is_temporary(path: &Path) -> bool {
     is_below_tmp(path) || path.canonicalize().is_ok_and(|target| is_below_tmp(&target))
 }
 
+/// Adds the `existing` options that a generated `template` does not have from the server.
+fn inherit(template: &mut ClientTemplate, existing: ExistingOptions, remarks: &mut Vec<String>) {
+    let ExistingOptions { source, mut lines, remotes: targets } = existing;
+    lines.retain(|line| !readable_options(line).iter().any(|option| template.has(option.name())));
+    if !lines.is_empty() {
+        template.add(&lines.join("\n"), "existing profiles have it");
+        remarks
+            .push(format!("Profiles get these options from {source}:\n  {}", lines.join("\n  ")));
+    }
+
+    // Only the administrator knows whether that address is outdated, or is forwarded by a router.
+    let own: Vec<_> = template.remotes().iter().map(remotes::line).collect();
+    let targets: Vec<_> = targets.iter().map(remotes::line).collect();
+    if let Some(first) = targets.first()
+        && !targets.iter().any(|target| own.contains(target))
+    {
+        remarks.push(format!(
+            "{source} has `{first}` instead. To connect there, add --template {}",
+            shell::path(Path::new(&source))
+        ));
+    }
+}
+
 /// What a template is fitted to.
 pub(super) struct TemplateNeeds<'a> {
     pub(super) instances: &'a Instances,
@@ -178,12 +204,13 @@ impl TemplateNeeds<'_> {
     fn generate(&self, remarks: &mut Vec<String>) -> Result<TemplateChoice, Failure> {
         const HINT: &str = "name a client configuration that works with --template FILE";
         let server = &self.instances.first;
-        let listener = server.listeners.first();
-        let host = listener.map(|listener| remotes::host(listener, self.host)).unwrap_or_default();
-        let text = fitting::new_template(server, &host);
+        let text = fitting::new_template(server, self.host);
         let mut template = ClientTemplate::parse(&text, Path::new(TEMPLATE))
             .map_err(|line| Failure::new(&line, HINT))?;
 
+        if let Some(existing) = ExistingOptions::find(server) {
+            inherit(&mut template, existing, remarks);
+        }
         self.fit(&mut template, remarks);
         if let Err(mut findings) = template.check() {
             // The administrator has no file with these line numbers.
@@ -200,6 +227,12 @@ impl TemplateNeeds<'_> {
             "No client template was found, so {TEMPLATE} is written from the server's \
              configuration. To use a template of your own, add --template FILE."
         ));
+        if !routes::has_route(&template.options())
+            && ServerInspection::read(server.clone()).gives_no_route()
+        {
+            let warning = route_missing(TEMPLATE);
+            remarks.push(format!("Warning: {}; {}.", warning.cause, warning.remedy));
+        }
         Ok(TemplateChoice::New(template.text()))
     }
 

@@ -1,3 +1,5 @@
+mod generated;
+
 use std::fs;
 
 use jeton_core::token::UnixSeconds;
@@ -146,6 +148,7 @@ fn fits_a_copy_of_the_template_and_says_each_change() {
         ("", "up /x\nverb 3\ndown /x\n", "verb 3\n", "line 6, `down`, is left out"),
         ("", "setenv opt route-up /x\nplugin x.so\n", "", "starts a program"),
         ("", "auth-user-pass login.txt\n", "", "line 4, `auth-user-pass`, is left out"),
+        ("", "<dh>\nx\n</dh>\n", "", "line 4, `dh`, is left out"),
         ("", "comp-lzo\n", "", "line 4, `comp-lzo`, is left out"),
     ] {
         let machine = Machine::with(server);

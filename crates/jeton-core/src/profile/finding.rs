@@ -219,7 +219,7 @@ impl Rule {
             }
             Self::NestedBlock => "a tag inside a block: close the outer block first",
             Self::RepeatedBlock => "the block occurs twice, and clients differ in which they use",
-            Self::UnknownBlock => "no client accepts a block of this name: remove it",
+            Self::UnknownBlock => "jeton delivers no block of this name: remove it",
             Self::UnclosedMeta => "the metadata block is not closed: add its _STOP line",
             Self::MetaInBlock => "move the metadata out of the block",
             Self::MetaMalformed => "metadata must be KEY=VALUE with an uppercase key",

@@ -73,7 +73,10 @@ pub fn with_blank_tls_auth(template: &str) -> Zeroizing<String> {
 pub fn dropped_lines(template: &str, passwords: Passwords) -> Vec<(usize, String)> {
     let kind = ProfileKind::UserLocked;
     let document = OvpnDocument::parse(template);
-    let dropped = document.items.iter().filter(|item| !is_kept(kind, passwords, item, &[]));
+    let dropped = document
+        .items
+        .iter()
+        .filter(|item| !is_unused(item) && !is_kept(kind, passwords, item, &[]));
     let named = dropped.filter_map(|item| match &item.kind {
         ItemKind::Block { name, .. } => Some((item.line, format!("<{name}>"))),
         ItemKind::Directive(line) => {
@@ -95,7 +98,15 @@ fn is_kept(
 ) -> bool {
     let replaced = matches!(item.kind, ItemKind::Block { name: name @ ("cert" | "key"), .. }
         if materials.iter().any(|material| material.name == name));
-    !replaced && !kind::is_rewritten(item) && !kind::forbids(kind, passwords, item)
+    !replaced
+        && !is_unused(item)
+        && !kind::is_rewritten(item)
+        && !kind::forbids(kind, passwords, item)
+}
+
+/// Returns `true` for the server's DH parameters, which some install scripts copy into profiles.
+fn is_unused(item: &Item<'_>) -> bool {
+    matches!(item.kind, ItemKind::Block { name: "dh", .. })
 }
 
 fn is_added(kind: ProfileKind, base: &OvpnDocument<'_>, material: &Material<'_>) -> bool {
@@ -192,6 +203,13 @@ mod tests {
         assert_eq!(rendered(ProfileKind::UserLocked, &text, &[]), text);
         let text = rendered(ProfileKind::Autologin, &base, &materials());
         assert!(!text.contains("auth-user-pass"), "{text}");
+    }
+
+    #[test]
+    fn drops_dh_parameters() {
+        let kind = ProfileKind::UserLocked;
+        let base = format!("{TEMPLATE}<dh>\nX\n</dh>\n");
+        assert_eq!(rendered(kind, &base, &[]), rendered(kind, TEMPLATE, &[]));
     }
 
     #[test]

@@ -10,6 +10,7 @@ mod host;
 pub mod login;
 mod mismatch;
 mod remote;
+pub mod routes;
 
 pub use host::HostKind;
 pub(crate) use mismatch::Mismatch;

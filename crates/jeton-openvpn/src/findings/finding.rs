@@ -40,6 +40,7 @@ names! {
     PortDiffers "port-differs",
     ProtocolDiffers "protocol-differs",
     DeviceDiffers "device-differs",
+    RouteMissing "route-missing",
     CipherDiffers "cipher-differs",
     DigestDiffers "digest-differs",
     FramingDiffers "framing-differs",

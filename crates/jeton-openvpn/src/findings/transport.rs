@@ -1,11 +1,13 @@
 //! Whether the packets of a client reach the server, and are understood: address, port, protocol,
-//! device and framing.
+//! device, routes and framing.
 
 use std::net::IpAddr;
 
 use super::finding::{FindingName, VpnFinding};
+use super::inspection::ServerInspection;
 use super::pair::{ClientSide, Pairing};
 pub(super) use crate::client::Fit;
+use crate::client::routes::{DEFAULT_ROUTE, has_route, is_generated};
 use crate::client::{ClientRemote, HostKind, data_channel};
 use crate::server::{IpFamily, VpnListener, VpnProtocol, VpnServer};
 
@@ -20,6 +22,7 @@ pub(super) fn findings(pair: &Pairing<'_>) -> impl Iterator<Item = VpnFinding> {
         pair.check(data_channel::fragment, FindingName::FramingDiffers),
         pair.check(data_channel::mtu, FindingName::FramingDiffers),
         compression(pair),
+        missing_route(pair),
     ];
     found.into_iter().flatten()
 }
@@ -183,4 +186,38 @@ fn compression(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let may_differ_by_client = pair.server.negotiation.pushed_compression.is_none()
         && rules.any(|rule| PER_CLIENT_OPTIONS.contains(&rule.option.as_str()));
     Some(if may_differ_by_client { finding.into_warning() } else { finding })
+}
+
+/// Warns about a generated template that sends nothing through the tunnel. In the administrator's own
+/// template, that is a choice.
+fn missing_route(pair: &Pairing<'_>) -> Option<VpnFinding> {
+    let options = &pair.client.options;
+    if !is_generated(options) || has_route(options) || !pair.side.inspection.gives_no_route() {
+        return None;
+    }
+    Some(route_missing(&pair.client.origin))
+}
+
+/// Returns the warning that neither the server nor `template` gives clients a route.
+pub fn route_missing(template: &str) -> VpnFinding {
+    let cause = "neither the server nor the profiles set a route, so all traffic bypasses the VPN, \
+                 except that to its own addresses";
+    let remedy = format!(
+        "to send all traffic through it, write `{DEFAULT_ROUTE}` in {template}, and give existing \
+         devices new profiles. If this is intended, add \"route-missing\" to `openvpn.ignore`"
+    );
+    VpnFinding::warning(FindingName::RouteMissing, cause, remedy)
+}
+
+impl ServerInspection {
+    /// Returns `true` if the server certainly gives its clients no route.
+    pub fn gives_no_route(&self) -> bool {
+        let has_default_file =
+            self.client_files.as_ref().is_some_and(|files| files.contains_key("DEFAULT"));
+        let may_differ_by_client = has_default_file
+            || self.user_files.has_rules
+            || self.user_files.is_incomplete
+            || self.server.login.unknown_plugin.is_some();
+        self.server.pushes_no_route && !may_differ_by_client
+    }
 }

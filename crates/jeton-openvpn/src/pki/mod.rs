@@ -138,12 +138,16 @@ impl<'a> PkiSearch<'a> {
     /// Returns a PKI of the server in a home directory. Any user can imitate a PKI there, so jeton
     /// only suggests the result to the administrator.
     pub fn find_in_homes(&self) -> Option<PathBuf> {
-        std::iter::once(PathBuf::from("/root"))
-            .chain(subdirectories(Path::new("/home")))
+        homes()
             .flat_map(|home| subdirectories(&home))
             .flat_map(|dir| usual_places(&dir))
             .find(|pki| ca_key_file(pki).is_some() && self.trusts(pki) == Some(true))
     }
+}
+
+/// Returns the home directories of root and of the other users.
+pub fn homes() -> impl Iterator<Item = PathBuf> {
+    std::iter::once(PathBuf::from("/root")).chain(subdirectories(Path::new("/home")))
 }
 
 /// Returns the places below `dir` where installers and tutorials put a PKI, beginning with `dir`.

@@ -38,6 +38,7 @@ pub use key_digest::key_digest;
 pub use loaded::OWN_CA_DIRECTORY;
 pub use management_settings::{ManagementChoice, ManagementSettings};
 pub use pool::{AddressPool, FixedAddress, MovedPool, PoolObstacle};
+pub(crate) use read::ROUTE_OPTIONS;
 pub use restart::Restart;
 pub use running::IMAGE_SETTINGS;
 pub(crate) use running::OtherProcess;

@@ -24,6 +24,9 @@ const HOUR: u32 = 3600;
 /// The default of `hand-window`, in seconds.
 const HANDSHAKE: u32 = 60;
 
+/// The options that add a route at a client.
+pub(crate) const ROUTE_OPTIONS: [&str; 3] = ["redirect-gateway", "route", "route-ipv6"];
+
 /// With these options the server needs its management interface for another program, or a
 /// connection to that interface signals it.
 const RESERVING: [&str; 6] = [
@@ -36,6 +39,12 @@ const RESERVING: [&str; 6] = [
 ];
 
 impl VpnServer {
+    /// Returns the `reneg-sec` line for clients, unless the server has the default. The side with the
+    /// shorter time renegotiates, which repeats the login.
+    pub fn reneg_line(&self) -> Option<String> {
+        (self.reneg_seconds != HOUR).then(|| format!("reneg-sec {}", self.reneg_seconds))
+    }
+
     /// Reads the password of the management interface; `None` if it has none. OpenVPN takes it only
     /// from a file or from the terminal, never from its configuration.
     pub(crate) fn management_password(&self) -> io::Result<Option<Zeroizing<String>>> {
@@ -107,6 +116,7 @@ pub(super) fn interpret(
         client_config_dir: paths.last_while_running("client-config-dir")?,
         ccd_exclusive: line(list, "ccd-exclusive"),
         pool: AddressPool::read(list, is_tap),
+        pushes_no_route: !is_tap && !may_push_a_route(list),
         pool_file: paths.last_at_start("ifconfig-pool-persist")?,
         status,
         port_share: port_share(list),
@@ -120,6 +130,12 @@ pub(super) fn interpret(
             || list.last(&["mode"]).is_some_and(|mode| mode.value() == "server"),
         ..VpnServer::default()
     })
+}
+
+fn may_push_a_route(list: &OptionList) -> bool {
+    let mut pushed = list.all(&["push"]).filter_map(|line| line.value().split_whitespace().next());
+    pushed.any(|name| ROUTE_OPTIONS.contains(&name))
+        || list.last(&["client-connect", "management-client-auth"]).is_some()
 }
 
 /// Returns the host and the port of `port-share`.

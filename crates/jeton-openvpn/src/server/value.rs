@@ -103,6 +103,9 @@ pub struct VpnServer {
     /// The IPv4 addresses for clients without `ifconfig-push`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pool: Option<AddressPool>,
+    /// Whether this is a routed server that pushes no route, and has no script that could.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub pushes_no_route: bool,
     /// `ifconfig-pool-persist`, which has an address for each common name.
     pub pool_file: Option<Located<PathBuf>>,
     /// `status`, or else the file that the systemd unit of this configuration names.

@@ -231,6 +231,12 @@ enum Within {
     SingleQuotes,
 }
 
+/// Returns `word` in double quotes, so that OpenVPN reads it as one argument.
+#[doc(hidden)]
+pub fn in_quotes(word: &str) -> String {
+    format!("\"{}\"", word.replace('\\', "\\\\").replace('"', "\\\""))
+}
+
 /// Splits a line into words. OpenVPN splits the command of a script in the same way.
 #[doc(hidden)]
 pub fn split_words(line: &[u8]) -> Result<Vec<Zeroizing<String>>, &'static str> {

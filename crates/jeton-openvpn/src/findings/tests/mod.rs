@@ -1,6 +1,7 @@
 //! Tables of cases. Each case changes a healthy [`Site`], and says what becomes of one finding.
 
 mod pki;
+mod routes;
 mod site;
 mod stopping;
 
@@ -32,6 +33,7 @@ tables! {
     login,
     lost_revocations,
     negotiation,
+    routes,
     transport,
     trust,
     x509,
