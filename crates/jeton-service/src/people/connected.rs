@@ -5,6 +5,7 @@ use jeton_core::token::UnixSeconds;
 use super::connections::ServerTunnels;
 use super::device::Device;
 use super::person::Person;
+use crate::api::people::DeviceSource;
 use crate::api::users::UserConnection;
 
 impl Person {
@@ -15,6 +16,8 @@ impl Person {
             return connections;
         }
         let devices: Vec<_> = self.devices.iter().map(Device::name).collect();
+        let mut connected = self.devices.iter().filter(|device| device.is_connected);
+        let from_pki = connected.find(|device| device.source() == DeviceSource::Pki);
         for list in lists {
             let tunnels = list.tunnels.as_deref().unwrap_or_default();
             for tunnel in tunnels.iter().filter(|tunnel| !tunnel.is_closed) {
@@ -23,7 +26,7 @@ impl Person {
                 if device.is_some() || self.connected_as.contains(name) {
                     connections.push(UserConnection {
                         server: list.server.clone(),
-                        device,
+                        device: device.or_else(|| from_pki.map(Device::name)),
                         source_address: tunnel.details.source,
                         vpn_address: tunnel.details.vpn_address,
                         connected_at: tunnel.since.map(UnixSeconds::new),
@@ -52,6 +55,7 @@ mod tests {
         let mut office = Office::new();
         let phone = DeviceId::Jeton(office.issue("ann", 100)).name(&user("ann"));
         office.issue("bob", 100);
+        let older = DeviceId::Pki(office.pki("bob", 100, None).serial).name(&user("bob"));
         office.issue("cem", 100);
         office.connect(&[&phone, "CORP\\Ann", "bob"]);
 
@@ -82,6 +86,7 @@ mod tests {
         let at = |seconds| Some(UnixSeconds::new(seconds));
         assert_eq!(ann, [(None, at(2)), (Some(phone), at(3))]);
         let bob = of("bob").remove(0);
+        assert_eq!(bob.device, Some(older));
         assert_eq!((bob.source_address, bob.vpn_address), (details.source, details.vpn_address));
         assert_eq!((bob.bytes_received, bob.bytes_sent), (Some(1), Some(2)));
         assert!(of("cem").is_empty());

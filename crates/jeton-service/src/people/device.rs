@@ -35,7 +35,7 @@ pub struct Device {
     pub(crate) outdated_by: Option<ProfileChange>,
     /// Whether the device expires soon or has just expired, and its user needs a successor.
     pub is_due: bool,
-    /// Whether a server lists the device under a name of its own.
+    /// Whether a server lists the device under a name that fits no other.
     pub is_connected: bool,
     pub last_seen: Sighting,
     /// The PKI whose index lists the certificate.
@@ -167,7 +167,11 @@ impl Device {
     }
 
     pub(super) fn is_listed(&self, now: UnixSeconds) -> bool {
-        let ended_at = self.revoked_at.map_or(self.expires_at, |at| at.min(self.expires_at));
-        now < ended_at.plus(LISTED_S)
+        now < self.ends_at().plus(LISTED_S)
+    }
+
+    /// Returns when the certificate was revoked or expires, whichever is earlier.
+    pub(super) fn ends_at(&self) -> UnixSeconds {
+        self.revoked_at.map_or(self.expires_at, |at| at.min(self.expires_at))
     }
 }

@@ -130,6 +130,8 @@ pub struct ClientNames {
     pub connected: Option<HashSet<String>>,
     /// When each name was last listed since this node started.
     pub(crate) last_listed: HashMap<String, UnixSeconds>,
+    /// Whether a server lists something other than common names, such as logins.
+    pub(crate) has_other_names: bool,
 }
 
 impl ClientNames {
@@ -158,6 +160,7 @@ mod tests {
             last_listed: [("ann", ann), ("bob", bob)]
                 .map(|(name, at)| (name.to_owned(), UnixSeconds::new(at)))
                 .into(),
+            ..ClientNames::default()
         };
         let earlier = names(Some("ann"), [2, 1]);
         for (case, later, is_news) in [

@@ -1,7 +1,7 @@
 //! When a user or a device was last connected.
 //!
 //! A server lists common names. A name such as `alice.4f3c2a10` stands for one device and its user.
-//! A plain name stands only for the user, because any certificate of that user could have it.
+//! A plain name stands for the user, and for a certificate of the PKI if no other device fits.
 //! With `username-as-common-name`, a server lists what the user has typed, such as `CORP\Alice`.
 
 use std::collections::{HashMap, HashSet};
@@ -78,8 +78,18 @@ pub(super) fn add(
     person.is_connected = !person.connected_as.is_empty();
     let mut user_time = listed_at.max(person.settings.last_seen);
 
+    // With common names, a similar name belongs to another certificate.
+    let has_one_name = clients.has_other_names || other_logins.is_empty();
+    let only_fit = listed_at.filter(|_| has_one_name).and_then(|at| only_fit(person, at, evidence));
+    let of_only_device = person.settings.last_seen.filter(|_| person.devices.len() == 1);
     for device in &mut person.devices {
-        let DeviceId::Jeton(_) = device.id else { continue };
+        if let DeviceId::Pki(_) = device.id {
+            let is_listed = only_fit == Some(device.id);
+            let time = listed_at.filter(|_| is_listed).max(of_only_device);
+            device.last_seen = time.map_or(Sighting::Unknown, Sighting::At);
+            device.is_connected = is_listed && !person.connected_as.is_empty();
+            continue;
+        }
         let name = device.name();
         let saved = (evidence.saved_sighting)(&name);
         let mut time = clients.last_listed.get(&name).copied().max(device.details.last_seen);
@@ -96,6 +106,18 @@ pub(super) fn add(
     if let Some(watched_since) = watched_since {
         mark_never_seen(person, watched_since, evidence.has_plain_names);
     }
+}
+
+/// Returns the only device that a server can have listed under the user's name at `listed_at`.
+fn only_fit(person: &Person, listed_at: UnixSeconds, evidence: &Evidence<'_>) -> Option<DeviceId> {
+    let are_all_plain = evidence.has_plain_names || evidence.clients.has_other_names;
+    let mut fitting = person.devices.iter().filter(|device| {
+        // A tunnel outlasts its certificate until the next renegotiation.
+        listed_at < device.ends_at().plus(DAY_S)
+            && (are_all_plain || matches!(device.id, DeviceId::Pki(_)))
+    });
+    let first = fitting.next()?;
+    fitting.next().is_none().then_some(first.id)
 }
 
 /// Turns "unknown" into "never" where jeton would have seen a connection.
@@ -162,7 +184,9 @@ impl People {
                 })
             };
             let count_before = changes.len();
-            changes.extend(person.devices.iter().filter_map(|device| news(Some(device))));
+            // A certificate of the PKI is only inferred from a name, so the ledger does not record it.
+            let issued = person.devices.iter().filter(|it| matches!(it.id, DeviceId::Jeton(_)));
+            changes.extend(issued.filter_map(|device| news(Some(device))));
             // The sighting of a device also counts for its user.
             if changes.len() == count_before {
                 changes.extend(news(None));

@@ -267,7 +267,10 @@ impl ConnectionTable {
             return Arc::clone(&inner.names.0);
         }
 
-        let mut names = ClientNames { connected: None, last_listed: inner.last_listed.clone() };
+        let has_other_names =
+            inner.servers.values().any(|server| server.naming != TunnelNames::CommonName);
+        let last_listed = inner.last_listed.clone();
+        let mut names = ClientNames { connected: None, last_listed, has_other_names };
         for clients in inner.servers.values().filter_map(ReportingServer::current_clients) {
             let listed = clients.filter_map(|tunnel| tunnel.name.clone());
             names.connected.get_or_insert_default().extend(listed);

@@ -38,6 +38,42 @@ fn tells_never_from_unknown() {
 }
 
 #[test]
+fn a_plain_name_identifies_a_certificate_of_the_pki_if_no_other_device_fits() {
+    // `second` is when olga's second certificate of the PKI expires. She also has one from jeton.
+    for (case, second, has_plain_names, has_other_names, listed_as, expected) in [
+        ("the second has expired", 1, false, false, "olga", true),
+        ("the second has only just expired", 5, false, false, "olga", false),
+        ("the second is valid", 800, false, false, "olga", false),
+        ("plain names", 1, true, false, "olga", false),
+        ("logins", 1, false, true, "olga", false),
+        ("another common name", 1, false, false, "OLGA", false),
+    ] {
+        let mut office = Office::new();
+        office.has_plain_names = has_plain_names;
+        office.clients.has_other_names = has_other_names;
+        office.pki("olga", 900, None);
+        office.pki("olga", second, None);
+        office.issue("olga", 100);
+        office.now = day(5);
+        office.connect(&[listed_as]);
+        let people = office.view();
+        assert_eq!(people.user(&user("olga")).unwrap().devices[0].is_connected, expected, "{case}");
+        assert_eq!(office.state.registry().pki_devices().count(), 0);
+    }
+}
+
+#[test]
+fn the_only_device_of_a_user_keeps_its_time_over_a_restart() {
+    let mut office = Office::new();
+    office.pki("olga", 900, None);
+    office.connect(&["olga"]);
+    office.clients = ClientNames::default();
+    assert_eq!(office.view().user(&user("olga")).unwrap().devices[0].last_seen, At(day(0)));
+    office.pki("olga", 800, None);
+    assert_eq!(office.view().user(&user("olga")).unwrap().devices[0].last_seen, Unknown);
+}
+
+#[test]
 fn writes_once_a_day_for_each_device_and_nothing_for_strangers() {
     let mut office = Office::new();
     office.connect(&[]);
