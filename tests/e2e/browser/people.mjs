@@ -30,8 +30,13 @@ async function addUser(page, options) {
   await dialog.getByLabel('User name').fill('Mira');
   await page.keyboard.press('Enter');
   await dialog.getByText('The user mira already exists').waitFor();
-  assert.doesNotMatch(await dialog.innerText(), KINDS);
+  assert.equal(await dialog.locator('input:visible').count(), 2);
   await auditState(page, options, 'add-user');
+
+  await dialog.getByLabel('Email address').fill('d@example.com');
+  await dialog.getByText('More options').click();
+  assert.doesNotMatch(await dialog.innerText(), KINDS);
+  await auditState(page, options, 'add-user-options');
 
   await dialog.getByLabel('User name').fill('dora');
   await dialog.getByLabel('Last day').fill(`${YEAR}-01-31`);
@@ -66,6 +71,7 @@ async function editUser(page, options) {
   await page.getByRole('button', { name: 'Edit settings' }).click();
   assert.equal(await dialog.getByLabel('Last day').inputValue(), `${YEAR}-01-31`);
   await dialog.getByLabel('Last day').fill(`${YEAR}-06-30`);
+  assert.equal(await dialog.getByLabel('Email address').inputValue(), 'd@example.com');
   await dialog.getByLabel('Email address').fill('dora@example.com');
   await auditState(page, options, 'settings');
   await dialog.getByRole('button', { name: 'Save' }).click();

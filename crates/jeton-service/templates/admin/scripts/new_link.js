@@ -16,7 +16,8 @@ export function newLink(button) {
   const { user, shown, email, autologin } = subject(button);
   const title = `New Token URL for ${shown}`;
   const mayAutologin = autologin === "true";
-  openCreateDialog(button, { title, email, parts: hasPasswords() || mayAutologin ? ["kind"] : [], mayAutologin }, () => ({ user }));
+  const parts = hasPasswords() || mayAutologin ? ["email", "kind"] : ["email"];
+  openCreateDialog(button, { title, email, parts, mayAutologin }, () => ({ user }));
 }
 
 /** Returns `false` if the server asks for no password, so that all kinds of profile work alike. */
@@ -34,7 +35,7 @@ export async function sendAgain(button) {
 
 export function renew(button) {
   const { user, id, email } = subject(button);
-  const settings = { title: `Renew ${id}`, email, parts: ["renewal"], hours: INVITATION_HOURS };
+  const settings = { title: `Renew ${id}`, email, parts: ["email", "renewal"], hours: INVITATION_HOURS };
   openCreateDialog(button, settings, () => ({ user, renews: id }));
 }
 
@@ -46,9 +47,11 @@ export function addUser(button) {
     const user = createForm.user.value.trim();
     if (user !== added) await refuseKnownName(user);
 
+    // Emailing a link stores the address, so it needs a request of its own only without a mail server.
+    const email = createForm.email ? undefined : createForm.address?.value.trim() || null;
     // No link may exist before the last day is stored.
-    if (createForm.until?.value || user === added) {
-      await api("POST", userPath(user, "settings"), { until: untilFrom(createForm.until) });
+    if (createForm.until?.value || email || user === added) {
+      await api("POST", userPath(user, "settings"), { until: untilFrom(createForm.until), email });
       added = user;
     }
     return { user };
@@ -72,6 +75,7 @@ function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAuto
     part.hidden = !parts.includes(part.dataset.part);
     part.disabled = part.hidden;
   }
+  $("details", createDialog).open = !parts.includes("user");
   $("[data-permission]", createDialog).disabled = !mayAutologin;
   $("#why-not").hidden = mayAutologin;
 
@@ -87,18 +91,25 @@ function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAuto
   createForm.hours.select();
 }
 
+/** Returns the address to email the link to, if any. The form shows only one of the two fields. */
+function recipient() {
+  const { email, address } = createForm;
+  return (email && (email.value || address.value).trim()) || undefined;
+}
+
 /** Shows until when the link will be valid, and whether it will be mailed. */
 function updateForm() {
-  const { hours, uses, unlimited, email } = createForm;
+  const { hours, uses, unlimited } = createForm;
   const end = new Date(Date.now() + hours.valueAsNumber * 60 * MINUTE_MS);
   $("#hours-hint").textContent = hours.validity.valid ? `Until ${formatDate(end)}` : "";
-  $("[type=submit]", createForm).textContent = email?.value.trim() ? "Create and email" : "Create";
+  $("[type=submit]", createForm).textContent = recipient() ? "Create and email" : "Create";
   uses.disabled = unlimited.checked;
 }
 
 /** Marks a field as invalid, and returns the error. */
 function invalid(field, text, hint) {
   field.setAttribute("aria-invalid", "true");
+  field.closest("details")?.setAttribute("open", "");
   field.focus();
   return new ApiError(text, hint);
 }
@@ -123,8 +134,8 @@ function readForm() {
     uses: unlimited.checked ? "unlimited" : uses.valueAsNumber,
     note: optional("note"),
     network: optional("network"),
-    email: optional("email"),
-    language: optional("email") && optional("language"),
+    email: recipient(),
+    language: recipient() && optional("language"),
   };
 }
 
