@@ -1,4 +1,4 @@
-"""The commands of docs/guide/try-it.md do what the page says."""
+"""The first commands of the README, and those of docs/guide/try-it.md, do what the pages say."""
 
 import tempfile
 from pathlib import Path
@@ -14,8 +14,8 @@ STOP_THE_NODE = "trap 'kill $(jobs -p) 2>/dev/null || true' EXIT"
 
 
 class TryIt(Case):
-    def test_a_link_that_was_minted_offline_works_once_at_a_node_without_a_private_key(self):
-        page = (ROOT / "docs" / "guide" / "try-it.md").read_text()
+    def follow(self, page):
+        """Runs the commands, compares their output, and returns their temporary directory."""
         # Other tests run at the same time, so the default ports may be taken.
         page = page.replace("localhost:8443", f"localhost:{(port := free_port())}")
         steps = [step for step in console.steps_of_page(page) if not step.command.startswith(NEEDS_THE_SOURCE_TREE)]
@@ -36,6 +36,13 @@ class TryIt(Case):
         self.assertEqual(done.returncode, 0, done)
         for step, printed in zip(steps, done.stdout.split(SEPARATOR)[:-1], strict=True):
             self.assertTrue(step.shows(printed), f"{step.command} printed:\n{printed}")
+        return work
+
+    def test_the_readme_shows_a_link_that_works_once(self):
+        self.follow((ROOT / "README.md").read_text().partition("## Install it")[0])
+
+    def test_a_link_that_was_minted_offline_works_once_at_a_node_without_a_private_key(self):
+        work = self.follow((ROOT / "docs" / "guide" / "try-it.md").read_text())
         [profile] = work.glob("*/alice.ovpn")
         self.assertIn("<key>", profile.read_text())
         keys = [file.read_text() for file in (profile.parent / "node" / "keys").rglob("*.pem")]
