@@ -15,6 +15,7 @@ use super::loading::LoadedServers;
 use super::pair::Calendar;
 use super::permissions::let_enter;
 use super::published;
+use super::roots::{accepted_cas, is_from_discarded_ca};
 use super::unnamed::UnnamedServer;
 use crate::server::{CrlVerify, Restart};
 
@@ -55,6 +56,8 @@ pub struct ServerAdmission {
     /// What must change before a revocation in the PKI can reach the server.
     pub crl_prerequisite: Option<String>,
     pub former_cas: Vec<FormerCa>,
+    /// `None` if jeton cannot read them.
+    pub roots: Option<TrustedRoots>,
     /// The names of trusted CAs that are neither the PKI's nor jeton's.
     pub foreign_cas: Vec<String>,
     /// The fingerprints that are enough to connect, each with the file that has it.
@@ -70,6 +73,16 @@ pub struct ServerAdmission {
     pub files: AccessFiles,
 }
 
+/// The root CAs in the files of a server.
+#[derive(Clone, Debug, Default)]
+pub struct TrustedRoots {
+    /// Their public keys.
+    pub keys: Vec<Vec<u8>>,
+    /// The start of the oldest root, or of the server's certificate if that is earlier. Renewing a
+    /// root changes its start, and leaves the server's certificate alone.
+    pub since: UnixSeconds,
+}
+
 /// A CA that jeton had before, known by the CRL that it has left at a server.
 #[derive(Clone, Debug)]
 pub struct FormerCa {
@@ -80,9 +93,16 @@ pub struct FormerCa {
     pub revoked: BTreeSet<PkiSerial>,
     /// Whether the server refuses the CA itself.
     pub is_revoked: bool,
+    /// Whether the server's files no longer contain the root above the CA.
+    pub is_discarded: bool,
 }
 
 impl FormerCa {
+    /// Returns `true` if the server's files admit the devices of this CA.
+    pub const fn is_trusted(&self) -> bool {
+        !self.is_revoked && !self.is_discarded
+    }
+
     /// Returns `true` if the CA may have signed the certificate of a device, and has not revoked it.
     /// The ledger does not say which CA has signed a device, so the time of the download decides.
     pub fn may_vouch_for(&self, serial: PkiSerial, created_at: UnixSeconds) -> bool {
@@ -100,9 +120,10 @@ pub fn read_admission(
 ) -> Admissions {
     let loaded = LoadedServers::load(files, publication, &Calendar::at(now));
     let ca = ca_file.and_then(first_in);
+    let chains = ca_file.map(|file| published::ca_chains(file, publication)).unwrap_or_default();
     let mut facts = Admissions::default();
     for inspection in &loaded.inspections {
-        facts.servers.push(admission(inspection, ca.as_ref(), now));
+        facts.servers.push(admission(inspection, ca.as_ref(), &chains, now));
     }
     facts.blind_spots.extend(loaded.findings.iter().map(ToString::to_string));
 
@@ -124,6 +145,7 @@ pub fn read_admission(
 fn admission(
     inspection: &ServerInspection,
     own_ca: Option<&Certificate>,
+    chains: &[Certificate],
     now: UnixSeconds,
 ) -> ServerAdmission {
     let server = &inspection.server;
@@ -147,7 +169,8 @@ fn admission(
         has_ca: !server.trusts_only_fingerprints() && !server.login.ignores_certificates,
         pki: inspection.pki.clone(),
         crl_prerequisite: crl_prerequisite(inspection),
-        former_cas: former_crls.map(|crl| former_ca(inspection, crl, &revoked)).collect(),
+        former_cas: former_crls.map(|crl| former_ca(inspection, crl, &revoked, chains)).collect(),
+        roots: trusted_roots(inspection),
         foreign_cas: foreign_cas(inspection, pki_ca.as_ref(), own_ca),
         password_line: server.login.certificate_optional.as_ref().map(ToString::to_string),
         restart: inspection.restart(),
@@ -211,7 +234,23 @@ fn crl_prerequisite(inspection: &ServerInspection) -> Option<String> {
     }
 }
 
-fn former_ca(inspection: &ServerInspection, crl: &Crl, refused: &BTreeSet<PkiSerial>) -> FormerCa {
+fn trusted_roots(inspection: &ServerInspection) -> Option<TrustedRoots> {
+    let mut roots = Certificate::decode(inspection.trusted_cas.as_deref()?)?;
+    roots.retain(Certificate::is_self_issued);
+    let own = inspection.certificates.as_deref().and_then(Certificate::decode).unwrap_or_default();
+    let since = roots.iter().map(Certificate::not_before).min()?;
+    Some(TrustedRoots {
+        keys: roots.iter().map(|root| root.public_key_bytes().to_vec()).collect(),
+        since: own.iter().map(Certificate::not_before).fold(since, Ord::min),
+    })
+}
+
+fn former_ca(
+    inspection: &ServerInspection,
+    crl: &Crl,
+    refused: &BTreeSet<PkiSerial>,
+    chains: &[Certificate],
+) -> FormerCa {
     let name = crl.issuer_common_name().unwrap_or_default();
     let in_index = inspection.pki_revocations.iter().flat_map(|revoked| &revoked.certificates);
     let mut own_serials = in_index
@@ -221,8 +260,10 @@ fn former_ca(inspection: &ServerInspection, crl: &Crl, refused: &BTreeSet<PkiSer
         && inspection.server.crl_file().is_some()
         && own_serials.all(|serial| refused.contains(&serial));
 
+    let trusted = inspection.trusted_cas.as_deref().and_then(Certificate::decode);
+    let is_discarded = is_from_discarded_ca(crl, chains, trusted.as_deref());
     let used_until = crl.this_update().plus(CRL_LAG_S);
-    FormerCa { name, used_until, revoked: serials(crl).collect(), is_revoked }
+    FormerCa { name, used_until, revoked: serials(crl).collect(), is_revoked, is_discarded }
 }
 
 /// Returns the names of the trusted CAs of which jeton has no index. That includes a root above the
@@ -237,5 +278,9 @@ fn foreign_cas(
     };
     let known = [pki_ca, own_ca];
     let is_known = |ca: &Certificate| known.iter().flatten().any(|known| known.has_same_key(ca));
-    trusted.iter().filter(|ca| !is_known(ca)).map(Certificate::label).collect()
+    accepted_cas(&trusted, &[])
+        .into_iter()
+        .filter(|ca| !is_known(ca))
+        .map(Certificate::label)
+        .collect()
 }

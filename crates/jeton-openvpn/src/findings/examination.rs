@@ -17,6 +17,7 @@ use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::loading::{GRANT, LoadedServers};
 use super::pair::{Calendar, ClientSide, IssuedLeaf, ServerSide};
+use super::published::ca_chains;
 use super::revocation::{self, RevocationMethod, check_revocation};
 use super::users::{self, UserProfiles};
 use super::{authority, gate, instance, login, lost_revocations, negotiation, stopping};
@@ -271,7 +272,8 @@ impl Examiner<'_> {
 
         if let Some(issued) = &baseline.issued {
             found.extend(self.check_own_crl(side, issued, baseline.calendar));
-            found.extend(authority::former_cas(side, &issued.ca));
+            let chains = self.issued.map(|it| ca_chains(it.ca_file, self.published.as_deref()));
+            found.extend(authority::former_cas(side, &issued.ca, &chains.unwrap_or_default()));
             found.extend(authority::outdated_copy(side, &issued.ca));
             if issued.has_plain_name {
                 found.extend(self.check_admission(inspection));

@@ -22,6 +22,7 @@
 //!   revocation, gate   whether it refuses a device that jeton has revoked
 //!   lost_revocations   whether it refuses a certificate that the PKI has revoked
 //!   authority          what jeton's CA could certify, and the CRLs of former CAs
+//!   roots              which CAs lead to a root that it trusts
 //! results
 //!   comparison         one profile with all servers
 //!   stopping, stops    which findings stop downloads, and of which profiles
@@ -53,6 +54,7 @@ mod pair;
 mod permissions;
 mod published;
 mod revocation;
+mod roots;
 mod server_names;
 mod stopping;
 mod stops;
@@ -69,7 +71,7 @@ mod users;
 pub(crate) use access_files::AccessFiles;
 pub use access_files::{EasyRsaRecipe, blank_fingerprint};
 pub use addresses::fixed_addresses_in_pool;
-pub use admission::{Admissions, FormerCa, ServerAdmission, read_admission};
+pub use admission::{Admissions, FormerCa, ServerAdmission, TrustedRoots, read_admission};
 pub use comparison::check_profile;
 pub use examination::{Examination, Examiner, IssuedTerms, Sampling};
 pub use finding::{FindingName, VpnFinding};

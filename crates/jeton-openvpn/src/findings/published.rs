@@ -14,11 +14,14 @@ use jeton_core::os::file_version::{FileMemo, FileStamp, FileWatch};
 use jeton_core::os::{durable, input};
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::UnixSeconds;
+use jeton_core::x509::Certificate;
 use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW, utimensat};
+use rustix::process::geteuid;
 use serde::{Deserialize, Serialize};
 
 use super::duty::Duty;
 use super::inspection::ServerInspection;
+use super::roots::chains_around;
 use super::unnamed::UnnamedServer;
 use crate::pki::PkiIndex;
 use crate::pki::reader::{PkiPlaces, PkiReader};
@@ -59,6 +62,9 @@ struct Publication {
     pkis: Vec<PkiIndex>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     unnamed: Vec<UnnamedServer>,
+    /// The certificates of jeton's present and former CAs, and of the CAs above them, in PEM.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    chains: String,
 }
 
 impl Publication {
@@ -75,6 +81,16 @@ impl Publication {
 /// Returns the running servers that no setting names, if root has published any file at `path`.
 pub(super) fn unnamed_servers(path: &Path) -> Option<Vec<UnnamedServer>> {
     Some(Publication::read(path)?.unnamed.clone())
+}
+
+/// Returns the chains of jeton's present CA in `ca_file`, and of its former CAs. The service loses
+/// its access to a former CA, so root's `publication` contains them, too.
+pub(super) fn ca_chains(ca_file: &Path, publication: Option<&Path>) -> Vec<Certificate> {
+    let mut chains = chains_around(ca_file);
+    if let Some(all) = publication.filter(|_| !geteuid().is_root()).and_then(Publication::read) {
+        chains.extend(Certificate::parse_pem(all.chains.as_bytes()).flatten());
+    }
+    chains
 }
 
 /// Returns the file that is published for the configuration `config`: `jeton.openvpn.json` beside
@@ -223,7 +239,10 @@ impl Publisher {
         let named: Vec<_> = servers.iter().filter_map(|(_, read)| read.as_ref().ok()).collect();
         let unnamed =
             UnnamedServer::find_all(&self.servers, &named, self.ca_file.as_deref(), &mut stamps);
-        let publication = Publication { version: VERSION, servers, pkis: pkis.to_vec(), unnamed };
+        let chains = self.ca_file.iter().flat_map(|file| chains_around(file));
+        let chains = chains.map(|ca| ca.to_pem()).collect();
+        let publication =
+            Publication { version: VERSION, servers, pkis: pkis.to_vec(), unnamed, chains };
         let text = serde_json::to_vec(&publication)?;
         let is_changed = !self.has(&text);
         if is_changed {

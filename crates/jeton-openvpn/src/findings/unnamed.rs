@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::os::durable;
 use jeton_core::os::file_version::FileStamp;
-use jeton_core::x509::{Certificate, Crl, PkiSerial};
+use jeton_core::x509::{CLIENT_AUTH, Certificate, Crl, PkiSerial};
 use serde::{Deserialize, Serialize};
 
 use super::authority::first_in;
 use super::inspection::ServerInspection;
+use super::roots::chains_around;
 use crate::pki::share_a_key;
 use crate::server::process::ProcessId;
 use crate::server::{CrlVerify, OtherProcess, VpnServer};
@@ -51,6 +52,9 @@ impl UnnamedServer {
             watched.push(FileStamp::new(file));
             cas.extend(first_in(file));
         }
+        // A server that was replaced may still run with the root of jeton's former CA.
+        let chains = ca_file.into_iter().flat_map(chains_around);
+        cas.extend(chains.filter(|ca| ca.has_purpose(CLIENT_AUTH) == Some(true)));
         if cas.is_empty() {
             return Vec::new();
         }

@@ -6,9 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use jeton_core::token::UserName;
-use jeton_ledger::{
-    DeviceId, DownloadRecord, PkiDevice, State, TokenRecord, TokenUse, UserSettings,
-};
+use jeton_ledger::{DeviceId, PkiDevice, State, TokenRecord, TokenUse, UserSettings};
 
 use super::device::Device;
 use super::evidence::{Evidence, ViewScope};
@@ -46,6 +44,7 @@ impl People {
             watched_since,
             pki_dirs: read.map(|pki| pki.dir.clone()).collect(),
             pki_doubts: pkis.iter().filter_map(|pki| pki.doubt.clone()).collect(),
+            has_renewed_root: pkis.iter().any(|pki| pki.renewed_root.is_some()),
             server_node: None,
             odd_names: pkis.iter().flat_map(|pki| pki.odd_names.clone()).collect(),
             unindexed: pkis.iter().flat_map(|pki| pki.unindexed.clone()).collect(),
@@ -133,23 +132,12 @@ impl PersonsByName {
 
     fn add_devices(&mut self, evidence: &Evidence<'_>) {
         let state = evidence.state;
-        let issued = evidence.downloads().map(|record| issued_device(record, state));
+        let issued = evidence.downloads().map(|record| Device::issued(record, state));
         for device in issued.chain(pki_devices(evidence)) {
             if device.is_listed(evidence.now) {
                 self.person(&device.user).devices.push(device);
             }
         }
-    }
-}
-
-fn issued_device(record: &DownloadRecord, state: &State) -> Device {
-    let id = DeviceId::Jeton(record.id);
-    Device {
-        details: state.registry().device(id).cloned().unwrap_or_default(),
-        kind: Some(record.kind),
-        created_at: Some(record.made_at),
-        revoked_at: record.ended_at,
-        ..Device::new(id, record.user.clone(), record.not_after)
     }
 }
 

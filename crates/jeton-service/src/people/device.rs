@@ -6,7 +6,10 @@ use std::sync::Arc;
 use jeton_core::profile::{DownloadName, UseNumber};
 use jeton_core::text::hex;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
-use jeton_ledger::{DeviceDetails, DeviceId, DeviceRef, PkiDevice, PkiRevocation, ProfileChange};
+use jeton_ledger::{
+    DeviceDetails, DeviceId, DeviceRef, DownloadRecord, PkiDevice, PkiRevocation, ProfileChange,
+    State,
+};
 
 use crate::api::people::{DeviceSource, DeviceState};
 
@@ -80,6 +83,18 @@ impl Device {
             last_seen: Sighting::Unknown,
             pki_dir: None,
             revocation_request: None,
+        }
+    }
+
+    /// Creates the device with a certificate that jeton has issued.
+    pub(crate) fn issued(record: &DownloadRecord, state: &State) -> Self {
+        let id = DeviceId::Jeton(record.id);
+        Self {
+            details: state.registry().device(id).cloned().unwrap_or_default(),
+            kind: Some(record.kind),
+            created_at: Some(record.made_at),
+            revoked_at: record.ended_at,
+            ..Self::new(id, record.user.clone(), record.not_after)
         }
     }
 

@@ -32,6 +32,8 @@ pub struct People {
     pub(crate) pki_dirs: Vec<PathBuf>,
     /// Why certificates of a PKI may be missing, or be in another state.
     pub(crate) pki_doubts: Vec<String>,
+    /// Whether a PKI has certificates that are older than the present certificate of its root.
+    pub(crate) has_renewed_root: bool,
     /// The address of the node beside the VPN server, if this node is beside none.
     pub(crate) server_node: Option<String>,
     /// The valid client certificates that belong to no user, by their common names.

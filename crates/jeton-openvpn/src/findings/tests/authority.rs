@@ -29,6 +29,17 @@ pub(super) const CASES: &[Case] = &[
         site.issue_with(&site.ca.sub_ca("Devices"));
     }),
     absent(OtherAuthority, "the CA of another program", |site| add_crl(site, "Routers")),
+    absent(OtherAuthority, "its root is gone", |site| {
+        replace(site, &TestCert::root("Old").sub_ca("jeton CA old"));
+    }),
+    warning(OtherAuthority, "its root is still trusted", |site| {
+        replace(site, &site.ca.sub_ca("jeton CA old"));
+    }),
+    warning(OtherAuthority, "a CA that only clients send leads to the root", |site| {
+        let parent = site.ca.sign(ca_params("Staff", VALID));
+        replace(site, &parent.sub_ca("jeton CA old"));
+        site.append("former/ca.crt", &parent.pem);
+    }),
     absent(OtherAuthority, "the present CA", |site| {
         site.issue();
         site.append("crl.pem", &site.own_ca.as_ref().unwrap().crl(&[]));
@@ -51,4 +62,11 @@ fn renewed(site: &mut Site, days: i64) {
 fn add_crl(site: &mut Site, issuer: &str) {
     site.issue();
     site.append("crl.pem", &site.ca.sub_ca(issuer).crl(&[]));
+}
+
+/// Leaves the certificate and the CRL of a `former` CA behind.
+fn replace(site: &mut Site, former: &TestCert) {
+    site.issue();
+    site.write("former/ca.crt", &former.pem);
+    site.append("crl.pem", &former.crl(&[]));
 }

@@ -11,6 +11,8 @@ use crate::findings::FindingName::{
 };
 
 pub(super) const CASES: &[Case] = &[
+    stops(ClientNotTrusted, "a new PKI", reinstall).saying("`jeton setup`, which offers a new CA"),
+    absent(ServerNotTrusted, "a new PKI is one problem", reinstall),
     stops(ServerNotTrusted, "another CA", |site| {
         site.server_certificate(&TestCert::root("Other").server("server"));
     })
@@ -151,4 +153,11 @@ fn expire_client(site: &mut Site, days: i64) {
 fn expire_root_in_profile(site: &mut Site) {
     let old = TestCert::new(ca_params("Test CA", day(-9)..day(-1)), site.ca.key.clone(), None);
     site.profile_block("ca", &old.pem);
+}
+
+fn reinstall(site: &mut Site) {
+    site.issue();
+    let root = TestCert::root("New");
+    site.write("ca.crt", &root.pem);
+    site.server_certificate(&root.server("server"));
 }

@@ -151,7 +151,11 @@ fn unknown_ca(pair: &Pairing<'_>, last: &Certificate) -> VpnFinding {
         "the server does not trust the CA {}, which is in the certificate chain of the profiles",
         last.issuer_label()
     );
-    not_trusted(cause, format!("add its certificate to {file}, and restart the server"))
+    let remedy = format!(
+        "if you have replaced the server's PKI, run `jeton setup`; otherwise add that CA's \
+         certificate to {file}, and restart the server"
+    );
+    not_trusted(cause, remedy)
 }
 
 /// Checks `verify-hash`, which names the CA directly above the client.

@@ -101,14 +101,10 @@ impl Case {
         let mut devices = files.people.user(user).into_iter().flat_map(|person| &person.devices);
         let device = devices.find(|device| device.id == id);
         let name = device.map(|device| device.name()).unwrap_or_default();
-        let mut reasons = Reasons {
-            open_ways: files.device_ways(user, id),
-            doubts: files.facts.unnamed_doubts().collect(),
-            ..Reasons::default()
-        };
+        let mut reasons = files.device_reasons(user, id);
 
         if matches!(id, DeviceId::Pki(_)) {
-            reasons.doubts.extend(files.facts.pki_doubts());
+            files.facts.pki_doubts().for_each(|doubt| reasons.add_doubt(doubt));
             reasons.pki_certificate = files.facts.has_valid_certificate(&files.holdings(user));
             let reasons = files.own_part(reasons);
             // Until the servers refuse the certificate, its client would only connect again.
@@ -135,11 +131,7 @@ impl Case {
         let records: Vec<_> = state.downloads().named_by(&rule).filter(is_revoked).collect();
 
         let subject = VerdictSubject::from(revocation);
-        let mut reasons = files.own_part(Reasons {
-            open_ways: files.download_ways(&records),
-            doubts: files.facts.unnamed_doubts().collect(),
-            ..Reasons::default()
-        });
+        let mut reasons = files.own_part(files.download_reasons(&records));
         if !matches!(subject, VerdictSubject::Device(_)) {
             reasons.devices_revoked = records.len();
         }

@@ -146,6 +146,10 @@ pub(crate) enum Doubt {
         change: String,
         is_certain: bool,
     },
+    /// The files no longer contain the root of a certificate, but the process may have loaded it.
+    OldRootLoaded {
+        server: String,
+    },
     SessionTokens {
         line: String,
     },
@@ -271,6 +275,7 @@ impl Doubt {
             | Self::ServerElsewhere { .. }
             | Self::UnnamedServer { .. }
             | Self::NotRestarted { .. }
+            | Self::OldRootLoaded { .. }
             | Self::SessionTokens { .. }
             | Self::UnknownFingerprints { .. }
             | Self::OtherCa { .. }
@@ -319,6 +324,7 @@ impl Doubt {
             Self::NoServer
             | Self::ServerUnreadable(_)
             | Self::NotRestarted { .. }
+            | Self::OldRootLoaded { .. }
             | Self::SharedProfile { .. }
             | Self::OpaqueProfile { .. }
             | Self::UnknownCertificate { .. }

@@ -25,6 +25,8 @@ pub(crate) struct AccessFacts {
     pub(crate) blind_spots: Vec<Doubt>,
     /// Whether jeton has read the index of a PKI, and failed to read none.
     pub(crate) knows_pki: bool,
+    /// Whether a PKI has certificates that are older than the present certificate of its root.
+    pub(crate) has_renewed_root: bool,
     /// Whether each download has a certificate or a TLS key that jeton can revoke.
     pub(crate) can_revoke_downloads: bool,
     /// The start of the oldest certificate of jeton's present CA.
@@ -61,6 +63,7 @@ impl AccessFacts {
     pub(crate) fn add_pkis(&mut self, people: &People) {
         self.assign_pkis(&people.pki_dirs);
         self.knows_pki = !people.pki_dirs.is_empty() && people.pki_doubts.is_empty();
+        self.has_renewed_root = people.has_renewed_root;
         self.blind_spots.extend(people.pki_doubts.iter().cloned().map(Doubt::PkiUnreadable));
     }
 
@@ -113,6 +116,8 @@ pub(crate) struct Holdings {
     pub(crate) certificates: Vec<HeldCertificate>,
     /// The unexpired certificates that a PKI has only as files.
     pub(crate) unindexed: Vec<UnindexedCertificate>,
+    /// The certificates under a root that no server's files contain. The other lists omit them.
+    pub(crate) discarded: Vec<PkiSerial>,
     /// What all downloads of the user have, unless each gets its own certificate.
     pub(crate) profile: Option<HeldProfile>,
     /// Whether an administrator has said that the user's password no longer works.
@@ -120,6 +125,18 @@ pub(crate) struct Holdings {
 }
 
 impl Holdings {
+    pub(super) const fn new(user: UserName) -> Self {
+        Self {
+            user,
+            devices: Vec::new(),
+            certificates: Vec::new(),
+            unindexed: Vec::new(),
+            discarded: Vec::new(),
+            profile: None,
+            is_password_closed: false,
+        }
+    }
+
     /// Returns `true` if the user has no certificate but those of devices from jeton.
     pub(super) const fn has_only_devices(&self) -> bool {
         self.certificates.is_empty()

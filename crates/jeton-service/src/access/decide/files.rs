@@ -8,6 +8,7 @@ use jeton_ledger::{DeviceId, DownloadRecord, PkiDevice, PkiSerial, State};
 
 use super::doubt::Doubt;
 use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
+use super::reasons::Reasons;
 use super::verdict::JudgedUser;
 use crate::api::ways_in::WayIn;
 use crate::names::NameIndex;
@@ -38,16 +39,21 @@ impl FileEvidence<'_> {
         self.facts.certificate_ways(&self.holdings(user), |held| Some(held) == serial(id))
     }
 
-    /// Returns how the revoked devices with these `records` can still connect.
-    pub(super) fn download_ways(&self, records: &[&DownloadRecord]) -> Vec<WayIn> {
-        let Some(first) = records.first() else { return Vec::new() };
-        let held = |record: &&DownloadRecord| {
-            let serial = serial(DeviceId::Jeton(record.id))?;
-            Some(HeldDevice { name: record.common_name(), serial, created_at: record.made_at })
+    /// Returns why the revoked device `id` of `user` is not out, as far as the files show.
+    pub(super) fn device_reasons(&self, user: &UserName, id: DeviceId) -> Reasons {
+        self.facts.judge_certificates(&self.holdings(user), |held| Some(held) == serial(id))
+    }
+
+    /// Returns the same for the revoked devices with these `records`.
+    pub(super) fn download_reasons(&self, records: &[&DownloadRecord]) -> Reasons {
+        let Some(first) = records.first() else {
+            return Reasons { doubts: self.facts.unnamed_doubts().collect(), ..Reasons::default() };
         };
-        let devices = records.iter().filter_map(held).collect();
-        let holdings = Holdings { devices, certificates: Vec::new(), ..self.holdings(&first.user) };
-        self.facts.certificate_ways(&holdings, |_| true)
+        let mut holdings = Holdings::new(first.user.clone());
+        for record in records {
+            self.add_device(&mut holdings, &Device::issued(record, &self.state));
+        }
+        self.facts.judge_certificates(&holdings, |_| true)
     }
 
     /// Returns a doubt if a server has listed `user` as the common name of a certificate that jeton
@@ -79,19 +85,23 @@ impl FileEvidence<'_> {
         let unindexed = self.people.unindexed.iter().filter(|it| it.certificate.user == *user);
         let mut holdings = Holdings {
             unindexed: unindexed.cloned().collect(),
-            user: user.clone(),
-            devices: Vec::new(),
-            certificates: Vec::new(),
             profile: self.profiles.get(user).cloned(),
             is_password_closed: person.is_some_and(|person| person.settings.closed_elsewhere),
+            ..Holdings::new(user.clone())
         };
-
         for device in unexpired_devices(self.people, user) {
-            let Some(serial) = serial(device.id) else { continue };
-            if let Some(created_at) = device.created_at {
-                holdings.devices.push(HeldDevice { name: device.name(), serial, created_at });
-                continue;
-            }
+            self.add_device(&mut holdings, device);
+        }
+        holdings
+    }
+
+    fn add_device(&self, holdings: &mut Holdings, device: &Device) {
+        let Some(serial) = serial(device.id) else { return };
+        if self.facts.has_discarded_root(device) {
+            holdings.discarded.push(serial);
+        } else if let Some(created_at) = device.created_at {
+            holdings.devices.push(HeldDevice { name: device.name(), serial, created_at });
+        } else {
             holdings.certificates.push(HeldCertificate {
                 serial,
                 pki: device.pki_dir.as_deref().map(ToOwned::to_owned),
@@ -99,7 +109,6 @@ impl FileEvidence<'_> {
                 is_requested: device.revocation_request.is_some(),
             });
         }
-        holdings
     }
 }
 

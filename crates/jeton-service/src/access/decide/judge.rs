@@ -27,12 +27,42 @@ impl AccessFacts {
         }
         open_ways.extend(self.password_way(holdings));
 
+        let mut doubts = self.doubts(holdings);
+        doubts.extend(self.old_root_doubts(holdings, |_| true));
         Reasons {
             open_ways,
-            doubts: self.doubts(holdings),
+            doubts,
             pki_certificate: self.has_valid_certificate(holdings),
             ..Reasons::default()
         }
+    }
+
+    /// Judges only the certificates whose serial numbers are `wanted`.
+    pub(super) fn judge_certificates(
+        &self,
+        holdings: &Holdings,
+        wanted: impl Fn(PkiSerial) -> bool,
+    ) -> Reasons {
+        let doubts = self.unnamed_doubts().chain(self.old_root_doubts(holdings, &wanted)).collect();
+        Reasons { open_ways: self.certificate_ways(holdings, wanted), doubts, ..Reasons::default() }
+    }
+
+    /// Returns the servers that may still run with the discarded root of a `wanted` certificate.
+    fn old_root_doubts(
+        &self,
+        holdings: &Holdings,
+        wanted: impl Fn(PkiSerial) -> bool,
+    ) -> Vec<Doubt> {
+        let mut devices = holdings.devices.iter().filter(|device| wanted(device.serial));
+        let has_discarded_ca = devices.any(|device| {
+            self.former_cas()
+                .any(|ca| ca.is_discarded && ca.may_vouch_for(device.serial, device.created_at))
+        });
+        if !has_discarded_ca && !holdings.discarded.iter().any(|serial| wanted(*serial)) {
+            return Vec::new();
+        }
+        let waiting = self.servers.iter().filter(|server| server.restart.may_lack("ca"));
+        waiting.map(|server| Doubt::OldRootLoaded { server: server.name.clone() }).collect()
     }
 
     /// Returns whether the PKI has a valid certificate of the user; `None` if that is not known.
@@ -126,7 +156,7 @@ impl AccessFacts {
     fn former_ca_way(&self, device: &HeldDevice) -> Option<WayIn> {
         let ca = self
             .former_cas()
-            .find(|ca| !ca.is_revoked && ca.may_vouch_for(device.serial, device.created_at))?;
+            .find(|ca| ca.is_trusted() && ca.may_vouch_for(device.serial, device.created_at))?;
         let cause = format!(
             "the device {} dates from jeton's former CA {:?}, for which jeton signs no CRL",
             device.name, ca.name
@@ -244,7 +274,7 @@ impl AccessFacts {
         for ca in &server.foreign_cas {
             doubts.push(Doubt::OtherCa { server: name.clone(), ca: ca.clone() });
         }
-        for ca in server.former_cas.iter().filter(|ca| !ca.is_revoked) {
+        for ca in server.former_cas.iter().filter(|ca| ca.is_trusted()) {
             doubts.push(Doubt::FormerCa { server: name.clone(), ca: ca.name.clone() });
         }
         if server.pki.is_some() && !self.knows_pki {

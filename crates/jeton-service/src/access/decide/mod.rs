@@ -4,6 +4,7 @@
 //! the evidence
 //!   facts          what each server admits, and what a user holds
 //!   files          those facts together with the users and the ledger
+//!   roots          which certificates are under a root that no server trusts any more
 //!   servers        what the running servers have confirmed, and which of them are stopped
 //!   owners         who owns a tunnel
 //!   survey         all tunnels with their owners, and which of them to close
@@ -34,6 +35,7 @@ pub(crate) mod owners;
 pub(super) mod problems;
 pub(super) mod reasons;
 mod remedy;
+mod roots;
 pub(super) mod servers;
 pub(crate) mod survey;
 #[cfg(test)]

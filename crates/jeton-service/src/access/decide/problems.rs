@@ -325,6 +325,7 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::PkiUnreadable(_)
         | Doubt::UnnamedServer { .. }
         | Doubt::NotRestarted { is_certain: true, .. }
+        | Doubt::OldRootLoaded { .. }
         | Doubt::NoProcess { .. }
         | Doubt::NotTested { .. }
         | Doubt::NotConfirmed { .. }

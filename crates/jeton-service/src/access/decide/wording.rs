@@ -42,6 +42,11 @@ impl Doubt {
             Self::NotRestarted { server, change, .. } => format!(
                 "{server}: {change}, so it may admit more than its files say until it is restarted"
             ),
+            Self::OldRootLoaded { server } => {
+                format!(
+                    "{server} may accept certificates under its former root CA until it is restarted"
+                )
+            }
             Self::SessionTokens { line } => format!(
                 "a session token can outlive the password, because of {line}; jeton closes such a \
                  connection when it sees it"

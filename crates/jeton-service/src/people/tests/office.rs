@@ -5,8 +5,8 @@ use std::sync::Arc;
 use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use jeton_ledger::{
     AccountHash, Command, DeviceOrigin, DeviceRef, DeviceSpend, DownloadId, Entry, Issuance,
-    NodeId, Note, PkiDevice, PkiSerial, Platform, ProfileChange, PublicKeyHash, RegistryChange,
-    RequestId, SignInLimits, State, StateVersion, TokenRecord,
+    NodeId, Note, PkiDevice, PkiSerial, Platform, ProfileBasis, ProfileChange, PublicKeyHash,
+    RegistryChange, RequestId, SignInLimits, State, StateVersion, TokenRecord,
 };
 use jeton_openvpn::pki::{PkiClient, PkiIndex};
 
@@ -31,6 +31,8 @@ pub(crate) struct Office {
     pub(crate) has_plain_names: bool,
     /// What has changed at the server since all downloads.
     pub(crate) change: Option<ProfileChange>,
+    /// What the next downloads depend on.
+    pub(crate) basis: Option<Arc<ProfileBasis>>,
     user_index: UserIndex,
     last_id: u128,
 }
@@ -44,6 +46,7 @@ impl Office {
             clients: ClientNames::default(),
             has_plain_names: false,
             change: None,
+            basis: None,
             user_index: UserIndex::default(),
             last_id: 0,
         };
@@ -118,8 +121,12 @@ impl Office {
 
     pub(crate) fn download(&mut self, link: TokenRecord, expiry: u64) -> DownloadId {
         let id = DownloadId { token: link.token, number: 1 };
-        let origin =
-            DeviceOrigin { platform: Platform::Ios, kind: link.kind, network: None, basis: None };
+        let origin = DeviceOrigin {
+            platform: Platform::Ios,
+            kind: link.kind,
+            network: None,
+            basis: self.basis.clone(),
+        };
         let issuance = Issuance {
             token: link,
             request_id: RequestId(self.next_id()),

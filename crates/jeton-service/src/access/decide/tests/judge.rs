@@ -40,14 +40,7 @@ fn facts(servers: impl Into<Vec<ServerAdmission>>) -> AccessFacts {
 }
 
 fn mira() -> Holdings {
-    Holdings {
-        user: UserName::new("mira").unwrap(),
-        devices: Vec::new(),
-        certificates: Vec::new(),
-        unindexed: Vec::new(),
-        profile: None,
-        is_password_closed: false,
-    }
+    Holdings::new(UserName::new("mira").unwrap())
 }
 
 fn with_certificate(pki: Option<&str>, is_revoked: bool) -> Holdings {
@@ -78,6 +71,7 @@ fn former_ca(used_until: u64, is_revoked: bool, revoked: &[u8]) -> FormerCa {
         used_until: UnixSeconds::new(used_until),
         revoked: revoked.iter().copied().map(serial).collect(),
         is_revoked,
+        is_discarded: false,
     }
 }
 

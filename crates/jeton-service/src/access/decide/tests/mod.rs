@@ -9,6 +9,7 @@ mod model;
 mod nodes;
 mod problems;
 mod revocations;
+mod roots;
 mod scene;
 mod tunnels;
 mod verdicts;

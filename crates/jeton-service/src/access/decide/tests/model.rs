@@ -120,6 +120,7 @@ impl Site {
                 used_until: CA_REPLACED_AT,
                 revoked: withdrawn(Origin::FormerCa),
                 is_revoked: !has(Trait::TrustsFormerCa),
+                is_discarded: false,
             });
         }
 
@@ -172,6 +173,7 @@ impl Site {
 
         let in_profile = self.with_origin(Origin::ForeignCa).find(|(_, held)| held.is_visible);
         Holdings {
+            discarded: Vec::new(),
             user: UserName::new("mira").unwrap(),
             devices,
             certificates,
