@@ -25,7 +25,9 @@ pub(super) fn check_accepted_by(server: &VpnServer) -> Result<(), Failure> {
     let Some((option, place)) = obstacle(server) else { return Ok(()) };
     Err(Failure::say(
         format!("{place}: with `{option}`, the server accepts no certificate that jeton issues"),
-        format!("{USE_PKI}; or remove that line"),
+        format!(
+            "{USE_PKI}; or remove that line, which locks out existing profiles that depend on it"
+        ),
     ))
 }
 

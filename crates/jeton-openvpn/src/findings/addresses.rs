@@ -48,6 +48,9 @@ pub(super) fn shared_fixed_addresses(inspection: &ServerInspection) -> Option<Vp
     } else {
         ". To allow several devices per user, run `jeton setup --several-devices`"
     };
-    let remedy = format!("remove that line, and restart the server{several}");
+    let remedy = format!(
+        "remove that line, and restart the server; devices that share a name then disconnect each \
+         other{several}"
+    );
     Some(VpnFinding::warning(FindingName::FixedAddressShared, cause, remedy))
 }

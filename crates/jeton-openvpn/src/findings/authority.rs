@@ -12,7 +12,8 @@ use super::pair::ServerSide;
 use super::roots::is_from_discarded_ca;
 
 /// The remedy for a CA that cannot stay.
-pub(super) const REPLACE: &str = "follow \"Replace the CA\" in the manual";
+pub(super) const REPLACE: &str =
+    "follow \"Replace the CA\" in the manual; every device from jeton then needs a new link";
 
 /// Returns the first certificate in a file.
 pub(super) fn first_in(file: &Path) -> Option<Certificate> {
@@ -98,8 +99,8 @@ pub(super) fn former_cas(
             "the server has a CRL of another CA of jeton, {name:?}: the devices of that CA still \
              connect, and jeton cannot revoke them"
         );
-        let remedy =
-            "if that CA is no longer used, revoke it: see \"Replace the CA\" in the manual";
+        let remedy = "send new links to the users of that CA, and then run `jeton setup`, which \
+                      offers to revoke the CA; that locks out all its devices";
         let finding = VpnFinding::warning(FindingName::OtherAuthority, cause, remedy);
         found.push(finding.at(&side.server.file));
     }

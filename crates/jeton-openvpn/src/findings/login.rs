@@ -55,7 +55,8 @@ fn password(pair: &Pairing<'_>) -> Option<VpnFinding> {
         None if asks && login.unknown_plugin.is_none() => Some(VpnFinding::warning(
             FindingName::PasswordUnchecked,
             "profiles ask for a password that the server does not check, so any password connects",
-            "set `profiles.passwords = \"none\"`, or let the server check passwords",
+            "set `profiles.passwords = \"none\"`, or let the server check passwords, which locks \
+             out users without an account and profiles without `auth-user-pass`",
         )),
         Some(_) | None => None,
     }

@@ -74,7 +74,8 @@ fn without_zeros(mut serial: &[u8]) -> &[u8] {
 fn update_remedy(side: &ServerSide<'_>) -> Option<String> {
     let Some(line) = &side.server.crl else {
         return Some(format!(
-            "run {}: copy {} next to {}, add `crl-verify crl.pem` there, and restart the server",
+            "run {}: copy {} next to {} with mode 644, add `crl-verify crl.pem` there, and \
+             restart the server",
             side.new_crl_commands(),
             shell::path(&side.inspection.pki.as_ref()?.join("crl.pem")),
             side.server.file.display(),

@@ -41,7 +41,8 @@ pub fn check_revocation(
 }
 
 fn crl_verify_missing(inspection: &ServerInspection) -> Option<VpnFinding> {
-    const THEN: &str = "with the PKI's CRL in that file, and restart the server";
+    const THEN: &str = "with a current CRL of the PKI in that file (an expired or unreadable CRL \
+                        locks everyone out), and restart the server";
     let server = &inspection.server;
     let fault = |cause: &str, remedy: String| {
         let cause = format!("{cause}, {REVOKED_DEVICES_CONNECT}");
@@ -53,7 +54,11 @@ fn crl_verify_missing(inspection: &ServerInspection) -> Option<VpnFinding> {
     {
         return fault(
             "the server asks for no certificate",
-            format!("write `verify-client-cert require` at {place}, and restart the server"),
+            format!(
+                "first send everyone a new link, because this change locks out all existing \
+                 profiles without a certificate: write `verify-client-cert require` at {place}, \
+                 and restart the server"
+            ),
         );
     }
 

@@ -72,7 +72,8 @@ fn outdated(devices: &[&Device]) -> Option<VpnFinding> {
         changed.join(" and its "),
         describe(devices)
     );
-    let remedy = "`jeton device renew --outdated` makes new links; or undo the change";
+    let remedy = "`jeton device renew --outdated` makes new links; or undo the change, which \
+                  locks out the profiles that were downloaded since";
     Some(VpnFinding::warning(FindingName::DevicesOutdated, cause, remedy))
 }
 

@@ -81,8 +81,8 @@ fn check_username_fields(pair: &Pairing<'_>) -> Option<VpnFinding> {
         "the server takes the name from {missing} ({}), which is not in the profiles' certificates",
         line.place
     );
-    let remedy =
-        "remove `x509-username-field`, or hand out certificates of the PKI that have that field";
+    let remedy = "hand out certificates of the PKI that have that field; or remove \
+                  `x509-username-field`, which locks out existing users if a rule expects those names";
     Some(VpnFinding::refusal(FindingName::ClientNameRefused, cause, remedy))
 }
 
@@ -96,7 +96,8 @@ fn check_name(pair: &Pairing<'_>) -> Option<VpnFinding> {
     }
 
     let cause = format!("the server accepts only certificates named {name:?} ({})", line.place);
-    let remedy = "change `verify-x509-name` there, or issue a certificate with that name";
+    let remedy = "issue a certificate with that name; or change `verify-x509-name` there, which locks \
+                  out existing profiles that no longer match";
     Some(VpnFinding::refusal(FindingName::ClientNameRefused, cause, remedy))
 }
 
@@ -110,7 +111,8 @@ fn check_fingerprint(pair: &Pairing<'_>) -> Option<VpnFinding> {
             "the server accepts only the certificates of `peer-fingerprint` at {}",
             listed.place
         ),
-        "add the fingerprint there, or give the server `ca` in its place",
+        "add the fingerprint there; or give the server `ca` in its place, which locks out existing \
+         profiles whose certificates that CA has not signed",
     ))
 }
 

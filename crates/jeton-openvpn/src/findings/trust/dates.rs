@@ -48,7 +48,8 @@ pub(super) fn check_chain_start(
 
 /// Checks each certificate of `chain` but the first.
 pub(super) fn check_cas_above(chain: &[&Certificate], calendar: &Calendar) -> Vec<VpnFinding> {
-    let remedy = "renew that CA, and then give the server and the profiles its new certificate";
+    let remedy = "renew that CA with its present key, because a new key locks out all existing \
+                  profiles, and then give the server and the profiles its new certificate";
     chain.iter().skip(1).filter_map(|ca| check_ca(ca, remedy, calendar)).collect()
 }
 

@@ -193,7 +193,7 @@ impl AccessFacts {
             holdings.user
         );
         let remedy = "revoke the certificate at the CA that has issued it, and give the new CRL to \
-                      the VPN server";
+                      the VPN server; that also locks out anyone who shares the certificate";
         Some(WayIn::new(WayInKind::Profile, cause, remedy))
     }
 

@@ -129,7 +129,7 @@ pub(super) fn unmanaged_way(address: &RemoteAddress) -> WayIn {
     );
     let remedy = Limitation::ServerNotManaged.offer(
         "run `jeton enforce` on that server (see `jeton enforce add --help`), or stop the server and \
-         remove its `remote` line from the template",
+         remove its `remote` line from the template, which locks out profiles with no other address",
     );
     WayIn::new(WayInKind::UnnamedServer, cause, remedy)
 }

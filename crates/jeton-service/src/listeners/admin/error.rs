@@ -146,7 +146,8 @@ const NOT_ADMITTED_HINT: &str = "check that jeton trusts the admin key and that 
 const LOGIN_HINT: &str =
     "the password is what `jeton admin-link --role operator --format token` prints";
 const SHARED_TLS_KEY_HINT: &str = "revoke the user's certificate, or use tls-crypt-v2 and set \
-    `profiles.tls_crypt_v2_server`, without a TLS key in the template";
+    `profiles.tls_crypt_v2_server`, without a TLS key in the template; existing profiles \
+                 are locked out unless the server also keeps its present TLS key";
 
 impl AdminError {
     /// Returns what to do about it.
