@@ -3,7 +3,7 @@
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_service::api::ways_in::PkiQuery;
-use jeton_service::enforce::pki::{PkiOutcome, PkiService, PkiTarget};
+use jeton_service::enforce::pki::{CrlRenewal, PkiOutcome, PkiService, PkiTarget};
 use jeton_service::enforce::{EnforcementSettings, StateSource as _};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
@@ -48,8 +48,17 @@ pub(super) fn follow(config: &Config, node: &EnforcementClient, waiter: Waiter) 
         find_pkis: &|| config.pki_places().find_all(),
         ask_node: &|query| node.pki_requests(query),
         observe: &print,
+        observe_renewal: &print_renewal,
     };
     service.run(waiter);
+}
+
+fn print_renewal(renewal: &CrlRenewal) {
+    let pki = renewal.pki.display();
+    match &renewal.error {
+        None => output::remark(&format!("renewed the CRL of the PKI in {pki}")),
+        Some(error) => output::warn(&format!("cannot renew the CRL of the PKI in {pki}: {error}")),
+    }
 }
 
 fn print(outcome: &PkiOutcome) {

@@ -15,11 +15,12 @@ use super::{CaError, CertificateAuthority, builder};
 const LIFETIME_S: u64 = 3_650 * 86_400;
 
 impl CertificateAuthority {
-    /// Returns a CRL of these `revocations`, in PEM.
+    /// Returns a CRL of these `revocations` that is valid from `date`, in PEM.
     pub(crate) fn pki_crl(
         &self,
         revocations: &[IndexRevocation],
         number: Option<u128>,
+        date: UnixSeconds,
         now: UnixSeconds,
     ) -> Result<String, CaError> {
         let issuer = self.certificate().subject();
@@ -29,7 +30,7 @@ impl CertificateAuthority {
             let extension = reason.map(|reason| (&reason).to_extension(issuer, &[])).transpose()?;
             entries.push(RevokedCert {
                 serial_number: SerialNumber::new(&revocation.serial)?,
-                revocation_date: builder::time(revocation.at.unwrap_or(now))?,
+                revocation_date: builder::time(revocation.at.unwrap_or(date))?,
                 crl_entry_extensions: extension.map(|extension| vec![extension]),
             });
         }
@@ -39,7 +40,7 @@ impl CertificateAuthority {
             let number = CrlNumber(Uint::new(&number.to_be_bytes())?);
             extensions.push((&number).to_extension(issuer, &[])?);
         }
-        self.sign_crl(entries, extensions, now, now.plus(LIFETIME_S))
+        self.sign_crl(entries, extensions, date, now.plus(LIFETIME_S))
     }
 }
 

@@ -25,6 +25,8 @@ pub(super) struct CrlPlaces<'a> {
     server_files: Vec<PathBuf>,
     /// The PKI's own `crl.pem` and the CRL file of each server, each with the serial numbers in it.
     files: Vec<(PathBuf, BTreeSet<PkiSerial>)>,
+    /// The dates of the latest CRL in each of these files.
+    dates: Vec<UnixSeconds>,
     /// The directories of `crl-verify DIR dir`.
     directories: Vec<&'a Path>,
 }
@@ -54,13 +56,21 @@ impl<'a> CrlPlaces<'a> {
             }
         }
 
-        let mut files = Vec::new();
+        let (mut files, mut dates) = (Vec::new(), Vec::new());
         for path in paths {
-            let serials = read_serials(&path, ca)?;
-            files.push((path, serials));
+            let crl = read_latest(&path, ca)?;
+            let serials = crl.iter().flat_map(Crl::serials).filter_map(PkiSerial::from_bytes);
+            files.push((path, serials.collect()));
+            dates.extend(crl.map(|crl| crl.this_update()));
         }
         let server_files = servers.iter().map(|server| server.file.clone()).collect();
-        Ok(Self { pki, ca, server_files, files, directories })
+        Ok(Self { pki, ca, server_files, files, dates, directories })
+    }
+
+    /// Returns the earliest date at which a new CRL replaces those that are in effect at `now`.
+    pub(super) fn next_date(&self, now: UnixSeconds) -> UnixSeconds {
+        let latest = self.dates.iter().filter(|date| **date <= now).max();
+        latest.map_or(now, |date| date.plus(1).min(now))
     }
 
     /// Returns `true` if every place has `serial`.
@@ -73,12 +83,13 @@ impl<'a> CrlPlaces<'a> {
         self.directories.iter().map(move |dir| dir.join(decimal_serial(serial.as_bytes())))
     }
 
-    /// Returns a CRL of the `revocations` in the index. It also has the entries of the present CRLs,
-    /// because the index may be an old copy.
+    /// Returns a CRL of the `revocations` in the index, valid from `date`. It also has the entries of
+    /// the present CRLs, because the index may be an old copy.
     pub(super) fn sign(
         &self,
         authority: &CertificateAuthority,
         mut revocations: Vec<IndexRevocation>,
+        date: UnixSeconds,
         now: UnixSeconds,
     ) -> Result<String, Failure> {
         let mut listed: BTreeSet<_> =
@@ -89,7 +100,7 @@ impl<'a> CrlPlaces<'a> {
                 revocations.push(IndexRevocation { serial, at: None, reason: String::new() });
             }
         }
-        Ok(authority.pki_crl(&revocations, self.take_number()?, now)?)
+        Ok(authority.pki_crl(&revocations, self.take_number()?, date, now)?)
     }
 
     /// Returns the next CRL number and advances it, if the PKI numbers its CRLs.
@@ -170,8 +181,8 @@ fn is_signed_by(crl: &Crl, ca: &Certificate) -> bool {
     }
 }
 
-/// Returns the serial numbers in the latest CRL of `ca` in the file at `path`.
-fn read_serials(path: &Path, ca: &Certificate) -> Result<BTreeSet<PkiSerial>, Failure> {
+/// Returns the latest CRL of `ca` in the file at `path`.
+pub(super) fn read_latest(path: &Path, ca: &Certificate) -> Result<Option<Crl>, Failure> {
     let text = root_files::read(path)?;
     let crls: Vec<_> =
         Crl::parse_pem(&text).flatten().filter(|crl| is_signed_by(crl, ca)).collect();
@@ -181,8 +192,7 @@ fn read_serials(path: &Path, ca: &Certificate) -> Result<BTreeSet<PkiSerial>, Fa
             "give jeton a CA of its own, with `jeton ca new --parent`",
         ));
     }
-    let latest = crls.iter().max_by_key(|crl| crl.this_update());
-    Ok(latest.into_iter().flat_map(Crl::serials).filter_map(PkiSerial::from_bytes).collect())
+    Ok(crls.into_iter().max_by_key(Crl::this_update))
 }
 
 /// Returns `text` with `crl` in place of the CRLs of `ca`; `None` if a block is damaged. `crl` comes

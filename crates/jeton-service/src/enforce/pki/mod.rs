@@ -12,12 +12,14 @@
 //! revoker         all PKIs of this machine: the checks, the daily limit, and the order of the steps
 //! certificate     finding a certificate's files, checking it, and moving the files as easy-rsa does
 //! crl             signing the CRL, and giving it to the servers
+//! renewal         signing that CRL again before it expires
 //! saved_requests  root's directory in the PKI: the lock, the journal, and the copies of the index
 //! tunnels         disconnecting the users of revoked certificates
 //! ```
 
 mod certificate;
 mod crl;
+mod renewal;
 mod revoker;
 mod runner;
 mod saved_requests;
@@ -25,6 +27,7 @@ mod saved_requests;
 mod tests;
 mod tunnels;
 
+pub use renewal::CrlRenewal;
 pub use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, check_can_revoke};
 pub use runner::PkiService;
 pub use tunnels::disconnect_users;

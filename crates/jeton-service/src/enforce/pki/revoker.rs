@@ -177,8 +177,7 @@ impl PkiChange<'_> {
         let Some(ca) = read_certificates(&ca_file).into_iter().next() else {
             return Err(CaError::NoCertificate(ca_file).into());
         };
-        let trusts = |server: &&VpnServer| PkiSearch::new(server).trusts(pki) != Some(false);
-        let servers: Vec<_> = self.revoker.servers.iter().filter(trusts).collect();
+        let servers = servers_of(pki, &self.revoker.servers);
         let places = CrlPlaces::read(pki, &ca, &servers)?;
 
         let (mut due, valid): (Vec<&PkiTarget>, Vec<_>) =
@@ -196,8 +195,8 @@ impl PkiChange<'_> {
         for target in &admitted {
             self.index.revoke(target.serial.as_bytes(), self.now);
         }
-        let crl = places.sign(&authority, self.index.revocations(), self.now)?;
-        self.check_unused(&before)?;
+        let crl = places.sign(&authority, self.index.revocations(), self.now, self.now)?;
+        check_unused(pki, &before)?;
         self.write_index(&before, &serials(&admitted)).map_err(unwritable(pki))?;
 
         let moved = due
@@ -251,19 +250,6 @@ impl PkiChange<'_> {
         Ok(admitted)
     }
 
-    /// Fails if another program works on the PKI. Only recent versions of easy-rsa 3.2 take a lock.
-    fn check_unused(&self, index_before: &str) -> Result<(), Failure> {
-        let lock = self.pki.join("lock.file");
-        let cause = if lock.exists() {
-            format!("easy-rsa is running, or has left {} behind", lock.display())
-        } else if read_index(self.pki)?.to_text() != index_before {
-            format!("another program is changing {}", self.pki.display())
-        } else {
-            return Ok(());
-        };
-        Err(Failure::say(cause, "try again"))
-    }
-
     fn write_index(&self, before: &str, newly_revoked: &[PkiSerial]) -> io::Result<()> {
         if newly_revoked.is_empty() {
             return Ok(());
@@ -277,9 +263,27 @@ impl PkiChange<'_> {
         let path = self.pki.join("index.txt");
         let old = input::open_regular(&path)?;
         let staged = durable::write_beside_like(&path, &old, self.index.to_text().as_bytes())?;
-        self.check_unused(before).map_err(|failure| io::Error::other(failure.reason()))?;
+        check_unused(self.pki, before).map_err(|failure| io::Error::other(failure.reason()))?;
         durable::rename(&staged, &path)
     }
+}
+
+/// Fails if another program works on `pki`. Only recent versions of easy-rsa 3.2 take a lock.
+pub(super) fn check_unused(pki: &Path, index_before: &str) -> Result<(), Failure> {
+    let lock = pki.join("lock.file");
+    let cause = if lock.exists() {
+        format!("easy-rsa is running, or has left {} behind", lock.display())
+    } else if read_index(pki)?.to_text() != index_before {
+        format!("another program is changing {}", pki.display())
+    } else {
+        return Ok(());
+    };
+    Err(Failure::say(cause, "try again"))
+}
+
+/// Returns the `servers` that may trust `pki`.
+pub(super) fn servers_of<'a>(pki: &Path, servers: &'a [VpnServer]) -> Vec<&'a VpnServer> {
+    servers.iter().filter(|server| PkiSearch::new(server).trusts(pki) != Some(false)).collect()
 }
 
 fn serials(targets: &[&PkiTarget]) -> Vec<PkiSerial> {
@@ -290,12 +294,12 @@ fn is_revoked(index: &IndexEditor, target: &PkiTarget) -> Option<bool> {
     index.is_revoked(target.serial.as_bytes(), &target.user)
 }
 
-fn unwritable(pki: &Path) -> impl Fn(io::Error) -> Failure {
+pub(super) fn unwritable(pki: &Path) -> impl Fn(io::Error) -> Failure {
     Failure::cannot("write to", pki, BY_HAND)
 }
 
 /// Fails if another user could make root sign or move something else.
-fn check_owner(pki: &Path) -> Result<(), Failure> {
+pub(super) fn check_owner(pki: &Path) -> Result<(), Failure> {
     let paths = ["index.txt", "issued", "private", "reqs", "revoked"].map(|name| pki.join(name));
     for path in paths.iter().filter(|path| path.exists()) {
         check_writers(path, &[geteuid().as_raw()])
@@ -304,7 +308,7 @@ fn check_owner(pki: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-fn read_index(pki: &Path) -> Result<IndexEditor, Failure> {
+pub(super) fn read_index(pki: &Path) -> Result<IndexEditor, Failure> {
     let path = pki.join("index.txt");
     let bytes = input::regular(&path, input::LIST_MAX);
     let index = bytes.and_then(|bytes| {
@@ -314,7 +318,7 @@ fn read_index(pki: &Path) -> Result<IndexEditor, Failure> {
     index.map_err(Failure::cannot("read", &path, BY_HAND))
 }
 
-fn open_authority(
+pub(super) fn open_authority(
     pki: &Path,
     by: Authorization<'_>,
     now: UnixSeconds,

@@ -1,4 +1,4 @@
-//! The thread in `jeton enforce` that revokes in the PKI what the node asks for.
+//! The thread in `jeton enforce` that revokes in the PKI what the node asks for, and renews its CRL.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -9,6 +9,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_openvpn::management::ManagementError;
 use jeton_openvpn::server::ManagementSettings;
 
+use super::renewal::{CrlRenewal, renew_crls};
 use super::revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget};
 use super::tunnels::disconnect_users;
 use crate::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
@@ -26,6 +27,8 @@ pub struct PkiService<'a> {
     pub ask_node: &'a dyn Fn(&PkiQuery) -> Result<Option<PkiRequests>, Failure>,
     /// Gets each outcome, with the obstacles only if they have changed.
     pub observe: &'a dyn Fn(&PkiOutcome),
+    /// Gets each renewal of a CRL, and each new reason why one fails.
+    pub observe_renewal: &'a dyn Fn(&CrlRenewal),
 }
 
 impl PkiService<'_> {
@@ -35,8 +38,14 @@ impl PkiService<'_> {
         let mut obstacles: Vec<PkiObstacle> = Vec::new();
         let mut checked_at = Instant::now();
         let mut to_disconnect = BTreeSet::new();
+        let (mut renew_at, mut renewals) = (Instant::now(), Vec::new());
 
         while !waiter.is_stopped() {
+            if renew_at <= Instant::now() {
+                renewals = self.renew(&renewals);
+                renew_at = Instant::now() + RECHECK_EVERY;
+            }
+
             // Each attempt asks for the requests anew, because `user unblock` withdraws them.
             let pause = if obstacles.is_empty() { RECHECK_EVERY } else { RETRY_EVERY };
             if checked_at.elapsed() > pause {
@@ -65,6 +74,13 @@ impl PkiService<'_> {
             let has_news = query.obstacles.as_ref() != Some(&obstacles);
             waiter.wait(if has_news || !to_disconnect.is_empty() { 2 * POLL } else { RECHECK });
         }
+    }
+
+    /// Renews the CRLs that are due, and reports the results that differ from the `last` ones.
+    fn renew(&self, last: &[CrlRenewal]) -> Vec<CrlRenewal> {
+        let renewals = renew_crls(&(self.find_pkis)(), self.server_files, SystemClock.now());
+        renewals.iter().filter(|renewal| !last.contains(renewal)).for_each(self.observe_renewal);
+        renewals
     }
 
     fn revoke(&self, requests: PkiRequests) -> PkiOutcome {

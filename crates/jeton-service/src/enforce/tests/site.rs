@@ -157,6 +157,6 @@ impl TestPki {
             reason: String::new(),
         };
         let entries: Vec<_> = numbers.iter().map(entry).collect();
-        self.authority().pki_crl(&entries, None, NOW.minus(age)).unwrap()
+        self.authority().pki_crl(&entries, None, NOW.minus(age), NOW.minus(age)).unwrap()
     }
 }

@@ -2,6 +2,7 @@
 
 mod crls;
 mod daily_limit;
+mod renewal;
 mod revoking;
 mod service;
 

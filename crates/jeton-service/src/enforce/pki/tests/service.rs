@@ -90,6 +90,7 @@ fn carries_out_requests_and_tells_the_node_of_each_obstacle() {
             let certificates = [(1, "mira"), (2, "olga")].map(device).into();
             Ok(Some(PkiRequests { position: RevocationPosition(7), certificates }))
         },
+        observe_renewal: &|_| (),
         observe: &|outcome: &PkiOutcome| {
             outcomes.borrow_mut().push((numbers(outcome), outcome.obstacles.len()));
         },

@@ -1,0 +1,74 @@
+//! Renews the CRL of a PKI, because OpenVPN refuses every client once that CRL has expired.
+//!
+//! Root decides this from its own files, so it also works while the service is down.
+
+use std::path::{Path, PathBuf};
+
+use jeton_core::failure::Failure;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::Certificate;
+use jeton_openvpn::pki::{ca_certificate_file, read_certificates};
+use jeton_openvpn::server::VpnServer;
+
+use super::crl::{CrlPlaces, read_latest};
+use super::revoker::{
+    Authorization, check_owner, check_unused, open_authority, read_index, servers_of, unwritable,
+};
+use super::saved_requests::PkiRecords;
+use crate::enforce::root_files;
+
+/// How many seconds before its expiry a CRL is renewed. `crl-expires` warns 30 days ahead, and so
+/// appears only if the renewal keeps failing.
+const AHEAD_S: u64 = 45 * 86_400;
+
+/// An attempt to renew the CRL of a PKI.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct CrlRenewal {
+    pub pki: PathBuf,
+    /// Why the attempt failed.
+    pub error: Option<String>,
+}
+
+/// Renews the CRL of each PKI whose copy at a server expires soon, or has expired.
+pub(super) fn renew_crls(
+    pkis: &[PathBuf],
+    server_files: &[PathBuf],
+    now: UnixSeconds,
+) -> Vec<CrlRenewal> {
+    let all: Vec<_> = server_files.iter().filter_map(|file| VpnServer::read(file).ok()).collect();
+    let mut renewals = Vec::new();
+    for pki in pkis.iter().filter_map(|pki| pki.canonicalize().ok()) {
+        let Some(ca) = read_certificates(&ca_certificate_file(&pki)).into_iter().next() else {
+            continue;
+        };
+        let servers = servers_of(&pki, &all);
+        if servers.iter().filter_map(|server| expiry(server, &ca)).any(|at| at <= now.plus(AHEAD_S))
+        {
+            let failure = renew(&pki, &ca, &servers, now).err();
+            renewals.push(CrlRenewal { pki, error: failure.map(|it| it.reason().to_owned()) });
+        }
+    }
+    renewals
+}
+
+fn expiry(server: &VpnServer, ca: &Certificate) -> Option<UnixSeconds> {
+    read_latest(&root_files::resolved(server.crl_file()?), ca).ok()??.next_update()
+}
+
+fn renew(
+    pki: &Path,
+    ca: &Certificate,
+    servers: &[&VpnServer],
+    now: UnixSeconds,
+) -> Result<(), Failure> {
+    check_owner(pki)?;
+    let _lock = PkiRecords::lock(pki).map_err(unwritable(pki))?;
+    let authority = open_authority(pki, Authorization::Service, now)?;
+    let index = read_index(pki)?;
+    let places = CrlPlaces::read(pki, ca, servers)?;
+    // A clock that is far ahead also makes a CRL seem due. If the new CRL had that date, it would
+    // lock everyone out once the clock is corrected.
+    let crl = places.sign(&authority, index.revocations(), places.next_date(now), now)?;
+    check_unused(pki, &index.to_text())?;
+    places.install(&crl, &[])
+}
