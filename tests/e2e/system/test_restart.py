@@ -45,9 +45,10 @@ def a_declined_optional_restart_and_harmless_edits_cost_nothing(site: Site) -> N
     add_socket(site)
     revoke_in_pki(site, "noor")
     site.start_vpn()
+    site.copy("ca.crt")
     setup(site)
     assert "capath" in (site.vpn / "server.conf").read_text()
-    site.add("# a remark", 'push "route 10.1.0.0 255.255.0.0"')
+    site.add("# a remark", 'push "route 10.1.0.0 255.255.0.0"', "verb 4", "route 10.2.0.0 255.255.0.0")
     site.edit("crl-verify ", f"crl-verify {site.vpn}/crl.pem")
     for name in "ca.crt", "gateway.crt", "gateway.key", "tc.key":
         (site.vpn / name).touch()

@@ -173,7 +173,7 @@ fn admission(
         roots: trusted_roots(inspection),
         foreign_cas: foreign_cas(inspection, pki_ca.as_ref(), own_ca),
         password_line: server.login.certificate_optional.as_ref().map(ToString::to_string),
-        restart: inspection.restart(),
+        restart: inspection.restart().for_access(),
         files: inspection.access.clone(),
         revoked,
         ..ServerAdmission::default()

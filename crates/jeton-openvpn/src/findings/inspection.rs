@@ -304,7 +304,14 @@ impl ServerInspection {
         read_once.retain(|file| Some(&file.path) != server.crl_file());
         let is_older = || read_once.iter().any(|file| process.is_older_than(&file.path));
 
-        let restart = Restart::find(server, process.id(), is_older);
+        let restart = Restart::find(server, process.id(), || {
+            let is_edited = server.files.iter().any(|file| process.is_older_than(file));
+            if !is_edited && is_older() {
+                Restart::KeysUnknown
+            } else {
+                Restart::by_dates(is_edited)
+            }
+        });
         self.is_older = is_older() || !restart.is_not_needed();
         self.restart = self.is_older.then_some(restart);
     }

@@ -1,8 +1,8 @@
 //! Records what the process of a server has loaded, so that later changes can be compared with it.
 //!
-//! OpenVPN does not say what it has loaded. But as long as no file is newer than the process, the
-//! files show it. Root then keeps a digest of each option in `/run`, until the server's next process
-//! or the next boot. Only root can read a record, because a line may contain a password.
+//! OpenVPN does not say what it has loaded. But as long as its configuration is older than the
+//! process, the files show it. Root then keeps a digest of each option in `/run`, until the server's
+//! next process or the next boot. Only root can read a record, because a line may contain a password.
 
 use std::collections::BTreeMap;
 use std::os::unix::ffi::OsStrExt as _;
@@ -22,7 +22,7 @@ use sha2::{Digest as _, Sha256};
 use super::known;
 use super::paths::{PathMapping, ServerPaths};
 use super::process::{ProcessId, ServerLaunch};
-use super::restart::{OptionDigests, Restart};
+use super::restart::{MATERIALS, OptionDigests, Restart};
 use super::running::wanted;
 use super::value::VpnServer;
 
@@ -35,20 +35,6 @@ const RECORDS: &str = "/run/jeton-openvpn";
 /// The version of the format. A record of another version counts as missing.
 const VERSION: u32 = 1;
 
-/// The options whose first argument is a certificate or key, which the server reads at its start.
-const MATERIALS: [&str; 10] = [
-    "auth-gen-token-secret",
-    "ca",
-    "cert",
-    "extra-certs",
-    "key",
-    "pkcs12",
-    "secret",
-    "tls-auth",
-    "tls-crypt",
-    "tls-crypt-v2",
-];
-
 /// Stands for each option that OpenVPN 2.6 and 2.7 do not have. Such a word may be a stray secret.
 const UNKNOWN_OPTION: &str = "unknown-option";
 
@@ -57,21 +43,24 @@ struct LoadRecord {
     version: u32,
     process: ProcessId,
     options: OptionDigests,
+    /// Whether a certificate or key was already newer than the process.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_newer_keys: bool,
 }
 
 impl Restart {
     /// Compares the files of `server` with what its `process` has loaded, and records that if it is
-    /// still possible. `is_older` checks whether a file was written after the process started.
+    /// still possible. `by_dates` returns what the dates of the files show.
     pub(crate) fn find(
         server: &VpnServer,
         process: ProcessId,
-        is_older: impl Fn() -> bool,
+        by_dates: impl Fn() -> Self,
     ) -> Self {
         let evidence = record_path(server).and_then(|path| Some((path, read(server, process)?)));
         match evidence {
             // The dates come last, so that they cover a change during the reading.
-            Some((path, current)) => compare_with_record(&path, process, current, is_older()),
-            None => Self::by_dates(is_older()),
+            Some((path, current)) => compare_with_record(&path, process, current, by_dates()),
+            None => by_dates(),
         }
     }
 }
@@ -91,20 +80,25 @@ fn compare_with_record(
     path: &Path,
     process: ProcessId,
     current: OptionDigests,
-    is_older: bool,
+    by_dates: Restart,
 ) -> Restart {
     let bytes = input::regular(path, input::SETTINGS_MAX).unwrap_or_default();
     let record = serde_json::from_slice::<LoadRecord>(&bytes).ok();
     let record = record.filter(|record| record.version == VERSION && record.process == process);
-    let restart = Restart::decide(record.as_ref().map(|it| &it.options), &current, is_older);
+    if let Some(record) = record {
+        let restart = Restart::decide(&record.options, &current);
+        let is_uncertain = record.has_newer_keys && restart.is_not_needed();
+        return if is_uncertain { Restart::KeysUnknown } else { restart };
+    }
 
-    if record.is_none() && !is_older {
-        let record = LoadRecord { version: VERSION, process, options: current };
+    if by_dates != Restart::Unknown {
+        let has_newer_keys = by_dates == Restart::KeysUnknown;
+        let record = LoadRecord { version: VERSION, process, options: current, has_newer_keys };
         // Without a record, the dates decide.
         let _ = durable::create_dirs(durable::parent(path), 0o700)
             .and_then(|()| durable::replace(path, 0o600, &serde_json::to_vec(&record)?));
     }
-    restart
+    by_dates
 }
 
 /// Reads the options of `server` as `process` would at a restart. Returns `None` for a process that
@@ -117,7 +111,7 @@ fn read(server: &VpnServer, process: ProcessId) -> Option<OptionDigests> {
     digests(&list, launch.view.as_ref().map_or(PathMapping::Same, PathMapping::Process))
 }
 
-/// Returns the digests of all options except `push` and jeton's `capath`.
+/// Returns the digests of all options except jeton's `capath`.
 fn digests(list: &OptionList, mapping: PathMapping<'_>) -> Option<OptionDigests> {
     let paths = ServerPaths::new(list, mapping).ok()?;
     let crl = paths.last_while_running("crl-verify").ok()?;
@@ -138,11 +132,7 @@ fn digests(list: &OptionList, mapping: PathMapping<'_>) -> Option<OptionDigests>
 }
 
 fn matters(option: &ConfigOption) -> bool {
-    match option.name() {
-        "push" => false,
-        "capath" => !Path::new(option.value()).ends_with(OWN_CA_DIRECTORY),
-        _ => true,
-    }
+    option.name() != "capath" || !Path::new(option.value()).ends_with(OWN_CA_DIRECTORY)
 }
 
 /// Adds a line to `hasher`: a certificate or key by its content, and another file by its place.
@@ -233,10 +223,10 @@ mod tests {
     }
 
     fn differences(before: &OptionDigests, after: &OptionDigests) -> String {
-        match Restart::decide(Some(before), after, true) {
+        match Restart::decide(before, after) {
             Restart::Pending(options) => Vec::from_iter(options).join(" "),
             Restart::NotNeeded => String::new(),
-            Restart::Unknown => panic!("there is a record"),
+            Restart::Unknown | Restart::KeysUnknown => panic!("there is a record"),
         }
     }
 
@@ -266,7 +256,7 @@ mod tests {
             ("port 1\nport 2", "port 2\nport 1", "port"),
             ("keepalive 1 23", "keepalive 12 3", "keepalive"),
             ("tls-auth tc.key 0", "tls-auth tc.key 1", "tls-auth"),
-            ("verify-client-cert none\nverb 3", "verb 4", "verb verify-client-cert"),
+            ("verify-client-cert none\nverb 3", "verb 4", "verify-client-cert"),
             ("", "config more.conf", "duplicate-cn"),
             ("", "cd link", ""),
             ("", "cd other", "cd"),
@@ -296,13 +286,35 @@ mod tests {
     }
 
     #[test]
-    fn records_a_process_only_while_no_file_is_newer() {
+    fn a_newer_certificate_does_not_prevent_the_record() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = serde_json::from_str(r#"{"start_ticks":7,"pid":1}"#).unwrap();
+        for (ca, by_dates, expected) in [
+            ("a", Restart::KeysUnknown, Restart::KeysUnknown),
+            ("a", Restart::Unknown, Restart::KeysUnknown),
+            ("b", Restart::KeysUnknown, Restart::Pending(["ca".to_owned()].into())),
+        ] {
+            let current = OptionDigests::from([("ca".into(), Some(ca.into()))]);
+            assert_eq!(
+                compare_with_record(&dir.path().join("a"), process, current, by_dates),
+                expected
+            );
+        }
+    }
+
+    #[test]
+    fn records_a_process_only_while_its_configuration_is_older() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("records/server.json");
         let look = |pid: u32, port: &str, is_older| {
             let process = format!(r#"{{"start_ticks":7,"pid":{pid}}}"#);
             let current = OptionDigests::from([("port".into(), Some(port.into()))]);
-            compare_with_record(&path, serde_json::from_str(&process).unwrap(), current, is_older)
+            compare_with_record(
+                &path,
+                serde_json::from_str(&process).unwrap(),
+                current,
+                Restart::by_dates(is_older),
+            )
         };
         let pending = Restart::Pending(["port".to_owned()].into());
 

@@ -9,6 +9,36 @@ use serde::{Deserialize, Serialize};
 /// The most options that one sentence names.
 const NAMES_MAX: usize = 4;
 
+/// The options whose first argument is a certificate or key, which the server reads at its start.
+pub(super) const MATERIALS: [&str; 10] = [
+    "auth-gen-token-secret",
+    "ca",
+    "cert",
+    "extra-certs",
+    "key",
+    "pkcs12",
+    "secret",
+    "tls-auth",
+    "tls-crypt",
+    "tls-crypt-v2",
+];
+
+/// The options on which neither a profile nor a revocation depends.
+const IRRELEVANT: &str = "explicit-exit-notify fast-io log log-append machine-readable-output mssfix \
+    mute mute-replay-warnings nice push rcvbuf route route-delay route-gateway route-ipv6 \
+    route-metric sndbuf suppress-timestamps syslog tcp-nodelay txqueuelen verb writepid";
+
+/// The options that may affect profiles or addresses, but cannot let a revoked client in.
+const ADMITTING_NOBODY: &str = "allow-compression auth cert cipher client-to-client comp-lzo compress \
+    data-ciphers data-ciphers-fallback dh ecdh-curve fragment ifconfig-pool ifconfig-pool-persist \
+    inactive keepalive key max-clients ncp-ciphers persist-key persist-tun ping ping-restart server \
+    server-ipv6 status status-version tls-cipher tls-ciphersuites tls-groups tls-version-min \
+    topology tun-mtu";
+
+fn is_among(option: &str, names: &str) -> bool {
+    names.split(' ').any(|name| name == option)
+}
+
 /// A digest of the lines of each option that matters, by the option's name. It is `None` if a line
 /// names a certificate or key that cannot be read.
 pub(super) type OptionDigests = BTreeMap<String, Option<String>>;
@@ -24,25 +54,31 @@ pub enum Restart {
     Pending(BTreeSet<String>),
     /// A file is newer than the process, and there is no record of what the process has loaded.
     Unknown,
+    /// The process has loaded the present lines. A certificate or key was written again before jeton
+    /// first saw the process, perhaps with the same content.
+    KeysUnknown,
 }
 
 impl Restart {
-    /// Compares what a process has `loaded`, if that was recorded, with the `current` files.
-    /// `is_older` says whether a file was written after the process started.
-    pub(super) fn decide(
-        loaded: Option<&OptionDigests>,
-        current: &OptionDigests,
-        is_older: bool,
-    ) -> Self {
-        let Some(loaded) = loaded else { return Self::by_dates(is_older) };
+    /// Compares what a process has `loaded` with the `current` files.
+    pub(super) fn decide(loaded: &OptionDigests, current: &OptionDigests) -> Self {
         let differs = |option: &&String| match current.get(*option) {
             // A restart would not load this file either; it would take the server down.
             Some(None) => false,
             digest => digest != loaded.get(*option),
         };
-        let options: BTreeSet<_> =
-            loaded.keys().chain(current.keys()).filter(differs).cloned().collect();
+        Self::pending(loaded.keys().chain(current.keys()).filter(differs), IRRELEVANT)
+    }
+
+    fn pending<'a>(options: impl Iterator<Item = &'a String>, except: &str) -> Self {
+        let options: BTreeSet<_> = options.filter(|it| !is_among(it, except)).cloned().collect();
         if options.is_empty() { Self::NotNeeded } else { Self::Pending(options) }
+    }
+
+    /// Leaves out the changes that do not affect whom the server admits.
+    pub(crate) fn for_access(self) -> Self {
+        let Self::Pending(options) = &self else { return self };
+        Self::pending(options.iter(), ADMITTING_NOBODY)
     }
 
     /// Returns all that the dates of the files can show.
@@ -60,6 +96,7 @@ impl Restart {
             Self::NotNeeded => false,
             Self::Pending(options) => options.contains(option),
             Self::Unknown => true,
+            Self::KeysUnknown => MATERIALS.contains(&option),
         }
     }
 
@@ -71,7 +108,7 @@ impl Restart {
         match self {
             Self::NotNeeded => false,
             Self::Pending(_) => true,
-            Self::Unknown => !is_settled_by_probe,
+            Self::Unknown | Self::KeysUnknown => !is_settled_by_probe,
         }
     }
 
@@ -80,7 +117,7 @@ impl Restart {
         let options = match self {
             Self::NotNeeded => return None,
             Self::Pending(options) => options,
-            Self::Unknown => {
+            Self::Unknown | Self::KeysUnknown => {
                 let text = "a file has changed since the server started, and jeton has no record \
                             of what the server loaded";
                 return Some(text.to_owned());
@@ -108,19 +145,24 @@ mod tests {
     }
 
     #[test]
-    fn a_record_outweighs_the_dates() {
-        for (loaded, current, is_older, expected) in [
-            (None, "ca=1", false, Restart::NotNeeded),
-            (None, "ca=1", true, Restart::Unknown),
-            (Some("ca=1"), "ca=1", true, Restart::NotNeeded),
-            (Some("ca=1"), "ca=2", false, pending("ca")),
-            (Some("ca=1 port=1"), "ca=1 user=1", true, pending("port user")),
-            (Some("key=1"), "key=?", true, Restart::NotNeeded),
-            (Some("key=?"), "key=1", true, pending("key")),
+    fn only_a_relevant_difference_from_the_record_is_pending() {
+        for (loaded, current, expected) in [
+            ("ca=1", "ca=1", Restart::NotNeeded),
+            ("ca=1", "ca=2", pending("ca")),
+            ("ca=1 port=1", "ca=1 user=1", pending("port user")),
+            ("verb=3", "verb=4 route=1", Restart::NotNeeded),
+            ("key=1", "key=?", Restart::NotNeeded),
+            ("key=?", "key=1", pending("key")),
         ] {
-            let found = Restart::decide(loaded.map(digests).as_ref(), &digests(current), is_older);
-            assert_eq!(found, expected, "{loaded:?} {current}");
+            assert_eq!(Restart::decide(&digests(loaded), &digests(current)), expected, "{current}");
         }
+    }
+
+    #[test]
+    fn only_an_option_that_may_admit_a_client_affects_access() {
+        assert_eq!(pending("cert cipher keepalive").for_access(), Restart::NotNeeded);
+        assert_eq!(pending("ca cipher plugin").for_access(), pending("ca plugin"));
+        assert_eq!(Restart::Unknown.for_access(), Restart::Unknown);
     }
 
     #[test]
@@ -128,6 +170,7 @@ mod tests {
         for (restart, doubts, lacks) in [
             (Restart::NotNeeded, [false, false], [false, false]),
             (Restart::Unknown, [true, false], [true, true]),
+            (Restart::KeysUnknown, [true, false], [true, false]),
             (pending("ca"), [true, true], [true, false]),
         ] {
             assert_eq!([false, true].map(|is_probed| restart.leaves_doubt(is_probed)), doubts);

@@ -190,11 +190,11 @@ impl Case {
     pub(crate) fn complete(&mut self, evidence: &AccessEvidence<'_>) {
         let AccessEvidence { files, servers, survey, intrusions } = evidence;
         let Self { subject, reasons, scopes } = self;
+        let has_only_devices =
+            subject.user().is_some_and(|user| files.holdings(&user.name).has_only_devices());
+        reasons.doubts.retain(|doubt| !servers.has_refuted(doubt, &files.facts, has_only_devices));
         if let Some(JudgedUser { name, .. }) = subject.user() {
             let now = files.people.now;
-            if files.holdings(name).has_only_devices() {
-                reasons.doubts.retain(|doubt| !servers.has_refuted(doubt));
-            }
             reasons.doubts.extend(files.unknown_certificate_doubt(name, &servers.lists));
             if let Some(intrusion) = intrusions.after_block(name, now) {
                 let (user, intrusion) = (name.clone(), intrusion.clone());

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use jeton_openvpn::findings::ServerAdmission;
 use jeton_openvpn::probe::RemoteAddress;
+use jeton_openvpn::server::Restart;
 
 use super::doubt::{Doubt, Limitation};
 use super::facts::AccessFacts;
@@ -58,10 +59,18 @@ impl ServerEvidence {
         all
     }
 
-    /// Returns `true` if a probe refutes `doubt` for a user who has only devices from jeton.
-    pub(super) fn has_refuted(&self, doubt: &Doubt) -> bool {
+    /// Returns `true` if a probe refutes `doubt`. Unless the subject `has_only_devices` from jeton,
+    /// the process must also be known to run with the present lines.
+    pub(super) fn has_refuted(
+        &self,
+        doubt: &Doubt,
+        facts: &AccessFacts,
+        has_only_devices: bool,
+    ) -> bool {
         let Doubt::NotRestarted { server, is_certain: false, .. } = doubt else { return false };
-        self.confirmation.all().any(|it| it.label == *server && it.proof == Proof::Handshake)
+        let has_lines = facts.server(server).is_some_and(|it| it.restart == Restart::KeysUnknown);
+        (has_only_devices || has_lines)
+            && self.confirmation.all().any(|it| it.label == *server && it.proof == Proof::Handshake)
     }
 
     /// Adds whether each server refuses the revoked devices of `subject`.

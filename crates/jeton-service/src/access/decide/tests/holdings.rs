@@ -2,7 +2,7 @@
 
 use jeton_ledger::PkiDevice;
 use jeton_openvpn::pki::UnindexedCertificate;
-use jeton_openvpn::server::TunnelNames;
+use jeton_openvpn::server::{Restart, TunnelNames};
 
 use super::scene::{Scene, assert_verdicts};
 use crate::access::decide::cases::Judged;
@@ -43,6 +43,7 @@ fn a_certificate_outside_the_index_counts_for_its_user_and_no_probe_covers_it() 
             (&[|it| add_file(it, "mira"), refuse], Out),
             (&[|it| add_file(it, "mira"), refuse, Scene::touch], Unchecked),
             (&[add_profile, refuse], Out),
+            (&[add_profile, refuse, |it| it.facts.servers[0].restart = Restart::KeysUnknown], Out),
             (&[add_profile, refuse, Scene::touch], Unchecked),
         ],
     );
