@@ -12,7 +12,7 @@ use jeton_core::os::file_version::FileWatch;
 use jeton_core::profile::{ProfileError, ProfileSource};
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::findings::{
-    Examination, Examiner, IssuedTerms, Sampling, VpnFinding, published_path,
+    Examination, Examiner, FindingName, IssuedTerms, Sampling, VpnFinding, published_path,
 };
 use jeton_openvpn::server::process::ProcessWatch;
 use parking_lot::Mutex;
@@ -45,6 +45,11 @@ const PAUSE_FACTOR: u32 = 4;
 
 /// How long new findings wait until earlier refusals of the test device are withdrawn.
 const RETRY_WITHIN: Duration = Duration::from_secs(1);
+
+/// How long a revocation gets to move from the PKI's index to the server's CRL, and how often that
+/// time starts again because of a further revocation.
+const REVOKED_WITHIN: Duration = Duration::from_secs(3);
+const REVOCATIONS_AWAITED: usize = 3;
 
 /// How long the first comparison may delay the start.
 const START_DELAY_MAX: Duration = Duration::from_secs(3);
@@ -202,6 +207,23 @@ impl VpnWatch {
         Compared { config, result, files, ended: Instant::now(), took: begun.elapsed(), is_settled }
     }
 
+    /// Compares, and does so again if a revocation may be in progress. Both jeton and easy-rsa write
+    /// the index first, so the CRL is briefly missing the revocation.
+    async fn compare_after_revocations(&self, service: &Service, last: &Compared) -> Compared {
+        let mut next = self.compare(service).await;
+        let mut known = last.result.findings.clone();
+        for _ in 0..REVOCATIONS_AWAITED {
+            let mut new = next.result.findings.iter().filter(|finding| !known.contains(finding));
+            if !new.any(|finding| finding.name == FindingName::PkiRevocationsMissing) {
+                break;
+            }
+            known = next.result.findings;
+            sleep(REVOKED_WITHIN).await;
+            next = self.compare(service).await;
+        }
+        next
+    }
+
     /// Keeps the findings of `service` and its stops current. Never returns.
     pub(super) async fn keep(&self, service: &Service) {
         let first = self.first.lock().take();
@@ -232,7 +254,7 @@ impl VpnWatch {
             }
 
             let has_new_files = last.files.has_changed();
-            let next = self.compare(service).await;
+            let next = self.compare_after_revocations(service, &last).await;
             if next.result.findings != last.result.findings
                 || !Arc::ptr_eq(&next.config, &last.config)
             {
