@@ -25,6 +25,9 @@ pub const SETTINGS_MAX: usize = 1 << 20;
 /// list of this size has more than a million entries.
 pub const LIST_MAX: usize = 64 << 20;
 
+/// Maximum size in bytes of a PKI's `index.txt`, which is enough for well over 100,000 certificates.
+pub const INDEX_MAX: usize = 16 << 20;
+
 /// The first buffer for an input of unknown length, in bytes.
 const BUFFER_LEN: usize = 8 << 10;
 

@@ -18,9 +18,8 @@ use crate::token::UserName;
 /// Source: openvpn3, `openvpn/client/cliconstants.hpp`, `MAX_PROFILE_SIZE`.
 pub(super) const PROFILE_LEN_MAX: usize = 260_000;
 
-/// The most bytes that any file of a source may have. `index.txt` has some 100 bytes per
-/// certificate, so this is enough for well over 100,000 of them.
-const FILE_LEN_MAX: usize = 16 * 1024 * 1024;
+/// Maximum size in bytes of any file of a source. The largest is `index.txt`.
+const FILE_LEN_MAX: usize = input::INDEX_MAX;
 
 /// Reads the text file at `path` and normalizes it as [`normalize`] does.
 ///

@@ -439,7 +439,7 @@ type IndexRevocations = (BTreeSet<String>, Vec<RevokedEntry>);
 fn revocations_in(index: &Path) -> IndexRevocations {
     static LAST: FileMemo<IndexRevocations> = FileMemo::empty();
     let read = || {
-        let text = input::text(index, input::LIST_MAX).ok()?;
+        let text = input::text(index, input::INDEX_MAX).ok()?;
         Some((revoked_users(&text), revoked_certificates(&text)))
     };
     LAST.get(index, read).as_deref().cloned().unwrap_or_default()

@@ -30,6 +30,9 @@ use crate::server::process::ProcessWatch;
 /// The version of the format.
 const VERSION: u32 = 1;
 
+/// Maximum size in bytes. As JSON, an index takes several times as much space as `index.txt`.
+const LEN_MAX: usize = 16 * input::INDEX_MAX;
+
 /// The configuration of the packages' service, and their directory for what can be written anew.
 const SERVICE_CONFIG: &str = "/etc/jeton/jeton.toml";
 const SERVICE_CACHE: &str = "/var/cache/jeton";
@@ -71,8 +74,7 @@ impl Publication {
     fn read(path: &Path) -> Option<Arc<Self>> {
         static LAST: FileMemo<Publication> = FileMemo::empty();
         LAST.get(path, || {
-            let all: Self =
-                serde_json::from_slice(&input::regular(path, input::LIST_MAX).ok()?).ok()?;
+            let all: Self = serde_json::from_slice(&input::regular(path, LEN_MAX).ok()?).ok()?;
             (all.version == VERSION).then_some(all)
         })
     }
@@ -262,7 +264,7 @@ impl Publisher {
 
     fn has(&self, text: &[u8]) -> bool {
         self.path.symlink_metadata().is_ok_and(|data| data.is_file() && data.uid() == self.reader)
-            && input::regular(&self.path, input::LIST_MAX).is_ok_and(|old| *old == text)
+            && input::regular(&self.path, LEN_MAX).is_ok_and(|old| *old == text)
     }
 
     fn write(&self, text: &[u8]) -> io::Result<()> {

@@ -83,7 +83,7 @@ impl PkiCommands {
     /// Returns `true` if the PKI has revoked the certificate with the hexadecimal `serial`.
     pub fn has_revoked(&self, serial: &str) -> bool {
         let Some(pki) = &self.pki else { return false };
-        let index = input::text(&pki.join("index.txt"), input::LIST_MAX).unwrap_or_default();
+        let index = input::text(&pki.join("index.txt"), input::INDEX_MAX).unwrap_or_default();
         revoked_certificates(&index).iter().any(|entry| hex::upper(&entry.serial) == serial)
     }
 

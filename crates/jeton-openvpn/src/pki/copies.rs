@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -29,7 +30,7 @@ enum IndexEvent {
     Revoked,
 }
 
-/// The events of an index; `None` if the index is damaged.
+/// The events of an index; `None` if the index is damaged or too large.
 type IndexHistory = Option<BTreeSet<(Vec<u8>, IndexEvent)>>;
 
 impl PkiCopies {
@@ -78,7 +79,10 @@ pub(super) fn have_same_ca(left: &Path, right: &Path) -> bool {
 
 /// Returns `None` if this user cannot read the index.
 fn read_history(pki: &Path) -> Option<IndexHistory> {
-    let bytes = input::regular_or_linked(&pki.join("index.txt"), input::LIST_MAX).ok()?;
+    let bytes = match input::regular_or_linked(&pki.join("index.txt"), input::INDEX_MAX) {
+        Err(error) if error.kind() == ErrorKind::FileTooLarge => return Some(None),
+        bytes => bytes.ok()?,
+    };
     let Ok(certificates) = indexed_certificates(&String::from_utf8_lossy(&bytes)) else {
         return Some(None);
     };

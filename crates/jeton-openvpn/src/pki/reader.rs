@@ -210,7 +210,7 @@ fn without_repeats(mut index: PkiIndex, earlier: &[PkiIndex]) -> PkiIndex {
 
 fn read_entries(file: &Path) -> Result<Vec<IndexedCertificate>, String> {
     let bytes =
-        input::regular_or_linked(file, input::LIST_MAX).map_err(|error| error.to_string())?;
+        input::regular_or_linked(file, input::INDEX_MAX).map_err(|error| error.to_string())?;
     let text = String::from_utf8_lossy(&bytes).replace("\r\n", "\n");
     indexed_certificates(&text).map_err(|fault| fault.to_string())
 }
@@ -262,6 +262,16 @@ mod tests {
             reader.valid_until = Some(Instant::now());
             assert!(reads_a_minute_later(&mut reader, &places));
         }
+    }
+
+    #[test]
+    fn refuses_an_index_above_the_limit() {
+        let dir = tempfile::tempdir().unwrap();
+        let places = pki_of(dir.path(), 1);
+        let file = fs::File::create(dir.path().join("index.txt")).unwrap();
+        file.set_len(input::INDEX_MAX as u64 + 1).unwrap();
+        let doubt = PkiReader::default().read(&places)[0].doubt.clone().unwrap();
+        assert!(doubt.contains("the limit of 16 MiB"), "{doubt}");
     }
 
     #[test]

@@ -310,7 +310,7 @@ pub(super) fn check_owner(pki: &Path) -> Result<(), Failure> {
 
 pub(super) fn read_index(pki: &Path) -> Result<IndexEditor, Failure> {
     let path = pki.join("index.txt");
-    let bytes = input::regular(&path, input::LIST_MAX);
+    let bytes = input::regular(&path, input::INDEX_MAX);
     let index = bytes.and_then(|bytes| {
         let text = str::from_utf8(&bytes).map_err(io::Error::other)?;
         IndexEditor::parse(text).map_err(io::Error::other)

@@ -72,7 +72,7 @@ impl PkiRecords {
         let numbers =
             names.filter_map(|name| name.to_str()?.strip_prefix(COPY_PREFIX)?.parse().ok());
         let last: u64 = numbers.max().unwrap_or_default();
-        if input::text(&path(last), input::LIST_MAX).is_ok_and(|copy| copy == index) {
+        if input::text(&path(last), input::INDEX_MAX).is_ok_and(|copy| copy == index) {
             return Ok(());
         }
 
