@@ -24,13 +24,15 @@ impl PkiByUser {
     pub fn narrowed_to(&self, users: &BTreeSet<UserName>) -> PkiIndex {
         let all = &self.0;
         let clients: Vec<_> = users.iter().flat_map(|user| self.clients(user)).cloned().collect();
+        let unindexed = all.unindexed.iter().filter(|it| users.contains(&it.certificate.user));
         PkiIndex {
             dir: all.dir.clone(),
             others: all.others.clone(),
             other_names: all.other_names.clone(),
             odd_names: all.odd_names.clone(),
             renewed_root: all.renewed_root.as_ref().map(|root| narrowed_root(root, &clients)),
-            unindexed: all.unindexed.clone(),
+            unindexed: unindexed.cloned().collect(),
+            bypassed_by: all.bypassed_by.clone(),
             doubt: all.doubt.clone(),
             clients,
         }

@@ -27,6 +27,9 @@ pub struct PkiIndex {
     /// The unexpired client certificates that the PKI has only as files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unindexed: Vec<UnindexedCertificate>,
+    /// A file which shows that the CA signs certificates without adding them to the index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bypassed_by: Option<PathBuf>,
     /// Why `clients` may be incomplete or out of date.
     pub doubt: Option<String>,
 }

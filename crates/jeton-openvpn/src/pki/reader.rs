@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::file_version::{FileStamp, FileWatch};
-use jeton_core::os::input;
+use jeton_core::os::{durable, input};
 use jeton_core::profile::{IndexedCertificate, indexed_certificates};
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_core::x509::{CLIENT_AUTH, Certificate, PkiDevice, PkiSerial};
@@ -56,6 +56,8 @@ struct FoundPkis {
     /// A new entry in these directories may be any file, so it waits for the next search.
     dirs: Vec<FileStamp>,
     server_certificates: Vec<Certificate>,
+    /// Where administrators also keep the files of clients.
+    server_dirs: Vec<PathBuf>,
     stamps: Vec<FileStamp>,
 }
 
@@ -71,6 +73,11 @@ impl FoundPkis {
             let unused = copies.unused.iter().map(|dir| FileStamp::new(&dir.join("index.txt")));
             found.stamps.extend(unused);
             found.server_certificates.extend(certificates_at(server.cert.as_ref()));
+            let home = durable::parent(&server.file);
+            found.server_dirs.extend(home.canonicalize());
+            // Clients may be in `/etc/openvpn/client`, but the search must not cover all of `/etc`.
+            let above = home.parent().filter(|above| above.ends_with("openvpn"));
+            found.server_dirs.extend(above.and_then(|above| above.canonicalize().ok()));
         }
         found
     }
@@ -114,7 +121,7 @@ pub struct PkiReader {
     purposes: HashMap<PathBuf, HashMap<PkiSerial, bool>>,
     /// For each PKI, the start date of each certificate that was opened.
     start_dates: HashMap<PathBuf, HashMap<PkiSerial, UnixSeconds>>,
-    files: CertificateFiles,
+    files: HashMap<PathBuf, CertificateFiles>,
 }
 
 impl PkiReader {
@@ -134,8 +141,12 @@ impl PkiReader {
 
         let mut indexes = Vec::new();
         for dir in &found.dirs {
-            let index = self.read_index(&dir.path, &found.server_certificates);
+            let index = self.read_index(&dir.path, &found);
             indexes.push(without_repeats(index, &indexes));
+        }
+        drop_listed_elsewhere(&mut indexes);
+        for index in &mut indexes {
+            index.bypassed_by = find_bypass(index, &found.server_certificates);
         }
 
         // The first read after a change may have seen only half of it.
@@ -147,7 +158,8 @@ impl PkiReader {
         Arc::clone(&self.indexes)
     }
 
-    fn read_index(&mut self, dir: &Path, server_certificates: &[Certificate]) -> PkiIndex {
+    fn read_index(&mut self, dir: &Path, found: &FoundPkis) -> PkiIndex {
+        let FoundPkis { server_certificates, server_dirs, .. } = found;
         let mut index = PkiIndex { dir: dir.to_owned(), ..PkiIndex::default() };
         let file = dir.join("index.txt");
         let entries = read_entries(&file).unwrap_or_else(|why| {
@@ -159,8 +171,12 @@ impl PkiReader {
         let now = SystemClock.now();
         if index.doubt.is_none() {
             let indexed = entries.iter().filter_map(|entry| PkiSerial::from_bytes(&entry.serial));
-            index.unindexed = self.files.unindexed(dir, &indexed.collect());
-            index.unindexed.retain(|file| now < file.certificate.not_after);
+            let files = self.files.entry(dir.to_owned()).or_default();
+            index.unindexed = files.unindexed(dir, server_dirs, &indexed.collect());
+            index.unindexed.retain(|file| {
+                let PkiDevice { serial, user, not_after } = &file.certificate;
+                now < *not_after && !is_among(server_certificates, *serial, user.as_str())
+            });
         }
 
         let purposes = self.purposes.entry(dir.to_owned()).or_default();
@@ -177,10 +193,7 @@ impl PkiReader {
                 purposes.insert(serial, is_client && !certificate.is_ca());
                 start_dates.insert(serial, certificate.not_before());
             }
-            let is_server = server_certificates.iter().any(|certificate| {
-                has_serial(certificate, serial) && certificate.common_name().as_ref() == Some(&name)
-            });
-
+            let is_server = is_among(server_certificates, serial, &name);
             if is_server || purposes.get(&serial) == Some(&false) {
                 index.others.push(serial);
                 index.other_names.push(name);
@@ -206,6 +219,39 @@ fn without_repeats(mut index: PkiIndex, earlier: &[PkiIndex]) -> PkiIndex {
     let listed: HashSet<_> = copies.flat_map(|copy| &copy.clients).map(key).collect();
     index.clients.retain(|client| !listed.contains(&key(client)));
     index
+}
+
+/// Leaves out the files whose certificates another copy of the PKI lists.
+fn drop_listed_elsewhere(indexes: &mut [PkiIndex]) {
+    if indexes.len() < 2 {
+        return;
+    }
+    let clients = indexes.iter().flat_map(|index| &index.clients).map(|it| &it.certificate);
+    let listed: HashSet<_> = clients.map(|it| (it.serial, it.user.clone())).collect();
+    for index in indexes {
+        index
+            .unindexed
+            .retain(|it| !listed.contains(&(it.certificate.serial, it.certificate.user.clone())));
+    }
+}
+
+/// Returns a file which shows that the CA has signed a client's certificate without `index`.
+fn find_bypass(index: &PkiIndex, server_certificates: &[Certificate]) -> Option<PathBuf> {
+    if let Some(unindexed) = index.unindexed.iter().find(|file| !file.was_indexed()) {
+        return Some(unindexed.file.clone());
+    }
+    // `openssl x509 -CAcreateserial` keeps the last serial number here. On a new server without
+    // clients, that is the server's own number.
+    let file = ca_certificate_file(&index.dir).with_extension("srl");
+    let bytes = input::regular(&file, input::KEY_MAX).ok()?;
+    let last: PkiSerial = str::from_utf8(&bytes).ok()?.trim().parse().ok()?;
+    (!server_certificates.iter().any(|own| has_serial(own, last))).then_some(file)
+}
+
+fn is_among(certificates: &[Certificate], serial: PkiSerial, name: &str) -> bool {
+    certificates
+        .iter()
+        .any(|one| has_serial(one, serial) && one.common_name().as_deref() == Some(name))
 }
 
 fn read_entries(file: &Path) -> Result<Vec<IndexedCertificate>, String> {

@@ -221,3 +221,59 @@ fn notices_that_the_administrator_goes_on_with_another_copy() {
     let second = machine.add_copy("b", &machine.root, "V01 V02", 2);
     assert_eq!(reader.read(&places)[0].dir, second);
 }
+
+impl Machine {
+    /// Signs a certificate as `openssl x509` does, which adds no line to the index.
+    fn sign_unlisted(&self, file: &str, serial: u8, key: &KeyPair) {
+        let mut params = CertificateParams::default();
+        params.distinguished_name.push(rcgen::DnType::CommonName, format!("u{serial}"));
+        params.serial_number = Some(vec![serial].into());
+        let issuer = Issuer::new(CertificateParams::default(), key);
+        self.write(file, &params.signed_by(&generate_key().unwrap(), &issuer).unwrap().pem());
+    }
+
+    /// Returns a new server whose own certificate, number 1, is in no index.
+    fn without_clients() -> Self {
+        let mut machine = Self::new();
+        let mut params = CertificateParams::default();
+        params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+        machine.root = params.self_signed(&machine.root_key).unwrap().pem();
+        machine.write("etc/server/ca.crt", &machine.root);
+        machine.add_pki("etc/server/pki", &machine.root);
+        machine.sign_unlisted("etc/server/own.crt", 1, &machine.root_key);
+        machine.write("etc/server/pki/ca.srl", "01\n");
+        machine.find("ca ca.crt\ncert own.crt").unwrap();
+        machine
+    }
+
+    /// Returns the number of unlisted certificates, and whether there may be more.
+    fn unlisted(&self) -> (usize, bool) {
+        let servers = vec![self.path("etc/server/server.conf")];
+        let read = PkiReader::default().read(&PkiPlaces { servers, dirs: Vec::new() });
+        (read[0].unindexed.len(), read[0].bypassed_by.is_some())
+    }
+}
+
+#[test]
+fn doubts_an_index_if_a_client_certificate_was_signed_without_it() {
+    for (file, is_bypassed) in [
+        ("pki/issued/otto.crt", false),
+        ("pki/02.pem", false),
+        ("pki/otto.crt", true),
+        ("pki/otto/client.crt", true),
+        ("clients/otto/otto.ovpn", true),
+    ] {
+        let machine = Machine::without_clients();
+        machine.sign_unlisted(&format!("etc/server/{file}"), 2, &machine.root_key);
+        assert_eq!(machine.unlisted(), (1, is_bypassed), "{file}");
+    }
+}
+
+#[test]
+fn does_not_doubt_the_index_of_a_new_server_until_its_ca_signs_again() {
+    let machine = Machine::without_clients();
+    machine.sign_unlisted("etc/server/of-the-former-ca.crt", 2, &generate_key().unwrap());
+    assert_eq!(machine.unlisted(), (0, false));
+    machine.write("etc/server/pki/ca.srl", "02\n");
+    assert_eq!(machine.unlisted(), (0, true));
+}

@@ -45,6 +45,7 @@ impl People {
             pki_dirs: read.map(|pki| pki.dir.clone()).collect(),
             pki_doubts: pkis.iter().filter_map(|pki| pki.doubt.clone()).collect(),
             has_renewed_root: pkis.iter().any(|pki| pki.renewed_root.is_some()),
+            index_bypasses: pkis.iter().filter_map(|pki| pki.bypassed_by.clone()).collect(),
             server_node: None,
             odd_names: pkis.iter().flat_map(|pki| pki.odd_names.clone()).collect(),
             unindexed: pkis.iter().flat_map(|pki| pki.unindexed.clone()).collect(),
@@ -141,7 +142,7 @@ impl PersonsByName {
     }
 }
 
-/// Returns the certificates in the indexes, and the certificates that only the ledger knows.
+/// Returns the certificates in the indexes, and those that only a file or the ledger shows.
 fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
     let mut devices = Vec::new();
     let mut known = HashSet::new();
@@ -162,6 +163,14 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
         old_root::mark(&mut devices, pki, evidence.now);
     }
 
+    for file in evidence.pkis.iter().flat_map(|pki| &pki.unindexed) {
+        if known.insert((file.certificate.serial, &file.certificate.user)) {
+            devices.push(Device {
+                is_unindexed: true,
+                ..pki_device(&file.certificate, evidence.state)
+            });
+        }
+    }
     for record in evidence.pki_records() {
         if !known.contains(&(record.certificate.serial, &record.certificate.user)) {
             devices.push(pki_device(&record.certificate, evidence.state));
@@ -199,6 +208,7 @@ fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
         device.state = device.state_at(now);
         device.is_due = device.is_near_expiry(now)
             && !device.is_retired()
+            && !device.is_unindexed
             && person.has_access(now.max(device.expires_at));
     }
     devices.sort_unstable_by_key(|device| (Reverse(device.expires_at), device.id));

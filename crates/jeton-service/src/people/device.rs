@@ -43,6 +43,8 @@ pub struct Device {
     pub last_seen: Sighting,
     /// The PKI whose index lists the certificate.
     pub(crate) pki_dir: Option<Arc<Path>>,
+    /// Whether a PKI has the certificate only as a file.
+    pub(crate) is_unindexed: bool,
     /// A command's request to revoke the certificate in the PKI.
     pub(crate) revocation_request: Option<PkiRevocation>,
 }
@@ -82,6 +84,7 @@ impl Device {
             is_connected: false,
             last_seen: Sighting::Unknown,
             pki_dir: None,
+            is_unindexed: false,
             revocation_request: None,
         }
     }

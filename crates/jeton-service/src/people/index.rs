@@ -82,6 +82,8 @@ impl UserIndex {
         if !Arc::ptr_eq(&self.seen_pkis, pkis) {
             let clients = pkis.iter().flat_map(|pki| &pki.clients);
             self.add_users(clients.map(|client| &client.certificate.user));
+            let files = pkis.iter().flat_map(|pki| &pki.unindexed);
+            self.add_users(files.map(|file| &file.certificate.user));
             self.pkis_by_user = pkis.iter().cloned().map(PkiByUser::new).collect();
             self.seen_pkis = Arc::clone(pkis);
         }

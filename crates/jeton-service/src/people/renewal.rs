@@ -104,6 +104,10 @@ impl Device {
         if self.details.replaced_at.is_some() || self.revocation_request.is_some() {
             return false;
         }
+        // The line that is missing from the index may have been a revocation.
+        if self.is_unindexed {
+            return false;
+        }
         match reason {
             RenewalReason::Due => self.is_due,
             RenewalReason::Outdated => self.is_working() && self.outdated_by.is_some(),

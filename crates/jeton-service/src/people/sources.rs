@@ -1,7 +1,7 @@
 //! Collects what a node knows about users, and builds the view from it.
 
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -257,10 +257,10 @@ fn merge(own: &[PkiIndex], published: Vec<PkiIndex>) -> Vec<PkiIndex> {
             Some(_) if index.doubt.is_some() => {}
             Some(from_root) => {
                 let mut index = index.clone();
-                index
-                    .clients
-                    .retain(|client| !from_root.others.contains(&client.certificate.serial));
+                let others: HashSet<_> = from_root.others.iter().collect();
+                index.clients.retain(|client| !others.contains(&client.certificate.serial));
                 index.unindexed = std::mem::take(&mut from_root.unindexed);
+                index.bypassed_by = from_root.bypassed_by.take();
                 index.other_names.append(&mut from_root.other_names);
                 index.renewed_root = from_root.renewed_root.take().or(index.renewed_root);
                 *from_root = index;

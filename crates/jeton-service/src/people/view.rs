@@ -34,6 +34,8 @@ pub struct People {
     pub(crate) pki_doubts: Vec<String>,
     /// Whether a PKI has certificates that are older than the present certificate of its root.
     pub(crate) has_renewed_root: bool,
+    /// The files which show that a CA signs certificates without its index.
+    pub(crate) index_bypasses: Vec<PathBuf>,
     /// The address of the node beside the VPN server, if this node is beside none.
     pub(crate) server_node: Option<String>,
     /// The valid client certificates that belong to no user, by their common names.
@@ -118,19 +120,13 @@ impl People {
                 || person.missed_link.is_some()
                 || person.settings != UserSettings::default()
         };
-        self.has_unindexed_file(user) || self.user(user).is_some_and(is_known)
+        self.user(user).is_some_and(is_known)
     }
 
-    /// Returns `true` if a PKI has a certificate of `user` that its index lacks.
-    pub(crate) fn has_unindexed_file(&self, user: &UserName) -> bool {
-        self.unindexed.iter().any(|file| file.certificate.user == *user)
-    }
-
-    /// Returns `true` if a device or file that jeton knows may have `user` as its common name.
+    /// Returns `true` if a device that jeton knows may have `user` as its common name.
     pub(crate) fn has_plain_certificate(&self, user: &UserName) -> bool {
         let mut devices = self.user(user).into_iter().flat_map(|person| &person.devices);
-        self.has_unindexed_file(user)
-            || devices.any(|device| self.has_plain_names || !device.is_from_jeton())
+        devices.any(|device| self.has_plain_names || !device.is_from_jeton())
     }
 
     /// Returns `true` if the source of profiles has files of `person`.

@@ -31,12 +31,13 @@ pub(crate) enum Limitation {
     UnknownFingerprint,
     SessionTokens,
     PkiUnreadable,
+    IndexIncomplete,
     SocketUnusable,
     UnknownTunnelOwner,
 }
 
 impl Limitation {
-    pub(crate) const ALL: [Self; 11] = [
+    pub(crate) const ALL: [Self; 12] = [
         Self::ServerNotNamed,
         Self::ServerNotManaged,
         Self::ServerElsewhere,
@@ -46,6 +47,7 @@ impl Limitation {
         Self::UnknownFingerprint,
         Self::SessionTokens,
         Self::PkiUnreadable,
+        Self::IndexIncomplete,
         Self::SocketUnusable,
         Self::UnknownTunnelOwner,
     ];
@@ -62,6 +64,7 @@ impl Limitation {
             Self::UnknownFingerprint => "fingerprint-unknown",
             Self::SessionTokens => "session-tokens",
             Self::PkiUnreadable => "pki-unreadable",
+            Self::IndexIncomplete => "index-incomplete",
             Self::SocketUnusable => "management-socket-unusable",
             Self::UnknownTunnelOwner => "tunnel-owner-unknown",
         }
@@ -133,6 +136,10 @@ pub(crate) enum Doubt {
     PkiUnreadable(String),
     PkiNotListed {
         server: String,
+    },
+    /// `file` shows that a CA signs certificates without its index.
+    IndexIncomplete {
+        file: PathBuf,
     },
     ServerElsewhere {
         server: String,
@@ -272,6 +279,7 @@ impl Doubt {
             | Self::ServerUnreadable(_)
             | Self::PkiUnreadable(_)
             | Self::PkiNotListed { .. }
+            | Self::IndexIncomplete { .. }
             | Self::ServerElsewhere { .. }
             | Self::UnnamedServer { .. }
             | Self::NotRestarted { .. }
@@ -308,6 +316,7 @@ impl Doubt {
     pub(super) const fn limitation(&self) -> Option<Limitation> {
         Some(match self {
             Self::PkiUnreadable(_) | Self::PkiNotListed { .. } => Limitation::PkiUnreadable,
+            Self::IndexIncomplete { .. } => Limitation::IndexIncomplete,
             Self::ServerElsewhere { .. } => Limitation::ServerElsewhere,
             Self::UnnamedServer { .. } => Limitation::ServerNotNamed,
             Self::SessionTokens { .. } => Limitation::SessionTokens,

@@ -27,6 +27,8 @@ pub(crate) struct AccessFacts {
     pub(crate) knows_pki: bool,
     /// Whether a PKI has certificates that are older than the present certificate of its root.
     pub(crate) has_renewed_root: bool,
+    /// The files which show that a CA signs certificates without its index.
+    pub(crate) index_bypasses: Vec<PathBuf>,
     /// Whether each download has a certificate or a TLS key that jeton can revoke.
     pub(crate) can_revoke_downloads: bool,
     /// The start of the oldest certificate of jeton's present CA.
@@ -63,6 +65,7 @@ impl AccessFacts {
     pub(crate) fn add_pkis(&mut self, people: &People) {
         self.assign_pkis(&people.pki_dirs);
         self.knows_pki = !people.pki_dirs.is_empty() && people.pki_doubts.is_empty();
+        self.index_bypasses.clone_from(&people.index_bypasses);
         self.has_renewed_root = people.has_renewed_root;
         self.blind_spots.extend(people.pki_doubts.iter().cloned().map(Doubt::PkiUnreadable));
     }

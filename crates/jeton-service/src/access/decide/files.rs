@@ -89,7 +89,7 @@ impl FileEvidence<'_> {
             is_password_closed: person.is_some_and(|person| person.settings.closed_elsewhere),
             ..Holdings::new(user.clone())
         };
-        for device in unexpired_devices(self.people, user) {
+        for device in unexpired_devices(self.people, user).iter().filter(|it| !it.is_unindexed) {
             self.add_device(&mut holdings, device);
         }
         holdings
@@ -147,11 +147,7 @@ impl<'a> OtherNames<'a> {
     }
 
     pub(crate) fn judged_user(&self, user: &UserName) -> JudgedUser {
-        let index = self.index.get_or_init(|| {
-            let users = self.people.users().map(|it| (&it.name, it.settings.email.as_ref()));
-            let files = self.people.unindexed.iter().map(|it| (&it.certificate.user, None));
-            NameIndex::new(users.chain(files))
-        });
+        let index = self.index.get_or_init(|| self.people.name_index());
         let related = index.related(user.as_str()).into_iter().map(|other| other.user);
         let person = self.people.user(user);
         let mut judged = JudgedUser {
@@ -167,13 +163,11 @@ impl<'a> OtherNames<'a> {
     }
 
     fn can_connect(&self, user: &UserName) -> bool {
-        let has_file = self.people.has_unindexed_file(user);
-        let Some(person) = self.people.user(user) else { return has_file };
+        let Some(person) = self.people.user(user) else { return false };
         let can_download = self.people.has_own_profile(person)
             || person.is_bound()
             || person.live_links().next().is_some();
         person.working_devices().next().is_some()
-            || has_file
             || (can_download && person.has_access(self.people.now))
     }
 }

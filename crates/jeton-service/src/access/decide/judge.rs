@@ -20,7 +20,6 @@ impl AccessFacts {
     /// Returns how the user with `holdings` can connect although the user is blocked.
     pub(super) fn judge(&self, holdings: &Holdings) -> Reasons {
         let mut open_ways = self.certificate_ways(holdings, |_| true);
-        open_ways.extend(holdings.unindexed.iter().filter_map(|file| self.file_way(file)));
         open_ways.extend(self.profile_way(holdings));
         for server in &self.servers {
             open_ways.extend(fingerprint_ways(server, holdings));
@@ -79,10 +78,12 @@ impl AccessFacts {
     ) -> Vec<WayIn> {
         let certificates = holdings.certificates.iter().filter(|held| wanted(held.serial));
         let devices = holdings.devices.iter().filter(|held| wanted(held.serial));
+        let files = holdings.unindexed.iter().filter(|file| wanted(file.certificate.serial));
         certificates
             .filter_map(|certificate| self.pki_way(holdings, certificate))
             .chain(devices.filter_map(|device| self.former_ca_way(device)))
             .chain(self.unnamed.iter().filter_map(|server| unnamed_way(server, holdings, &wanted)))
+            .chain(files.filter_map(|file| self.file_way(file)))
             .collect()
     }
 
@@ -225,6 +226,9 @@ impl AccessFacts {
             doubts.extend(self.server_doubts(server));
         }
         doubts.extend(self.unnamed_doubts());
+        doubts.extend(
+            self.index_bypasses.iter().cloned().map(|file| Doubt::IndexIncomplete { file }),
+        );
 
         let user = &holdings.user;
         if !holdings.is_password_closed {

@@ -309,6 +309,7 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         }
         Doubt::NoServer
         | Doubt::NotRestarted { is_certain: false, .. }
+        | Doubt::IndexIncomplete { .. }
         | Doubt::PkiNotListed { .. }
         | Doubt::ServerElsewhere { .. }
         | Doubt::SessionTokens { .. }

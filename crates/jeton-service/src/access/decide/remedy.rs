@@ -12,7 +12,7 @@ use crate::api::ways_in::{WayIn, WayInKind};
 const ALLOW_ONCE: &str = "JETON_OPENVPN_REVOKE_IN_PKI=true";
 
 impl AccessFacts {
-    /// Returns how to put a certificate into the index as revoked. The block then signs the CRL, or
+    /// Returns how to put a certificate into the index as revoked. jeton then signs the CRL, or
     /// prints the command for that.
     pub(super) fn index_remedy(&self, unindexed: &UnindexedCertificate) -> String {
         let PkiDevice { serial, user, not_after } = &unindexed.certificate;
@@ -24,7 +24,7 @@ impl AccessFacts {
              \"$(date -u +%y%m%d%H%M%SZ)\" {} >> {} && {}`",
             shell::word(user.as_str()),
             shell::path(&unindexed.pki.join("index.txt")),
-            self.commands.for_users("user block", [user])
+            self.commands.line("device revoke", &serial.to_string())
         )
     }
 

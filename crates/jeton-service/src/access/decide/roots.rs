@@ -17,8 +17,9 @@ impl AccessFacts {
         if matches!(device.id, DeviceId::Pki(_)) {
             // The profile of such a certificate need not contain its root, so the indexes of all
             // trusted CAs must also be missing the certificate.
-            let lists_all =
-                self.knows_pki && self.servers.iter().all(|server| server.foreign_cas.is_empty());
+            let lists_all = self.knows_pki
+                && self.index_bypasses.is_empty()
+                && self.servers.iter().all(|server| server.foreign_cas.is_empty());
             if device.pki_dir.is_some() || !lists_all {
                 return false;
             }

@@ -32,6 +32,11 @@ impl Doubt {
             Self::PkiNotListed { server } => {
                 format!("jeton cannot list the certificates in the PKI of {server}")
             }
+            Self::IndexIncomplete { file } => format!(
+                "{} shows that the CA signs certificates without index.txt, so jeton may not know \
+                 all of them",
+                file.display()
+            ),
             Self::ServerElsewhere { server } => format!(
                 "{server} is on another machine, where jeton sees neither the PKI's CRL nor how \
                  clients log in"

@@ -106,3 +106,17 @@ fn a_user_is_open_until_the_block_whether_or_not_jeton_knows_the_name() {
         assert!(!case.subject.user().unwrap().is_past_last_day);
     }
 }
+
+#[test]
+fn a_certificate_outside_the_index_is_listed_and_judged_as_a_device() {
+    let scene = Scene::after(|it| add_file(it, "otto"));
+    let id = scene.office.view().find_device("otto").unwrap().id;
+    assert_eq!(scene.verdict(Judged::Device(user("otto"), id)).open_ways.len(), 1);
+}
+
+#[test]
+fn nobody_is_out_while_the_ca_signs_without_its_index() {
+    let mut scene = Scene::after(|it| it.office.index.bypassed_by = Some("ca.srl".into()));
+    scene.facts.add_pkis(&scene.office.view());
+    assert_eq!(scene.mira().verdict, Unchecked);
+}
