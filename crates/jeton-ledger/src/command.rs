@@ -91,9 +91,26 @@ pub enum Command {
         /// Its traits.
         traits: MemberTraits,
     },
+    /// The leader's clock, as the last command of an entry whose timestamp is behind that clock. From
+    /// [`StateVersion::CLOCK_READINGS`] on, it dates the entry's events, such as a revocation.
+    /// Expiries still follow the timestamp.
+    ClockReading(UnixSeconds),
 }
 
 impl Command {
+    /// Returns `true` if the state may record when this command was carried out.
+    #[cfg(feature = "raft")]
+    pub(super) const fn is_dated(&self) -> bool {
+        matches!(
+            self,
+            Self::EndDownloads(_)
+                | Self::RevokeWithDownloads(_)
+                | Self::ChangeAccess { .. }
+                | Self::Register { .. }
+                | Self::SpendOnDevice(_)
+        )
+    }
+
     /// Returns `true` if it spends a use.
     #[cfg(feature = "raft")]
     pub(super) const fn spends(&self) -> bool {

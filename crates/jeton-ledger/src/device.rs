@@ -73,7 +73,7 @@ pub struct PkiRecord {
 pub struct PkiRevocation {
     /// The reason for the request.
     pub cause: RevocationCause,
-    /// The ledger's time at the first request.
+    /// The time of the first request.
     pub requested_at: UnixSeconds,
 }
 

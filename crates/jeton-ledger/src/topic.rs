@@ -24,6 +24,7 @@ impl Topic {
                     command,
                     Command::Record { .. }
                         | Command::Admit { .. }
+                        | Command::ClockReading(_)
                         | Command::Register {
                             change: RegistryChange::RecordLink { .. }
                                 | RegistryChange::LinkMailed { .. }

@@ -177,6 +177,7 @@ impl Reference {
             | Command::Register { .. }
             | Command::SetTimeBack(_)
             | Command::Admit { .. }
+            | Command::ClockReading(_)
             | Command::Upgrade(_)
             | Command::PermitOnce { .. }
             | Command::ChangeAccess { .. }

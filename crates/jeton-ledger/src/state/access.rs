@@ -75,7 +75,7 @@ impl State {
         certificate: &PkiDevice,
         cause: RevocationCause,
     ) {
-        let requested_at = self.log_time();
+        let requested_at = self.event_time();
         self.parts.registry.add_pki_device(certificate);
         if let Some(record) = self.parts.registry.pki.get_mut(&certificate.serial) {
             let revocation = record.revocation.get_or_insert(PkiRevocation { cause, requested_at });

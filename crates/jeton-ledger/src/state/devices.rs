@@ -36,7 +36,7 @@ impl State {
 
     /// Stores how `device` got its profile, and marks the device that the link renews as replaced.
     fn record_download(&mut self, token: TokenId, device: DeviceId, origin: &DeviceOrigin) {
-        let now = self.log_time();
+        let now = self.event_time();
         let link = self.link_details(token);
         let mut label = self.token(token).map(|link| link.note).unwrap_or_default();
 
@@ -109,7 +109,7 @@ impl State {
     }
 
     pub(super) fn record_reminder(&mut self, device: &DeviceRef) {
-        let now = self.log_time();
+        let now = self.event_time();
         let id = self.add_device(device);
         if let Some(details) = self.details_mut(id) {
             details.reminded_at = Some(now);

@@ -75,7 +75,7 @@ pub struct DownloadRecord {
     pub public_key: PublicKeyHash,
     /// The node that delivered it.
     pub made_by: NodeId,
-    /// When it was ended, by the ledger's time, if it was: the certificate is revoked.
+    /// When it was ended, if it was: the certificate is revoked.
     pub ended_at: Option<UnixSeconds>,
 }
 

@@ -9,6 +9,7 @@ pub(super) mod access_state;
 pub(super) mod accounts;
 mod devices;
 pub(super) mod downloads;
+mod event_time;
 mod forgetting;
 mod machines;
 mod members;
@@ -62,6 +63,8 @@ pub struct State {
     revocations: SharedMap<(UnixSeconds, Nonce)>,
     /// The downloads for which certificates were issued.
     downloads: DownloadIndex,
+    /// The [`Command::ClockReading`] of the entry that is being applied.
+    clock_reading: Option<UnixSeconds>,
 }
 
 /// Everything that a snapshot contains but the tokens and the downloads.
@@ -145,7 +148,10 @@ impl State {
             self.sweep_registry();
         }
 
-        entry.commands.iter().map(|command| self.apply_command(command)).collect()
+        self.read_clock(entry);
+        let outcomes = entry.commands.iter().map(|command| self.apply_command(command)).collect();
+        self.clock_reading = None;
+        outcomes
     }
 
     /// Returns when this ledger began to count.
@@ -260,14 +266,15 @@ impl State {
             Command::Admit { node, traits } if self.version() >= StateVersion::NODES => {
                 self.nodes_mut().admit(*node, *traits);
             }
-            // The version in force does not have it.
+            // The version in force does not have the command, or `apply` has already read it.
             Command::EndDownloads(_)
             | Command::Issue(_)
             | Command::RevokeWithDownloads(_)
             | Command::ChangeAccess { .. }
             | Command::Register { .. }
             | Command::SpendOnDevice(_)
-            | Command::Admit { .. } => {}
+            | Command::Admit { .. }
+            | Command::ClockReading(_) => {}
         }
         Outcome::Done
     }
@@ -445,7 +452,7 @@ impl State {
         let expiring = parts.revoked.nonces.iter();
         let expiring = expiring.filter_map(|(nonce, until)| Some((((*until)?, *nonce), ())));
         let revocations = expiring.collect();
-        let mut state = Self { parts, tokens, revocations, downloads };
+        let mut state = Self { parts, tokens, revocations, downloads, clock_reading: None };
         // Snapshots of the first version lack it.
         state.settle_time();
         state

@@ -23,6 +23,7 @@ impl State {
     }
 
     pub(super) fn register(&mut self, change: &RegistryChange) {
+        let now = self.event_time();
         let registry = &mut self.parts.registry;
         match change {
             RegistryChange::SetLastDay { user, until } => self.set_last_day(user, *until),
@@ -45,7 +46,7 @@ impl State {
                 self.record_connection(user, device.as_ref(), *at);
             }
             RegistryChange::WatchConnections => {
-                registry.watched_since.get_or_insert(self.parts.log_time);
+                registry.watched_since.get_or_insert(now);
             }
             RegistryChange::RevokeInPki { certificate, cause } => {
                 self.request_pki_revocation(certificate, *cause);
@@ -92,7 +93,7 @@ impl State {
 
     fn record_mail(&mut self, token: TokenId, to: &MailAddress) {
         let Some(link) = self.token(token) else { return };
-        let now = self.log_time();
+        let now = self.event_time();
         let details = LinkDetails { mailed_at: Some(now), ..self.link_details(token) };
         self.parts.registry.links.insert(token, details);
         self.parts.registry.edit_user(&link.record.user, |settings| {
@@ -102,7 +103,7 @@ impl State {
     }
 
     fn record_invitation(&mut self, token: TokenId) {
-        let now = self.log_time();
+        let now = self.event_time();
         // The ledger may never learn of the use of an unlimited link.
         if let Some(link) = self.token(token)
             && link.used == 0

@@ -122,7 +122,7 @@ impl State {
         keys_until: Option<UnixSeconds>,
     ) {
         if let Some((serial, not_after)) = certificate {
-            let dates = RevokedDates { ended_at: self.log_time(), not_after };
+            let dates = RevokedDates { ended_at: self.event_time(), not_after };
             self.parts.access.add_stray(serial, dates);
         }
         if let Some(made_until) = keys_until {
@@ -172,7 +172,7 @@ impl State {
                 || self.token(id.token).is_some_and(|token| number <= token.used)
         };
         if !ids.iter().any(is_known) {
-            let dates = RevokedDates { ended_at: self.log_time(), not_after: NEVER };
+            let dates = RevokedDates { ended_at: self.event_time(), not_after: NEVER };
             for id in ids {
                 self.parts.access.add_stray(DownloadSerial(id.serial()), dates);
             }
@@ -187,7 +187,7 @@ impl State {
     /// Adds a rule, revokes the certificates that it covers, and notes their users.
     fn end(&mut self, rule: &DownloadRule) {
         Arc::make_mut(&mut self.parts.download_rules).add(rule.clone());
-        let mut users = self.downloads.end(rule, self.parts.log_time);
+        let mut users = self.downloads.end(rule, self.event_time());
         if self.version() < StateVersion::ACCESS_CHANGES {
             return;
         }
@@ -219,9 +219,9 @@ impl State {
 
     /// Takes the next position, for a revocation of devices of `users`.
     pub(super) fn advance(&mut self, users: BTreeSet<UserName>, is_complete: bool) {
-        let now = self.parts.log_time;
+        let now = self.event_time();
         let access = &mut self.parts.access;
-        let by_time = now.get().saturating_mul(POSITIONS_PER_SECOND);
+        let by_time = self.parts.log_time.get().saturating_mul(POSITIONS_PER_SECOND);
         let position = RevocationPosition(by_time.max(access.position.0.saturating_add(1)));
         access.position = position;
         Arc::make_mut(&mut access.users)
@@ -237,7 +237,7 @@ impl State {
         serials: &[(DownloadSerial, UnixSeconds)],
         were_lost: bool,
     ) {
-        let ended_at = self.log_time();
+        let ended_at = self.event_time();
         let mut new = 0;
         for rule in rules {
             if !self.parts.download_rules.has(rule) {

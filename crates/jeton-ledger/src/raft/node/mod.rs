@@ -179,6 +179,7 @@ impl RaftLedger {
             }
             | Command::Record { .. }
             | Command::Admit { .. }
+            | Command::ClockReading(_)
             | Command::Upgrade(_)
             | Command::SetTimeBack(_) => false,
             Command::Revoke(_)

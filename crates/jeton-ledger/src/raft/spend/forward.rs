@@ -123,12 +123,16 @@ impl Forwarder {
     async fn write(
         &self,
         repeats_since: Option<UnixSeconds>,
-        commands: Vec<Command>,
+        mut commands: Vec<Command>,
     ) -> BatchResult {
         // No entry with a later time may come between the check and this entry: none of this
         // leader, and no other leader.
         let turn = self.turn.lock().await;
         let timestamp = self.clock.now();
+        let count = commands.len();
+        if commands.iter().any(Command::is_dated) {
+            commands.extend(self.clock.reading(timestamp));
+        }
         let (responder, answer) = ProgressResponder::complete_only();
         let mut write = self.raft.write(Entry { timestamp, commands }).responder(responder);
         if let Some(since) = repeats_since {
@@ -154,7 +158,7 @@ impl Forwarder {
             Ok(written) => {
                 self.proposals.applied(proposal);
                 self.peers.note_committed(written.log_id().index(), before);
-                let outcomes = written.response().iter().map(|outcome| Ok(*outcome));
+                let outcomes = written.response().iter().take(count).map(|outcome| Ok(*outcome));
                 BatchResult::Answered(outcomes.collect())
             }
             Err(error) => {

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use jeton_core::token::UnixSeconds;
 
-use crate::CLOCK_OFFSET_MAX;
 use crate::raft::peers::{Peers, is_off};
+use crate::{CLOCK_OFFSET_MAX, Command, StateVersion};
 
 /// A longer step of the clock, in seconds, means that the whole cluster was down, or that its
 /// clocks are wrong; not that two clocks differ.
@@ -37,6 +37,17 @@ impl LeaderClock {
             if others.is_empty() { vec![0] } else { self.peers.reports.offsets(&others, own) };
         let is_believed = self.peers.clock.is_believed();
         entry_time(own, ledger.now, ledger.since.elapsed(), &offsets, is_believed)
+    }
+
+    /// Returns the command that dates an entry whose `timestamp` is behind the clock, unless
+    /// something contradicts that clock.
+    pub(crate) fn reading(&self, timestamp: UnixSeconds) -> Option<Command> {
+        let now = self.peers.clock.now();
+        // The two may have been read in different seconds.
+        let is_useful = timestamp.plus(1) < now
+            && self.peers.applied.version() >= StateVersion::CLOCK_READINGS
+            && self.peers.clock.fault(timestamp).is_none();
+        is_useful.then_some(Command::ClockReading(now))
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod access;
 mod devices;
+mod event_time;
 mod nodes;
 mod sign_in;
 mod versions;

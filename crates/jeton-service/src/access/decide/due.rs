@@ -40,7 +40,8 @@ pub(crate) fn shut_out_users(state: &State) -> BTreeSet<UserName> {
 pub(crate) fn is_alert(state: &State, intrusions: &Intrusions, now: UnixSeconds) -> bool {
     let revoked = state.access().users_since(RevocationPosition::default());
     let blocked_at = revoked.filter(|(user, _)| must_be_out(state, user)).map(|(_, at)| at);
-    blocked_at.chain(intrusions.last_seen_at()).any(|at| now < at.plus(ALERT_FOR_S))
+    // A block that a wrong clock has dated far ahead must not keep the alert on.
+    blocked_at.chain(intrusions.last_seen_at()).any(|at| now.get().abs_diff(at.get()) < ALERT_FOR_S)
 }
 
 /// Returns since when the block of `user` is in effect, if a verdict finds no way in at `now`.
