@@ -10,7 +10,7 @@ use std::path::{Path, absolute};
 use std::sync::Arc;
 
 use jeton_core::failure::Failure;
-use jeton_core::os::clock::SystemClock;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::NodeId;
@@ -20,6 +20,8 @@ use jeton_service::node::startup::runtime;
 use rustix::fs::{CWD, Dir, Mode, OFlags, openat};
 use rustix::io::Errno;
 use rustix::process::geteuid;
+
+use super::takeover::with_lost_devices;
 
 /// Creates a ledger in the new directory `dir`, completely or not at all. The ledger refuses links
 /// minted before `born_at`.
@@ -39,17 +41,21 @@ pub(super) fn create_from(
     runtime()?.block_on(creation).map_err(|error| explain(&error))
 }
 
-/// Creates an empty ledger in place of the lost ledger of `config`. With `[sign_in]`, it holds new
-/// bindings.
-pub(crate) fn replace_lost(config: &Config, born_at: UnixSeconds) -> Result<(), Failure> {
+/// Creates a ledger in place of the lost ledger of `config`. With `[sign_in]`, it holds new bindings.
+/// Returns `true` if jeton's CA has not been replaced, so that unlisted devices may connect.
+pub(crate) fn replace_lost(config: &Config, born_at: UnixSeconds) -> Result<bool, Failure> {
     let dir = &config.ledger.dir;
+    let mut copy = with_lost_devices(config, SystemClock.now());
+    let has_lost_devices = copy.is_some();
     become_owner_above(dir)?;
-    if config.sign_in.is_none() {
-        return create(dir, born_at);
+    if config.sign_in.is_some() {
+        copy.get_or_insert_with(LedgerCopy::empty).hold_bindings();
     }
-    let mut copy = LedgerCopy::empty();
-    copy.hold_bindings();
-    create_from(dir, born_at, &copy)
+    match copy {
+        Some(copy) => create_from(dir, born_at, &copy)?,
+        None => create(dir, born_at)?,
+    }
+    Ok(has_lost_devices)
 }
 
 /// Draws the ids of a new ledger and its first node.

@@ -83,6 +83,16 @@ pub(super) fn take_over(config: &Config, copy: &mut LedgerCopy, now: UnixSeconds
     found
 }
 
+/// Returns the start of a new ledger, if jeton's CA may have issued devices that only the lost ledger
+/// could revoke. A CA that is new and has signed no CRL has replaced the CA of those devices.
+pub(super) fn with_lost_devices(config: &Config, now: UnixSeconds) -> Option<LedgerCopy> {
+    let (ca_since, _) = CertificateChain::read(config.ca_cert()?).ok()?.validity();
+    let mut copy = LedgerCopy::empty();
+    let found = take_over(config, &mut copy, now);
+    let was_used = !found.files.is_empty() || ca_since.plus(DAY) < now;
+    (was_used && found.gap.is_some()).then_some(copy)
+}
+
 /// Returns the files that may have CRLs. The copy that jeton keeps of a file has the same format.
 fn crl_files(config: &Config, servers: &[VpnServer]) -> BTreeSet<PathBuf> {
     let named = servers.iter().filter_map(VpnServer::crl_file).map(|file| follow_link(file));

@@ -98,6 +98,12 @@ impl DownloadSerial {
         Self(random)
     }
 
+    /// Returns `true` if the serial number of a device can begin with these four bytes.
+    #[must_use]
+    pub const fn is_start_of_device(start: u32) -> bool {
+        start >> 30 == 1
+    }
+
     /// Returns `true` if this is the serial number of a probe.
     #[must_use]
     pub const fn is_probe(self) -> bool {

@@ -90,7 +90,7 @@ pub use query::{
     Cursor, ListedToken, StateFilter, StateFilterError, TokenPage, TokenQuery, TokenState,
 };
 pub use readiness::{Staleness, Unready};
-pub use registry_change::{LinkDetails, RegistryChange, SignInLimits};
+pub use registry_change::{LinkDetails, RecoveredDevice, RegistryChange, SignInLimits};
 pub use state::State;
 pub use state::access_state::{AccessState, CrlDate, Loss, RevokedDates};
 pub use state::accounts::BindingRefusal;

@@ -7,8 +7,8 @@ use jeton_core::token::{TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AccountHash, DeviceId, DeviceRef, MachineCredential, NodeId, Note, PkiDevice, RevocationCause,
-    ServerName, StateVersion, TokenRecord,
+    AccountHash, DeviceId, DeviceRef, DownloadSerial, MachineCredential, NodeId, Note, PkiDevice,
+    RevocationCause, ServerName, StateVersion, TokenRecord,
 };
 
 /// One change. A change whose conditions do not hold does nothing.
@@ -128,6 +128,21 @@ pub enum RegistryChange {
         /// When it stopped.
         at: UnixSeconds,
     },
+    /// Adds a certificate of jeton's CA that a VPN server has seen, and that the ledger has lost.
+    RecoverDevice(RecoveredDevice),
+}
+
+/// A certificate of which only the user and the serial number are known.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct RecoveredDevice {
+    /// The user.
+    pub user: UserName,
+    /// The serial number.
+    pub serial: DownloadSerial,
+    /// The expiry of the CA, because the certificate must stay in the CRL until it has expired.
+    pub not_after: UnixSeconds,
+    /// The node that has found it.
+    pub node: NodeId,
 }
 
 impl RegistryChange {
@@ -149,6 +164,7 @@ impl RegistryChange {
             | Self::AddMachine { .. }
             | Self::Reminded(_) => StateVersion::REGISTRY,
             Self::InvitationExpired(_) => StateVersion::INVITATIONS,
+            Self::RecoverDevice(_) => StateVersion::RECOVERED_DEVICES,
             Self::SetHostsVpn { .. } | Self::StartPlainNames(_) | Self::EndPlainNames { .. } => {
                 StateVersion::NODES
             }

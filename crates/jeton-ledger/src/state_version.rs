@@ -12,7 +12,7 @@
 //! | 3 | the command `Issue`, and the index of certificates |
 //! | 4 | the commands `RevokeWithDownloads` and `ChangeAccess`, and what VPN servers need to know of revocations |
 //! | 5 | the commands `Register` and `SpendOnDevice`, the change `RevokeProbe`, and the registry of users, devices and machines; certificates stay in the index for 400 days after their expiry |
-//! | 6 | the commands `Admit` and `ClockReading`, the changes `SetHostsVpn`, `StartPlainNames`, `EndPlainNames` and `InvitationExpired`, and the records of nodes |
+//! | 6 | the commands `Admit` and `ClockReading`, the changes `SetHostsVpn`, `StartPlainNames`, `EndPlainNames`, `InvitationExpired` and `RecoverDevice`, and the records of nodes |
 //!
 //! Version 4 stores a machine's credential as the report of a server, and the upgrade moves it to the
 //! registry. While a member lacks version 5, a node refuses `Register`, and sends `Spend` or `Issue`
@@ -59,6 +59,8 @@ impl StateVersion {
     pub const INVITATIONS: Self = Self(6);
     /// Entries can contain the leader's clock from this version on.
     pub const CLOCK_READINGS: Self = Self(6);
+    /// Lost devices can be added again from this version on.
+    pub const RECOVERED_DEVICES: Self = Self(6);
     /// The highest version that this jeton supports.
     pub const NEWEST: Self = Self::NODES;
 

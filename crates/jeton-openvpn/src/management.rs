@@ -7,10 +7,13 @@
 
 use std::io::{self, BufRead as _, BufReader, ErrorKind, Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpStream, ToSocketAddrs as _};
-use std::time::Duration;
+use std::sync::RwLock;
+use std::time::{Duration, Instant};
 
 use jeton_core::os::local_socket;
 use jeton_core::token::UnixSeconds;
+use jeton_core::x509::PkiSerial;
+use serde::{Deserialize, Serialize};
 use socket2::Socket;
 use thiserror::Error;
 use zeroize::Zeroizing;
@@ -25,6 +28,10 @@ const READ_MAX: u64 = 64 << 20;
 
 /// The prompt for the password, which has no line end.
 const PROMPT: &[u8] = b"ENTER PASSWORD:";
+
+/// Locked while this process waits for clients, so that its other threads do not report the socket
+/// as held by another program.
+static WAITING_FOR_CLIENTS: RwLock<()> = RwLock::new(());
 
 /// Why the interface cannot be used.
 #[derive(Debug, Error)]
@@ -94,6 +101,17 @@ pub struct VpnConnection {
     pub details: ClientDetails,
 }
 
+/// The certificate with which a client has just connected.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub struct PresentedCertificate {
+    /// The name under which the server lists the client.
+    pub listed_as: String,
+    pub common_name: String,
+    /// The common name of the issuer.
+    pub issuer: String,
+    pub serial: Option<PkiSerial>,
+}
+
 /// An open connection to the interface. Drop it at once: other programs wait meanwhile.
 pub struct Management(BufReader<io::Take<Socket>>);
 
@@ -104,6 +122,7 @@ impl Management {
         if interface.connects_out || interface.is_reserved {
             return Err(ManagementError::Reserved);
         }
+        drop(WAITING_FOR_CLIENTS.read());
         let socket = match &interface.address {
             ManagementAddress::Unix(path) => local_socket::connect(path, SILENCE_MAX)?.into(),
             ManagementAddress::Tcp { host, port } if interface.is_from_settings => {
@@ -201,6 +220,34 @@ impl Management {
         self.kill(id, "HALT")
     }
 
+    /// Returns the certificates of the clients with these `names` that connect `within` that time.
+    /// The server shows a serial number only to a program that is attached when the client connects.
+    pub fn await_clients(
+        mut self,
+        mut names: Vec<String>,
+        within: Duration,
+    ) -> Vec<PresentedCertificate> {
+        let _waiting = WAITING_FOR_CLIENTS.write();
+        let until = Instant::now() + within;
+        let (mut found, mut client, mut line) = (Vec::new(), None, Vec::new());
+        while !names.is_empty() && Instant::now() < until {
+            match self.0.read_until(b'\n', &mut line).map_err(ManagementError::from) {
+                Err(ManagementError::Busy) => continue,
+                Ok(0) | Err(_) => break,
+                Ok(_) => {}
+            }
+            if let Some(certificate) =
+                read_notification(&String::from_utf8_lossy(&line), &mut client)
+                && let Some(at) = names.iter().position(|name| *name == certificate.listed_as)
+            {
+                names.swap_remove(at);
+                found.push(certificate);
+            }
+            line.clear();
+        }
+        found
+    }
+
     fn kill(&mut self, id: ConnectionId, message: &str) -> Result<bool, ManagementError> {
         self.send(&format!("client-kill {} {message}", id.0))?;
         match self.line()? {
@@ -243,6 +290,27 @@ impl Management {
             }
         }
     }
+}
+
+/// Adds one line of a notification about an admitted `client`. Returns the result at the last line.
+fn read_notification(
+    line: &str,
+    client: &mut Option<PresentedCertificate>,
+) -> Option<PresentedCertificate> {
+    let (kind, rest) =
+        line.trim_end_matches(['\r', '\n']).strip_prefix(">CLIENT:")?.split_once(',')?;
+    match (kind, rest.split_once('=')) {
+        ("ESTABLISHED", _) => *client = Some(PresentedCertificate::default()),
+        ("ENV", None) => return client.take(),
+        ("ENV", Some(("common_name", name))) => client.as_mut()?.listed_as = name.into(),
+        ("ENV", Some(("X509_0_CN", name))) => client.as_mut()?.common_name = name.into(),
+        ("ENV", Some(("X509_1_CN", name))) => client.as_mut()?.issuer = name.into(),
+        ("ENV", Some(("tls_serial_hex_0", digits))) => {
+            client.as_mut()?.serial = digits.replace(':', "").parse().ok()
+        }
+        _ => {}
+    }
+    None
 }
 
 /// Connects to an address in the network of the server, which may be that of a container.
@@ -304,6 +372,23 @@ pub fn scripted(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reads_the_certificates_of_the_awaited_clients_that_the_server_admits() {
+        let mut said = ">INFO:\n".to_owned();
+        for (kind, name, serial) in
+            [("DISCONNECT", "dora", 1), ("ESTABLISHED", "olga", 2), ("ESTABLISHED", "dora", 3)]
+        {
+            said += &format!(
+                ">CLIENT:{kind},7\r\n>CLIENT:ENV,common_name={name}\r\n>CLIENT:ENV,X509_1_CN=A, B\r\n\
+                 >CLIENT:ENV,tls_serial_hex_0=4f:0{serial}\r\n>CLIENT:ENV,END\r\n"
+            );
+        }
+        let (socket, _server) = scripted(&said);
+        let found = socket.unwrap().await_clients(vec!["dora".into()], Duration::from_secs(60));
+        let [only] = found.as_slice() else { panic!("{found:?}") };
+        assert_eq!((only.issuer.as_str(), only.serial), ("A, B", "4F03".parse().ok()));
+    }
 
     #[test]
     fn gives_the_password_and_kills_by_the_listed_id() {

@@ -117,6 +117,14 @@ impl AccessState {
         self.list
     }
 
+    /// Returns `true` if a revoked certificate outside the index has a serial number with this `start`.
+    #[must_use]
+    pub fn has_stray(&self, start: u32) -> bool {
+        let first = DownloadSerial((u128::from(start) << 96).to_be_bytes());
+        let next = self.strays.range(first..).next();
+        next.is_some_and(|(serial, _)| serial.0.starts_with(&start.to_be_bytes()))
+    }
+
     /// Returns what the ledger has lost.
     #[must_use]
     pub const fn loss(&self) -> Loss {

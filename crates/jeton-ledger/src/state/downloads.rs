@@ -30,6 +30,9 @@ impl DownloadId {
     /// number (RFC 5280, section 4.1.2.2).
     #[must_use]
     pub fn serial(&self) -> [u8; 16] {
+        if self.is_recovered() {
+            return self.token.nonce.0;
+        }
         let mut hasher = Sha256::new_with_prefix(b"jeton certificate v1");
         hasher.update(self.token.key_id.0);
         hasher.update(self.token.nonce.0);

@@ -15,6 +15,7 @@ mod machines;
 mod members;
 pub(super) mod mentions;
 pub(super) mod nodes;
+mod recovery;
 mod registering;
 pub(super) mod registry;
 mod renewals;

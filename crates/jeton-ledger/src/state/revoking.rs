@@ -171,10 +171,12 @@ impl State {
             self.downloads.get(*id).is_some()
                 || self.token(id.token).is_some_and(|token| number <= token.used)
         };
-        if !ids.iter().any(is_known) {
+        if !ids.iter().any(is_known) && self.downloads.get(DownloadId::recovered(nonce.0)).is_none()
+        {
             let dates = RevokedDates { ended_at: self.event_time(), not_after: NEVER };
             for id in ids {
                 self.parts.access.add_stray(DownloadSerial(id.serial()), dates);
+                self.end_recovered(id.serial());
             }
         }
     }
@@ -185,7 +187,7 @@ impl State {
     }
 
     /// Adds a rule, revokes the certificates that it covers, and notes their users.
-    fn end(&mut self, rule: &DownloadRule) {
+    pub(super) fn end(&mut self, rule: &DownloadRule) {
         Arc::make_mut(&mut self.parts.download_rules).add(rule.clone());
         let mut users = self.downloads.end(rule, self.event_time());
         if self.version() < StateVersion::ACCESS_CHANGES {

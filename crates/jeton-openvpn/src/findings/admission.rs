@@ -34,6 +34,8 @@ pub struct Admissions {
     pub blind_spots: Vec<String>,
     /// The start of the oldest certificate of jeton's present CA.
     pub ca_since: Option<UnixSeconds>,
+    /// The common name and the expiry of that CA.
+    pub ca: Option<(String, UnixSeconds)>,
 }
 
 /// Which clients one server admits.
@@ -49,6 +51,8 @@ pub struct ServerAdmission {
     pub ignores_certificates: bool,
     /// Whether the server checks certificates against a CA.
     pub has_ca: bool,
+    /// Whether the gate checks the TLS key of every client.
+    pub has_gate: bool,
     /// The PKI that the server trusts, if jeton has found it near the server.
     pub pki: Option<PathBuf>,
     /// The certificates of that PKI that the server refuses.
@@ -137,7 +141,9 @@ pub fn read_admission(
     if let Some((ca, file)) = ca.as_ref().zip(ca_file) {
         let replaced = replaced_certificates(file);
         let with_same_key = replaced.iter().filter(|old| old.has_same_key(ca));
-        facts.ca_since = with_same_key.chain([ca]).map(Certificate::not_before).min();
+        let all = with_same_key.chain([ca]);
+        facts.ca_since = all.clone().map(Certificate::not_before).min();
+        facts.ca = ca.common_name().zip(all.map(Certificate::not_after).max());
     }
     facts
 }
@@ -167,6 +173,7 @@ fn admission(
         sharing_line: sharing.map(ToString::to_string),
         token_line: tokens.map(ToString::to_string),
         has_ca: !server.trusts_only_fingerprints() && !server.login.ignores_certificates,
+        has_gate: server.asks_gate() && server.control_keys.len() == 1,
         pki: inspection.pki.clone(),
         crl_prerequisite: crl_prerequisite(inspection),
         former_cas: former_crls.map(|crl| former_ca(inspection, crl, &revoked, chains)).collect(),

@@ -11,6 +11,7 @@ use tokio::task::spawn_blocking;
 
 use super::decide::due::BlockCursor;
 use super::decide::intrusions::Intrusions;
+use super::decide::lost_devices::LostDevices;
 use super::decide::members::MemberReports;
 use super::gather::machine::{Machine, ServerFiles};
 use crate::activity::{Activity, Event, EventKind};
@@ -44,6 +45,7 @@ pub(crate) struct Access {
     /// Held while requests for the PKI are recorded.
     pub(super) block_cursor: tokio::sync::Mutex<BlockCursor>,
     pub(super) intrusions: Mutex<Intrusions>,
+    pub(super) lost_devices: Mutex<LostDevices>,
     /// The time from the file of jeton 0.5.0, until the ledger has it.
     pub(super) plain_names_until: Mutex<Option<UnixSeconds>>,
     pub(super) started_at: UnixSeconds,
@@ -68,6 +70,7 @@ impl Access {
             machine: Arc::new(machine),
             members: Mutex::default(),
             intrusions: Mutex::default(),
+            lost_devices: Mutex::default(),
             plain_names_until: Mutex::default(),
             started_at,
         }

@@ -103,7 +103,7 @@ impl Access {
         let servers = &self.server_evidence(files, confirmed, lists, covered);
         let owners = self.tunnel_owners(people, &servers.lists).await;
         let survey = &TunnelSurvey::new(&owners, &servers.lists);
-        let intrusions = &self.intrusions.lock();
-        problems::problems(&AccessEvidence { files, servers, survey, intrusions })
+        let (intrusions, lost) = (&self.intrusions.lock(), &self.lost_devices.lock());
+        problems::problems(&AccessEvidence { files, servers, survey, intrusions, lost })
     }
 }

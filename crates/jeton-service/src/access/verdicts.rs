@@ -168,7 +168,12 @@ impl Access {
 
             let confirmation = self.confirmation(inquiry).await;
             self.complete_cases(&mut cases, &files, &confirmation, inquiry).await;
-            let is_settled = !is_closing && confirmation.is_settled();
+            let is_recovering = cases.iter().any(Case::awaits_lost_device);
+            if is_recovering && Instant::now() < inquiry.deadline {
+                wake::changed(&mut self.ledger.watch(Topic::Access), wake::POLL).await;
+                continue;
+            }
+            let is_settled = !is_closing && !is_recovering && confirmation.is_settled();
             if is_settled {
                 self.note_blocks_in_effect(&cases, inquiry.may_look);
             }
@@ -263,8 +268,9 @@ impl Access {
         let servers = &self.server_evidence(files, confirmed, lists, &inquiry.covered);
         let owners = self.tunnel_owners(files.people, &servers.lists).await;
         let survey = &TunnelSurvey::new(&owners, &servers.lists);
-        let intrusions = &self.intrusions.lock();
-        complete_all(cases, &AccessEvidence { files, servers, survey, intrusions }, swept);
+        self.note_lost_devices(survey);
+        let (intrusions, lost) = (&self.intrusions.lock(), &self.lost_devices.lock());
+        complete_all(cases, &AccessEvidence { files, servers, survey, intrusions, lost }, swept);
     }
 
     /// Returns how `users` can connect besides their devices from jeton, once no way in is about to

@@ -2,6 +2,7 @@
 //! `docs/internals/node-protocol.md` specifies it; it is no part of the admin API.
 
 use jeton_core::text::plain_fields::plain;
+use jeton_openvpn::management::PresentedCertificate;
 use jeton_openvpn::server::{ClientDetails, TunnelNames};
 use serde::{Deserialize, Serialize};
 
@@ -28,6 +29,9 @@ pub struct ConnectionReport {
     /// Whether the server lets several clients use one certificate at a time.
     #[serde(default)]
     pub has_duplicate_cn: bool,
+    /// The answers to [`Closing::identifies`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub certificates: Vec<PresentedCertificate>,
 }
 
 /// Why the management socket in a server's configuration does not lead to that server.
@@ -103,7 +107,13 @@ pub struct Closing {
     pub tunnel: TunnelKey,
     /// Whether the client is told to stop. Otherwise it connects again.
     pub is_final: bool,
+    /// Whether to wait for the client, and to report its certificate. jeton 0.5.0 ignores this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub identifies: bool,
 }
+
+/// How many seconds a client gets to connect again. OpenVPN 2.5 pauses for five, and 2.6 for one.
+pub(crate) const RECONNECT_S: u64 = 8;
 
 #[cfg(test)]
 mod tests {

@@ -12,9 +12,9 @@ use super::servers::{ServerInfo, ServerState};
 pub const USERS_MAX: usize = 60;
 
 /// The remedy for devices that a restore has lost.
-const REVOKE_UNLISTED: &str = "revoke each such device by its name from the audit log: \
-                                          `jeton revoke --downloads ID/1`. Then, or if there are \
-                                          none: `jeton ledger acknowledge-loss`";
+pub const REVOKE_UNLISTED: &str = "jeton lists each such device when it connects, and revokes it if its \
+    user is blocked. To revoke one now, take its name from the audit log: `jeton revoke --downloads \
+    ID/1`. Then, or to accept the rest: `jeton ledger acknowledge-loss`";
 
 /// `out`: all access is revoked, the running servers were seen to refuse, and no tunnel is left.
 /// `unchecked`: no access is known to remain, but see `doubts`. `open`: see

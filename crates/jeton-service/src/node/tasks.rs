@@ -12,6 +12,7 @@
 //! | `ending_access` | revokes devices after a last day | the next last day, a change of access | 1 min |
 //! | `following_blocks` | requests PKI revocations for the blocks of other nodes | a change of access | |
 //! | `watching_intruders` | closes the tunnels of blocked users | a list of tunnels, a change of access | 1 min |
+//! | `recovering_devices` | adds the devices that the ledger has lost | a list of tunnels | |
 //! | `following_members` | records whether this member has a VPN server | a change of access, `comparing` | its timer, in a cluster |
 //! | `auditing_members` | logs automatic changes of the members | such a change | |
 //! | `following_names` | notes until when devices had their user's name | `comparing` | |
@@ -76,6 +77,7 @@ impl Runner {
         let ending_access = Box::pin(service.access.enforce_last_days());
         let following_blocks = Box::pin(service.access.follow_blocks());
         let watching_intruders = Box::pin(service.access.watch_intruders(&config.ledger.dir));
+        let recovering_devices = Box::pin(service.access.recover_devices(&config.ledger.dir));
         let following_members = Box::pin(service.access.follow_members(&config.ledger.dir));
         let following_names = Box::pin(service.access.follow_common_names(&config.ledger.dir));
         let following_remotes = Box::pin(service.access.follow_remotes());
@@ -109,6 +111,7 @@ impl Runner {
             enforcing,
             ending_access,
             following_blocks,
+            recovering_devices,
             watching_intruders,
             following_members,
             self.audit_members(),

@@ -94,7 +94,7 @@ impl Device {
         let id = DeviceId::Jeton(record.id);
         Self {
             details: state.registry().device(id).cloned().unwrap_or_default(),
-            kind: Some(record.kind),
+            kind: (!record.id.is_recovered()).then_some(record.kind),
             created_at: Some(record.made_at),
             revoked_at: record.ended_at,
             ..Self::new(id, record.user.clone(), record.not_after)
@@ -122,9 +122,12 @@ impl Device {
     }
 
     /// Returns the name in the first line of the profile, if jeton issued the certificate.
-    pub(crate) const fn download_name(&self) -> Option<DownloadName> {
+    pub(crate) fn download_name(&self) -> Option<DownloadName> {
         let DeviceId::Jeton(id) = self.id else { return None };
-        Some(DownloadName { token: id.token.nonce, number: UseNumber::Counted(id.number) })
+        (!id.is_recovered()).then_some(DownloadName {
+            token: id.token.nonce,
+            number: UseNumber::Counted(id.number),
+        })
     }
 
     /// Returns the device as a command of the ledger names it.

@@ -66,7 +66,7 @@ pub(super) fn run(args: &NewArgs, global: &Global) -> Result<(), Failure> {
         ));
     }
     let born_at = SystemClock.now().plus(CLOCK_ALLOWANCE.into());
-    replace_lost(&config, born_at)?;
+    let has_lost_devices = replace_lost(&config, born_at)?;
     let dir = dir.display();
     let json = json!({ "dir": dir.to_string(), "born_at": born_at.to_string() });
     output::show_change(args.format, dir, &json)?;
@@ -79,6 +79,12 @@ pub(super) fn run(args: &NewArgs, global: &Global) -> Result<(), Failure> {
          it.\n\
          Check this machine's clock, and wait until {born_at} before you mint."
     ));
+    if has_lost_devices {
+        output::warn(
+            "the CA was not replaced, so its devices still connect. jeton lists each when it does; \
+             blocks fail until you run `jeton ledger acknowledge-loss`",
+        );
+    }
     if config.cluster.listener.is_some() && config.cluster.peers.is_empty() {
         output::warn(
             "if other nodes still serve the old ledger, delete this one and join them instead, \

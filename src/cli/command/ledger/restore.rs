@@ -8,6 +8,7 @@ use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::raft::LedgerCopy;
+use jeton_service::api::ways_in::REVOKE_UNLISTED;
 use jeton_service::people::binding;
 use serde_json::{Value, json};
 
@@ -159,12 +160,10 @@ fn downloads(copy: &LedgerCopy, takeover: &Takeover) -> String {
     lines.extend(gap.map(|gap| {
         let cause = format!(
             "certificates that were issued after {} are not listed, and cannot be revoked by \
-             user, link, batch or key; commands that try it fail",
+             user until they connect; commands that try it fail",
             gap.from
         );
-        let remedy = "revoke each by its name, which the audit log has: `jeton revoke --downloads \
-                      ID/1`. Then, or if there are none: `jeton ledger acknowledge-loss`";
-        Problem::warning(cause).with_remedy(remedy).to_remark()
+        Problem::warning(cause).with_remedy(REVOKE_UNLISTED).to_remark()
     }));
     lines.join("\n")
 }

@@ -187,11 +187,16 @@ impl Access {
             }
         }
 
-        let to_close = survey.to_close(sweeps);
+        self.note_lost_devices(survey);
+        let mut to_close = survey.to_close(sweeps);
+        to_close
+            .retain(|(found, _)| !self.lost_devices.lock().awaits(found.tunnel, survey.people.now));
         for &(found, is_final) in &to_close {
             // A list from a status file has no numbers. The next list is from the socket.
             if let Some(tunnel) = found.tunnel.key() {
-                self.people.connections.close(&found.list.server, Closing { tunnel, is_final });
+                self.people
+                    .connections
+                    .close(&found.list.server, Closing { tunnel, is_final, identifies: false });
             }
         }
         to_close.len()

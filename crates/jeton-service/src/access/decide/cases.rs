@@ -13,6 +13,7 @@ use super::doubt::{CommandLines, Doubt, DoubtSource};
 use super::facts::HeldProfile;
 use super::files::{FileEvidence, OtherNames, is_recently_revoked, unexpired_devices};
 use super::intrusions::Intrusions;
+use super::lost_devices::LostDevices;
 use super::reasons::Reasons;
 use super::servers::ServerEvidence;
 use super::survey::{RevokedDevices, TunnelScope, TunnelSurvey};
@@ -60,6 +61,8 @@ pub(crate) struct Case {
     pub(crate) reasons: Reasons,
     /// The tunnels that must be gone; empty if jeton cannot tell them, or need not look.
     pub(super) scopes: Vec<TunnelScope>,
+    /// The user, if the subject includes all devices of one user.
+    pub(super) all_devices_of: Option<UserName>,
 }
 
 /// All evidence about access at one moment.
@@ -68,6 +71,7 @@ pub(crate) struct AccessEvidence<'a> {
     pub(crate) servers: &'a ServerEvidence,
     pub(crate) survey: &'a TunnelSurvey<'a>,
     pub(crate) intrusions: &'a Intrusions,
+    pub(crate) lost: &'a LostDevices,
 }
 
 impl Case {
@@ -93,8 +97,8 @@ impl Case {
         // These show that the name is right, although no list has that user.
         judged.is_known |= matches!(files.profiles.get(&user), Some(HeldProfile::Withdrawn))
             || reasons.open_ways.iter().any(|way| way.kind == WayInKind::Fingerprint);
-        let scopes = vec![TunnelScope::all_of(user)];
-        Self { subject: VerdictSubject::User(judged), reasons, scopes }
+        let scopes = vec![TunnelScope::all_of(user.clone())];
+        Self { subject: VerdictSubject::User(judged), reasons, scopes, all_devices_of: Some(user) }
     }
 
     fn of_device(user: &UserName, id: DeviceId, files: &FileEvidence<'_>) -> Self {
@@ -112,7 +116,12 @@ impl Case {
             let devices = RevokedDevices { names: BTreeSet::new(), has_plain_name: true, until };
             let scope = TunnelScope { user: user.clone(), devices: Some(devices) };
             let scopes = Vec::from_iter(reasons.open_ways.is_empty().then_some(scope));
-            return Self { subject: VerdictSubject::PkiDevice(name), reasons, scopes };
+            return Self {
+                subject: VerdictSubject::PkiDevice(name),
+                reasons,
+                scopes,
+                all_devices_of: None,
+            };
         }
 
         let mut reasons = files.own_part(reasons);
@@ -121,7 +130,7 @@ impl Case {
             Some(until) => scopes.push(files.scope(user, [name.clone()].into(), until)),
             None => reasons.open_ways.push(not_recorded()),
         }
-        Self { subject: VerdictSubject::Device(name), reasons, scopes }
+        Self { subject: VerdictSubject::Device(name), reasons, scopes, all_devices_of: None }
     }
 
     fn of_revocation(revocation: &NewRevocation, files: &FileEvidence<'_>) -> Self {
@@ -154,7 +163,9 @@ impl Case {
         if !is_recorded(state, rule.clone()) {
             reasons.open_ways.push(not_recorded());
         }
-        Self { subject, reasons, scopes }
+        let all_devices_of =
+            if let DownloadRule::User { user, .. } = rule { Some(user) } else { None };
+        Self { subject, reasons, scopes, all_devices_of }
     }
 
     /// Returns the tunnels of revoked devices that jeton is to close, besides those of intruders.
@@ -166,6 +177,11 @@ impl Case {
     /// so only if a server `has_remark` about a tunnel.
     pub(crate) const fn needs_lists(&self, has_remark: bool) -> bool {
         !self.subject.is_from_jeton() || has_remark
+    }
+
+    /// Returns `true` if jeton is about to learn the serial number of a lost device.
+    pub(crate) fn awaits_lost_device(&self) -> bool {
+        self.reasons.open_ways.iter().any(|way| way.kind == WayInKind::Unlisted && way.closing)
     }
 
     /// Returns the user, if a repeated block is worthwhile at `now`: there is a way in, or a recent
@@ -188,8 +204,9 @@ impl Case {
 
     /// Adds what the running servers show, and drops the doubts that `openvpn.ignore` accepts.
     pub(crate) fn complete(&mut self, evidence: &AccessEvidence<'_>) {
-        let AccessEvidence { files, servers, survey, intrusions } = evidence;
-        let Self { subject, reasons, scopes } = self;
+        let AccessEvidence { files, servers, survey, intrusions, lost } = evidence;
+        let Self { subject, reasons, scopes, all_devices_of } = self;
+        reasons.open_ways.extend(all_devices_of.iter().flat_map(|user| lost.ways(user, files)));
         let has_only_devices =
             subject.user().is_some_and(|user| files.holdings(&user.name).has_only_devices());
         reasons.doubts.retain(|doubt| !servers.has_refuted(doubt, &files.facts, has_only_devices));

@@ -28,6 +28,7 @@ pub(crate) enum Limitation {
     ServerNotTested,
     OtherCa,
     FormerCa,
+    DeviceUnknown,
     UnknownFingerprint,
     SessionTokens,
     PkiUnreadable,
@@ -37,13 +38,14 @@ pub(crate) enum Limitation {
 }
 
 impl Limitation {
-    pub(crate) const ALL: [Self; 12] = [
+    pub(crate) const ALL: [Self; 13] = [
         Self::ServerNotNamed,
         Self::ServerNotManaged,
         Self::ServerElsewhere,
         Self::ServerNotTested,
         Self::OtherCa,
         Self::FormerCa,
+        Self::DeviceUnknown,
         Self::UnknownFingerprint,
         Self::SessionTokens,
         Self::PkiUnreadable,
@@ -61,6 +63,7 @@ impl Limitation {
             Self::ServerNotTested => "server-not-tested",
             Self::OtherCa => "other-ca-trusted",
             Self::FormerCa => "former-ca-trusted",
+            Self::DeviceUnknown => "device-unknown",
             Self::UnknownFingerprint => "fingerprint-unknown",
             Self::SessionTokens => "session-tokens",
             Self::PkiUnreadable => "pki-unreadable",

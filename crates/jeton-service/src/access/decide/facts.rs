@@ -33,6 +33,8 @@ pub(crate) struct AccessFacts {
     pub(crate) can_revoke_downloads: bool,
     /// The start of the oldest certificate of jeton's present CA.
     pub(crate) ca_since: Option<UnixSeconds>,
+    /// The common name and the expiry of that CA.
+    pub(crate) ca: Option<(String, UnixSeconds)>,
     pub(crate) revoking: PkiRevoking,
     pub(crate) commands: CommandLines,
     /// The setting `openvpn.ignore`.

@@ -150,7 +150,7 @@ impl AccessFacts {
         with_ca.filter(|server| !server.revoked.contains(&serial)).collect()
     }
 
-    fn former_cas(&self) -> impl Iterator<Item = &FormerCa> {
+    pub(super) fn former_cas(&self) -> impl Iterator<Item = &FormerCa> {
         self.servers.iter().filter(|server| server.has_ca).flat_map(|server| &server.former_cas)
     }
 

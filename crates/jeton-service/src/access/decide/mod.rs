@@ -9,6 +9,7 @@
 //!   owners         who owns a tunnel
 //!   survey         all tunnels with their owners, and which of them to close
 //!   intrusions     the connections that blocked users have made
+//!   lost_devices   the devices that connect although the ledger has lost them
 //!   members        which other nodes may have a VPN server
 //! the reasons
 //!   doubt, wording what jeton could not check, and the sentences for it
@@ -29,6 +30,7 @@ pub(super) mod facts;
 pub(super) mod files;
 pub(super) mod intrusions;
 mod judge;
+pub(super) mod lost_devices;
 pub(super) mod members;
 pub(super) mod node_verdict;
 pub(crate) mod owners;

@@ -11,8 +11,8 @@ use crate::people::connections::{GATE_STATUS, ServerTunnels};
 use crate::people::{People, Person};
 
 pub(crate) struct TunnelSurvey<'a> {
-    people: &'a People,
-    tunnels: Vec<SurveyedTunnel<'a>>,
+    pub(crate) people: &'a People,
+    pub(crate) tunnels: Vec<SurveyedTunnel<'a>>,
     /// The positions in `tunnels` of those that may be each user's; under `None`, any user's.
     by_user: HashMap<Option<&'a UserName>, Vec<usize>>,
 }
@@ -140,6 +140,6 @@ impl<'a> TunnelSurvey<'a> {
     }
 }
 
-fn can_close(list: &ServerTunnels) -> bool {
+pub(super) fn can_close(list: &ServerTunnels) -> bool {
     list.server != GATE_STATUS && matches!(list.socket, None | Some(SocketState::Answered))
 }

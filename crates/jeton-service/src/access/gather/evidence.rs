@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jeton_core::profile::ProfileError;
-use jeton_core::token::{ProfileKind, UserName};
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_core::x509::Certificate;
 use jeton_ledger::{IndexGap, NodeId, PkiSerial, RevocationPosition, StateFilter, TokenQuery};
 use tokio::task::{spawn_blocking, yield_now};
@@ -65,7 +65,7 @@ impl Access {
         Cow::Borrowed(people)
     }
 
-    async fn machine_facts(&self) -> Result<AccessFacts, ServiceError> {
+    pub(in crate::access) async fn machine_facts(&self) -> Result<AccessFacts, ServiceError> {
         let (machine, now) = (Arc::clone(&self.machine), self.ledger.now());
         let mut facts = spawn_blocking(move || machine.read(now)).await?;
         facts.sift_unnamed(&self.coordinator.server_runs(None));
@@ -167,9 +167,13 @@ impl Access {
             query.after = Some(next);
             yield_now().await;
         }
+        let when = if from == UnixSeconds::default() {
+            format!("before the ledger was created at {until}")
+        } else {
+            format!("between {from} and the restore at {until}")
+        };
         Some(format!(
-            "certificates that were issued between {from} and the restore at {until} are not \
-             listed, so they are not revoked"
+            "certificates that were issued {when} are not listed, so they are not revoked"
         ))
     }
 }

@@ -105,6 +105,7 @@ impl Machine {
             unnamed: read.unnamed,
             blind_spots: read.blind_spots.into_iter().map(Doubt::ServerUnreadable).collect(),
             ca_since: read.ca_since,
+            ca: read.ca,
             revoking: self.revoking(),
             commands: CommandLines { config_file },
             ignore,

@@ -292,7 +292,7 @@ fn report_once(access: &Access, server: &Mutex<FakeServer>) {
     };
 
     let FakeServer { tunnels, obstacle, closed } = &mut *server.lock();
-    for Closing { tunnel: key, is_final } in orders.into_iter().filter(|_| obstacle.is_none()) {
+    for Closing { tunnel: key, is_final, .. } in orders.into_iter().filter(|_| obstacle.is_none()) {
         for tunnel in tunnels.iter_mut().filter(|it| it.key() == Some(key) && !it.is_closed) {
             tunnel.is_closed = true;
             closed.push((tunnel.name.clone().unwrap(), is_final));

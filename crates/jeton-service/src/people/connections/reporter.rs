@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_core::os::input;
-use jeton_openvpn::management::{Management, ManagementError, VpnConnection};
+use jeton_openvpn::management::{Management, ManagementError, PresentedCertificate, VpnConnection};
 use jeton_openvpn::server::process::ServerProcess;
 use jeton_openvpn::server::{ManagementSettings, TunnelNames, VpnServer, admitted_clients};
 
@@ -19,7 +19,8 @@ use super::closer::{ConnectionFate, Farewell, TunnelCloser};
 use super::obstacle::explain;
 use super::table::CURRENT_FOR;
 use crate::api::connections::{
-    Closing, ConnectionOrders, ConnectionReport, SocketLoss, SocketState, Tunnel, TunnelKey,
+    Closing, ConnectionOrders, ConnectionReport, RECONNECT_S, SocketLoss, SocketState, Tunnel,
+    TunnelKey,
 };
 use crate::api::enforcement::RevokedBy;
 use crate::wake::{HELPER_RECHECK, Waiter};
@@ -50,6 +51,8 @@ pub struct ConnectionReporter {
     /// Why the socket did not lead to the server when it was last asked.
     loss: Option<SocketLoss>,
     closer: TunnelCloser,
+    /// The certificates for the next report.
+    certificates: Vec<PresentedCertificate>,
 }
 
 impl ConnectionReporter {
@@ -76,6 +79,7 @@ impl ConnectionReporter {
             has_socket_worked: false,
             loss: None,
             closer: TunnelCloser::default(),
+            certificates: Vec::new(),
         }
     }
 
@@ -129,7 +133,9 @@ impl ConnectionReporter {
         }
 
         let naming = self.server.as_ref().map(TunnelNames::new).unwrap_or_default();
-        for name in tunnels.iter_mut().flatten().filter_map(|tunnel| tunnel.name.as_mut()) {
+        let mut certificates = std::mem::take(&mut self.certificates);
+        let names = tunnels.iter_mut().flatten().filter_map(|tunnel| tunnel.name.as_mut());
+        for name in names.chain(certificates.iter_mut().map(|it| &mut it.listed_as)) {
             let without_serial = naming.split(name).text.to_owned();
             if !without_serial.is_empty() {
                 *name = without_serial;
@@ -151,6 +157,7 @@ impl ConnectionReporter {
             socket,
             loss,
             has_duplicate_cn,
+            certificates,
         }
     }
 
@@ -193,7 +200,7 @@ impl ConnectionReporter {
             return Err(SocketState::Unusable(why.to_owned()));
         };
         self.loss = None;
-        let error = match list_and_close(server, orders, &mut self.closer) {
+        let error = match list_and_close(server, orders, &mut self.closer, &mut self.certificates) {
             Ok(tunnels) => {
                 self.has_socket_worked = true;
                 return Ok(tunnels);
@@ -227,17 +234,29 @@ impl ConnectionReporter {
     }
 }
 
-/// Closes the tunnels in `orders`, and returns all tunnels.
+/// Closes the tunnels in `orders`, and returns all tunnels. Adds the requested `certificates`.
 fn list_and_close(
     server: &VpnServer,
     orders: &[Closing],
     closer: &mut TunnelCloser,
+    certificates: &mut Vec<PresentedCertificate>,
 ) -> Result<Vec<Tunnel>, ManagementError> {
     let ordered = |client: &VpnConnection| {
         let order = orders.iter().find(|order| order.tunnel == client.into())?;
         Some(if order.is_final { Farewell::Stop } else { Farewell::Reconnect })
     };
-    let clients = closer.close(&mut Management::open(server)?, ordered)?;
+    let mut socket = Management::open(server)?;
+    let mut clients = closer.close(&mut socket, ordered)?;
+    let awaited: Vec<_> = clients
+        .iter()
+        .filter(|(client, _)| orders.iter().any(|it| it.identifies && it.tunnel == client.into()))
+        .filter_map(|(client, _)| client.name.clone())
+        .collect();
+    if !awaited.is_empty() {
+        certificates.extend(socket.await_clients(awaited, Duration::from_secs(RECONNECT_S)));
+        clients = closer.close(&mut Management::open(server)?, |_| None)?;
+    }
+
     let mut tunnels = Vec::new();
     for (client, fate) in clients.into_iter().filter(|(client, _)| client.is_admitted) {
         let key = TunnelKey::from(&client);

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::SERVERS_MAX;
+use jeton_openvpn::management::PresentedCertificate;
 use jeton_openvpn::server::TunnelNames;
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -46,6 +47,8 @@ pub struct ConnectionTable(Mutex<Inner>);
 struct Inner {
     servers: BTreeMap<String, ReportingServer>,
     last_listed: HashMap<String, UnixSeconds>,
+    /// The reported certificates, until they are taken.
+    certificates: Vec<PresentedCertificate>,
     /// How many lists have arrived.
     lists: u64,
     /// Changes when a report brings a list, the state of a socket, or an answer.
@@ -146,7 +149,7 @@ impl ConnectionTable {
     /// Stores a report, and returns what the node wants of that server.
     pub fn store(&self, mut report: ConnectionReport, now: UnixSeconds) -> ConnectionOrders {
         let tunnels = reported_tunnels(&mut report);
-        let Inner { servers, last_listed, lists, arrived, .. } = &mut *self.0.lock();
+        let Inner { servers, last_listed, lists, arrived, certificates, .. } = &mut *self.0.lock();
         servers.retain(|_, server| server.heard_at.elapsed() < CURRENT_FOR);
         let has_room = servers.len() < SERVERS_MAX || servers.contains_key(&report.server);
         if !has_room || report.server.len() > NAME_LEN_MAX {
@@ -160,6 +163,12 @@ impl ConnectionTable {
         if report.is_answer || report.socket.is_some() || tunnels.is_some() {
             arrived.send_replace(());
         }
+        certificates.extend(report.certificates.into_iter().filter(|it| {
+            [&it.listed_as, &it.common_name, &it.issuer]
+                .iter()
+                .all(|name| name.len() <= NAME_LEN_MAX)
+        }));
+        certificates.truncate(NAMES_MAX);
         server.naming = report.naming;
         server.has_duplicate_cn = report.has_duplicate_cn;
         server.is_wanted &= !report.is_answer || !server.orders.is_empty();
@@ -180,6 +189,11 @@ impl ConnectionTable {
             return ConnectionOrders::List(server.is_wanted);
         }
         ConnectionOrders::Close(std::mem::take(&mut server.orders))
+    }
+
+    /// Returns the certificates that were reported since the last call.
+    pub(crate) fn take_certificates(&self) -> Vec<PresentedCertificate> {
+        std::mem::take(&mut self.0.lock().certificates)
     }
 
     /// Has the reporter of `server` close a tunnel.
@@ -335,7 +349,7 @@ mod tests {
         assert_eq!(report(false), ConnectionOrders::List(false));
 
         let tunnel = TunnelKey { id: 1, since: 2 };
-        let closing = Closing { tunnel, is_final: true };
+        let closing = Closing { tunnel, is_final: true, identifies: false };
         table.close("udp.conf", closing);
         table.close("udp.conf", closing);
         table.0.lock().servers.get_mut("udp.conf").unwrap().is_wanted = true;

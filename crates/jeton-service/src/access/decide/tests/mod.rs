@@ -5,6 +5,7 @@ mod due;
 mod facts;
 mod holdings;
 mod judge;
+mod lost_devices;
 mod model;
 mod nodes;
 mod problems;

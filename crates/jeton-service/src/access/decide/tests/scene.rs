@@ -17,6 +17,7 @@ use crate::access::decide::doubt::CommandLines;
 use crate::access::decide::facts::{AccessFacts, HeldProfile};
 use crate::access::decide::files::{FileEvidence, OtherNames};
 use crate::access::decide::intrusions::Intrusions;
+use crate::access::decide::lost_devices::LostDevices;
 use crate::access::decide::problems::{UserProblem, problems};
 use crate::access::decide::servers::ServerEvidence;
 use crate::access::decide::survey::TunnelSurvey;
@@ -39,6 +40,7 @@ pub(super) struct Scene {
     pub(super) runs: Vec<ServerRun>,
     pub(super) lists: Vec<ServerTunnels>,
     pub(super) intrusions: Intrusions,
+    pub(super) lost: LostDevices,
     pub(super) profiles: BTreeMap<UserName, HeldProfile>,
     pub(super) is_relayed: bool,
     pub(super) plain_names_until: Option<UnixSeconds>,
@@ -85,6 +87,7 @@ impl Scene {
             runs: Vec::new(),
             lists: Vec::new(),
             intrusions: Intrusions::default(),
+            lost: LostDevices::default(),
             profiles: BTreeMap::new(),
             is_relayed: false,
             plain_names_until: None,
@@ -241,7 +244,13 @@ impl Scene {
         let (runs, lists) = (self.runs.clone(), self.lists.clone());
         let servers = &ServerEvidence::new(confirmation, runs, lists, &self.facts.servers);
         let survey = &TunnelSurvey::new(people, &servers.lists);
-        look(&AccessEvidence { files, servers, survey, intrusions: &self.intrusions })
+        look(&AccessEvidence {
+            files,
+            servers,
+            survey,
+            intrusions: &self.intrusions,
+            lost: &self.lost,
+        })
     }
 
     pub(super) fn cases(&self, judged: &[Judged]) -> Vec<Case> {
