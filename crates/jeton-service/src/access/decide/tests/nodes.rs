@@ -26,7 +26,7 @@ fn sent(case: Case) -> Value {
 fn stranger(name: &str) -> Case {
     let subject =
         VerdictSubject::User(JudgedUser { is_known: false, ..JudgedUser::new(user(name)) });
-    Case { subject, reasons: Reasons::default(), scopes: Vec::new() }
+    Case { subject, reasons: Reasons::default(), scopes: Vec::new(), all_devices_of: None }
 }
 
 fn combined(mut own: Case, other: Value) -> AccessVerdict {
