@@ -136,7 +136,10 @@ impl PersonsByName {
         let issued = evidence.downloads().map(|record| Device::issued(record, state));
         for device in issued.chain(pki_devices(evidence)) {
             if device.is_listed(evidence.now) {
-                self.person(&device.user).devices.push(device);
+                let devices = &mut self.person(&device.user).devices;
+                // Most users have one device, and the first `push` would make room for four.
+                devices.reserve_exact(usize::from(devices.is_empty()));
+                devices.push(device);
             }
         }
     }
