@@ -7,7 +7,7 @@ from pathlib import Path
 
 from processes import wait_until
 from sites import Site, each, said
-from test_block import REFUSED_S, block, start
+from test_block import REFUSED_S, block, enforce, start
 from tiers import long_story
 
 
@@ -52,7 +52,9 @@ def a_device_with_its_users_name_is_learned(site: Site) -> None:
     site.node.stop()
     site.edit("common_name", 'common_name = "user"', of=site.config)
     site.serve()
-    assert_is_learned(site, "dora", *lose_ledger(site, "dora"))
+    [profile] = lose_ledger(site, "dora")
+    enforce(site)
+    assert_is_learned(site, "dora", profile)
 
 
 def without_a_socket_the_device_stays_open_across_a_restart(site: Site) -> None:

@@ -26,6 +26,13 @@ impl DownloadId {
 }
 
 impl State {
+    /// Returns the recovered devices, revoked or not.
+    pub fn recovered_devices(&self) -> impl Iterator<Item = &DownloadRecord> {
+        // The index is sorted by key, so these come first.
+        let first = self.downloads.iter().take_while(|record| record.id.token.key_id == NO_KEY);
+        first.filter(|record| record.id.is_recovered())
+    }
+
     pub(super) fn recover_device(&mut self, device: &RecoveredDevice) {
         let RecoveredDevice { user, serial: DownloadSerial(serial), not_after, node } = device;
         let id = DownloadId::recovered(*serial);

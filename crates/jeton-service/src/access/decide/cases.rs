@@ -13,7 +13,7 @@ use super::doubt::{CommandLines, Doubt, DoubtSource};
 use super::facts::HeldProfile;
 use super::files::{FileEvidence, OtherNames, is_recently_revoked, unexpired_devices};
 use super::intrusions::Intrusions;
-use super::lost_devices::LostDevices;
+use super::lost_devices::{LostDevices, unknown_link_doubt};
 use super::reasons::Reasons;
 use super::servers::ServerEvidence;
 use super::survey::{RevokedDevices, TunnelScope, TunnelSurvey};
@@ -160,6 +160,9 @@ impl Case {
         let scopes =
             by_user.into_iter().map(|(user, (names, at))| files.scope(user, names, at)).collect();
 
+        if !files.facts.has_gate_everywhere() {
+            reasons.doubts.extend(unknown_link_doubt(&rule, state, files.people.now));
+        }
         if !is_recorded(state, rule.clone()) {
             reasons.open_ways.push(not_recorded());
         }

@@ -181,6 +181,10 @@ pub(crate) enum Doubt {
     DeviceOlderThanCa {
         device: String,
     },
+    /// The number of working devices that were recovered without their links.
+    UnknownLinks {
+        count: usize,
+    },
     /// The `line` lets several people use one profile, each with a password.
     SharedProfile {
         line: String,
@@ -282,6 +286,7 @@ impl Doubt {
             | Self::ServerUnreadable(_)
             | Self::PkiUnreadable(_)
             | Self::PkiNotListed { .. }
+            | Self::UnknownLinks { .. }
             | Self::IndexIncomplete { .. }
             | Self::ServerElsewhere { .. }
             | Self::UnnamedServer { .. }
@@ -325,6 +330,7 @@ impl Doubt {
             Self::SessionTokens { .. } => Limitation::SessionTokens,
             Self::UnknownFingerprints { .. } => Limitation::UnknownFingerprint,
             Self::OtherCa { .. } => Limitation::OtherCa,
+            Self::UnknownLinks { .. } => Limitation::DeviceUnknown,
             Self::FormerCa { .. }
             | Self::DeviceOfRevokedCa { .. }
             | Self::DeviceOlderThanCa { .. } => Limitation::FormerCa,

@@ -47,6 +47,11 @@ impl AccessFacts {
         self.servers.iter().find(|server| server.name == name)
     }
 
+    /// Returns `true` if all servers use the gate, whose rules also cover unlisted devices.
+    pub(super) fn has_gate_everywhere(&self) -> bool {
+        !self.servers.is_empty() && self.servers.iter().all(|server| server.has_gate)
+    }
+
     /// Drops the unnamed servers that do not count. `runs` are all servers that report to the ledger.
     pub(crate) fn sift_unnamed(&mut self, runs: &[ServerRun]) {
         // A server that provably lacks a revocation stays a way in, whatever is ignored.

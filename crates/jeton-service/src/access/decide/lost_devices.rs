@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{DownloadSerial, NodeId, RecoveredDevice, State};
+use jeton_ledger::{DownloadRule, DownloadSerial, NodeId, RecoveredDevice, State};
 use jeton_openvpn::management::PresentedCertificate;
 use jeton_openvpn::server::TunnelNames;
 use serde::{Deserialize, Serialize};
 
-use super::doubt::Limitation;
+use super::doubt::{Doubt, Limitation};
 use super::facts::AccessFacts;
 use super::files::FileEvidence;
 use super::survey::can_close;
@@ -172,8 +172,7 @@ impl LostDevices {
     /// Returns the lost devices of `user` that a revocation of that user does not reach.
     pub(super) fn ways(&self, user: &UserName, files: &FileEvidence<'_>) -> Vec<WayIn> {
         let facts = &files.facts;
-        let has_gate = !facts.servers.is_empty() && facts.servers.iter().all(|it| it.has_gate);
-        if has_gate || Limitation::DeviceUnknown.is_among(&facts.ignore) {
+        if facts.has_gate_everywhere() || Limitation::DeviceUnknown.is_among(&facts.ignore) {
             return Vec::new();
         }
         let mut ways = Vec::new();
@@ -205,6 +204,26 @@ impl LostDevices {
         }
         ways
     }
+}
+
+/// Returns a doubt if `rule` may name the unknown link of a recovered device that still works.
+pub(super) fn unknown_link_doubt(
+    rule: &DownloadRule,
+    state: &State,
+    now: UnixSeconds,
+) -> Option<Doubt> {
+    let working =
+        state.recovered_devices().filter(|it| it.ended_at.is_none() && now < it.not_after);
+    let count = Some(working.count()).filter(|count| *count > 0)?;
+    // A restored ledger lists only links that were minted later.
+    let mut newer = state.links().map(|link| link.record.token.nonce);
+    let may_be_named = match rule {
+        DownloadRule::Token(nonce) => newer.all(|known| known != *nonce),
+        DownloadRule::Batch(batch) => newer.all(|known| known.batch() != *batch),
+        DownloadRule::Key(_) => true,
+        DownloadRule::Download { .. } | DownloadRule::User { .. } => false,
+    };
+    may_be_named.then_some(Doubt::UnknownLinks { count })
 }
 
 /// Returns `true` if [`LostDevices::note`] may be interested in a tunnel. This needs no view of users.

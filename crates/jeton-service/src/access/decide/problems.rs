@@ -327,6 +327,7 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::UnnamedServer { .. }
         | Doubt::NotRestarted { is_certain: true, .. }
         | Doubt::OldRootLoaded { .. }
+        | Doubt::UnknownLinks { .. }
         | Doubt::NoProcess { .. }
         | Doubt::NotTested { .. }
         | Doubt::NotConfirmed { .. }

@@ -74,6 +74,11 @@ impl Doubt {
             Self::DeviceOlderThanCa { device } => format!(
                 "the device {device} is older than jeton's CA, so it may be from a former CA"
             ),
+            Self::UnknownLinks { count } => format!(
+                "jeton does not know the link of {} that the ledger had lost; revoke by user or \
+                 by device instead",
+                counted(*count, "device")
+            ),
             Self::SharedProfile { line, users } => format!(
                 "{} may log in with a profile that several people use, because of {line}; {}",
                 listed(users, " and "),

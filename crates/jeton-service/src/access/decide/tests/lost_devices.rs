@@ -1,11 +1,13 @@
 //! Devices that connect although the ledger has lost them.
 
-use jeton_ledger::{AccessChange, IndexGap, NodeId, RegistryChange};
+use jeton_core::token::Nonce;
+use jeton_ledger::{AccessChange, DownloadRule, IndexGap, NodeId, RegistryChange};
 use jeton_openvpn::management::PresentedCertificate;
 use jeton_openvpn::server::TunnelNames;
 
 use super::scene::{Change, Scene, assert_verdicts, tunnel, unusable};
 use crate::access::decide::cases::Judged;
+use crate::access::decide::lost_devices::unknown_link_doubt;
 use crate::api::connections::Tunnel;
 use crate::api::revocations::NewRevocation;
 use crate::api::ways_in::Verdict::{self, Open, Out};
@@ -105,4 +107,25 @@ fn interrupts_a_user_with_access_at_most_three_times() {
 fn ignores_a_certificate_that_it_has_not_asked_for() {
     let scene = Scene::after(|it| identify(it, "jeton CA"));
     assert_eq!(scene.office.state.downloads().of_user(&user("mira")).count(), 1);
+}
+
+#[test]
+fn a_working_recovered_device_may_be_from_any_link_that_the_ledger_does_not_list() {
+    let mut scene = Scene::after(|it| it.change(AccessChange::Unblock(user("mira"))));
+    restore(&mut scene);
+    see_phone(&mut scene);
+    identify(&mut scene, "jeton CA");
+    let (listed, lost) = (scene.olgas_device.token, Nonce([9; 16]));
+    let rules = [
+        (DownloadRule::Token(listed.nonce), false),
+        (DownloadRule::Token(lost), true),
+        (DownloadRule::Batch(listed.nonce.batch()), false),
+        (DownloadRule::Batch(lost.batch()), true),
+        (DownloadRule::Key(listed.key_id), true),
+    ];
+    for (rule, is_doubted) in &rules {
+        assert_eq!(unknown_link_doubt(rule, &scene.office.state, day(0)).is_some(), *is_doubted);
+    }
+    scene.block("mira");
+    assert_eq!(unknown_link_doubt(&rules[1].0, &scene.office.state, day(0)), None);
 }
