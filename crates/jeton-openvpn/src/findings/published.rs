@@ -361,7 +361,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (server, more) = (dir.path().join("server.conf"), dir.path().join("more.conf"));
         fs::write(&server, "dev tun\ntls-server\nconfig more.conf\n").unwrap();
-        let (config, own) = (dir.path().join("jeton.toml"), rustix::process::geteuid().as_raw());
+        let (config, own) = (dir.path().join("jeton.toml"), geteuid().as_raw());
         let mut publisher = Publisher::new(&config, std::slice::from_ref(&server), own);
         let mut published = || {
             assert_eq!([publisher.refresh().unwrap(), publisher.refresh().unwrap()], [true, false]);
@@ -379,7 +379,7 @@ mod tests {
     fn a_second_publisher_follows_the_files_but_searches_for_no_process() {
         let dir = tempfile::tempdir().unwrap();
         let (config, server) = (dir.path().join("jeton.toml"), dir.path().join("server.conf"));
-        let own = rustix::process::geteuid().as_raw();
+        let own = geteuid().as_raw();
         let [first, mut second] = [true, false].map(|is_news| {
             let mut publisher = Publisher::new(&config, std::slice::from_ref(&server), own);
             assert_eq!(publisher.refresh().unwrap(), is_news);

@@ -1,7 +1,6 @@
 //! Tables of cases. Each case changes a healthy [`Site`], and says what becomes of one finding.
 
 mod pki;
-mod routes;
 mod site;
 mod stopping;
 
