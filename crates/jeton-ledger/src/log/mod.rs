@@ -129,7 +129,7 @@
 //! build ([`LogState`]), frames and the decision between torn and damaged (`frame.rs`). On disk:
 //! all access is through [`Disk`], of which [`FileDisk`] is the real one; `segment.rs` creates and
 //! reads one file, `replay.rs` reads a directory, [`Log`] appends, [`Writer`] shares one sync among
-//! all waiting submissions.
+//! all waiting submissions. `salvage.rs` reads a damaged directory for a restore.
 
 mod disk;
 mod error;
@@ -143,6 +143,8 @@ mod head;
 mod log;
 mod record;
 mod replay;
+#[cfg(feature = "raft")]
+mod salvage;
 mod segment;
 mod state;
 mod writer;
@@ -155,6 +157,8 @@ pub use head::{Head, Held};
 pub use log::{Log, Recovery};
 pub use record::{OPAQUE_LEN_MAX, Record};
 pub use replay::Cut;
+#[cfg(feature = "raft")]
+pub(crate) use salvage::readable_entries;
 pub use segment::{LedgerId, SegmentLen};
 pub use state::LogState;
 #[cfg(all(test, feature = "raft"))]

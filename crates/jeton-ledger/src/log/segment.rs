@@ -240,8 +240,33 @@ pub(super) fn read(
     Ok((bytes, contents))
 }
 
+/// Returns the records of a segment up to its first damage, or up to a sector that cannot be read.
+#[cfg(feature = "raft")]
+#[expect(clippy::disallowed_methods, reason = "jeton's own format")]
+pub(super) fn readable_records(disk: &dyn Disk, number: u64) -> Vec<Record> {
+    use std::io::Read as _;
+
+    let mut bytes = Vec::new();
+    if let Ok(file) = disk.reader(&name(number)) {
+        // After an error, `bytes` contains everything before it.
+        let _ = file.take(SegmentLen::MAX.into()).read_to_end(&mut bytes);
+    }
+    let Ok(header) = decode_header(&bytes) else { return Vec::new() };
+    bytes.resize(header.len.bytes(), 0);
+    let Ok(mut contents) = decode_start(&bytes, number) else { return Vec::new() };
+    let _ = decode_frames(&bytes, &mut contents, true);
+    contents.frames.into_iter().flat_map(|frame| frame.records).collect()
+}
+
 /// Decodes a segment, which may be of any ledger.
 pub(super) fn decode(bytes: &[u8], number: u64, is_last: bool) -> Result<Contents, Mismatch> {
+    let mut contents = decode_start(bytes, number)?;
+    decode_frames(bytes, &mut contents, is_last)?;
+    Ok(contents)
+}
+
+/// Decodes the header and the head frame.
+fn decode_start(bytes: &[u8], number: u64) -> Result<Contents, Mismatch> {
     let Header { len, link, .. } = decode_header(bytes)?;
     if link.segment != number {
         return Err(Mismatch { offset: NUMBER_AT, expected: "the number in the file's name" });
@@ -255,7 +280,11 @@ pub(super) fn decode(bytes: &[u8], number: u64, is_last: bool) -> Result<Content
         return Err(no_head);
     };
     let head = Head::decode(&payload).ok_or(no_head)?;
-    let mut contents = Contents { len, link, head, frames: Vec::new(), end, next, torn_end: None };
+    Ok(Contents { len, link, head, frames: Vec::new(), end, next, torn_end: None })
+}
+
+/// Adds the remaining frames to `contents`. After an error, it contains those before the damage.
+fn decode_frames(bytes: &[u8], contents: &mut Contents, is_last: bool) -> Result<(), Mismatch> {
     loop {
         let at = contents.end;
         match frame::find(bytes, at, contents.next)? {
@@ -265,9 +294,10 @@ pub(super) fn decode(bytes: &[u8], number: u64, is_last: bool) -> Result<Content
                 contents.frames.push(Records { at, len: end - at, records });
                 (contents.end, contents.next) = (end, next);
             }
-            Found::End => return Ok(contents),
+            Found::End => return Ok(()),
             Found::Torn { end } if is_last => {
-                return Ok(Contents { torn_end: Some(end), ..contents });
+                contents.torn_end = Some(end);
+                return Ok(());
             }
             Found::Torn { .. } => {
                 let expected = "a whole frame, as this is not the last segment";

@@ -47,7 +47,10 @@ mod store;
 mod tests;
 mod types;
 
-pub use life::{JOINED, LedgerCopy, Options, create, create_from, create_joined, encode_backup};
+pub use life::{
+    DailyBackup, DailyBackups, DailyCopy, JOINED, LedgerCopy, Options, check_ledger, create,
+    create_from, create_joined, encode_backup, salvage,
+};
 pub use node::RaftLedger;
 #[doc(hidden)]
 pub use peers::fuzzing;

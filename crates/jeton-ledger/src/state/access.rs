@@ -70,7 +70,7 @@ impl State {
         }
     }
 
-    pub(super) fn request_pki_revocation(
+    pub(crate) fn request_pki_revocation(
         &mut self,
         certificate: &PkiDevice,
         cause: RevocationCause,

@@ -26,6 +26,26 @@ const DEVICES_KEPT: u64 = 400 * DAY;
 const INVITATIONS_KEPT: u64 = 90 * DAY;
 
 impl State {
+    /// Removes everything that changes while nobody uses jeton: the time, recent outcomes, and the
+    /// reports, probes and CRL dates of the VPN servers. The result is only good for comparing.
+    #[cfg(feature = "raft")]
+    pub(crate) fn without_routine(mut self) -> Self {
+        let super::Parts { version, revoked, autologin, download_rules, registry, access, .. } =
+            self.parts;
+        let access =
+            super::AccessState { blocked: access.blocked, loss: access.loss, ..Default::default() };
+        self.parts = super::Parts {
+            version,
+            revoked,
+            autologin,
+            download_rules,
+            registry,
+            access,
+            ..Default::default()
+        };
+        self
+    }
+
     /// Sets the log's time back to `to`, but not to before the settled time: the counter of a token
     /// that expired before that may be forgotten.
     ///

@@ -18,12 +18,18 @@ const MEMBER: &str = "member ";
 /// Returns the backup of a state that the nodes at these addresses share.
 #[must_use]
 pub fn encode_backup(state: &State, others: &[String]) -> Vec<u8> {
-    let mut bytes = FIRST_LINE.as_bytes().to_vec();
-    for address in others.iter().filter(|address| !address.contains('\n')) {
-        bytes.extend([MEMBER, address, "\n"].concat().bytes());
-    }
-    bytes.append(&mut snapshot::encode(state));
+    let mut bytes = Vec::new();
+    write_backup(state.clone(), others, |part| bytes.extend_from_slice(part));
     bytes
+}
+
+/// Passes the bytes of [`encode_backup`] to `sink`, part by part.
+pub(super) fn write_backup(state: State, others: &[String], mut sink: impl FnMut(&[u8])) {
+    sink(FIRST_LINE.as_bytes());
+    for address in others.iter().filter(|address| !address.contains('\n')) {
+        sink([MEMBER, address, "\n"].concat().as_bytes());
+    }
+    snapshot::write(state, sink);
 }
 
 /// Reads what [`encode_backup`] wrote.

@@ -4,10 +4,12 @@
 //! or not. The copy does not say which entries a majority had. Accepting too many is safe: the new
 //! ledger refuses every link issued before it, and what was revoked stays revoked.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::{fmt, fs};
 
+use jeton_core::text::format_version::NewerFormat;
 use jeton_core::token::{KeyId, UnixSeconds};
 use openraft::EntryPayload;
 
@@ -15,8 +17,11 @@ use super::backup::decode_backup;
 use super::open::{check_permissions, last_state};
 use crate::log::{FileDisk, LedgerId, Log, LogError};
 use crate::raft::store::{Identity, OpenError, SnapshotFiles, log_store};
-use crate::raft::types::RaftEntry;
-use crate::{AccessChange, Command, Entry, Revocation, State, StateVersion};
+use crate::raft::types::{Member, RaftEntry, SnapshotMeta};
+use crate::{
+    AccessChange, Command, DownloadRule, Entry, NodeId, PkiDevice, Revocation, RevocationCause,
+    State, StateVersion,
+};
 
 /// An older copy of a ledger. It is locked until this is dropped, so no node can serve it.
 pub struct LedgerCopy {
@@ -64,32 +69,110 @@ impl LedgerCopy {
         Ok(Self { dir: path.to_owned(), state, others, _locked: None })
     }
 
-    fn read_directory(dir: &Path) -> Result<Self, OpenError> {
+    pub(super) fn read_directory(dir: &Path) -> Result<Self, OpenError> {
         let identity = Identity::read(dir)?;
+        let disk = Self::lock(dir)?;
+        let log = Log::read(&disk, LedgerId(identity.ledger_id)).map_err(OpenError::log(dir))?;
+        let snapshots = SnapshotFiles::new(Box::new(FileDisk::new(dir.join("snapshot"))));
+        let born = State::new(identity.born_at);
+        let (state, meta) = last_state(dir, born, &snapshots, &log, StateVersion::NEWEST)?;
+        let own = Some(identity.node_id);
+        let (mut copy, next) = Self::from_snapshot(dir, own, state, &meta);
+        copy.apply_log(own, log.entries(), next)?;
+        Ok(Self { _locked: Some(disk), ..copy })
+    }
+
+    /// Returns the log of the ledger in `dir`, locked for reading.
+    pub(super) fn lock(dir: &Path) -> Result<FileDisk, OpenError> {
         check_permissions(dir)?;
         let log_dir = dir.join("log");
         let mut disk = FileDisk::new(&log_dir);
         if !disk.try_lock_shared().map_err(OpenError::io("lock", &log_dir))? {
             return Err(OpenError::log(dir)(LogError::Locked));
         }
-        let log = Log::read(&disk, LedgerId(identity.ledger_id)).map_err(OpenError::log(dir))?;
-        let snapshots = SnapshotFiles::new(Box::new(FileDisk::new(dir.join("snapshot"))));
-        let born = State::new(identity.born_at);
-        let (mut state, meta) = last_state(dir, born, &snapshots, &log, StateVersion::NEWEST)?;
-        let first = meta.last_log_id.map_or(0, |last| last.index().saturating_add(1));
-        let mut members = meta.last_membership.membership().clone();
-        for bytes in log.entries().range(first..).map(|(_, bytes)| bytes) {
-            let entry: RaftEntry = log_store::decode(bytes).map_err(OpenError::engine)?;
+        Ok(disk)
+    }
+
+    /// Returns the copy that a snapshot of the node `own` contains, and the index of the next entry.
+    pub(super) fn from_snapshot(
+        dir: &Path,
+        own: Option<NodeId>,
+        state: State,
+        meta: &SnapshotMeta,
+    ) -> (Self, u64) {
+        let mut copy = Self { dir: dir.to_owned(), state, others: Vec::new(), _locked: None };
+        copy.set_members(own, meta.last_membership.membership().nodes());
+        (copy, meta.last_log_id.map_or(0, |last| last.index().saturating_add(1)))
+    }
+
+    /// Applies the `entries` from the index `next` on. Returns the first index that is missing.
+    pub(super) fn apply_log(
+        &mut self,
+        own: Option<NodeId>,
+        entries: &BTreeMap<u64, Arc<[u8]>>,
+        mut next: u64,
+    ) -> Result<u64, OpenError> {
+        for (index, bytes) in entries.range(next..) {
+            if *index != next {
+                break;
+            }
+            let entry: RaftEntry = log_store::decode(bytes)
+                .map_err(|_| OpenError::Newer(self.dir.clone(), NewerFormat::Content))?;
             match entry.payload {
-                EntryPayload::Normal(entry) => drop(state.apply(&entry)),
-                EntryPayload::Membership(changed) => members = changed,
+                EntryPayload::Normal(entry) => drop(self.state.apply(&entry)),
+                EntryPayload::Membership(members) => self.set_members(own, members.nodes()),
                 EntryPayload::Blank => {}
             }
+            next = next.saturating_add(1);
         }
-        let others = members.nodes().filter(|(id, _)| **id != identity.node_id);
-        let others = others.filter(|(id, _)| !state.nodes().is_ephemeral(**id));
-        let others = others.map(|(_, other)| other.address.clone()).collect();
-        Ok(Self { dir: dir.to_owned(), state, others, _locked: Some(disk) })
+        self.state.version().check(StateVersion::NEWEST)?;
+        Ok(next)
+    }
+
+    /// Notes the other persistent members. If `own` is unknown, only a sole member is this node.
+    fn set_members<'a>(
+        &mut self,
+        own: Option<NodeId>,
+        members: impl Iterator<Item = (&'a NodeId, &'a Member)>,
+    ) {
+        let others =
+            members.filter(|(id, _)| Some(**id) != own && !self.state.nodes().is_ephemeral(**id));
+        self.others = others.map(|(_, other)| other.address.clone()).collect();
+        if own.is_none() && self.others.len() == 1 {
+            self.others.clear();
+        }
+    }
+
+    /// Returns the file or directory that the copy was read from.
+    #[must_use]
+    pub fn path(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Revokes links, and also the devices that came from them if `with_devices` is set.
+    pub fn revoke(&mut self, revocation: Revocation, with_devices: bool) {
+        if with_devices {
+            self.revoke_devices(revocation.downloads());
+        }
+        self.apply(Command::Revoke(revocation));
+    }
+
+    /// Revokes the devices that `rule` covers.
+    pub fn revoke_devices(&mut self, rule: DownloadRule) {
+        if !self.state.download_rules().has(&rule) {
+            self.apply(Command::EndDownloads(rule));
+        }
+    }
+
+    /// Requests that a certificate be revoked in the PKI.
+    pub fn revoke_in_pki(&mut self, certificate: &PkiDevice, cause: RevocationCause) {
+        self.apply(Command::Upgrade(StateVersion::REGISTRY));
+        self.state.request_pki_revocation(certificate, cause);
+    }
+
+    fn apply(&mut self, command: Command) {
+        let commands = vec![Command::Upgrade(StateVersion::ACCESS_CHANGES), command];
+        self.state.apply(&Entry { timestamp: self.log_time(), commands });
     }
 
     /// Returns the greatest timestamp of its log; zero if it has none.

@@ -100,6 +100,45 @@ impl OpenError {
         move |source| Self::Io { doing, path, source }
     }
 
+    /// Returns `true` if a file of the ledger no longer contains what was written to it.
+    #[must_use]
+    pub fn is_damage(&self) -> bool {
+        if let Self::Io { source, .. } = self {
+            return source.kind() == io::ErrorKind::InvalidData;
+        }
+        matches!(
+            self,
+            Self::Identity(IdentityError::Damaged(_))
+                | Self::Log { source: LogError::Damaged(_), .. }
+                | Self::SnapshotFile(SnapshotFileError::Damaged(_))
+                | Self::Snapshot {
+                    source: SnapshotError::Magic | SnapshotError::Damaged { .. },
+                    ..
+                }
+                | Self::CloneGuard(_)
+        )
+    }
+
+    /// Returns `true` if the ledger or one of its files is missing.
+    #[must_use]
+    pub fn is_incomplete(&self) -> bool {
+        if let Self::SnapshotFile(SnapshotFileError::Io { source, .. }) = self {
+            return source.kind() == io::ErrorKind::NotFound;
+        }
+        matches!(
+            self,
+            Self::Identity(IdentityError::Missing(_))
+                | Self::Log { source: LogError::Missing, .. }
+                | Self::SnapshotMissing(_)
+        )
+    }
+
+    /// Returns `true` if another process has the ledger open.
+    #[must_use]
+    pub const fn is_locked(&self) -> bool {
+        matches!(self, Self::Log { source: LogError::Locked, .. })
+    }
+
     pub(crate) fn log(dir: &Path) -> impl FnOnce(LogError) -> Self {
         let dir = dir.to_owned();
         move |source| Self::Log { dir, source }

@@ -138,13 +138,7 @@ impl Incarnations {
         current: u64,
         at_start: Acknowledged,
     ) -> io::Result<Self> {
-        let mut known = match disk.read(FILE, usize::MAX) {
-            Ok(bytes) => IncarnationFile::decode(&bytes).ok_or_else(|| {
-                io::Error::new(io::ErrorKind::InvalidData, "the file `runs` is damaged")
-            })?,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => IncarnationFile::default(),
-            Err(error) => return Err(error),
-        };
+        let mut known = IncarnationFile::read(&*disk)?;
         let left = |ended: &u64| known.left.get(ended).map_or(at_start, |left| at_start.min(*left));
         let left = known.own.iter().map(|ended| (*ended, left(ended))).collect();
         let is_ahead = mem::replace(&mut known.left, left) != known.left;
@@ -153,6 +147,12 @@ impl Incarnations {
         // Before the log changes: afterwards, no start could tell what it held.
         incarnations.persist()?;
         Ok(incarnations)
+    }
+
+    /// Fails if the file is damaged or has a newer format.
+    pub(crate) fn check_file(disk: &dyn Disk) -> Result<(), OpenError> {
+        Self::check_format(disk)?;
+        IncarnationFile::read(disk).map(drop).map_err(OpenError::io("read", &disk.path(FILE)))
     }
 
     /// Returns the current incarnation, and stores it first. A lone node never calls this.
@@ -332,6 +332,16 @@ impl Inner {
 }
 
 impl IncarnationFile {
+    fn read(disk: &dyn Disk) -> io::Result<Self> {
+        match disk.read(FILE, usize::MAX) {
+            Ok(bytes) => Self::decode(&bytes).ok_or_else(|| {
+                io::Error::new(io::ErrorKind::InvalidData, "the file `runs` is damaged")
+            }),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),
+            Err(error) => Err(error),
+        }
+    }
+
     fn judge(&self, node_id: NodeId, sent: PeerRecord, history: Option<&History>) -> Verdict {
         match (self.peers.get(&node_id), history) {
             (_, Some(history)) if history.is_old() => Verdict::OldCopy,

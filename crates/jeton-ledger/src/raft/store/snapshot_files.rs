@@ -225,6 +225,15 @@ impl SnapshotFiles {
         Ok(Some(newest))
     }
 
+    /// Returns the newest snapshot that is not damaged. Only a restore may fall back like this.
+    pub(crate) fn newest_readable(&self) -> Option<(SnapshotMeta, State)> {
+        let disk = self.0.disk.lock();
+        names(&**disk).ok()?.iter().rev().find_map(|name| {
+            let (meta, state) = read(disk.reader(name).ok()?, snapshot::read).ok()??;
+            Some((meta, state.ok()?))
+        })
+    }
+
     /// Returns the metadata of the newest snapshot, without waiting for the disk.
     pub(crate) fn newest_meta(&self) -> Option<SnapshotMeta> {
         self.0.newest_meta.lock().clone()

@@ -4,6 +4,7 @@ mod autopilot;
 mod churn;
 mod clocks;
 mod copies;
+mod damage;
 mod disks;
 mod divergence;
 mod faults;
