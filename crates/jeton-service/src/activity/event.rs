@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use jeton_core::profile::UseNumber;
 use jeton_core::token::{AdminRole, ProfileKind, TokenId, UnixSeconds, UserName};
 
+use super::access_event::AccessEvent;
 use super::reason::Reason;
 
 /// Something that happened.
@@ -18,13 +19,15 @@ pub struct Event {
     pub kind: EventKind,
     /// How many events were left out since the one before, because clients repeated themselves.
     pub left_out: u64,
+    /// The block or revocation that this event reports.
+    pub access: Option<Box<AccessEvent>>,
 }
 
 impl Event {
     /// Creates an event. [`Activity::record`](super::Activity::record) sets `left_out`.
     #[must_use]
     pub const fn new(at: UnixSeconds, client: Option<IpAddr>, kind: EventKind) -> Self {
-        Self { at, client, kind, left_out: 0 }
+        Self { at, client, kind, left_out: 0, access: None }
     }
 }
 

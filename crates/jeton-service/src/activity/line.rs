@@ -10,6 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use thiserror::Error;
 use utoipa::ToSchema;
 
+use super::access_event::AccessEvent;
 use super::event::{Event, EventKind, TokenSeen};
 use super::reason::Reason;
 
@@ -68,6 +69,10 @@ pub struct EventLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     did: Option<String>,
+    /// A block or a revocation in the form in which a restore repeats it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Object, required = false)]
+    access: Option<Box<AccessEvent>>,
     /// How many events were left out since the one before, because clients repeated themselves.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = u64, required = false)]
@@ -141,6 +146,7 @@ impl EventLine {
             operator: None,
             role: None,
             did: None,
+            access: event.access.clone(),
             left_out: (event.left_out > 0).then_some(event.left_out),
         };
         match &event.kind {
@@ -166,7 +172,7 @@ impl EventLine {
     }
 
     /// Returns the event that [`of`](Self::of) made it from; `None` if this version has none like it.
-    pub(super) fn into_event(self) -> Option<Event> {
+    pub fn into_event(self) -> Option<Event> {
         let Self { id, key_id, user, profile_type: kind, uses_left, .. } = self;
         let token = id.zip(key_id).zip(user.clone()).map(|((nonce, key_id), user)| {
             let id = TokenId { key_id, nonce };
@@ -201,7 +207,7 @@ impl EventLine {
             },
         };
         let left_out = self.left_out.unwrap_or_default();
-        Some(Event { at: self.at, client: self.client, kind, left_out })
+        Some(Event { at: self.at, client: self.client, kind, left_out, access: self.access })
     }
 }
 

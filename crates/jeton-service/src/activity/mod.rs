@@ -7,6 +7,7 @@
 //! events, and `reason` lists why a request got no profile. No event holds a token, a key or a
 //! profile. [`metrics`] counts the events for Prometheus.
 
+mod access_event;
 mod audit_file;
 mod audit_log;
 mod budget;
@@ -26,6 +27,7 @@ use parking_lot::Mutex;
 use audit_log::AuditLog;
 use budget::Budget;
 
+pub use access_event::AccessEvent;
 pub use audit_file::{AuditError, check_audit_log};
 pub use audit_log::AuditLoss;
 pub use event::{Event, EventKind, TokenSeen};

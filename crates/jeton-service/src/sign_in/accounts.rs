@@ -23,7 +23,7 @@ use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, RefusedSignIn, SignInRefusal};
 use super::session::{SessionText, UserSession};
 use super::settings::SignInSettings;
-use crate::activity::{Activity, Event, EventKind};
+use crate::activity::{AccessEvent, Activity, Event, EventKind};
 use crate::mint::Minter;
 use crate::net::rate_limit::RateLimiter;
 use crate::people::binding::former_address_removal;
@@ -314,9 +314,21 @@ impl Accounts {
 
     /// Records what a user has done.
     pub(super) fn record(&self, user: &UserName, client: IpAddr, did: String) {
+        self.record_with(user, client, did, None);
+    }
+
+    /// Records what a user has done, with the revocation that a restore has to repeat.
+    pub(super) fn record_with(
+        &self,
+        user: &UserName,
+        client: IpAddr,
+        did: String,
+        access: Option<AccessEvent>,
+    ) {
         tracing::info!(target: "jeton::audit", user = ?user.as_str(), did);
         let kind = EventKind::Account { user: user.clone(), did };
-        self.sources.activity.record(Event::new(self.now(), Some(client), kind));
+        let event = Event::new(self.now(), Some(client), kind);
+        self.sources.activity.record(Event { access: access.map(Box::new), ..event });
     }
 
     pub(super) fn state(&self) -> Result<State, SignInRefusal> {

@@ -12,6 +12,7 @@ use tokio::task::spawn_blocking;
 use super::accounts::Accounts;
 use super::refusal::SignInRefusal;
 use super::request::{AccountAnswer, AccountChange, AccountView, OwnDevice};
+use crate::activity::AccessEvent;
 use crate::mint::{Minted, Order, token_record};
 use crate::people::{Device, ViewOf, ViewScope};
 
@@ -71,7 +72,8 @@ impl Accounts {
                 };
                 let rule = DownloadRule::Download { token: id.token.nonce, number: id.number };
                 ledger.end_downloads(rule).await?;
-                self.record(user, client, format!("revoked the device {name}"));
+                let event = AccessEvent::RevokeDevice { id: id.token.nonce, number: id.number };
+                self.record_with(user, client, format!("revoked the device {name}"), Some(event));
                 Ok(AccountAnswer::Done)
             }
         }

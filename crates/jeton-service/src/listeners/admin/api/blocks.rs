@@ -13,6 +13,7 @@ use super::fields::Fields;
 use super::users::user_in_path;
 use super::ways_in::read_selection;
 use crate::access::DEFAULT_WAIT;
+use crate::activity::AccessEvent;
 use crate::api::users::{BlockInfo, BlockList, NewBlock};
 use crate::api::ways_in::UserSelection;
 use crate::listeners::admin::error::AdminError;
@@ -50,7 +51,7 @@ pub(super) async fn set(
     let was_blocked = state.access().blocked().contains(&user);
     let info = BlockInfo::unblocked(user.clone(), was_blocked);
     let what = format!("unblocked user {user}");
-    let operator = operator.about(&user);
+    let operator = operator.about(&user).changing(AccessEvent::Unblock { user: user.clone() });
     let unblock = |node: Changeable| async move {
         node.ledger.change_access(AccessChange::Unblock(user)).await
     };
@@ -88,7 +89,8 @@ async fn block_all(
     let mut blocks = Vec::new();
     for block in listener.service.access.prepare_blocks(users).await {
         let what = format!("blocked user {}", block.user());
-        let operator = operator.clone().about(block.user());
+        let event = AccessEvent::Block { user: block.user().clone() };
+        let operator = operator.clone().about(block.user()).changing(event);
         let record = |node: Changeable| async move { block.record(&*node.ledger).await };
         blocks.push(listener.change(operator, what, record).await?);
     }

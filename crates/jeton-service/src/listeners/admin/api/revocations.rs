@@ -14,6 +14,7 @@ use jeton_ledger::{DownloadRule, Ledger, LedgerError, Revocation, StateFilter, T
 use super::body::RequestBody;
 use super::error_responses::{ReadErrors, RevokeErrors};
 use super::fields::Fields;
+use crate::activity::AccessEvent;
 use crate::api::revocations::{
     EndedDownloads, NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey,
     RevokeToken, RevokeUser,
@@ -74,7 +75,7 @@ pub(super) async fn revoke(
         Some(user) => operator.about(&user),
         None => operator,
     };
-    let info = listener.change(operator, what, revoke).await?;
+    let info = listener.change(operator.changing(new.to_event()), what, revoke).await?;
     Ok(Json(listener.service.complete(RevocationInfo { unendable, since, ..info }, &new).await))
 }
 
@@ -197,6 +198,21 @@ impl NewRevocation {
             ledger.revoke(revocation).await?;
         }
         Ok(self.info(now))
+    }
+
+    fn to_event(&self) -> AccessEvent {
+        let devices = self.ends_downloads();
+        match self.clone() {
+            Self::Token(RevokeToken { token, .. }) => {
+                AccessEvent::RevokeLink { id: token, devices }
+            }
+            Self::Batch(RevokeBatch { batch, .. }) => AccessEvent::RevokeBatch { batch, devices },
+            Self::User(RevokeUser { user, .. }) => AccessEvent::RevokeUser { user, devices },
+            Self::Key(RevokeKey { key, .. }) => AccessEvent::RevokeKey { key_id: key, devices },
+            Self::Download(RevokeDownload { download }) => {
+                AccessEvent::RevokeDevice { id: download.token, number: download.number.get() }
+            }
+        }
     }
 
     fn info(&self, now: UnixSeconds) -> RevocationInfo {

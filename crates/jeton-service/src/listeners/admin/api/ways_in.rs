@@ -12,6 +12,7 @@ use super::body::RequestBody;
 use super::error_responses::AccessErrors;
 use super::fields::Fields;
 use crate::access::{self, DEFAULT_WAIT, Judged};
+use crate::activity::AccessEvent;
 use crate::api::revocations::NewRevocation;
 use crate::api::servers::WAIT_MAX_S;
 use crate::api::verdict::{VerdictList, VerdictQuery};
@@ -134,6 +135,7 @@ pub(super) async fn revoke_device(
     }
 
     let since = listener.service.coordinator.next_position();
+    let operator = operator.changing(AccessEvent::revoking(&revoked));
     let revoke =
         |node: Changeable| async move { access::revoke_device(&*node.ledger, revoked).await };
     let what = format!("revoked the device {}", device.name());

@@ -248,6 +248,7 @@ impl AdminListener {
     ) -> Operator {
         http_server::exempt_connection(request);
         Operator {
+            access: None,
             token,
             ledger: Arc::clone(&self.service.ledger),
             holder,

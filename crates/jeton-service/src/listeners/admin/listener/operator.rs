@@ -7,7 +7,7 @@ use std::sync::Arc;
 use jeton_core::token::{AdminRole, KeyId, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken};
 use jeton_ledger::Ledger;
 
-use crate::activity::{Activity, Event, EventKind};
+use crate::activity::{AccessEvent, Activity, Event, EventKind};
 use crate::redeem::KeyStore;
 
 /// An admitted operator. Only `AdminListener::enter` creates one, after it has checked the admin
@@ -23,6 +23,8 @@ pub struct Operator {
     pub(super) activity: Arc<Activity>,
     /// The user whom the operator's actions are about.
     pub(super) user: Option<UserName>,
+    /// The block or revocation that the operator is making.
+    pub(super) access: Option<Box<AccessEvent>>,
 }
 
 /// The holder of an admin token, or of a company account.
@@ -79,6 +81,11 @@ impl Operator {
         Self { user: Some(user.clone()), ..self }
     }
 
+    /// Returns the operator for an action that a restore has to repeat.
+    pub(in crate::listeners::admin) fn changing(self, access: AccessEvent) -> Self {
+        Self { access: Some(Box::new(access)), ..self }
+    }
+
     /// Records an action of the operator.
     pub(crate) fn did(&self, did: &str) {
         let Holder { name, role, .. } = &self.holder;
@@ -89,6 +96,6 @@ impl Operator {
         let did = did.to_owned();
         let kind = EventKind::Operation { operator, role, user: self.user.clone(), did };
         let event = Event::new(self.ledger.now(), Some(self.client), kind);
-        self.activity.record(event);
+        self.activity.record(Event { access: self.access.clone(), ..event });
     }
 }

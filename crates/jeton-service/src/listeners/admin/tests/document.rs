@@ -114,7 +114,9 @@ fn events_have_exactly_the_documented_fields() {
     let lines = events.map(|kind| {
         let client = Some("192.0.2.1".parse().unwrap());
         let event = Event::new(UnixSeconds::new(1_790_000_000), client, kind);
-        serde_json::to_value(EventLine::of(&Event { left_out: 1, ..event })).unwrap()
+        let user = "bob".parse().unwrap();
+        let access = Some(Box::new(crate::activity::AccessEvent::Block { user }));
+        serde_json::to_value(EventLine::of(&Event { left_out: 1, access, ..event })).unwrap()
     });
     let names = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
     let written: BTreeSet<_> = lines.iter().flat_map(names).collect();
