@@ -165,6 +165,7 @@ impl Node {
         }
         service.mint_with(minter);
         service.mail_with(mailer::open(&config, &public_url));
+        service.locate(&public_url, opening::daily_backups(&config));
         let runner = Runner {
             vpn_watch: VpnWatch::new(&config),
             ca_cert: Arc::new(Mutex::new(config.ca_cert().map(PathBuf::from))),

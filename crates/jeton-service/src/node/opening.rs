@@ -18,7 +18,7 @@ use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::KeyPurpose;
 use jeton_core::token::url::PublicUrl;
 use jeton_ledger::log::{LogError, SegmentLen};
-use jeton_ledger::raft::{IdentityError, OpenError, SnapshotFileError};
+use jeton_ledger::raft::{DailyBackups, IdentityError, OpenError, SnapshotFileError};
 use jeton_ledger::snapshot::SnapshotError;
 
 use super::audit_target;
@@ -151,6 +151,11 @@ pub(super) fn activity(config: &Config) -> Result<Activity, Failure> {
     Activity::with_audit_log(path).map_err(|error| audit_target::explain(path, &error))
 }
 
+/// Returns the place for daily backups. An ephemeral node keeps none.
+pub(super) fn daily_backups(config: &Config) -> Option<DailyBackups> {
+    (!config.cluster.is_ephemeral).then(|| DailyBackups::beside(&config.ledger.dir))
+}
+
 /// Binds a listener to `address`, the value of the setting `key`.
 pub fn bind(key: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
     listener::bind(address).map_err(|error| cannot_listen(key, address, &error))
@@ -206,9 +211,8 @@ const ACCESS: &str = "let the user that runs this command read and write the led
      everything in it";
 
 /// The hint for a ledger that has lost data for good.
-const DAMAGED: &str = "keep the directory for analysis: move it away. A member of a cluster then \
-     joins again. Only on a single machine, `jeton ledger restore` creates a ledger from a backup, and \
-     `jeton ledger new` an empty one. Both refuse all older links";
+const DAMAGED: &str = "run `jeton ledger restore`. It recovers the newest readable state, keeps the \
+     damaged files, and refuses all older links";
 
 /// The hint for a directory that lacks a part of the ledger.
 const INCOMPLETE: &str = "if a part of it is on a disk that is not mounted, mount that disk. If it was \
@@ -227,7 +231,25 @@ pub fn explain_ledger_of(config: &Config, error: &OpenError) -> Failure {
     if is_missing && config.cluster.listener.is_some() {
         return Failure::new(error, JOIN);
     }
+    let has_lost_data = error.is_damage() && !matches!(error, OpenError::CloneGuard(_));
+    if has_lost_data && config.cluster.listener.is_some() {
+        return Failure::new(error, rejoining_hint(config));
+    }
     explain_ledger(error)
+}
+
+/// Returns the hint for a member of a cluster whose ledger is damaged.
+pub fn rejoining_hint(config: &Config) -> String {
+    let join = if config.cluster.peers.is_empty() {
+        "run `jeton cluster invite` on another node and `jeton setup --join -` here"
+    } else {
+        "start jeton"
+    };
+    format!(
+        "join the cluster again: move {} away, then {join}. Only if no other node is left, run \
+         `jeton ledger restore --others-are-gone`",
+        config.ledger.dir.display()
+    )
 }
 
 /// Adds a hint to an error of opening the ledger. No hint gives up links if anything else helps.
@@ -242,6 +264,7 @@ pub fn explain_ledger(error: &OpenError) -> Failure {
              creates one from a backup, and `jeton ledger new` an empty one. Both refuse all older \
              links"
         }
+        OpenError::Io { .. } if error.is_damage() => DAMAGED,
         OpenError::Identity(IdentityError::Io { .. })
         | OpenError::SnapshotFile(SnapshotFileError::Io { .. })
         | OpenError::Snapshots(_)

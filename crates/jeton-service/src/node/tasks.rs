@@ -21,6 +21,7 @@
 //! | `watching_people` | counts devices, and records who was connected | any entry, a list of tunnels, the PKI's files | 1 min; up to 10 min with many devices |
 //! | `comparing` | compares the profiles with the VPN servers | their files, a reload, an expiry | 1 min; 10 s for their processes, or after an error |
 //! | `surveying` | finds the problems for the metrics and the health check | a change of access, a list of tunnels, `comparing` | 1 min; 5 s for the disks |
+//! | `backing_up` | updates the day's backup of the ledger | any entry, at most hourly | |
 //! | `counting` | counts the certificates that expire soon | its timer | 1 h |
 //! | `wiping` | wipes the keys of past downloads, and ended invitations | its timer, which is 1 s while it has any | 1 min |
 //! | `watching_certificate` | reloads the HTTPS certificate | its two files | 10 s |
@@ -86,6 +87,7 @@ impl Runner {
         let comparing = Box::pin(self.vpn_watch.keep(service));
         let surveying = Box::pin(service.keep_surveying());
         let counting = service.count_expiring_users();
+        let backing_up = with(service.backups.get(), async |to| service.keep_backing_up(to).await);
         let wiping = self.wipe_secrets();
         let watching_certificate = with(certificate.clone(), async |served| served.watch().await);
         let acme = self.acme.as_ref().filter(|_| !config.cluster.is_ephemeral);
@@ -122,6 +124,7 @@ impl Runner {
             comparing,
             surveying,
             counting,
+            backing_up,
             wiping,
             watching_certificate,
             ordering,

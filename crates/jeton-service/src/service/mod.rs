@@ -17,11 +17,13 @@
 //!   link_records          records links, and lets only one run renew a device
 //!   reloads               passes on the reload requests of local commands
 //! background work
+//!   backups               keeps daily backups of the ledger
 //!   invitations           notes expired invitations before their links are forgotten
 //!   node_comparison       compares keys and files with those of the other nodes
 //!   user_certificates     counts the certificates of users that expire soon
 //! ```
 
+mod backups;
 pub(crate) mod health;
 mod invitations;
 pub(crate) mod link_records;

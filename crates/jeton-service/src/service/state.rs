@@ -1,10 +1,12 @@
 //! The parts of the running service.
 
 use std::fmt::Debug;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyId, UnixSeconds};
+use jeton_ledger::raft::DailyBackups;
 use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
 
@@ -41,6 +43,9 @@ pub struct Service {
     pub minter: ArcSwapOption<Minter>,
     /// `None` if this node mails no links.
     pub mailer: ArcSwapOption<Mailer>,
+    pub(crate) public_url: OnceLock<PublicUrl>,
+    /// Not set on an ephemeral node.
+    pub(crate) backups: OnceLock<DailyBackups>,
     pub(crate) access: Access,
     /// How the profiles and the VPN servers of this machine disagree.
     pub findings: ArcSwap<Vec<VpnFinding>>,
@@ -128,6 +133,8 @@ impl Service {
             certificate,
             minter: ArcSwapOption::empty(),
             mailer: ArcSwapOption::empty(),
+            public_url: OnceLock::new(),
+            backups: OnceLock::new(),
             findings: ArcSwap::default(),
             reloads: ReloadRequests::default(),
             coordinator,
@@ -136,6 +143,14 @@ impl Service {
             surveys: Surveys::default(),
             comparisons: Comparisons::default(),
             link_records: Arc::default(),
+        }
+    }
+
+    /// Sets the public URL and the place for daily backups, which only a restart changes.
+    pub(crate) fn locate(&self, public_url: &PublicUrl, backups: Option<DailyBackups>) {
+        self.public_url.get_or_init(|| public_url.clone());
+        if let Some(backups) = backups {
+            self.backups.get_or_init(|| backups);
         }
     }
 

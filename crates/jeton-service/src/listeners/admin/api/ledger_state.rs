@@ -56,12 +56,7 @@ pub(super) async fn backup(
 ) -> Result<HttpResponse, AdminError> {
     listener.enter(&request, AdminRole::Admin)?;
     Fields::none(&request)?;
-    let own = listener.service.ledger.status().node_id;
-    let members = listener.service.cluster.members_known_here().members.into_iter();
-    let others = members
-        .filter(|member| member.node_id != own && !member.traits.is_ephemeral)
-        .map(|member| member.address);
-    let others = others.collect::<Vec<_>>();
+    let others = listener.service.other_persistent_members();
     let state = listener.service.ledger.copy().state;
     let bytes = web::block(move || encode_backup(&state, &others)).await?;
     Ok(HttpResponse::Ok().content_type("application/octet-stream").body(bytes))

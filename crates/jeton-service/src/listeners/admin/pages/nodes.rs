@@ -3,12 +3,14 @@
 //! members.
 
 use actix_web::http::StatusCode;
-use actix_web::web::Data;
+use actix_web::web::{self, Data};
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::text::counted;
-use jeton_core::token::KeyId;
+use jeton_core::token::url::PublicUrl;
+use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::MemberRole;
+use jeton_ledger::raft::DailyBackups;
 
 use super::error::{PageError, sentence};
 use super::frame::Frame;
@@ -38,6 +40,24 @@ struct NodesPage {
     is_leader: bool,
     mints_with: Option<KeyId>,
     minting: Minting,
+    public_url: Option<PublicUrl>,
+    backups: Option<LastBackups>,
+}
+
+struct LastBackups {
+    archive: Option<Moment>,
+    daily: Option<Moment>,
+}
+
+impl LastBackups {
+    async fn read(backups: Option<DailyBackups>, now: UnixSeconds) -> Option<Self> {
+        let backups = backups?;
+        let times = web::block(move || Self {
+            archive: backups.last_archive().map(|at| Moment::event(at, now)),
+            daily: backups.list().first().map(|last| Moment::event(last.written_at, now)),
+        });
+        times.await.ok()
+    }
 }
 
 pub(super) async fn show(
@@ -59,6 +79,8 @@ pub(super) async fn show(
         node,
         mints_with: listener.service.mints_with(),
         minting: Minting::new(&listener),
+        public_url: listener.service.public_url.get().cloned(),
+        backups: LastBackups::read(listener.service.backups.get().cloned(), frame.now).await,
         frame,
     };
     Ok(html(StatusCode::OK, &page)?)
