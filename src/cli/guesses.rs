@@ -58,7 +58,6 @@ const GUESSES: &[(&str, &[&str], &str)] = &[
     ("", &["install"], "`jeton setup` sets jeton up"),
     ("", &["uninstall"], "`jeton setup --undo` takes jeton out of the VPN server"),
     ("", &["renew"], "`jeton device renew` sends links for the profiles that expire soon"),
-    ("", &["backup", "restore"], "see `jeton ledger backup` and `jeton ledger restore`"),
     ("", &["version"], "`jeton --version` prints the version"),
 ];
 

@@ -26,7 +26,7 @@ const COMMON: &[CommandGroup] = &[
     ("Manage users and devices", &["user", "device"]),
     ("Open the admin pages", &["admin-link"]),
     ("Find problems", &["status", "doctor"]),
-    ("Maintain keys and backups", &["key", "ca", "ledger"]),
+    ("Maintain keys and backups", &["backup", "restore", "key", "ca", "ledger"]),
     ("Run on several machines", &["cluster"]),
     ("Download your own profile", &["fetch"]),
 ];

@@ -87,7 +87,7 @@ pub(crate) fn become_owner_above(ledger: &Path) -> Result<(), Failure> {
 }
 
 #[cfg(target_os = "linux")]
-fn switch_user(owner: &Metadata) -> Result<(), Errno> {
+pub(super) fn switch_user(owner: &Metadata) -> Result<(), Errno> {
     use rustix::thread::{Gid, Uid, set_thread_gid, set_thread_groups, set_thread_uid};
     set_thread_groups(&[])?;
     set_thread_gid(Gid::from_raw(owner.gid()))?;
@@ -95,7 +95,7 @@ fn switch_user(owner: &Metadata) -> Result<(), Errno> {
 }
 
 #[cfg(not(target_os = "linux"))]
-fn switch_user(_owner: &Metadata) -> Result<(), Errno> {
+pub(super) fn switch_user(_owner: &Metadata) -> Result<(), Errno> {
     Err(Errno::NOSYS)
 }
 

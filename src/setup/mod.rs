@@ -5,12 +5,16 @@
 //! VPN server, [`authority`] creates the authority for downloads, and [`ledger`] and [`restore`]
 //! create a ledger. [`check`] finds the faults of a configuration, and [`grant`] lets the node read
 //! what it names. [`doctor`] proves that a link gives a profile that connects. [`guided`] does all
-//! that a first node needs, and [`automatic`] joins a node without any command.
+//! that a first node needs, and [`automatic`] joins a node without any command. [`backup`] saves and
+//! restores a whole machine, and [`damaged_ledger`] replaces a ledger that does not open.
 
+mod audit_replay;
 pub(crate) mod authority;
 pub(crate) mod automatic;
+pub(crate) mod backup;
 mod certificate;
 pub(crate) mod check;
+pub(crate) mod damaged_ledger;
 pub(crate) mod demo;
 pub(crate) mod doctor;
 pub(crate) mod grant;
@@ -23,8 +27,10 @@ pub(crate) mod local_pki;
 pub(crate) mod new_node;
 pub(crate) mod openvpn_server;
 pub(crate) mod restore;
+mod server_files;
 pub(crate) mod sign_in;
 pub(crate) mod staging;
 pub(crate) mod takeover;
 #[cfg(test)]
 mod tests;
+mod unprivileged;

@@ -3,6 +3,7 @@
 //! group in `cli/help.rs`.
 
 mod admin_link;
+mod backup;
 mod ca;
 mod cluster;
 mod completions;
@@ -24,6 +25,7 @@ mod list;
 mod mail;
 mod man;
 mod mint;
+mod restore;
 mod revoke;
 pub(crate) mod sacli;
 mod serve;
@@ -60,6 +62,8 @@ pub(crate) enum CliCommand {
     AdminLink(admin_link::AdminLinkArgs),
     Key(key::KeyArgs),
     Ca(ca::CaArgs),
+    Backup(backup::MachineBackupArgs),
+    Restore(restore::MachineRestoreArgs),
     Ledger(ledger::LedgerArgs),
     Cluster(cluster::ClusterArgs),
     Config(config::ConfigArgs),
@@ -100,6 +104,8 @@ impl CliCommand {
             Self::AdminLink(args) => admin_link::run(args, global),
             Self::Key(args) => key::run(args, global),
             Self::Ca(args) => ca::run(args, global),
+            Self::Backup(args) => backup::run(&args, global),
+            Self::Restore(args) => restore::run(&args),
             Self::Ledger(args) => ledger::run(args, global),
             Self::Cluster(args) => cluster::run(args, global),
             Self::Config(args) => config::run(args, global),

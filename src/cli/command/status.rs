@@ -12,7 +12,9 @@ use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::{output, table};
+use crate::client::ClientError;
 use crate::setup::check::service;
+use crate::setup::damaged_ledger;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -39,7 +41,12 @@ pub(crate) struct OverviewArgs {
 
 pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
     let config = args.node.config(global)?;
-    let mut overview: Overview = args.node.open(global)?.get("overview")?;
+    let mut overview: Overview = match args.node.open(global)?.get("overview") {
+        Err(error @ ClientError::Unreachable { .. }) if args.node.is_local() => {
+            return Err(damaged_ledger::diagnose(config).unwrap_or_else(|| error.into()));
+        }
+        answer => answer?,
+    };
     if args.node.is_local() {
         service::add_file_problems(config, &mut overview.problems, &SystemClock);
     }

@@ -4,9 +4,11 @@
 //! each step. `links` reaches the service, and `supply` gets profiles. `connecting` judges their
 //! handshakes with the servers, and `revocation` shows that a revoked device is refused.
 //! `real_names` helps where a server refuses the reserved name. `provider` asks the sign-in provider.
+//! `host` checks forwarding and scripts.
 
 mod check;
 mod connecting;
+mod host;
 mod links;
 mod provider;
 mod real_names;
@@ -100,6 +102,8 @@ fn examine(config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCh
 
     let readiness = links::node(config);
     let is_ready = !readiness.is_fault();
+    let damage = if is_ready { None } else { super::damaged_ledger::diagnose(config) };
+    checks.extend(damage.map(|failure| DoctorCheck::from_failure(Fault, "ledger", &failure)));
     checks.push(readiness);
     checks.extend(links::certificate(config, SystemClock.now()));
     let mut client = None;
@@ -225,6 +229,7 @@ fn configuration(config: &Config) -> Vec<DoctorCheck> {
     let inspections = inspections(config);
     checks.extend(found.iter().map(|finding| finding.to_problem().into()));
     checks.extend(unknown_servers(config));
+    checks.extend(inspections.iter().flat_map(|inspection| host::check(&inspection.server)));
     if found.is_empty() && !inspections.is_empty() {
         let names: Vec<_> = inspections.iter().map(|inspection| inspection.server.name()).collect();
         let detail = format!("profiles fit {}", names.join(" and "));

@@ -12,7 +12,7 @@ mod closing;
 mod copying;
 mod needs;
 mod plan;
-mod reach;
+pub(super) mod reach;
 mod removal;
 mod secrets;
 #[cfg(test)]
@@ -35,8 +35,8 @@ use jeton_service::wake::{FileEvents, POLL, RECHECK};
 
 use self::closing::ClosingSearch;
 use self::copying::CopyStore;
-pub(crate) use self::needs::readable_secrets;
 use self::needs::{Need, NeededBy};
+pub(crate) use self::needs::{named_files, readable_secrets};
 use self::plan::GrantPlan;
 pub(crate) use self::removal::take_back;
 use self::secrets::ServerSecrets;

@@ -138,6 +138,11 @@ impl Needs {
     }
 }
 
+/// Returns the files and directories that the settings name for the service to read.
+pub(crate) fn named_files(config: &Config) -> BTreeSet<PathBuf> {
+    Needs::from_settings(config).known
+}
+
 /// Returns the files with secrets that the service may read. A directory stands for the keys of the
 /// users in it. The files need not exist yet.
 pub(crate) fn readable_secrets(config: &Config) -> Vec<PathBuf> {

@@ -20,7 +20,7 @@ use zeroize::Zeroizing;
 
 /// Why root changes no permission at a path.
 #[derive(Debug, Error)]
-pub(super) enum Unreachable {
+pub(in crate::setup) enum Unreachable {
     #[error("other users can write to {}: chmod go-w {}", .0.display(), shell::path(.0))]
     Writable(PathBuf),
     #[error(
@@ -42,9 +42,9 @@ pub(super) enum Unreachable {
 }
 
 /// A file or directory that is held open.
-pub(super) struct OpenEntry {
+pub(in crate::setup) struct OpenEntry {
     file: File,
-    pub(super) data: Metadata,
+    pub(in crate::setup) data: Metadata,
 }
 
 impl OpenEntry {
@@ -58,7 +58,7 @@ impl OpenEntry {
     }
 
     /// Returns a path that leads to this entry, whatever is renamed meanwhile.
-    pub(super) fn path(&self) -> PathBuf {
+    pub(in crate::setup) fn path(&self) -> PathBuf {
         format!("/proc/self/fd/{}", self.file.as_raw_fd()).into()
     }
 
@@ -68,14 +68,14 @@ impl OpenEntry {
     }
 
     /// Reads a regular file of at most `len_max` bytes.
-    pub(super) fn read(&self, len_max: usize) -> io::Result<Zeroizing<Vec<u8>>> {
+    pub(in crate::setup) fn read(&self, len_max: usize) -> io::Result<Zeroizing<Vec<u8>>> {
         if !self.data.is_file() {
             return Err(io::Error::other("it is not a regular file"));
         }
         input::bytes(&self.path(), len_max)
     }
 
-    pub(super) fn acl(&self) -> Acl {
+    pub(in crate::setup) fn acl(&self) -> Acl {
         Acl::read(&self.path(), &self.data)
     }
 }
@@ -90,7 +90,10 @@ fn parts(path: &Path) -> impl Iterator<Item = OsString> {
 /// The path must then end at a file of that user, who could give the access anyway, or at one that
 /// root has put there, as easy-rsa does: with one name, and behind no link of that user. The user
 /// `service` gets no file of root in this way.
-pub(super) fn reach(path: &Path, service: u32) -> Result<(Vec<OpenEntry>, OpenEntry), Unreachable> {
+pub(in crate::setup) fn reach(
+    path: &Path,
+    service: u32,
+) -> Result<(Vec<OpenEntry>, OpenEntry), Unreachable> {
     reach_as(|user| user == 0 || user == geteuid().as_raw(), path, service)
 }
 

@@ -55,7 +55,7 @@ mod secrets_step;
 mod server_file;
 mod server_plan;
 mod server_program;
-mod systemd;
+pub(super) mod systemd;
 mod task_limit;
 #[cfg(test)]
 mod tests;

@@ -13,14 +13,14 @@ use super::restart::Outage;
 use super::sandbox::UnitSandbox;
 
 /// The services to enable. `jeton` starts and stops `jeton-grant`.
-pub(super) const SERVICES: [&str; 2] = ["jeton", "jeton-enforce"];
+pub(crate) const SERVICES: [&str; 2] = ["jeton", "jeton-enforce"];
 
 /// How long a VPN server may take to start, and how often to look.
 const STARTING: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(100);
 
 /// Returns `true` if systemd has booted this machine. Source: sd_booted(3).
-pub(super) fn is_running() -> bool {
+pub(crate) fn is_running() -> bool {
     Path::new("/run/systemd/system").is_dir()
 }
 
@@ -33,7 +33,7 @@ pub(super) fn is_active(unit: &str) -> bool {
     property(unit, "ActiveState") == "active"
 }
 
-pub(super) fn is_enabled(unit: &str) -> bool {
+pub(crate) fn is_enabled(unit: &str) -> bool {
     property(unit, "UnitFileState") == "enabled"
 }
 
@@ -42,7 +42,7 @@ pub(super) fn sandbox(unit: &str) -> UnitSandbox {
 }
 
 /// Runs `systemctl` with these `words` on `units`.
-pub(super) fn run(words: &[&str], units: &[&str]) -> Result<(), Failure> {
+pub(crate) fn run(words: &[&str], units: &[&str]) -> Result<(), Failure> {
     let arguments = [words, &["--"], units].concat();
     output("systemctl", &arguments).map(drop).ok_or_else(|| {
         let logs: Vec<_> = units.iter().map(|unit| format!("--unit {unit}")).collect();
@@ -54,7 +54,7 @@ pub(super) fn run(words: &[&str], units: &[&str]) -> Result<(), Failure> {
 }
 
 /// Returns the unit of OpenVPN's packages that starts `server`, if there is one.
-pub(super) fn unit_for(server: &VpnServer) -> Option<String> {
+pub(crate) fn unit_for(server: &VpnServer) -> Option<String> {
     if !is_running() {
         return None;
     }
@@ -73,7 +73,7 @@ pub(super) fn unit_for(server: &VpnServer) -> Option<String> {
 
 /// What has become of a VPN server that was restarted.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum ServerStart {
+pub(crate) enum ServerStart {
     Serving,
     /// It runs, and has not said that it accepts clients. It may wait for a passphrase, or cannot
     /// reach systemd from its `chroot`.
@@ -93,7 +93,7 @@ impl ServerStart {
 }
 
 /// Restarts a VPN server, and waits until it accepts clients.
-pub(super) fn restart_server(unit: &str) -> ServerStart {
+pub(crate) fn restart_server(unit: &str) -> ServerStart {
     // A unit that has failed too often in a row would not be started.
     let _ = run(&["reset-failed"], &[unit]);
     if run(&["restart"], &[unit]).is_err() {
@@ -122,6 +122,6 @@ pub(super) fn outage(server: &VpnServer) -> Outage {
 }
 
 /// Returns the hint for a VPN server that does not start.
-pub(super) fn see_log(unit: &str) -> String {
+pub(crate) fn see_log(unit: &str) -> String {
     format!("`journalctl --unit {unit}` says why")
 }

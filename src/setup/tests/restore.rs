@@ -3,13 +3,13 @@
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::raft::LedgerCopy;
-use jeton_ledger::{DownloadSerial, RevokedDates};
+use jeton_ledger::{AccessChange, DownloadSerial, RevokedDates};
 use jeton_service::node::config::Config;
 
 use super::{DAY_S, EASY_RSA, ISSUE, Machine, NOW, OPENVPN, assert_has};
-use crate::setup::ledger;
-use crate::setup::restore::{check_alone, restore_at};
+use crate::setup::restore::{check_alone, prepare, restore_at, restore_in_place};
 use crate::setup::takeover::{Takeover, take_over};
+use crate::setup::{damaged_ledger, ledger};
 
 const SERVER: &str = "server 10.8.0.0 255.255.255.0\ncrl-verify crl.pem\n";
 const GATE: &str = "script-security 2\ntls-crypt-v2-verify \"/bin/true gate --rules gate.rules\"\n";
@@ -137,4 +137,51 @@ fn restores_a_shared_ledger_only_if_the_other_nodes_are_gone() {
     assert_has(check_alone(&others, false).unwrap_err().reason(), "node2:7443");
     check_alone(&others, true).unwrap();
     check_alone(&[], false).unwrap();
+}
+
+#[test]
+fn the_audit_log_only_takes_access_away() {
+    let (machine, end) = with_copy();
+    let mut copy = LedgerCopy::read(&machine.path("copy")).unwrap();
+    copy.change_access([AccessChange::Block { user: "before".parse().unwrap(), at: end }]);
+    let lines = [
+        (end.minus(1), r#""block","user":"old""#),
+        (end, r#""unblock","user":"before""#),
+        (end, r#""block","user":"returned""#),
+        (end, r#""unblock","user":"returned""#),
+        (end, r#""block","user":"torn"#),
+        (end, r#""block","user":"mira""#),
+        (end, r#""revoke-key","key_id":"09090909","devices":false"#),
+        (end.plus(DAY_S), r#""revoke-user","user":"tom","devices":true"#),
+    ]
+    .map(|(at, action)| {
+        format!(r#"{{"at":"{at}","event":"account","user":"a","did":"","access":{{"action":{action}}}}}"#)
+    });
+    machine.write("node/audit.jsonl.1", &lines[..3].join("\n"));
+    machine.write("node/audit.jsonl", &lines[3..].join("\n"));
+
+    let config = machine.config("[log]\naudit = 'audit.jsonl'");
+    let restored = prepare(&config, copy, false, end).unwrap();
+    let state = restored.copy.state();
+    let blocked: Vec<_> = state.access().blocked().iter().map(ToString::to_string).collect();
+    assert_eq!(blocked, ["before", "mira"]);
+    assert_eq!(state.revoked_keys().count(), 1);
+    for user in ["returned", "tom"] {
+        assert_has(&state.download_rules().to_string(), &format!("user {} {user}", end.get()));
+    }
+}
+
+#[test]
+fn a_damaged_member_is_told_to_join_again() {
+    let (machine, _) = with_copy();
+    machine.write("copy/runs", "damaged");
+    let config = machine.config("[ledger]\ndir = '@/copy'\n[cluster]\nlisten = '127.0.0.1:7443'");
+    assert_has(damaged_ledger::diagnose(&config).unwrap().hint(), "setup --join");
+    assert_has(restore_in_place(&config, false, false).err().unwrap().hint(), "setup --join");
+
+    // An interrupted run has moved the directory away.
+    std::fs::rename(machine.path("copy"), machine.path("copy.replacing")).unwrap();
+    let kept = restore_in_place(&config, true, false).unwrap().kept.unwrap();
+    assert_eq!(std::fs::read(kept.join("runs")).unwrap(), b"damaged");
+    assert_has(restore_in_place(&config, true, false).err().unwrap().reason(), "working ledger");
 }

@@ -233,6 +233,7 @@ class SingleNode(Case):
         world.serve()
         self.stop(self.world)
         self.ledger.rename(aside)
+        shutil.rmtree(world.dir / "ledger.backups", ignore_errors=True)
 
         def assert_not_restored(name, break_it, repair):
             with self.subTest(name):

@@ -3,6 +3,7 @@
 import itertools
 import re
 import shutil
+from pathlib import Path
 
 import vpn
 from fixtures import Case
@@ -64,6 +65,8 @@ class InstalledServer(Case):
         outside = self.enterContext(open("/proc/thread-self/ns/net"))
         self.addCleanup(enter_network, outside)
         enter_network(self.enterContext(open(f"/proc/{self.machine.pid}/ns/net")))
+        # The install scripts do this, but /proc/sys is read-only inside the machine.
+        Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
         self.machine.file("/etc/hosts").write_text(f"127.0.0.1 localhost\n{ADDRESS} {NAME}\n")
         # By default a bridge takes the lowest address of its ports, so a new device could change it.
         self.must("ip link add lan address 02:00:00:00:00:01 up type bridge")

@@ -1,6 +1,7 @@
 """What a command reports as done survives a power failure: every file that it wrote and
 every name that it created is synced before it ends."""
 
+import shutil
 import tempfile
 from pathlib import Path
 
@@ -19,6 +20,7 @@ SERVERS = {"crl follow", "demo", "gate follow", "serve"}
 
 # The commands that write files. What any other command writes is checked, too.
 WRITERS = {
+    "backup",
     "ca install",
     "ca new",
     "ca renew",
@@ -34,6 +36,7 @@ WRITERS = {
     "ledger restore",
     "man",
     "mint",
+    "restore",
     "setup",
 }
 
@@ -64,8 +67,12 @@ class Durability(Case):
         answer = at / "answer.crt"
         answer.write_text(world.must("ca", "sign", at / "answered/ca.csr", *parent))
         other, url = copy_directory(at / "server", at / "other"), f"https://localhost:{free_port()}"
+        must([JETON, "init", "--dir", at / "lost", "--public-url", url])
+        must([JETON, "backup", "--config", at / "lost/jeton.toml", at / "lost.tar.gz"])
+        shutil.rmtree(at / "lost")
         return {
             "admin-link": [],
+            "backup": [at / "machine.tar.gz"],
             "ca install": [answer, "--dir", at / "answered"],
             "ca new": ["--dir", at / "root"],
             "ca renew": ["--dir", at / "root", "--days", "4000"],
@@ -111,6 +118,7 @@ class Durability(Case):
             "mail test": ["nobody@example.com"],
             "man": ["--dir", at / "man"],
             "mint": ["--user", "alice", "--sheet", at / "sheet.html"],
+            "restore": [at / "lost.tar.gz", "--yes"],
             "revoke": [token],
             "sacli": ["--user", "alice", "AddProfileToken"],
             "setup": ["--yes", "--dir", at / "set-up", "--openvpn", other, "--public-url", url],
@@ -138,6 +146,7 @@ class Durability(Case):
         every = {name.replace(" ", "-") for name in SERVERS | set(commands)}
         self.assertEqual(every, pages(self.at / "pages"), "the table lacks a command")
         ledgers = {"ledger moved": "copy", "ledger new": "new", "ledger restore": "restored"}
+        ledgers["restore"] = "lost/ledger"
         writers = set()
         for name, arguments in commands.items():
             ledger = self.at / ledgers[name] if name in ledgers else world.dir / "ledger"

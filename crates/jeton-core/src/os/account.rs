@@ -28,6 +28,11 @@ fn id_of(file: &str, name: &str) -> Option<u32> {
     number(rows(file).iter().find(|row| row.first().is_some_and(|first| first == name))?, 2)
 }
 
+/// Returns the names and ids in `/etc/passwd` or `/etc/group`.
+pub fn names_and_ids(file: &str) -> Vec<(String, u32)> {
+    rows(file).iter().filter_map(|row| Some((row.first()?.clone(), number(row, 2)?))).collect()
+}
+
 impl Account {
     /// Returns a process of root that has changed to `user` and, if there is one, to `group`.
     /// Returns `None` if a name is not in the files, as with a directory service.

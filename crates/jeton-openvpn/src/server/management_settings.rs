@@ -61,6 +61,11 @@ impl ManagementSettings {
         Ok(Self { sockets: servers.iter().cloned().zip(sockets).collect(), password_file })
     }
 
+    /// Returns the file with the password of these sockets.
+    pub fn password_file(&self) -> Option<&std::path::Path> {
+        self.password_file.as_deref()
+    }
+
     /// Returns `server` with the socket that the settings name for it.
     pub fn apply_to(&self, mut server: VpnServer) -> VpnServer {
         let is_own =

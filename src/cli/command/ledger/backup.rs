@@ -20,8 +20,8 @@ Examples:
   jeton ledger restore /backup/jeton-2026-12-21.ledger
                                              # after the ledger was lost
 
-Back up the keys, jeton.toml and the profiles, too: the file is only the ledger. It
-contains user names, but no link, key or profile.";
+The file is only the ledger. It contains user names, but no link, key or profile. To save
+the keys, the settings and the VPN servers too, use `jeton backup`.";
 
 /// Save the ledger in a file while the service runs
 ///

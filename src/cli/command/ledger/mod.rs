@@ -11,6 +11,7 @@ mod trust_clock;
 use clap::{Args, Subcommand};
 use jeton_core::failure::Failure;
 
+pub(super) use self::restore::report_restored;
 use crate::cli::global::Global;
 
 /// Back up, restore and repair jeton's data

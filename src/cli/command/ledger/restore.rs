@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
+use jeton_core::text::plain_text::{error_chain, one_line};
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::raft::LedgerCopy;
@@ -16,12 +17,14 @@ use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::setup::automatic::check_no_other_ledger;
-use crate::setup::restore::{Restored, restore};
+use crate::setup::backup::services;
+use crate::setup::restore::{Restored, restore, restore_in_place};
 use crate::setup::takeover::Takeover;
 
 const EXAMPLES: &str = "\
 Examples:
-  mv ledger ledger.old                             # an existing ledger is never replaced
+  jeton ledger restore                             # repair a damaged ledger
+  mv ledger ledger.old                             # a working ledger is never replaced
   jeton ledger restore ledger.old                  # create the ledger that jeton.toml names
   jeton ledger restore ledger.old --others-are-gone   # the same, for a member of a cluster
   jeton ledger restore /backup/jeton-2026-12-21.ledger --config /etc/jeton/jeton.toml
@@ -32,14 +35,17 @@ use it for a remaining one: stop all nodes, and take the directory with the newe
 restored node is a single node. The others join it again with new directories: `jeton
 cluster invite`, `jeton setup --join`.";
 
-/// Restore the ledger from a backup or an older copy
+/// Repair a damaged ledger, or restore the ledger from a backup
+///
+/// Without COPY, this takes the newest state that it can read from the ledger and its daily backups.
+/// It keeps the damaged directory under another name, and starts the package's service again.
 ///
 /// The copy is missing all later uses, so the restored ledger refuses every link that was
 /// minted before its start time, which is one minute from now. Mint new links after that, and new
 /// admin tokens. Revocations, blocks, permissions and notes are restored as they were in the copy;
 /// the members of a cluster are not. Devices that were revoked later stay revoked if the CRL or the
-/// gate's rules on this machine list them. The copy is only read. An existing ledger is never
-/// changed.
+/// gate's rules on this machine list them, and later blocks and revocations are repeated from the
+/// audit log. The copy is only read. A working ledger is never changed.
 ///
 /// If jeton recently ran with a clock that was ahead, replace the profile keys: links from that
 /// time have dates after the start time, and could be used again.
@@ -51,7 +57,7 @@ cluster invite`, `jeton setup --join`.";
 pub(super) struct RestoreArgs {
     /// File of `jeton ledger backup`, - for stdin, or directory of a copy that is not in use
     #[arg(value_name = "COPY", value_hint = ValueHint::AnyPath)]
-    dir: PathBuf,
+    dir: Option<PathBuf>,
 
     /// Confirm that the other nodes are stopped and will never serve the old ledger again
     #[arg(long)]
@@ -70,32 +76,76 @@ pub(super) struct RestoreArgs {
 pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
     check_no_other_ledger(global.config.as_deref(), args.others_are_gone)?;
     let config = global.load()?;
-    let Restored { copy, born_at, is_set_back, holds_bindings, takeover } =
-        restore(&config, &args.dir, args.others_are_gone, args.trust_clock)?;
-    let dir = config.ledger.dir;
-    output::show_change(
-        args.format,
-        dir.display(),
-        &for_programs(&dir, &copy, born_at, &takeover),
-    )?;
-    output::remark(&summary(&copy, born_at));
-    if takeover.applies {
-        output::remark(&downloads(&copy, &takeover));
+    let restored = match &args.dir {
+        Some(copy) => restore(&config, copy, args.others_are_gone, args.trust_clock)?,
+        None => restore_in_place(&config, args.others_are_gone, args.trust_clock)?,
+    };
+    let Restored { copy, born_at, takeover, .. } = &restored;
+    let dir = &config.ledger.dir;
+    output::show_change(args.format, dir.display(), &for_programs(dir, copy, *born_at, takeover))?;
+    report_restored(&restored);
+    let is_started = args.dir.is_none() && !restored.is_set_back && services::restart(&config)?;
+    output::remark(if is_started { "The service runs again." } else { "Now start the service." });
+    Ok(())
+}
+
+/// Says what a restore has recovered, what may be lost, and what to do about it.
+pub(crate) fn report_restored(restored: &Restored) {
+    let Restored { copy, born_at, is_set_back, holds_bindings, takeover, .. } = restored;
+    if let Some(damage) = &restored.damage {
+        output::warn(error_chain(damage));
+        output::remark(&one_line(&format!("Recovered from {}.", copy.path().display())));
     }
-    if holds_bindings {
+    if let Some(kept) = &restored.kept {
+        output::remark(&format!("The old directory is now {}.", kept.display()));
+    }
+    output::remark(&summary(copy, *born_at));
+    report_audit_and_keys(restored);
+    if !copy.others().is_empty() {
+        output::remark(
+            "This is now a single node. The other nodes must join again with new directories.",
+        );
+    }
+    if takeover.applies {
+        output::remark(&downloads(copy, takeover));
+    }
+    if *holds_bindings {
         output::remark("Also repeat each later `jeton user set --unbind` and `--adopt`.");
         output::report(&binding::hold_warning());
     }
     for (machine, credential) in copy.state().credentials() {
         output::remark(&restored_credential(machine.as_str(), credential.added_at).to_remark());
     }
-    if is_set_back {
+    if *is_set_back {
         output::remark(
             "All profile keys are revoked, because they may have signed links with dates in the \
              future. Run `jeton key new` before you start the service.",
         );
     }
-    Ok(())
+}
+
+fn report_audit_and_keys(Restored { audit, trusted_keys, .. }: &Restored) {
+    audit.errors.iter().for_each(output::warn);
+    if audit.revocations > 0 {
+        output::remark(&format!(
+            "Blocks and revocations repeated from the audit log: {}.",
+            audit.revocations
+        ));
+    }
+    if !audit.blocked.is_empty() {
+        let users: Vec<_> = audit.blocked.iter().map(|user| user.as_str()).collect();
+        output::remark(&one_line(&format!("Blocked again: {}.", users.join(", "))));
+    }
+    if !trusted_keys.is_empty() {
+        let keys: Vec<_> = trusted_keys
+            .iter()
+            .map(|(id, purpose)| format!("{id} ({})", purpose.as_str()))
+            .collect();
+        output::remark(&format!(
+            "Trusted keys: {}. If one was stolen, run `jeton revoke --key ID`.",
+            keys.join(", ")
+        ));
+    }
 }
 
 fn for_programs(dir: &Path, copy: &LedgerCopy, born_at: UnixSeconds, takeover: &Takeover) -> Value {
@@ -176,8 +226,8 @@ fn summary(copy: &LedgerCopy, born_at: UnixSeconds) -> String {
         || "The copy has no entries.".to_owned(),
         |at| {
             format!(
-                "The copy ends at {at}. Repeat all later revocations, blocks and autologin changes. \
-                 Also repeat later changes to last days of access."
+                "The copy ends at {at}. Later devices, revocations, blocks, autologin changes and \
+                 last days of access may be lost, so check them and repeat what is missing."
             )
         },
     );
@@ -187,8 +237,6 @@ fn summary(copy: &LedgerCopy, born_at: UnixSeconds) -> String {
          monitoring.\n\
          Revocations restored: {revocations}. Users who may have autologin: {users}.\n\
          {end}\n\
-         Check this machine's clock, and wait until {born_at} before you mint.\n\
-         Now start the service. If it was part of a cluster, it is now a single node, and the \
-         other nodes must join again with new directories."
+         Check this machine's clock, and wait until {born_at} before you mint."
     )
 }

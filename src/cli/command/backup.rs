@@ -1,0 +1,65 @@
+//! `jeton backup`: saves jeton and the VPN servers in one archive.
+
+use std::io::{self, IsTerminal as _};
+use std::path::PathBuf;
+
+use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::text::counted;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+
+use crate::cli::global::Global;
+use crate::cli::terminal::output;
+use crate::setup::backup::{MachineBackup, destination};
+
+const EXAMPLES: &str = "\
+Examples:
+  jeton backup vpn.tar.gz
+  jeton backup /var/backups                  # picks a new dated name, and prints it
+  ssh root@vpn jeton backup - > vpn.tar.gz   # from another machine
+
+Exit codes: 0 the backup is complete; 1 there is no backup, or files are missing from it.";
+
+/// Save jeton and the VPN servers in one file
+///
+/// The file is a .tar.gz with the ledger, the audit log, jeton's settings and keys, and the files
+/// and scripts of the VPN servers. It contains all private keys, so keep it secret, and keep it on
+/// another machine. The service can keep running. `jeton restore` reads the file.
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct MachineBackupArgs {
+    /// New file to write, a directory, or - for stdout
+    #[arg(value_name = "FILE", value_hint = ValueHint::AnyPath)]
+    file: PathBuf,
+
+    #[command(flatten)]
+    passphrase: PassphraseArgs,
+}
+
+pub(crate) fn run(args: &MachineBackupArgs, global: &Global) -> Result<(), Failure> {
+    let file = (args.file.as_os_str() != "-").then(|| destination(&args.file)).transpose()?;
+    if file.is_none() && io::stdout().is_terminal() {
+        let hint = "redirect it to a file, and run `ssh` without -t";
+        return Err(Failure::say("stdout is a terminal, which would damage the backup", hint));
+    }
+    let backup = MachineBackup::collect(global.loaded()?, &args.passphrase)?;
+    match file {
+        Some(file) => {
+            backup.save(&file)?;
+            output::show(&format!("{}\n", file.display()))?;
+        }
+        None => backup.write_to(io::stdout().lock()).map_err(|error| {
+            let hint = "the output is incomplete: check the disk, or the program that reads it";
+            Failure::say(format!("cannot write the backup: {error}"), hint)
+        })?,
+    }
+    if backup.omitted.is_empty() {
+        backup.note_success();
+        return Ok(());
+    }
+    for (path, reason) in &backup.omitted {
+        output::warn(format!("cannot back up {}: {reason}", path.display()));
+    }
+    let what = format!("the backup was written without {}", counted(backup.omitted.len(), "file"));
+    Err(Failure::say(what, "fix the warnings above, and make another backup"))
+}

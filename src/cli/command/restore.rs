@@ -1,0 +1,141 @@
+//! `jeton restore`: brings back jeton and the VPN servers from an archive.
+
+use std::ffi::OsStr;
+use std::io::{self, IsTerminal as _};
+use std::path::{Path, PathBuf};
+use std::thread::sleep;
+use std::time::Duration;
+
+use clap::{Args, FromArgMatches as _, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::durable;
+use jeton_core::text::plain_text::one_line;
+use jeton_core::token::{CLOCK_ALLOWANCE, UnixSeconds};
+use jeton_ledger::CLOCK_OFFSET_MAX;
+use jeton_service::node::config::Config;
+
+use super::ledger::report_restored;
+use super::setup::{self, SetupArgs};
+use crate::cli::global::Global;
+use crate::cli::terminal::{output, question};
+use crate::setup::backup::{RestoreOptions, RestorePlan, services};
+
+const EXAMPLES: &str = "\
+Examples:
+  jeton restore vpn.tar.gz             # shows its plan, and asks
+  jeton restore vpn.tar.gz --dry-run   # checks the file, and lists every change
+
+Exit codes: 0 the machine is restored, except for any steps that were printed for you; 1 a step
+has failed, you declined the plan, or `jeton doctor` has found an error.";
+
+/// Restore jeton and the VPN servers from a file of `jeton backup`
+///
+/// On a new machine, first run your OpenVPN install script, which provides the accounts, units and
+/// NAT. This command checks the whole file, shows a plan, and puts each file back at its old path.
+/// It keeps the files that it replaces, and the revocations that the machine already has. Then it
+/// restarts OpenVPN and runs `jeton setup`. If it is interrupted, run it again.
+///
+/// Existing profiles keep working, but all older links stop working. A working ledger is never
+/// replaced.
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct MachineRestoreArgs {
+    /// File of `jeton backup`, or - for stdin
+    #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
+    file: PathBuf,
+
+    /// Ask nothing, and confirm that jeton will never run on the old machine again
+    #[arg(long, short)]
+    yes: bool,
+
+    /// Check the file and show every step of the plan, but change nothing
+    #[arg(long)]
+    dry_run: bool,
+
+    /// Confirm that the other nodes of the cluster will never serve the old ledger again
+    #[arg(long)]
+    others_are_gone: bool,
+
+    /// Confirm that this machine's clock is right, although the backup has later times. This
+    /// revokes all profile keys
+    #[arg(long)]
+    trust_clock: bool,
+}
+
+pub(crate) fn run(args: &MachineRestoreArgs) -> Result<(), Failure> {
+    if args.file.as_os_str() == "-" && io::stdin().is_terminal() {
+        return Err(Failure::say("there is no backup on stdin", "name the file, or pipe it in"));
+    }
+    let options =
+        RestoreOptions { others_are_gone: args.others_are_gone, trust_clock: args.trust_clock };
+    let mut plan = RestorePlan::new(&args.file, options)?;
+    plan.warnings().iter().for_each(output::warn);
+    let steps: Vec<_> =
+        plan.steps(args.dry_run).iter().map(|step| format!("- {}\n", one_line(step))).collect();
+    output::show(&format!("The plan:\n{}", steps.concat()))?;
+    if args.dry_run {
+        return Ok(());
+    }
+    if !args.yes {
+        confirm()?;
+    }
+
+    let (config, restored) = plan.carry_out()?;
+    restored.iter().for_each(report_restored);
+    let file = plan.config_file();
+    let is_managed = services::are_managed(file);
+    if is_managed {
+        wait_until(plan.start_time()?);
+    }
+    for server in &config.openvpn.config {
+        if !(is_managed && services::restart_server(server)?) {
+            output::remark(&format!("Restart the VPN server of {}.", server.display()));
+        }
+    }
+    if !config.openvpn.config.is_empty() && file.ends_with("jeton.toml") {
+        setup::run(&setup_args(&config, file, args.yes)?, &Global::default())?;
+    } else if !services::restart(&config)? {
+        output::remark("Now start the service.");
+    }
+    plan.finish()
+}
+
+fn confirm() -> Result<(), Failure> {
+    if !question::is_possible() {
+        return Err(Failure::say(
+            "there is no terminal to ask, so nothing was changed",
+            "if the old machine is gone for good, add --yes to carry out this plan",
+        ));
+    }
+    if question::confirm("Is the old machine gone for good, and should jeton go ahead?")? {
+        return Ok(());
+    }
+    let hint = "stop jeton on the old machine first, because two machines would each allow all uses of a link";
+    Err(Failure::say("nothing was changed", hint))
+}
+
+/// Waits until the ledger accepts links, because `setup` tests one.
+fn wait_until(start: UnixSeconds) {
+    let seconds = start.get().saturating_sub(SystemClock.now().get());
+    if seconds > 0 {
+        output::remark(&format!("Waiting until {start}..."));
+        sleep(Duration::from_secs(seconds.min(u64::from(CLOCK_ALLOWANCE) + CLOCK_OFFSET_MAX)));
+    }
+}
+
+/// Returns the options with which `setup` keeps the restored settings in `file`.
+fn setup_args(config: &Config, file: &Path, yes: bool) -> Result<SetupArgs, Failure> {
+    let mut words = vec![OsStr::new("setup"), OsStr::new("--restart-openvpn")];
+    words.extend(yes.then_some(OsStr::new("--yes")));
+    words.extend(config.acme.is_none().then_some(OsStr::new("--no-acme")));
+    words.extend(config.admin.signing_key.is_none().then_some(OsStr::new("--no-minting")));
+    words.extend((!config.openvpn.revoke_in_pki).then_some(OsStr::new("--no-revoke-in-pki")));
+    if !services::is_packaged(file) {
+        words.extend([OsStr::new("--dir"), durable::parent(file).as_os_str()]);
+    }
+    let matches = SetupArgs::augment_args(clap::Command::new("setup")).try_get_matches_from(words);
+    matches
+        .and_then(|matches| SetupArgs::from_arg_matches(&matches))
+        .map_err(|error| Failure::new(&error, "run `jeton setup`"))
+}

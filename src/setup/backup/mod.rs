@@ -1,0 +1,31 @@
+//! `jeton backup` and `jeton restore`: a whole machine in one archive.
+//!
+//! ```text
+//! archive     the format, and its checks; `owners` maps users and groups by name
+//! saving      which files belong in a backup, and where it is written
+//! collecting  reads those files, and follows their links
+//! plan        what a restore will change, and doing it; `changes` has the part about files
+//! merging     keeps the revocations that the machine already has
+//! network     fits the restored servers to the machine's NAT rules and address
+//! placing     writes one file, and keeps the file that it replaces
+//! services    stops and starts the units
+//! ```
+//!
+//! Both commands run as root, so only files that the service cannot write decide which paths are
+//! read and written. Inside the service's directories, they work as the service's user.
+
+mod archive;
+mod changes;
+mod collecting;
+mod merging;
+mod network;
+mod owners;
+mod placing;
+mod plan;
+mod saving;
+pub(crate) mod services;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use plan::{RestoreOptions, RestorePlan};
+pub(crate) use saving::{MachineBackup, destination};

@@ -1,0 +1,138 @@
+"""`jeton backup`, `jeton restore` and the daily backups, where they need root or a running service."""
+
+import os
+import shutil
+import tarfile
+import tempfile
+from pathlib import Path
+
+from fixtures import Case, World
+from installed_server import ADDRESS, InstalledServer
+from machine import NAME
+from processes import JETON, must, require, run, wait_until
+from test_disks import small_disk
+from tiers import long_story
+
+SERVICE = 64_123
+
+
+class Daily(Case):
+    def test_a_lost_ledger_returns_from_the_daily_backup_and_the_audit_log(self):
+        world = self.enterContext(World())
+        world.serve()
+        wait_until("a backup", lambda: list(world.dir.glob("ledger.backups/*.ledger")))
+        used = world.mint().token
+        self.assert_profile(world.download(used))
+        key = world.key("profile").stem.removeprefix("profile-")
+        world.jeton("user", "block", "bob")
+        world.must("revoke", "--key", key)
+        self.stop(world)
+        shutil.rmtree(world.dir / "ledger")
+
+        said = world.jeton("ledger", "restore").stderr
+        self.assertIn("Blocked again: bob.", said)
+        self.assertRegex(said, r"Trusted keys: \w+ \(admin\)\.")
+        world.serve()
+        self.assertEqual(world.download(used).status, 410)
+
+    def test_no_backup_takes_the_space_that_the_ledger_needs(self):
+        disk = self.enterContext(small_disk("size=20m"))
+        world = self.enterContext(World())
+        world.change('dir = "ledger"', f'dir = "{disk}/ledger"')
+        world.must("ledger", "new")
+        world.serve()
+        wait_until("the warning", lambda: "reserved for the ledger" in world.log.read_text())
+        self.assertEqual([path.name for path in disk.iterdir()], ["ledger"])
+
+
+class UntrustedService(Case):
+    """The service owns `state`, and only root may read or write `private`."""
+
+    def setUp(self):
+        require(os.geteuid() == 0, "only root can give files to another user")
+        self.dir = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="jeton-e2e-")))
+        self.dir.chmod(0o755)
+        self.state, self.private = self.dir / "state", self.dir / "private"
+        self.config, self.archive = self.dir / "jeton.toml", self.dir / "saved.tar.gz"
+        self.config.write_text('[ledger]\ndir = "state/ledger"\n[log]\naudit = "state/log/audit"\n')
+        self.private.mkdir(0o700)
+        (self.private / "state").write_text("only for root")
+        (self.private / "state").chmod(0o600)
+        (self.state / "log").mkdir(parents=True)
+        (self.state / "log/audit").write_text("{}\n")
+        must(["chown", "-R", f"{SERVICE}:{SERVICE}", self.state])
+        must([JETON, "ledger", "new", "--config", self.config])
+
+    def back_up(self, file):
+        return run([JETON, "backup", "--config", self.config, file])
+
+    def test_its_links_add_no_file_of_root_to_a_backup(self):
+        (self.state / "ledger/acme").symlink_to(self.private)
+        (self.state / "log/audit.1").symlink_to(self.private / "state")
+        (self.state / "log/audit.2").hardlink_to(self.private / "state")
+        os.mkfifo(self.state / "log/audit.3")
+        self.assert_failed(self.back_up(self.archive), "written without")
+        with tarfile.open(self.archive) as tar:
+            contents = [tar.extractfile(one).read() for one in tar if one.isfile()]
+        self.assertIn(b"{}\n", contents)
+        self.assertNotIn(b"only for root", contents)
+
+    def test_its_links_redirect_no_write(self):
+        (self.state / "ledger.backups").symlink_to(self.private)
+        self.assertEqual(self.back_up(self.archive).returncode, 0)
+        for name in "ledger", "log":
+            shutil.rmtree(self.state / name)
+        (self.state / "log").symlink_to(self.private)
+        self.assert_failed(run([JETON, "restore", "--yes", self.archive]), "log/audit")
+        self.assertEqual([path.name for path in self.private.iterdir()], ["state"])
+
+        (self.state / "log").unlink()
+        must([JETON, "restore", "--yes", self.archive])
+        self.assertEqual((self.state / "log/audit").stat().st_uid, SERVICE)
+
+    def test_it_controls_neither_the_archive_nor_the_settings(self):
+        self.assert_failed(self.back_up(self.state), "could replace")
+        server = self.dir / "server.conf"
+        server.write_text(f"server 10.8.0.0 255.255.255.0\nkey {self.private}/state\n")
+        self.config.write_text(f'{self.config.read_text()}[openvpn]\nconfig = "{server}"\n')
+        for file in server, self.config:
+            os.chown(file, SERVICE, SERVICE)
+            self.assert_failed(self.back_up(self.archive), file)
+        self.assertFalse(self.archive.exists())
+
+
+@long_story
+class NewMachine(InstalledServer):
+    layout, unit = "pivpn", "openvpn@server"
+
+    def test_old_profiles_and_new_links_work_and_the_nat_rule_follows_the_subnet(self):
+        self.start_machine()
+        self.script("install", NAME, ADDRESS)
+        self.script("add", "olga")
+        self.machine.install_jeton()
+        self.must("jeton setup --yes --no-acme --several-devices --move-pool --restart-openvpn")
+        trust = "cat /etc/jeton/tls/cert.pem >> /etc/ssl/certs/ca-certificates.crt"
+        self.must(trust)
+        for user in "mira", "tom":
+            self.download(user, user)
+        self.must("jeton user block tom; jeton backup - > vpn.tar.gz")
+        old = self.machine
+
+        self.start_machine()
+        for name in "vpn.tar.gz", "olga.ovpn", "mira.ovpn", "tom.ovpn":
+            shutil.copy(old.file(f"/root/{name}"), self.machine.file("/root"))
+        # In this order, the two accounts get each other's ids.
+        self.machine.install_jeton()
+        self.assert_failed(self.machine.run("jeton restore --yes vpn.tar.gz"), "openvpn")
+        self.must("sed -i s/10.8.0/10.9.9/ layouts.sh")
+        self.script("install", NAME, ADDRESS)
+        self.must("iptables -t nat -A POSTROUTING -s 10.9.9.0/24 -j MASQUERADE")
+        self.must("mkdir /etc/iptables; iptables-save > /etc/iptables/rules.v4")
+        self.must(f"jeton restore --yes vpn.tar.gz; {trust}")
+
+        for rules in "iptables-save", "cat /etc/iptables/rules.v4":
+            self.assertIn("-s 10.8.0.0/24 -j MASQUERADE", self.must(rules))
+        self.download("noor", "noor")
+        for profile in "olga", "mira", "noor":
+            self.assert_connects(profile)
+        self.assert_is_refused("tom")
