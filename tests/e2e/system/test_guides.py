@@ -11,7 +11,6 @@ import shlex
 import shutil
 import sys
 import tempfile
-from datetime import date
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
@@ -21,6 +20,7 @@ import vpn
 from fixtures import Case
 from machine import NAME, Machine
 from processes import E2E, JETON, ROOT, must, run, wait_until
+from tiers import long_story
 from web import REST
 
 GUIDES = ROOT / "docs" / "guide"
@@ -274,13 +274,15 @@ class Certificates(Guide):
 
 
 class Operation(Guide):
+    @long_story
     def test_a_lost_disk_is_restored(self):
         used, unused = (self.mint("--user", "alice") for _ in "12")
         self.assertEqual(self.download(used["token"]), 200)
-        self.follow("backup.md")
+        backup, _ = console.steps_of_page(section("backup.md"))
+        file = self.must(backup.command).strip()
         self.must("systemctl disable --now jeton jeton-enforce")
         self.must("rm -r /etc/jeton /etc/openvpn /var/lib/jeton/*")
-        self.follow("backup.md", "Restore", **{"2026-12-21": date.today().isoformat()})
+        self.follow("backup.md", "Restore", **{"vpn.tar.gz": f"{file} --yes"})
         self.assertEqual([self.download(one["token"]) for one in (used, unused)], [410, 410])
         self.assertIn(used["id"], self.must("jeton downloads"))
         serial = json.loads(self.must("jeton downloads --format json"))[0]["serial"]
@@ -290,6 +292,22 @@ class Operation(Guide):
         crl = "openssl storeutl -text -crls /etc/openvpn/server/crl.pem"
         wait_until("the new CRL", lambda: serial in self.must(crl))
         self.must("jeton status")
+
+    def test_a_damaged_ledger_is_repaired(self):
+        used = self.mint("--user", "alice")
+        self.assertEqual(self.download(used["token"]), 200)
+        self.must("systemctl stop jeton")
+        (segment,) = self.file("/var/lib/jeton/ledger/log").glob("0*")
+        data = bytearray(segment.read_bytes())
+        data[len(data.rstrip(b"\0"))] ^= 1
+        segment.write_bytes(data)
+        self.assertNotEqual(self.machine.run("systemctl start jeton").returncode, 0)
+        status, repair = console.steps_of_page(section("backup.md", "Repair a damaged ledger"))
+        printed = self.machine.run(status.command).stderr
+        self.assertTrue(status.shows(printed), printed)
+        self.must(repair.command)
+        self.assertEqual(self.download(used["token"]), 410)
+        self.assertIn(used["id"], self.must("jeton downloads"))
         self.follow("../reference/metrics.md")
         self.follow("upgrade.md")
 

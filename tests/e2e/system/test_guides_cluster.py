@@ -22,7 +22,7 @@ HOSTS = "".join(f"192.0.2.{at} {name}.example.com\n" for at, name in enumerate(N
 LINKS = "links.example.com"
 # One more than root revokes in a day on the word of the service.
 LEAVERS = [f"leaver{letter}" for letter in "abcdefghijk"]
-BACKUP = "/var/backups/jeton-2026-12-21.tar.gz"
+BACKUP = "/root/vpn.tar.gz"
 TEMPLATE = "/etc/openvpn/server/client-template.txt"
 
 
@@ -169,6 +169,7 @@ class ThreeMachines(Case):
         fourth = self.machines["node4"] = Machine(self)
         self.plug_in(4, fourth)
         fourth.file(BACKUP).write_bytes(backup)
+        self.assertIn("jeton setup --join", fourth.run(f"jeton restore --yes {BACKUP}").stderr)
         (_, invite), *restoring, (_, join), replace, remove = commands_of("Replace the first machine")
         line = self.second.must(invite)
         for name, command in restoring:
@@ -195,7 +196,7 @@ class ThreeMachines(Case):
         )
 
         self.mend_a_new_key_and_template()
-        self.first.must(f"tar -czf {BACKUP} /etc/jeton /etc/openvpn")
+        self.first.must(f"jeton backup {BACKUP}")
         backup = self.first.file(BACKUP).read_bytes()
         self.follow_a_new_organization()
         self.start_haproxy()
