@@ -65,7 +65,7 @@ ifeq ($(T)$(F)$(P),)
 	$(TEST) --tests -- --skip raft::tests
 	$(TEST) --doc
 	@# test-long has the other tests of the ledger's engine.
-	$(TEST) --lib -- raft::tests::formats raft::tests::upgrade
+	$(TEST) --lib -- raft::tests::damage raft::tests::formats raft::tests::upgrade
 else
 	$(TEST) $(if $(P),-p $(P) $(SAME_FEATURES)) $(if $(F),--test $(F),$(if $(P),--lib,--tests)) -- $(T)
 endif

@@ -1,15 +1,18 @@
 """`jeton backup`, `jeton restore` and the daily backups, where they need root or a running service."""
 
+import itertools
 import os
 import shutil
 import tarfile
 import tempfile
 from pathlib import Path
 
+from faults import require_strace
 from fixtures import Case, World
 from installed_server import ADDRESS, InstalledServer
 from machine import NAME
-from processes import JETON, must, require, run, wait_until
+from operators import Operator
+from processes import JETON, file_contents, must, require, run, wait_until
 from test_disks import small_disk
 from tiers import long_story
 
@@ -35,6 +38,17 @@ class Daily(Case):
         world.serve()
         self.assertEqual(world.download(used).status, 410)
 
+    def test_the_server_page_shows_the_public_url_and_the_last_backup(self):
+        world = self.enterContext(World())
+        world.serve()
+        browser = Operator(world).session()
+        page = browser.request("GET", "/server").text
+        self.assertIn(f"<code>{world.url}</code>", page)
+        self.assertRegex(page, "Last backup<.*None yet")
+        files = {world.must("backup", world.dir) for _ in range(2)}
+        self.assertEqual(len(files), 2)
+        self.assertRegex(browser.request("GET", "/server").text, "Last backup<.*<time")
+
     def test_no_backup_takes_the_space_that_the_ledger_needs(self):
         disk = self.enterContext(small_disk("size=20m"))
         world = self.enterContext(World())
@@ -43,6 +57,26 @@ class Daily(Case):
         world.serve()
         wait_until("the warning", lambda: "reserved for the ledger" in world.log.read_text())
         self.assertEqual([path.name for path in disk.iterdir()], ["ledger"])
+
+
+class Interrupted(Case):
+    @long_story
+    def test_a_restore_that_is_killed_at_any_rename_can_be_repeated(self):
+        require_strace()
+        home = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="jeton-e2e-"))) / "node"
+        must([JETON, "init", "--dir", home, "--public-url", "https://localhost"])
+        archive = must([JETON, "backup", "--config", home / "jeton.toml", home.parent]).strip()
+        keys = file_contents(home / "keys")
+        restore = [JETON, "restore", "--yes", archive]
+        for number in itertools.count(1):
+            shutil.rmtree(home)
+            kill = ["strace", "-o", os.devnull, "-e", f"inject=/^rename:signal=KILL:when={number}"]
+            if run([*kill, *restore]).returncode == 0:
+                break
+            must(restore)
+            self.assertEqual(file_contents(home / "keys"), keys)
+            self.assert_failed(run(restore), "working ledger")
+        self.assertGreater(number, len(keys))
 
 
 class UntrustedService(Case):
