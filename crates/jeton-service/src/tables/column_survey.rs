@@ -242,7 +242,13 @@ impl<'a> ColumnSurvey<'a> {
                 *meaning = ValueMeaning::Active;
             }
         }
-        Candidate { column: people.heading.label(self.column), kind, has_leaving_word, values }
+        Candidate {
+            column: people.heading.label(self.column),
+            kind,
+            has_leaving_word,
+            has_status_heading: self.topic == HeadingTopic::Status,
+            values,
+        }
     }
 
     fn meaning(&self, value: &str) -> ValueMeaning {

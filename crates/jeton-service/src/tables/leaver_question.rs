@@ -31,6 +31,8 @@ pub(super) struct Candidate {
     pub(super) kind: QuestionKind,
     /// Whether its heading or a value is a word for leaving.
     pub(super) has_leaving_word: bool,
+    /// Whether its heading is a word for a status.
+    pub(super) has_status_heading: bool,
     /// Each value, with what it seems to mean. A column of dates has one example.
     pub(super) values: Vec<(String, ValueMeaning)>,
 }
@@ -51,7 +53,12 @@ impl LeaverQuestion {
     ) -> Option<Self> {
         candidates.sort_by_key(|candidate| {
             let has_leaver = candidate.values.iter().any(|(_, it)| *it == ValueMeaning::Leaving);
-            (!candidate.has_leaving_word, !has_leaver, candidate.values.len())
+            (
+                !candidate.has_leaving_word,
+                !has_leaver,
+                !candidate.has_status_heading,
+                candidate.values.len(),
+            )
         });
         (!candidates.is_empty()).then_some(Self::Column { candidates, status_column })
     }
@@ -63,35 +70,39 @@ impl LeaverQuestion {
             Self::Values { unnamed, .. } => return format!("add {}", for_each_of(unnamed)),
         };
         let has_likely = candidates.iter().any(|candidate| candidate.has_leaving_word);
-        let offered = candidates.iter().filter(|one| one.has_leaving_word || !has_likely);
         let (dates, statuses): (Vec<_>, Vec<_>) =
-            offered.partition(|candidate| candidate.kind == QuestionKind::LeavingDate);
+            candidates.iter().partition(|candidate| candidate.kind == QuestionKind::LeavingDate);
+        let (dates, other_dates): (Vec<_>, Vec<_>) =
+            dates.into_iter().partition(|candidate| candidate.has_leaving_word || !has_likely);
+        let status = statuses.first().copied().filter(|first| {
+            let is_likely = first.has_leaving_word || first.has_status_heading;
+            status_column.is_none() && (is_likely || statuses.len() == 1)
+        });
 
-        let mut choices = Vec::new();
-        match (statuses.as_slice(), status_column) {
-            ([], _) => {}
-            (_, Some(named)) => choices.push(format!(
-                "make it the status column instead of `{}`, with its own values",
+        // A status and a date may mark different people, so one suggestion covers both.
+        let mut choices = Vec::from_iter(suggestion(status, &dates));
+        let others = statuses.iter().skip(status.iter().len());
+        let others: Vec<_> = others.map(|candidate| candidate.column.clone()).collect();
+        match status_column {
+            _ if others.is_empty() => {}
+            Some(named) => choices.push(format!(
+                "make {} the status column instead of `{}`, with its own values",
+                listed(&others),
                 excerpt(named)
             )),
-            ([first, others @ ..], None) if first.has_leaving_word || others.is_empty() => {
-                choices.push(format!("add {}", first.status_options()));
-            }
-            (_, None) => choices.push(
-                "add `--status-column COLUMN`, and `--active VALUE` or `--leaving VALUE` for each \
-                 of its values"
-                    .to_owned(),
-            ),
+            None => choices.push(format!(
+                "if the status is among {}, name it with `--status-column COLUMN`",
+                listed(&others)
+            )),
         }
-        choices.extend(dates.iter().map(|candidate| {
-            let option = shell::option("--leaving-date-column", &candidate.column);
-            format!("add `{option}` to block those whose date has passed")
+        choices.extend(other_dates.iter().map(|candidate| {
+            format!("add `{}` if that column has leaving dates", candidate.date_option())
         }));
 
         let ignoring = candidates.iter().map(|one| shell::option("--ignore-column", &one.column));
         let ignoring = ignoring.collect::<Vec<_>>().join(" ");
-        let otherwise = if candidates.len() == 1 { "it does not" } else { "none of them does" };
-        format!("{}. If {otherwise}, add `{ignoring}`", choices.join(", or "))
+        let otherwise = if candidates.len() == 1 { "it does not say" } else { "none of them says" };
+        format!("{}. If {otherwise} who has left, add `{ignoring}`", choices.join("; "))
     }
 
     /// Returns the candidates as the API describes them.
@@ -138,24 +149,30 @@ impl Candidate {
         format!("`{}` ({start}{}{end})", excerpt(&self.column), with_empty_cells(&shown))
     }
 
-    /// Returns the options that make this the status column.
-    fn status_options(&self) -> String {
-        let mut options = vec![shell::option("--status-column", &self.column)];
-        let mut unknown = Vec::new();
-        for (value, meaning) in &self.values {
+    fn date_option(&self) -> String {
+        shell::option("--leaving-date-column", &self.column)
+    }
+}
+
+/// Suggests the options that use all of these columns; `None` if there is no column.
+fn suggestion(status: Option<&Candidate>, dates: &[&Candidate]) -> Option<String> {
+    let mut options = Vec::new();
+    let mut unknown = Vec::new();
+    if let Some(status) = status {
+        options.push(shell::option("--status-column", &status.column));
+        for (value, meaning) in &status.values {
             match meaning {
                 ValueMeaning::Active => options.push(shell::option("--active", value)),
                 ValueMeaning::Leaving => options.push(shell::option("--leaving", value)),
                 ValueMeaning::Unknown => unknown.push(value.clone()),
             }
         }
-        let options = format!("`{}`", options.join(" "));
-        if unknown.is_empty() {
-            options
-        } else {
-            format!("{options} and {}", for_each_of(&unknown))
-        }
     }
+    options.extend(dates.iter().map(|candidate| candidate.date_option()));
+
+    let values =
+        if unknown.is_empty() { String::new() } else { format!(" and {}", for_each_of(&unknown)) };
+    (!options.is_empty()).then(|| format!("add `{}`{values}", options.join(" ")))
 }
 
 fn for_each_of(values: &[String]) -> String {

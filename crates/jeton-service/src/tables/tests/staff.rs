@@ -318,6 +318,7 @@ fn the_options_in_the_hint_answer_the_question() {
         ("Married,Overtime,ExitDate", "1,No,|0,Yes,|1,No,2025-11-30", "lars"),
         ("ContractEnd,TerminationDate", ",|2025-06-30,|,2025-11-30", "ben lars"),
         ("Status,Exit", "Active,|Active,|Terminated,2025-11-30", "lars"),
+        ("Employed,End Date", "true,|false,2022-08-14|false,", "ben lars"),
         ("Starter/Leaver", "||Leaver", "lars"),
         ("Terminated", "no||yes", "lars"),
         ("Enabled,Employed", "True,Yes|True,Yes|True,No", "lars"),
@@ -328,9 +329,23 @@ fn the_options_in_the_hint_answer_the_question() {
 
         let ignoring = read(&text, &given(offered.pop().unwrap())).expect(&hint);
         assert_eq!(names(&ignoring.staff), "anna ben lars", "{hint}");
-        let answered = read(&text, &given(&offered.join(" "))).expect(&hint);
+        let answered = read(&text, &given(offered[0])).expect(&hint);
         assert_eq!(names(&answered.disabled), disabled, "{hint}");
         assert!(answered.leaving_rows.iter().all(|row| row.contradicted_by.is_none()), "{hint}");
+    }
+}
+
+#[test]
+fn following_the_hint_for_a_date_does_not_drop_an_unclear_status() {
+    for (headings, cells, status) in [
+        ("Married,Job Status,Exit", "1,A,|0,B,|1,B,2025-01-01", "Job Status"),
+        ("Activated,End Date", "true,|false,2022-08-14|false,", "Activated"),
+        ("Dolgozik,Exit", "yes,|no,|no,2025-01-01", "Dolgozik"),
+    ] {
+        let text = table(headings, cells);
+        let hint = parse(text.as_bytes(), &options(None), &given(""), NOW).unwrap_err().hint();
+        let next = read(&text, &given(hint.split('`').nth(1).unwrap())).expect_err(&hint);
+        assert!(next.contains(&format!("values of the column `{status}`")), "{next}");
     }
 }
 
@@ -351,7 +366,7 @@ fn after_an_answer_it_asks_only_about_a_word_for_leaving() {
         table.questions.into_iter().map(|one| one.column).collect::<Vec<_>>().join(" ")
     };
     for (headings, cells, answer, expected) in [
-        ("Married,Job Status,Exit", "1,A,|0,B,|1,A,2025-01-01", "", "Exit Married Job Status"),
+        ("Married,Job Status,Exit", "1,A,|0,B,|1,A,2025-01-01", "", "Exit Job Status Married"),
         ("Married,Job Status,Exit", "1,A,|0,B,|1,A,2025-01-01", "--leaving-date-column Exit", ""),
         ("Married,Attrition", "1,No|0,No|1,Yes", "--ignore-column Married", "Attrition"),
         ("Job,Worker Status", "A,1|A,2|T,1", NAMED, ""),
