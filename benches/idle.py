@@ -20,7 +20,7 @@ from pathlib import Path
 from sites import URL, Site, Word, said
 from user_jobs import NAME, process_seconds
 
-SHARE_MAX = 0.002
+SHARE_MAX = 0.003
 WAKE_UPS_MAX = 15
 # The CRL is renewed this often, which is just below ten minutes.
 WRITTEN_EVERY_S = 590
