@@ -33,7 +33,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::plain_text::without_steering;
 use jeton_core::text::shell;
 use jeton_openvpn::client::login;
-use jeton_openvpn::pki::{ca_key_file, certificates_at, follow_link};
+use jeton_openvpn::pki::{PkiCommands, ca_key_file, certificates_at, follow_link};
 use jeton_openvpn::server::{VpnServer, port_number};
 use jeton_service::certificates::ca::{AuthorityName, NewAuthority};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
@@ -341,8 +341,11 @@ fn crl_file(server: &VpnServer) -> Result<Option<PathBuf>, Failure> {
         let file = file.display();
         return Err(Failure::say(
             format!("{}: `crl-verify` leads to {file}, which does not exist", line.place),
-            "the server does not start without it: run `easyrsa --days=3650 gen-crl`, and copy \
-             pki/crl.pem there",
+            format!(
+                "the server does not start without it: run `{} --days=3650 gen-crl`, and copy \
+                 pki/crl.pem there",
+                PkiCommands::new(jeton_openvpn::pki::find(server)).call_from_anywhere()
+            ),
         ));
     }
     Ok(Some(follow_link(file)))

@@ -78,7 +78,8 @@ pub enum ProfileError {
     },
     /// The CRL is out of date. OpenVPN then refuses all clients.
     #[error(
-        "{path} expired at {at}: OpenVPN refuses all clients until `easyrsa --days=3650 gen-crl` renews it"
+        "{path} expired at {at}: OpenVPN refuses all clients until you run `./easyrsa --days=3650 \
+         gen-crl` in easy-rsa's directory"
     )]
     CrlExpired {
         /// The file.

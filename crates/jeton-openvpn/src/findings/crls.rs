@@ -116,5 +116,5 @@ fn check_crl(pair: &Pairing<'_>, ca: &Certificate) -> Option<VpnFinding> {
         return None;
     }
     let cause = format!("{subject} expires at {end}, and the server then refuses every client");
-    Some(VpnFinding::warning(FindingName::CrlExpires, cause, remedy()))
+    Some(VpnFinding::warning(FindingName::CrlExpires, cause, remedy()).locking_out_at(end))
 }

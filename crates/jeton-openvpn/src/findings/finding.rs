@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use jeton_core::problem::{Level, Problem, Topic};
+use jeton_core::token::UnixSeconds;
 
 /// Defines the names of findings.
 macro_rules! names {
@@ -164,6 +165,8 @@ pub struct VpnFinding {
     pub stops_downloads: bool,
     /// Whether the finding is only a guess, which a successful probe of the server outweighs.
     pub yields_to_probe: bool,
+    /// When the expiry that this finding announces locks all users out.
+    pub locks_out_at: Option<UnixSeconds>,
 }
 
 impl VpnFinding {
@@ -178,6 +181,7 @@ impl VpnFinding {
             is_about_own_certificate: false,
             stops_downloads: false,
             yields_to_probe: false,
+            locks_out_at: None,
         }
     }
 
@@ -208,7 +212,11 @@ impl VpnFinding {
     }
 
     pub(super) fn about_own_certificate(self) -> Self {
-        Self { is_about_own_certificate: true, ..self }
+        Self { is_about_own_certificate: true, locks_out_at: None, ..self }
+    }
+
+    pub(super) fn locking_out_at(self, expiry: UnixSeconds) -> Self {
+        Self { locks_out_at: Some(expiry), ..self }
     }
 
     pub(super) fn into_warning(self) -> Self {

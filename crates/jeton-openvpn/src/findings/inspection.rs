@@ -112,6 +112,12 @@ pub struct ServerInspection {
     pub pki: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) pki_owner: Option<pki::PkiOwner>,
+    /// The command that runs easy-rsa there. The service may not be able to see the program.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) easy_rsa: Option<String>,
+    /// The name of the server's certificate file, if the PKI has issued one under that name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) name_in_pki: Option<String>,
     /// The users all of whose certificates are revoked in the PKI.
     pub revoked_users: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -415,6 +421,8 @@ impl ServerInspection {
         self.access = AccessFiles::read(server, self.pki.as_deref());
         let Some(dir) = &self.pki else { return };
         self.pki_owner = pki::PkiOwner::find(dir);
+        self.easy_rsa = Some(pki::PkiCommands::new(self.pki.clone()).call_from_anywhere());
+        self.name_in_pki = pki::issued_name(server, dir);
         self.stamps.push(FileStamp::new(&dir.join("issued")));
 
         let index = dir.join("index.txt");

@@ -11,7 +11,7 @@ use jeton_core::x509::{Certificate, Crl};
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use crate::client::{ClientRemote, ProfileEdit, ProfileFix, ProfileRule, remotes};
-use crate::pki::as_owner;
+use crate::pki::PkiCommands;
 use crate::server::VpnServer;
 
 /// How long before an expiry to warn of it, in seconds.
@@ -75,18 +75,51 @@ impl<'a> ServerSide<'a> {
 
     /// Returns the command that runs easy-rsa on the server's PKI.
     pub(super) fn easyrsa(&self) -> String {
-        let program = as_owner(self.inspection.pki_owner, "easyrsa");
-        match &self.inspection.pki {
-            Some(pki) => format!("{program} --pki-dir={}", shell::path(pki)),
-            None => program,
+        let ServerInspection { easy_rsa, pki, pki_owner, .. } = self.inspection;
+        easy_rsa.clone().unwrap_or_else(|| {
+            PkiCommands::with_owner(pki.clone(), *pki_owner).call_from_anywhere()
+        })
+    }
+
+    /// Returns the remedy that renews the server's certificate, which is `leaf`.
+    pub(super) fn renewal_remedy(&self, leaf: &Certificate) -> String {
+        let name = self.inspection.name_in_pki.clone().or_else(|| leaf.common_name());
+        let name = name.unwrap_or_default();
+        let renew = format!("{} renew {} nopass", self.easyrsa(), shell::word(&name));
+        match self.install_commands(&name) {
+            Some(install) => format!("run `{renew}{install}`, and restart the server"),
+            None => format!("run `{renew}`, give the server the new files, and restart it"),
         }
+    }
+
+    /// Returns the commands that copy the PKI's files for `name` to the server, each after `&&`;
+    /// `None` if that could overwrite anything else. easy-rsa before 3.1.1 also replaces the key.
+    fn install_commands(&self, name: &str) -> Option<String> {
+        let pki = self.inspection.pki.as_ref()?;
+        let certificate = self.server.cert.as_ref()?.value.file()?;
+        let [key] = self.server.secret_files.as_slice() else { return None };
+        let is_key_file = key.extension().is_some_and(|extension| extension == "key");
+        if !is_key_file || key == certificate || self.certificates.as_ref()?.len() > 1 {
+            return None;
+        }
+
+        let mut commands = String::new();
+        for (from, to) in [
+            (pki.join(format!("issued/{name}.crt")), certificate),
+            (pki.join(format!("private/{name}.key")), key.as_path()),
+        ] {
+            if !is_same_file(&from, to) {
+                commands += &format!(" && cp {} {}", shell::path(&from), shell::path(to));
+            }
+        }
+        Some(commands)
     }
 
     /// Returns the commands that give the server a new CRL from its PKI.
     pub(super) fn new_crl_commands(&self) -> String {
         let made =
             self.inspection.pki.as_deref().unwrap_or_else(|| Path::new("pki")).join("crl.pem");
-        let make = format!("EASYRSA_CRL_DAYS=3650 {} gen-crl", self.easyrsa());
+        let make = format!("{} --days=3650 gen-crl", self.easyrsa());
         let from = shell::path(&made);
         match self.server.crl_file() {
             Some(file) if is_same_file(file, &made) => {
@@ -99,7 +132,11 @@ impl<'a> ServerSide<'a> {
 }
 
 pub(super) fn is_same_file(left: &Path, right: &Path) -> bool {
-    left.canonicalize().is_ok_and(|left| right.canonicalize().is_ok_and(|right| left == right))
+    // The service cannot resolve a path in a directory that only root may enter.
+    left == right
+        || left
+            .canonicalize()
+            .is_ok_and(|left| right.canonicalize().is_ok_and(|right| left == right))
 }
 
 /// The certificates that jeton issues for a profile.

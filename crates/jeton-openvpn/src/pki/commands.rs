@@ -34,9 +34,18 @@ impl PkiOwner {
 }
 
 /// Returns the words with which root runs `program` as the `owner` of a PKI.
-pub(crate) fn as_owner(owner: Option<PkiOwner>, program: &str) -> String {
+fn as_owner(owner: Option<PkiOwner>, program: &str) -> String {
     let Some(PkiOwner { user, group }) = owner else { return program.to_owned() };
     format!("setpriv --reuid={user} --regid={group} --clear-groups {program}")
+}
+
+/// Returns the name of the server's certificate file, if `pki` has the same certificate under that
+/// name. easy-rsa's commands take this name, which may differ from the common name.
+pub(crate) fn issued_name(server: &VpnServer, pki: &Path) -> Option<String> {
+    let file = server.cert.as_ref()?.value.file()?;
+    let issued = input::bytes(&pki.join("issued").join(file.file_name()?), input::KEY_MAX).ok()?;
+    let is_same = input::bytes(file, input::KEY_MAX).is_ok_and(|own| own == issued);
+    file.file_stem()?.to_str().filter(|_| is_same).map(str::to_owned)
 }
 
 pub struct PkiCommands {
@@ -56,7 +65,7 @@ impl PkiCommands {
         Self::with_owner(pki, owner)
     }
 
-    fn with_owner(pki: Option<PathBuf>, owner: Option<PkiOwner>) -> Self {
+    pub(crate) fn with_owner(pki: Option<PathBuf>, owner: Option<PkiOwner>) -> Self {
         let mut first =
             "# in easy-rsa's directory, which jeton has not found near the server".to_owned();
         let mut pki_word = "pki".to_owned();
@@ -114,6 +123,14 @@ impl PkiCommands {
 
     pub fn call(&self) -> &str {
         &self.easy_rsa
+    }
+
+    /// Returns the start of a single line that runs easy-rsa from any directory.
+    pub fn call_from_anywhere(&self) -> String {
+        if self.pki.is_none() {
+            return format!("cd EASY_RSA_DIRECTORY && {}", self.easy_rsa);
+        }
+        format!("{} && {}", self.enter(), self.easy_rsa)
     }
 
     pub(crate) fn make_crl(&self) -> String {

@@ -21,7 +21,7 @@ use jeton_core::os::input;
 
 pub use self::by_user::PkiByUser;
 pub use self::commands::PkiCommands;
-pub(crate) use self::commands::{PkiOwner, as_owner};
+pub(crate) use self::commands::{PkiOwner, issued_name};
 pub use self::copies::PkiCopies;
 pub use self::index::{PkiClient, PkiIndex};
 pub use self::renewed_root::RenewedRoot;

@@ -410,7 +410,7 @@ fn check_state(
     match state {
         CrlFileState::Irreparable => Err(Failure::say(
             format!("{} is damaged or has no CRL, and jeton cannot restore it", path.display()),
-            "run `easyrsa --days=3650 gen-crl`, and copy pki/crl.pem there",
+            "run `./easyrsa --days=3650 gen-crl` in easy-rsa's directory, and copy pki/crl.pem there",
         )),
         CrlFileState::Damaged if is_recent => Err(Failure::say(
             format!("{} is incomplete, so another program may still be writing it", path.display()),

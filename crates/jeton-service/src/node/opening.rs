@@ -310,7 +310,7 @@ fn explain_log(error: &LogError) -> &'static str {
         LogError::Locked => "another `jeton serve` uses it; only one process can serve a ledger",
         LogError::OtherLedger(_) => {
             "identity.toml and the log belong to two ledgers: restore the one that was replaced, and \
-             never copy files between ledgers. To join a cluster, run `jeton setup --join`, which \
+             never copy files between ledgers. To join a cluster, run `jeton setup --join -`, which \
              creates a new directory"
         }
         LogError::Version { .. } => NEWER,

@@ -117,7 +117,7 @@ pub(super) fn after_request(files: &AuthorityFiles) -> String {
         "\nCopy {} to the machine with the key of the parent CA, and there:\n  \
          jeton ca sign {REQUEST} --parent PKI > answer.crt\n\
          or, with easy-rsa alone, which writes pki/issued/jeton.crt:\n  \
-         easyrsa import-req {REQUEST} jeton && easyrsa --days=3650 sign-req ca jeton\n\
+         ./easyrsa import-req {REQUEST} jeton && ./easyrsa --days=3650 sign-req ca jeton\n\
          Then here, with the PKI's ca.crt if easy-rsa signed it:\n  \
          jeton ca install answer.crt\n\
          Prefer `jeton ca sign`: easy-rsa does not limit the CA to client certificates.",

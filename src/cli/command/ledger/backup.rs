@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::os::durable;
+use jeton_core::text::shell;
 use jeton_ledger::raft::LedgerCopy;
 
 use crate::cli::global::Global;
@@ -56,8 +57,9 @@ pub(super) fn run(args: &BackupArgs, global: &Global) -> Result<(), Failure> {
         (path.to_string_lossy(), write_to_file(path, &backup)?)
     };
     output::remark(&format!(
-        "{name} has everything until {}. To restore it: jeton ledger restore",
-        copy.log_time()
+        "{name} has everything until {}. To restore it: jeton ledger restore {}",
+        copy.log_time(),
+        shell::path(path)
     ));
     Ok(())
 }

@@ -75,8 +75,8 @@ pub(super) fn run(args: &NewArgs, global: &Global) -> Result<(), Failure> {
          So are older admin tokens: replace those of `jeton gate follow` and of your \
          monitoring.\n\
          The ledger has no revocations: remove stolen keys from keys.trusted before you serve.\n\
-         The ledger has no permissions: run `jeton user allow-autologin` for each user who needs \
-         it.\n\
+         The ledger has no permissions: run `jeton user allow-autologin NAME` for each user who \
+         needs it.\n\
          Check this machine's clock, and wait until {born_at} before you mint."
     ));
     if has_lost_devices {

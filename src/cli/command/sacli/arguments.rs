@@ -20,7 +20,7 @@ Examples:
   sacli --method POST --url api/token-url \\
     --value '{\"profile_type\":\"userlogin\",\"username\":\"alice\",\"lifetime\":86400,\"usages\":2}' apicall
 
-Run `jeton sacli`, or give the binary the name `sacli` as well:
+Use `jeton sacli`, or give the binary the name `sacli` as well:
   ln -s \"$(command -v jeton)\" /usr/local/sbin/sacli
 
 AddProfileToken asks the service on this machine for its users and their permissions, and

@@ -79,7 +79,10 @@ pub(super) fn check(
     let is_ca_near = certificate.is_ca() && calendar.is_past(expiry.minus(CA_AHEAD_S));
     if is_ca_near || calendar.is_near(expiry) {
         let cause = format!("{what} expires at {expiry}, and no profile connects after that");
-        return Some(VpnFinding::warning(FindingName::CertificateExpires, cause, remedy));
+        return Some(
+            VpnFinding::warning(FindingName::CertificateExpires, cause, remedy)
+                .locking_out_at(expiry),
+        );
     }
     None
 }

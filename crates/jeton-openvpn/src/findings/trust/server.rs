@@ -1,6 +1,5 @@
 //! Why a client refuses the server's certificate.
 
-use jeton_core::text::shell;
 use jeton_core::x509::{CLIENT_AUTH, Certificate, SERVER_AUTH};
 
 use super::{dates, rules};
@@ -77,11 +76,7 @@ fn check_chain(pair: &Pairing<'_>, leaf: &Certificate, extra: &[Certificate]) ->
         found.push(not_trusted(mismatch.cause, pair.client.remedy(&mismatch.fix)).into_warning());
     }
 
-    let remedy = format!(
-        "run `{} renew {} nopass`, give the server the new files, and restart it",
-        pair.side.easyrsa(),
-        shell::word(&leaf.common_name().unwrap_or_default())
-    );
+    let remedy = pair.side.renewal_remedy(leaf);
     found.extend(dates::check("the server's certificate", leaf, &remedy, pair.calendar));
     found.extend(dates::check_cas_above(&chain, pair.calendar));
     found

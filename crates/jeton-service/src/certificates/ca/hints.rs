@@ -23,14 +23,15 @@ impl From<CaError> for Failure {
             }
             CaError::LinkedCrl(_) => "`realpath` prints it; the server can go on using the link",
             CaError::DamagedCrl(_) => {
-                "write the CRL of the PKI there again: `easyrsa --days=3650 gen-crl`"
+                "run `./easyrsa --days=3650 gen-crl` in easy-rsa's directory, and copy pki/crl.pem \
+                 there"
             }
             CaError::Key(error) => return Self::about_ca_key(error),
             CaError::Io { .. } => "check the path and its permissions",
             CaError::NoCertificate(_) => "expected `-----BEGIN CERTIFICATE-----` and what follows",
             CaError::NotAnAuthority(_) => {
-                "name the ca.crt of the PKI; to answer a request with easy-rsa, use `easyrsa sign-req \
-                 ca NAME`"
+                "name the ca.crt of the PKI; to answer a request with easy-rsa, use `./easyrsa \
+                 sign-req ca NAME`"
             }
             CaError::Incomplete(_) => {
                 "add the certificates of the CAs above it to that file; `jeton ca install` also takes \

@@ -189,7 +189,7 @@ pub(super) fn read_latest(path: &Path, ca: &Certificate) -> Result<Option<Crl>, 
     if crls.iter().any(is_jeton_crl) {
         return Err(Failure::say(
             "jeton signs its own CRL with the PKI's key, and OpenVPN uses only one CRL of each CA",
-            "give jeton a CA of its own, with `jeton ca new --parent`",
+            "give jeton a CA of its own, with `jeton ca new --parent PKI`",
         ));
     }
     Ok(crls.into_iter().max_by_key(Crl::this_update))

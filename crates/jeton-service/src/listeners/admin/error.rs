@@ -210,7 +210,7 @@ impl AdminError {
             Self::Method => ("method", "the header `Allow` lists the supported methods"),
             Self::NoSigningKey => (
                 "no_signing_key",
-                "run `jeton mint` where the key is, or set `admin.signing_key` in jeton.toml",
+                "use `jeton mint` where the key is, or set `admin.signing_key` in jeton.toml",
             ),
             Self::NoMail => {
                 ("no_mail", "set [mail] in jeton.toml, and try it with `jeton mail test`")
@@ -225,9 +225,11 @@ impl AdminError {
                 "no_profile_token",
                 "check that the link is complete and that jeton trusts its key",
             ),
-            Self::Blocked => ("blocked", "an admin can unblock the user: `jeton user unblock`"),
+            Self::Blocked => {
+                ("blocked", "an admin can unblock the user: `jeton user unblock NAME`")
+            }
             Self::Dead(Refusal::AccessEnded) => {
-                ("access_ended", "an admin can change the date: `jeton user set NAME --until`")
+                ("access_ended", "an admin can change the date: `jeton user set NAME --until WHEN`")
             }
             Self::Dead(_) => ("dead", "mint a new link, later if necessary"),
             Self::Mint(MintError::Random(_)) => ("no_randomness", "try again in a moment"),
@@ -348,11 +350,12 @@ const fn membership_code_and_hint(error: &MembershipError) -> (&'static str, &'s
         MembershipError::IsMember(_) => ("is_member", "`jeton cluster status` shows its address"),
         MembershipError::AddressTaken(..) => (
             "address_taken",
-            "name another address for the new node: `jeton cluster join --address HOST:PORT`",
+            "name another address for the new node: `jeton cluster join - --address HOST:PORT`",
         ),
-        MembershipError::LastVoter => {
-            ("last_voter", "promote two other nodes first, or run `jeton cluster replace`")
-        }
+        MembershipError::LastVoter => (
+            "last_voter",
+            "promote two other nodes first, or run `jeton cluster replace ID --by ID`",
+        ),
         MembershipError::IsVoter(_) => (
             "is_voter",
             "demote two voters at a time: `jeton cluster demote ID ID`; or replace this one: \
