@@ -327,12 +327,10 @@ fn has_failed(acme: &AcmeSettings) -> bool {
 fn wait_for_certificate(acme: &AcmeSettings, report: &impl Fn(&str)) {
     let is_pending = || {
         let now = SystemClock.now();
-        acme.stored_status(now).is_ok_and(|status| {
-            !status.has_certificate && (status.last_error.is_none() || status.next_attempt <= now)
-        })
+        acme.stored_status(now).is_ok_and(|status| status.is_pending(now))
     };
     let began = Instant::now();
-    if is_pending() || has_failed(acme) {
+    if is_pending() || acme.stored_status(SystemClock.now()).is_ok_and(|it| it.can_retry_now()) {
         report("Waiting for the certificate...");
         // A reload takes a moment to reach the node.
         sleep(POLL * 5);

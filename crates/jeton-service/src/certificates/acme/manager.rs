@@ -131,7 +131,7 @@ impl Acme {
     pub fn status(&self) -> AcmeStatus {
         let has_certificate = self.renewable().is_some();
         let inner = self.inner.lock();
-        let mut status = inner.state.schedule.status(has_certificate);
+        let mut status = inner.state.schedule.status(has_certificate, self.clock.now());
         if let Some(order) = &inner.order {
             order.change_access(&mut status);
         }

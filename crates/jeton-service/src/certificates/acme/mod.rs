@@ -19,7 +19,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 pub use self::manager::Acme;
-pub use self::schedule::AcmeStatus;
+pub use self::schedule::{AcmeStatus, ReloadEffect};
 pub use self::server::check_settings;
 
 /// The default of `acme.directory`.

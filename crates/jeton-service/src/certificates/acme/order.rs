@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::error::{AcmeError, OrderEffect};
-use super::schedule::{AcmeStatus, DAY, HOUR, MINUTE, clock_step_back};
+use super::schedule::{AcmeStatus, DAY, HOUR, MINUTE, ReloadEffect, clock_step_back};
 
 /// The most seconds between two requests, unless the ACME server asks for more.
 const WAIT_MAX: u64 = 30 * MINUTE;
@@ -141,6 +141,7 @@ impl OpenOrder {
 
     /// Corrects the schedule's `status`: no pause or limit holds for an order that is under way.
     pub(super) fn change_access(&self, status: &mut AcmeStatus) {
+        status.reload = ReloadEffect::UnderWay;
         status.next_attempt = if self.is_delayed() { self.next_poll() } else { self.created_at };
     }
 }

@@ -7,6 +7,7 @@
 
 use std::ops::Range;
 
+use jeton_core::text::counted;
 use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 
@@ -55,22 +56,35 @@ pub struct AcmeStatus {
     pub has_certificate: bool,
     /// When the next order begins, or the open order continues. A time in the past stands for now.
     pub next_attempt: UnixSeconds,
-    /// Why the last order failed or is delayed; `None` after a success.
+    /// Why and when the last order failed or is delayed; `None` after a success.
     pub last_error: Option<String>,
+    pub reload: ReloadEffect,
+}
+
+/// What a reload would do about a failed order.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum ReloadEffect {
+    /// It starts an order at once. The hourly limit allows `left` more failures.
+    Orders { left: usize },
+    /// It is not needed, because an attempt has just begun.
+    JustBegun,
+    /// It starts no order, because the ACME server still has an open one.
+    UnderWay,
+    /// It starts no order before `until`, because of the limit that `reason` describes.
+    Limited { until: UnixSeconds, reason: &'static str },
 }
 
 impl Schedule {
     /// Returns when the next order may begin.
     pub(super) fn next_attempt(&self) -> UnixSeconds {
-        let mut next = self.due_at.max(self.paused_until).max(self.refused_until);
-        for ends in [&self.failed, &self.issued] {
-            if ends.len() >= LIMIT
-                && let Some(earliest) = ends.first()
-            {
-                next = next.max(*earliest);
-            }
-        }
-        next
+        self.due_at.max(self.paused_until).max(self.strictest_limit().0)
+    }
+
+    /// Returns the end and a description of the limit that lasts longest. No reload lifts it.
+    fn strictest_limit(&self) -> (UnixSeconds, &'static str) {
+        let failures = (below(LIMIT, &self.failed), "five orders have failed within an hour");
+        let issued = (below(LIMIT, &self.issued), "five certificates were issued within a week");
+        failures.max(issued).max((self.refused_until, "the ACME server has asked jeton to wait"))
     }
 
     /// Returns `true` if no order had failed between the last success and the latest order.
@@ -90,20 +104,23 @@ impl Schedule {
         self.attempted_at = now;
         self.failures = self.failures.saturating_add(1);
         count(&mut self.failed, now.plus(HOUR));
+        // Keep the last order of the hour for the reload that follows the administrator's fix.
+        self.paused_until = self.paused_until.max(below(LIMIT - 1, &self.failed));
     }
 
     /// Notes why the order has failed, and how many seconds the ACME server has asked to wait.
-    pub(super) fn fail(&mut self, error: String, retry_after: Option<u64>, now: UnixSeconds) {
+    pub(super) fn fail(&mut self, error: &str, retry_after: Option<u64>, now: UnixSeconds) {
         // The ACME server counts a failure from now, however long the order took.
         self.failed.pop();
         count(&mut self.failed, now.plus(HOUR));
         self.refused_until = now.plus(retry_after.unwrap_or_default());
-        self.report(error);
+        self.report(error, now);
     }
 
     /// Notes what the operator should know about the latest order.
-    pub(super) fn report(&mut self, error: String) {
-        self.last_error = Some(error);
+    pub(super) fn report(&mut self, error: &str, now: UnixSeconds) {
+        // The date is part of the text, because older nodes could not read another field.
+        self.last_error = Some(format!("{error} (at {now})"));
     }
 
     /// Counts a certificate that the ACME server is about to sign.
@@ -146,9 +163,20 @@ impl Schedule {
         }
     }
 
-    pub(super) fn status(&self, has_certificate: bool) -> AcmeStatus {
-        let last_error = self.last_error.clone();
-        AcmeStatus { has_certificate, next_attempt: self.next_attempt(), last_error }
+    pub(super) fn status(&self, has_certificate: bool, now: UnixSeconds) -> AcmeStatus {
+        // Each failure sets `refused_until`. An attempt without one is running, or has crashed.
+        let has_no_result = self.failures > 0 && self.refused_until < self.attempted_at;
+        let (until, reason) = self.strictest_limit();
+        let next_attempt = self.next_attempt();
+        let reload = if has_no_result && now < self.attempted_at.plus(MINUTE) {
+            ReloadEffect::JustBegun
+        } else if now < until {
+            ReloadEffect::Limited { until, reason }
+        } else {
+            let counting = self.failed.iter().filter(|end| now < **end).count();
+            ReloadEffect::Orders { left: LIMIT.saturating_sub(counting) }
+        };
+        AcmeStatus { has_certificate, next_attempt, last_error: self.last_error.clone(), reload }
     }
 }
 
@@ -159,12 +187,42 @@ impl AcmeStatus {
         let failed = if self.has_certificate { "was not renewed" } else { "was not issued" };
         match &self.last_error {
             Some(error) => Some(format!(
-                "the HTTPS certificate {failed}: {error}. The next attempt is at {}, or \
-                 after a reload",
+                "the HTTPS certificate {failed}: {error}. The next attempt is at {}",
                 self.next_attempt
             )),
             None if self.has_certificate => None,
             None => Some("the HTTPS certificate has not been issued yet".to_owned()),
+        }
+    }
+
+    /// Returns `true` if there is no certificate, and an attempt to get one is due or running.
+    #[must_use]
+    pub fn is_pending(&self, now: UnixSeconds) -> bool {
+        let is_trying = self.next_attempt <= now || self.reload == ReloadEffect::JustBegun;
+        !self.has_certificate && (self.last_error.is_none() || is_trying)
+    }
+
+    /// Returns `true` if an order has failed, and no limit delays the next one.
+    #[must_use]
+    pub const fn can_retry_now(&self) -> bool {
+        self.last_error.is_some() && !matches!(self.reload, ReloadEffect::Limited { .. })
+    }
+
+    /// Returns what to do about the [`trouble`](Self::trouble).
+    #[must_use]
+    pub fn remedy(&self) -> String {
+        match self.reload {
+            ReloadEffect::Orders { left } if self.last_error.is_some() => format!(
+                "fix the cause first, because this hour's limit leaves only {}. Then `systemctl \
+                 reload jeton` tries again",
+                counted(left, "order")
+            ),
+            ReloadEffect::Orders { .. } | ReloadEffect::JustBegun | ReloadEffect::UnderWay => {
+                "an order is under way, and `jeton status` will show its result".to_owned()
+            }
+            ReloadEffect::Limited { until, reason } => {
+                format!("fix the cause, and wait: {reason}, so jeton cannot order before {until}")
+            }
         }
     }
 }
@@ -197,6 +255,11 @@ pub(super) const fn clock_step_back(earlier: UnixSeconds, now: UnixSeconds) -> u
 
 const fn length(time: &Range<UnixSeconds>) -> u64 {
     time.end.get().saturating_sub(time.start.get())
+}
+
+/// Returns the time from which fewer than `limit` of the events with these `ends` count.
+fn below(limit: usize, ends: &[UnixSeconds]) -> UnixSeconds {
+    ends.iter().rev().nth(limit - 1).copied().unwrap_or_default()
 }
 
 /// Adds an event that counts until `end`, and keeps the events that count longest.
@@ -244,7 +307,7 @@ mod tests {
                     0 => schedule.succeed(&(now..now.plus(90 * DAY)), now),
                     1 => schedule.succeed(&(now..now.plus(160 * HOUR)), now),
                     3 => schedule.uncount_certificate(),
-                    4 => schedule.fail("refused".to_owned(), None, now),
+                    4 => schedule.fail("refused", None, now),
                     // The node crashes, after the signature (2) or before it (5).
                     _ => {}
                 }
@@ -263,17 +326,57 @@ mod tests {
             schedule.begin(now);
             (schedule.next_attempt().get() - now.get()) / MINUTE
         });
-        assert_eq!(minutes.collect::<Vec<_>>(), [1, 5, 15, 30, 60, 120, 240, 240, 240]);
+        assert_eq!(minutes.collect::<Vec<_>>(), [1, 5, 15, 39, 60, 120, 240, 240, 240]);
     }
 
     #[test]
     fn a_reload_ends_our_pause_but_not_that_of_the_acme_server() {
         let mut schedule = Schedule::default();
         schedule.begin(START);
-        schedule.fail("too many".to_owned(), Some(30), START);
+        schedule.fail("too many", Some(30), START);
         assert_eq!(schedule.next_attempt(), START.plus(MINUTE));
         schedule.hurry();
         assert_eq!(schedule.next_attempt(), START.plus(30));
+    }
+
+    #[test]
+    fn automatic_retries_always_leave_one_order_for_a_reload() {
+        for early_reloads in 0..4 {
+            let mut schedule = Schedule { due_at: START, ..Schedule::default() };
+            for attempt in 0..12 {
+                let now = schedule.next_attempt();
+                schedule.begin(now);
+                schedule.fail("closed", None, now.plus(10));
+
+                let mut reloaded = schedule.clone();
+                reloaded.hurry();
+                assert_eq!(reloaded.next_attempt(), now.plus(10), "{early_reloads} {attempt}");
+                if attempt < early_reloads {
+                    schedule = reloaded;
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn dates_an_error_and_promises_only_an_order_that_the_limit_allows() {
+        let mut schedule = Schedule::default();
+        let remedies =
+            ["4 orders.", "3 orders.", "2 orders.", "1 order.", "five orders have failed"];
+        for (second, remedy) in (0..).zip(remedies) {
+            let now = START.plus(second);
+            schedule.begin(now);
+            assert!(schedule.status(false, now).is_pending(now), "the old error is no result");
+
+            schedule.fail("closed", None, now);
+            let status = schedule.status(false, now);
+            let end = format!("closed (at {now}). The next attempt is at {}", status.next_attempt);
+            assert!(status.trouble().unwrap().ends_with(&end), "{status:?}");
+            assert!(!status.is_pending(now));
+            assert_eq!(status.can_retry_now(), second < 4);
+            assert!(status.remedy().contains(remedy), "{status:?}");
+            assert_eq!(status.remedy().contains("reload"), second < 4);
+        }
     }
 
     #[test]

@@ -88,9 +88,9 @@ impl AcmeSettings {
     pub fn stored_status(&self, now: UnixSeconds) -> io::Result<AcmeStatus> {
         let pair = self.read_pair()?;
         let schedule = self.read_state()?.schedule;
-        let Some(pair) = pair else { return Ok(schedule.status(false)) };
+        let Some(pair) = pair else { return Ok(schedule.status(false, now)) };
 
-        let mut status = schedule.status(pair.renewable(self, now).is_some());
+        let mut status = schedule.status(pair.renewable(self, now).is_some(), now);
         if let Some(order) = self.read_order(&pair)? {
             order.change_access(&mut status);
         }

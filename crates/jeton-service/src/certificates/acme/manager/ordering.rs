@@ -19,7 +19,7 @@ impl Acme {
     /// Continues the open order or begins a new order, and notes the result.
     pub(super) async fn attempt(&self) {
         if let Err(error) = self.try_attempt().await {
-            self.fail(error);
+            self.fail(&error);
         }
         if self.open_order().is_none_or(|order| order.stage > OrderStage::Validating) {
             self.responder.withdraw().await;
@@ -146,7 +146,7 @@ impl Acme {
         self.store_order(open)?;
         if open.is_delayed() {
             let message = "the ACME server is still working on the order";
-            self.change_schedule(|schedule| schedule.report(message.to_owned()));
+            self.change_schedule(|schedule| schedule.report(message, self.clock.now()));
         }
         Ok(())
     }
@@ -169,10 +169,10 @@ impl Acme {
     }
 
     /// Decides whether the open order and the account outlast `error`, and reports the error.
-    fn fail(&self, error: AcmeError) {
+    fn fail(&self, error: &AcmeError) {
         let now = self.clock.now();
         if let Some(mut open) = self.open_order() {
-            if open.survives(&error, now) {
+            if open.survives(error, now) {
                 return self.retry_later(&open, error);
             }
             self.close_order();
@@ -189,14 +189,14 @@ impl Acme {
                 return self.change_schedule(Schedule::hurry);
             }
         }
-        self.change_schedule(|schedule| schedule.fail(error.message, error.retry_after, now));
+        self.change_schedule(|schedule| schedule.fail(&error.message, error.retry_after, now));
         self.log_trouble();
     }
 
-    fn retry_later(&self, open: &OpenOrder, error: AcmeError) {
+    fn retry_later(&self, open: &OpenOrder, error: &AcmeError) {
         Self::log_error(self.store_order(open));
         if open.is_delayed() {
-            self.change_schedule(|schedule| schedule.report(error.message));
+            self.change_schedule(|schedule| schedule.report(&error.message, self.clock.now()));
             self.log_trouble();
         } else {
             let next_attempt = open.next_poll();

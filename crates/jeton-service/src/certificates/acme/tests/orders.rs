@@ -188,7 +188,7 @@ async fn certificates_that_never_arrive_count_against_the_weekly_limit() {
 #[tokio::test]
 async fn the_fifth_certificate_of_a_week_is_still_fetched() {
     let site = Site::new(MockServer::with_faults([Fault::http("cert", 4 * 6 + 1, 404)]));
-    assert!(is_done(&site.run_until(HOUR).await));
+    assert!(is_done(&site.run_until(2 * HOUR).await));
     assert_eq!(site.totals(), [5, 5, 5]);
 }
 
@@ -276,7 +276,7 @@ async fn pauses_between_accounts_if_each_is_refused() {
     let fault = Fault::http("new", ALWAYS, 400).saying("accountDoesNotExist", "unknown");
     let site = Site::new(MockServer::with_faults([fault]));
     site.run_until(HOUR).await;
-    assert_eq!(site.requests("register"), [0, 0, 5 * MINUTE, 20 * MINUTE, 50 * MINUTE]);
+    assert_eq!(site.requests("register"), [0, 0, 5 * MINUTE, 20 * MINUTE, HOUR]);
 }
 
 #[tokio::test]

@@ -65,6 +65,7 @@ impl ServedCertificate for ValidUntil2100 {
             has_certificate: true,
             next_attempt,
             last_error: None,
+            reload: crate::certificates::acme::ReloadEffect::Orders { left: 5 },
         })
     }
 }
