@@ -79,6 +79,11 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations: { summary: "clients refuse the certificate of {{ $labels.instance }}; see `jeton cluster status`" }
+      - alert: JetonLinksDead
+        expr: jeton_link_check{state="dead"} == 1 unless on (job, instance) jeton_certificate_refused == 1
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "no link works, says {{ $labels.instance }}; see `jeton status`" }
       - alert: JetonVpnFault
         expr: jeton_vpn_faults > 0
         for: 1m

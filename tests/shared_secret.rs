@@ -47,7 +47,10 @@ impl Node {
     /// Returns a node with a ledger, whose profiles come from a PKI.
     fn with_pki() -> Self {
         let node = Self::persistent();
-        node.succeeds("init --demo --dir . --public-url https://127.0.0.1");
+        node.succeeds(&format!(
+            "init --demo --dir . --public-url https://{}",
+            node.get("PUBLIC_LISTEN")
+        ));
         node
     }
 
@@ -55,7 +58,10 @@ impl Node {
     fn issuing() -> Self {
         let node = Self::persistent();
         node.succeeds("init --demo --dir demo");
-        node.succeeds("init --dir . --openvpn demo/openvpn --issue --public-url https://127.0.0.1");
+        node.succeeds(&format!(
+            "init --dir . --openvpn demo/openvpn --issue --public-url https://{}",
+            node.get("PUBLIC_LISTEN")
+        ));
         let settings = without_setting(&node.read("jeton.toml"), "openvpn.config").unwrap();
         fs::write(node.path("jeton.toml"), settings).unwrap();
         node
@@ -154,7 +160,8 @@ impl Node {
 
     /// Fetches this node's `link` from the node `at`, which must have the same HTTPS certificate.
     fn fetch_at(&self, at: &Self, link: &str) -> (u16, String) {
-        fetch(self.dir.path(), &link.replace("127.0.0.1", at.get("PUBLIC_LISTEN")))
+        let path = link.splitn(4, '/').last().unwrap();
+        fetch(self.dir.path(), &format!("https://{}/{path}", at.get("PUBLIC_LISTEN")))
     }
 
     fn member_count(&self) -> usize {
@@ -290,7 +297,7 @@ fn one_init_starts_a_waiting_cluster_whose_mounted_keys_may_have_older_links() {
     let path = |name| mounted.path(name).to_str().unwrap().to_owned();
     let pod = || {
         Node::persistent()
-            .with("PUBLIC_URL", "https://127.0.0.1")
+            .with("PUBLIC_URL", "https://vpn.example.com")
             .with("KEYS_TRUSTED", &path("keys/trusted"))
             .with("PROFILES_SOURCE", "easy-rsa")
             .with("PROFILES_PKI", &path("openvpn/pki"))

@@ -1,14 +1,18 @@
 //! The options of minting, shared by `mint`, `device renew` and `sacli`.
 
 use std::path::PathBuf;
+use std::thread;
+use std::time::Duration;
 
 use clap::ValueHint;
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::profile::Passwords;
 use jeton_core::text::counted;
 use jeton_core::token::url::PublicUrl;
-use jeton_core::token::{Batch, KeyPurpose, UseLimit};
+use jeton_core::token::{Batch, CLOCK_ALLOWANCE, KeyPurpose, UseLimit};
 use jeton_ledger::Note;
+use jeton_ledger::raft::Identity;
 use jeton_service::mint::permission::Permissions;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::{Minter, users_file};
@@ -57,6 +61,32 @@ impl MinterArgs {
         matches!(self.key, Some(KeyChoice::File(_)))
             && self.public_url.is_some()
             && self.public_url != config.public_url
+    }
+
+    /// Returns the public URL of the links if it comes from `jeton.toml`.
+    pub(crate) fn configured_url<'a>(&self, global: &'a Global) -> Option<&'a PublicUrl> {
+        global.loaded().ok()?.public_url.as_ref().filter(|_| self.public_url.is_none())
+    }
+
+    /// Calls [`wait_for_ledger`] if the links are for the ledger on this machine.
+    pub(crate) fn wait_for_ledger(&self, global: &Global) {
+        if let Some(config) = global.loaded().ok().filter(|config| !self.is_foreign_to(config)) {
+            wait_for_ledger(config);
+        }
+    }
+}
+
+/// Waits out the first minute of a new or restored ledger, whose links it would reject forever.
+/// Dating the links ahead instead would let them escape a revocation of their user.
+pub(crate) fn wait_for_ledger(config: &Config) {
+    let Ok(identity) = Identity::read(&config.ledger.dir) else { return };
+    let seconds = identity.born_at.get().saturating_sub(SystemClock.now().get());
+    if (1..=u64::from(CLOCK_ALLOWANCE)).contains(&seconds) {
+        output::remark(&format!(
+            "Waiting {}, because a new or restored ledger rejects the links of its first minute.",
+            counted(seconds, "second")
+        ));
+        thread::sleep(Duration::from_secs(seconds));
     }
 }
 
@@ -156,13 +186,20 @@ pub(crate) struct RecordArgs {
 }
 
 impl RecordArgs {
-    /// Returns the node's client, with its key, if the tokens must be recorded.
+    /// Returns `true` unless the command line names another service.
+    pub(crate) const fn is_local(&self) -> bool {
+        self.node.is_none()
+    }
+
+    /// Returns the node's client, with its key, if the tokens must be recorded, or if the service
+    /// `is_needed` for another reason.
     pub(crate) fn open(
         &self,
+        is_needed: bool,
         passphrase: &PassphraseArgs,
         global: &Global,
     ) -> Result<Option<Recorder>, Failure> {
-        if !self.record && self.note.is_none() {
+        if !is_needed && !self.record && self.note.is_none() {
             return Ok(None);
         }
         let node = self.admin_key.open(self.node.as_ref(), passphrase, global)?;

@@ -12,10 +12,13 @@ mod follow;
 mod global;
 mod guesses;
 mod help;
+#[cfg(test)]
+mod hint_tests;
 mod join_line;
 mod key_choice;
 mod minting;
 mod node_choice;
+mod notice;
 mod shutout;
 pub(crate) mod terminal;
 

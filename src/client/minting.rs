@@ -6,6 +6,7 @@ use jeton_core::failure::Failure;
 use jeton_core::text::percent;
 use jeton_core::token::{AdminRole, KeyPurpose};
 use jeton_service::api::access_limits::AccessLimits;
+use jeton_service::api::notice::ServiceNotice;
 use jeton_service::api::renewals::{RenewalPlan, RenewalQuery};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::signing::signing_key;
@@ -13,6 +14,9 @@ use jeton_service::node::config::Config;
 use ureq::http::StatusCode;
 
 use super::{AdminClient, ClientError, own_node};
+
+/// The time limit for the notice, which no command needs.
+const NOTICE_TIME: Duration = Duration::from_secs(1);
 
 impl AdminClient {
     /// Creates a client of the node on this machine, without asking for a passphrase.
@@ -38,6 +42,11 @@ impl AdminClient {
             return Ok(None);
         }
         self.parse(&self.read_bytes(response)?).map(Some)
+    }
+
+    /// Returns the most urgent problem; `None` if the node is slow, or too old for the route.
+    pub(crate) fn notice(&self) -> Option<ServiceNotice> {
+        self.clone().with_timeout(NOTICE_TIME).get("notice").ok()
     }
 
     /// Returns the devices that need a new profile.

@@ -19,6 +19,7 @@ mod error;
 pub(crate) mod fake_node;
 pub(crate) mod fetch;
 pub(crate) mod health;
+pub(crate) mod link_client;
 pub(crate) mod link_verifier;
 pub(crate) mod login_name;
 pub(crate) mod members;
@@ -29,6 +30,7 @@ pub(crate) mod public;
 pub(crate) mod query;
 pub(crate) mod recording;
 pub(crate) mod renewing;
+pub(crate) mod saving;
 mod sign_in;
 mod socket_transport;
 pub(crate) mod typos;
@@ -85,6 +87,7 @@ const BACKUP_TIMEOUT: Duration = Duration::from_secs(3_600);
 const PAGE_LEN: u32 = 1_000;
 
 /// A client of one node's admin API.
+#[derive(Clone)]
 pub(crate) struct AdminClient {
     agent: Agent,
     endpoint: Endpoint,

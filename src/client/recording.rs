@@ -57,12 +57,15 @@ impl Recorder {
 
     /// Rejects a link that the node would refuse, as it does all links of a key that it does not trust
     /// or that is revoked. A permission that `is_given` on the command line may not be on the node yet.
-    pub(crate) fn check(&self, minted: &Minted, is_given: bool) -> Result<Forecast, Failure> {
-        let answer = self.inspect(minted)?;
+    pub(crate) fn accept(
+        answer: &Forecast,
+        minted: &Minted,
+        is_given: bool,
+    ) -> Result<(), Failure> {
         if is_given && answer.lacks_autologin() {
-            return Ok(answer);
+            return Ok(());
         }
-        let Some(reason) = &answer.reason else { return Ok(answer) };
+        let Some(reason) = &answer.reason else { return Ok(()) };
         Err(Failure::say(
             format!("the service would refuse the link for {}: {reason}", minted.claims.user),
             "no link was shown; reload the service if the signing key is new, and run `jeton \
@@ -181,7 +184,7 @@ mod tests {
         let passes = |code: &str, is_given| {
             let answer = json!({ "would": "refuse", "reason": "in other words", "code": code });
             let node = FakeNode::answering([(200, answer.to_string().as_str())]);
-            recorder(&node).check(&minted, is_given).is_ok()
+            Recorder::accept(&recorder(&node).inspect(&minted).unwrap(), &minted, is_given).is_ok()
         };
         assert!(passes("autologin-denied", true));
         assert!(!passes("autologin-denied", false) && !passes("revoked", true));

@@ -279,6 +279,8 @@ def check(program: str, release: Path) -> bool:
     """Prints what differs in the home of a release. Returns True if nothing does."""
     with tempfile.TemporaryDirectory() as home:
         node = Node(program, Path(home))
+        # The service requests its public URL, and the stored port may belong to another program.
+        node.environment["JETON_PUBLIC_URL"] = f"https://localhost:{node.public}"
         try:
             comparisons = list(compare(node, unpack(node, release / "home.tar.xz")))
         except RuntimeError as error:

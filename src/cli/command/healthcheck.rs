@@ -135,6 +135,6 @@ fn stored_certificate(config: &Config, now: UnixSeconds) -> CertificateState {
         fault: fault.map(|fault| fault.to_string()),
         is_refused: fault.is_some_and(tls::CertificateFault::is_refused),
         is_self_signed: is_self_signed(config),
-        order_failure: ordered.and_then(|status| status.trouble()),
+        order: ordered,
     }
 }

@@ -2,8 +2,9 @@
 
 use clap::Args;
 use jeton_core::failure::Failure;
-use jeton_core::os::clock::SystemClock;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::counted;
+use jeton_service::api::links::{LinkHealth, LinkOverview};
 use jeton_service::api::people::{Overview, ProblemInfo, ServerOverview};
 use jeton_service::api::servers::ServerState;
 
@@ -72,8 +73,10 @@ fn for_people(overview: &Overview) -> String {
     if overview.nodes > 1 {
         facts.add("cluster", counted(overview.nodes, "node"));
     }
-    let expiry = overview.certificate_expires_at.map(|at| format!("valid until {at}"));
-    facts.add("certificate", expiry.as_deref().unwrap_or("none"));
+    if let Some(links) = &overview.links {
+        facts.add("links", describe_links(links));
+    }
+    facts.add("certificate", describe_certificate(overview));
 
     for server in &overview.servers {
         facts.add("VPN server", describe_server(server));
@@ -96,6 +99,26 @@ fn for_people(overview: &Overview) -> String {
         problems => problems.iter().map(describe_problem).collect(),
     };
     facts.to_text() + &problems
+}
+
+fn describe_links(LinkOverview { url, state, detail }: &LinkOverview) -> String {
+    let detail = detail.as_ref().map(|detail| format!(" ({detail})")).unwrap_or_default();
+    match state {
+        LinkHealth::Working => format!("{url} answers{detail}"),
+        LinkHealth::Unchecked => format!("{url}, not checked from here{detail}"),
+        LinkHealth::Dead => format!("{url} does NOT work"),
+    }
+}
+
+fn describe_certificate(overview: &Overview) -> String {
+    match overview.certificate_expires_at {
+        None => "none".to_owned(),
+        Some(_) if overview.certificate_is_placeholder => {
+            "NOT issued yet; a self-signed placeholder is in use".to_owned()
+        }
+        Some(at) if at <= SystemClock.now() => format!("EXPIRED at {at}"),
+        Some(at) => format!("valid until {at}"),
+    }
 }
 
 fn describe_server(server: &ServerOverview) -> String {

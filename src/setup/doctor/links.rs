@@ -1,81 +1,19 @@
 //! Reaches the public listener as a recipient does: through `public_url`.
 
-use std::io::ErrorKind;
-use std::net::IpAddr;
-use std::time::Duration;
-
 use jeton_core::os::input;
 use jeton_core::token::UnixSeconds;
-use jeton_core::token::url::{PublicUrl, REST_PATH};
+use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::probe::routes;
-use jeton_service::net::{https_client, trusted_roots};
+use jeton_service::net::trusted_roots;
+use jeton_service::net::visit::{ADDRESSES_MAX, Visit};
 use jeton_service::node::config::Config;
 use rustls::CertificateError;
-use ureq::Agent;
-use ureq::tls::TlsConfig;
-use zeroize::Zeroizing;
 
 use super::check::CheckResult::{Fault, NotTested, Warning};
 use super::check::{CheckResult, DoctorCheck};
 use crate::client::START_HINT;
 use crate::client::health::{self, ProxyHeader};
-
-/// How long a name and a connection may take, each.
-const CONNECTING: Duration = Duration::from_secs(2);
-
-/// How long a request may take.
-const ANSWERING: Duration = Duration::from_secs(5);
-
-/// The most bytes of a profile that are read.
-const PROFILE_LEN_MAX: usize = 1 << 20;
-
-/// An HTTP client that shows links only to jeton or its proxy.
-pub(super) struct LinkClient {
-    agent: Agent,
-    /// The start of each URL.
-    pub(super) origin: String,
-    /// The address of the listener on this machine, if the client connects straight to it.
-    pub(super) local: Option<IpAddr>,
-}
-
-impl LinkClient {
-    /// Spends a use of `token`. Returns the status and the body.
-    pub(super) fn fetch(&self, token: &str) -> Result<(u16, Zeroizing<Vec<u8>>), String> {
-        let url = Zeroizing::new([&self.origin, REST_PATH, "?token=", token].concat());
-        let hidden = |error: ureq::Error| error.to_string().replace(token, "TOKEN");
-        let mut request = self.agent.get(url.as_str());
-        // This machine may be a listed proxy, which has to name its client.
-        if let Some(own) = self.local {
-            request = request.header("X-Forwarded-For", own.to_string());
-        }
-        let response = request.call().map_err(hidden)?;
-        let status = response.status().as_u16();
-        let body = input::stream(response.into_body().into_reader(), PROFILE_LEN_MAX);
-        Ok((status, body.map_err(|error| error.to_string())?))
-    }
-
-    fn public(url: &PublicUrl, tls: TlsConfig) -> Self {
-        // No proxy and no redirect, because either could read the token.
-        let config = https_client::config(ANSWERING)
-            .proxy(None)
-            .timeout_resolve(Some(CONNECTING))
-            .timeout_connect(Some(CONNECTING))
-            .tls_config(tls);
-        Self { agent: config.build().new_agent(), origin: url.to_string(), local: None }
-    }
-
-    /// Returns a client of the listener on this machine.
-    pub(super) fn local(config: &Config) -> Self {
-        let agent = health::agent(ProxyHeader::expected_by(&config.public));
-        let local = Some(health::reachable(config.public.listen).ip());
-        Self { agent, origin: health::origin(&config.public), local }
-    }
-
-    fn readiness(&self) -> Result<u16, ureq::Error> {
-        let response = self.agent.get(format!("{}/readyz", self.origin)).call()?;
-        Ok(response.status().as_u16())
-    }
-}
+use crate::client::link_client::LinkClient;
 
 /// Asks the node on this machine whether it is ready.
 pub(super) fn node(config: &Config) -> DoctorCheck {
@@ -110,7 +48,7 @@ pub(super) fn certificate(config: &Config, now: UnixSeconds) -> Option<DoctorChe
 
     let is_missing = !status.has_certificate && status.last_error.is_some();
     let result = if is_missing { Fault } else { Warning };
-    Some(DoctorCheck::new(result, NAME, trouble).hint("`systemctl reload jeton` tries again"))
+    Some(DoctorCheck::new(result, NAME, trouble).hint(status.remedy()))
 }
 
 /// Returns `true` if the node answers at `url`, with any certificate.
@@ -124,27 +62,27 @@ pub(crate) fn is_reached(url: &PublicUrl) -> bool {
 pub(super) fn reach(config: &Config, url: &PublicUrl) -> (DoctorCheck, Option<LinkClient>) {
     let say = |result, what: &str| DoctorCheck::new(result, "links", format!("{url} {what}"));
     let proxy = "check that `public_url`, DNS and a proxy, if there is one, lead to this machine";
-    let client = LinkClient::public(url, trusted_roots::with(&[]));
-    let error = match client.readiness() {
-        Ok(200) => {
-            return (say(CheckResult::Ok, "answers, with a trusted certificate"), Some(client));
-        }
-        // A proxy need not pass this path on.
-        Ok(status) => {
-            let result = if status >= 500 { Fault } else { Warning };
-            return (
-                say(result, &format!("answers {status} for /readyz")).hint(proxy),
-                Some(client),
-            );
-        }
-        Err(error) => error,
-    };
-
-    let Some(refused) = certificate_error(&error) else {
-        let addresses = routes::resolve(url.host(), 0);
+    let mut addresses = routes::resolve(url.host(), url.port());
+    addresses.truncate(ADDRESSES_MAX);
+    let visits = routes::at_once(&addresses, |address| Visit::make(url, "/readyz", *address));
+    let Some(visit) = visits.iter().flatten().next() else {
+        let error = visits.into_iter().rev().find_map(Result::err).map(|error| error.to_string());
+        let error = error.as_deref().unwrap_or("its host has no address");
         let is_certain = addresses.iter().any(|address| address.ip().is_loopback());
         let result = if is_certain { Fault } else { Warning };
         return (say(result, &format!("is not reachable from here: {error}")).hint(proxy), None);
+    };
+
+    let Some(refused) = &visit.rejection else {
+        let check = match visit.status {
+            200 => say(CheckResult::Ok, "answers, with a trusted certificate"),
+            // A proxy need not pass this path on.
+            status => {
+                let result = if status >= 500 { Fault } else { Warning };
+                say(result, &format!("answers {status} for /readyz")).hint(proxy)
+            }
+        };
+        return (check, Some(LinkClient::public(url, trusted_roots::with(&[]))));
     };
 
     let seen = "browsers show recipients a security warning, and apps may refuse the link";
@@ -175,17 +113,4 @@ pub(super) fn reach(config: &Config, url: &PublicUrl) -> (DoctorCheck, Option<Li
         .and_then(|path| input::regular_or_linked(&path, input::KEY_MAX).ok());
     let pinned = own.map(|pem| LinkClient::public(url, trusted_roots::only(&pem, &[])));
     (check.hint(hint), pinned.filter(|client| client.readiness().is_ok()))
-}
-
-fn certificate_error(error: &ureq::Error) -> Option<&CertificateError> {
-    let tls = if let ureq::Error::Io(error) = error
-        && error.kind() == ErrorKind::InvalidData
-    {
-        error.get_ref()?.downcast_ref::<rustls::Error>()?
-    } else if let ureq::Error::Rustls(tls) = error {
-        tls
-    } else {
-        return None;
-    };
-    if let rustls::Error::InvalidCertificate(refused) = tls { Some(refused) } else { None }
 }

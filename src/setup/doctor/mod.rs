@@ -27,7 +27,6 @@ use zeroize::Zeroizing;
 use check::CheckResult::{Fault, NotTested, Warning};
 pub(crate) use check::{CheckResult, DoctorCheck};
 use connecting::{Connecting, ProfileOwner};
-use links::LinkClient;
 pub(crate) use links::is_reached;
 use supply::Supply;
 pub(crate) use supply::{download_here, link_for_new_node};
@@ -45,14 +44,16 @@ use jeton_service::node::config::{Config, ProfilesConfig, source};
 
 use super::check::{Use, node_problems, service, vpn as check_vpn};
 use crate::client::AdminClient;
+use crate::client::link_client::LinkClient;
 
 /// How long to wait for another run, whose revocation would cover the devices of this run.
 const OTHER_RUN: Duration = Duration::from_secs(20);
 
 /// The problems of the service for which the doctor has checks of its own.
-const OWN_CHECKS: [&str; 5] = [
+const OWN_CHECKS: [&str; 6] = [
     "links-certificate-refused",
     "links-certificate-self-signed",
+    "links-unreachable",
     "server-not-running",
     "test-device-refused",
     "test-device-untried",

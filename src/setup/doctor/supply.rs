@@ -16,8 +16,8 @@ use zeroize::Zeroizing;
 
 use super::check::CheckResult::Fault;
 use super::check::DoctorCheck;
-use super::links::LinkClient;
 use crate::client::AdminClient;
+use crate::client::link_client::LinkClient;
 
 /// How long a link of the doctor is valid, in seconds. No one else sees it.
 const LINK_LIFETIME: u32 = 60;
@@ -89,9 +89,7 @@ fn download(
         return Err(Failure::say(format!("{origin} answers a link with {status}{reason}"), proxy));
     }
 
-    // A proxy may answer with a page of its own, or with a cached profile.
-    let name = format!("# jeton download {}/1\n", claims.nonce);
-    if !body.starts_with(name.as_bytes()) {
+    if !LinkClient::is_first_download(&body, &token) {
         return Err(Failure::say(format!("{origin} answers a link with no profile"), proxy));
     }
     Probe::from_download(&body)

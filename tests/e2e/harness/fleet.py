@@ -60,7 +60,7 @@ class Fleet:
 
         vpn = shutil.copytree(vpn_directory(), self.first.dir / "vpn")
         must([JETON, "ca", "new", "--dir", vpn / "ca", "--parent", vpn / "pki"])
-        must([JETON, "init", "--dir", self.first.home, "--public-url", "https://localhost"])
+        must([JETON, "init", "--dir", self.first.home, "--public-url", f"https://localhost:{self.first.port}"])
         shutil.copytree(self.first.home / "tls", self.first.dir / "tls")
         for voter, address in zip(self.voters, self.peers, strict=True):
             self.connect(voter)

@@ -102,8 +102,8 @@ def follow(site: Site, finding: str) -> None:
     else:
         command = re.findall(r"run `(.*?)`", finding)[0]
         jeton = shlex.join([str(site.program), "--config", str(site.config)])
-        tools = f'jeton() {{ {jeton} "$@"; }}; PATH=$PATH:/usr/share/easy-rsa EASYRSA_BATCH=1'
-        said(site.run("sh", "-c", f"{tools}; export EASYRSA_BATCH; {command}"), 0)
+        tools = f'jeton() {{ {jeton} "$@"; }}'
+        said(site.run("sh", "-c", f"{tools}; {command}"), 0)
     if "restart the server" in finding:
         site.start_vpn()
     if "reload jeton" in finding or "`profiles." in finding:
@@ -391,16 +391,23 @@ def another_port_stops_nothing(site: Site) -> None:
 
 def ends_are_known_ahead(site: Site) -> None:
     begin(site)
-    site.easy_rsa("gen-crl", days_ago=160)
+    site.easy_rsa("gen-crl", days_ago=175)
     site.copy("crl.pem")
-    follow(site, noticed(site, "crl-expires", "warning"))
+    finding = noticed(site, "crl-expires", "warning")
+    assert "warning: crl-expires" in said(site.jeton("mint", "--user", "mira"), 0)
+    follow(site, finding)
     gone(site, "crl-expires")
     site.easy_rsa("--days=20", "build-server-full", "short", "nopass")
     site.copy("issued/short.crt", "private/short.key")
     site.edit("cert ", "cert short.crt")
     site.edit("key ", "key short.key")
-    assert "the server's certificate" in noticed(site, "certificate-expires", "warning")
-    site.download("mira")
+    finding = noticed(site, "certificate-expires", "warning")
+    assert "the server's certificate" in finding
+    assert "certificate-expires" not in said(site.jeton("mint", "--user", "mira"), 0)
+    profile = site.download("mira")
+    follow(site, finding)
+    gone(site, "certificate-expires")
+    assert site.connects(profile)
 
 
 def keys_follow_the_groups(groups: str) -> Callable[[Site], None]:

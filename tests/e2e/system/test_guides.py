@@ -262,7 +262,7 @@ class Certificates(Guide):
         new = self.must(f"{hash_of} -in /etc/letsencrypt/live/{NAME}/cert.pem")
         served = f"openssl s_client -connect {NAME}:443 </dev/null 2>&1 | {hash_of}"
         wait_until("the renewed certificate", lambda: self.must(served) == new)
-        self.follow("https.md", "Check the certificate")
+        self.follow("https.md", "Check your links")
 
     def test_acme_sh(self):
         self.start_acme()

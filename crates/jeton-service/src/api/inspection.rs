@@ -57,6 +57,11 @@ pub struct Forecast {
 }
 
 impl Forecast {
+    /// Returns why it would be refused; `None` if it would not, or if the code is unknown here.
+    pub fn refused_for(&self) -> Option<Reason> {
+        Reason::ALL.iter().copied().find(|reason| Some(reason.as_str()) == self.code.as_deref())
+    }
+
     /// Returns `true` if it would be refused because the user may have no autologin profile.
     pub fn lacks_autologin(&self) -> bool {
         match &self.code {

@@ -9,6 +9,7 @@ use jeton_ledger::Note;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::links::LinkOverview;
 use super::plain_note;
 use super::servers::ServerState;
 use super::sign_in::SignInOverview;
@@ -206,6 +207,13 @@ pub struct Overview {
     pub nodes: usize,
     /// When the HTTPS certificate expires; `null` without TLS.
     pub certificate_expires_at: Option<UnixSeconds>,
+    /// Whether that certificate is the self-signed placeholder for one from the ACME server.
+    #[serde(default)]
+    pub certificate_is_placeholder: bool,
+    /// Whether links work; missing before jeton 0.6.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = LinkOverview, required = false)]
+    pub links: Option<LinkOverview>,
     /// The VPN servers.
     pub servers: Vec<ServerOverview>,
     /// The number of users.

@@ -7,6 +7,7 @@ pub mod listener;
 pub(crate) mod rate_limit;
 pub mod tls;
 pub mod trusted_roots;
+pub mod visit;
 pub(crate) mod web_security;
 
 #[doc(hidden)]

@@ -93,6 +93,10 @@ impl ServedCertificate for Acme {
         self.served().is_refused()
     }
 
+    fn is_placeholder(&self) -> bool {
+        self.served().is_self_signed()
+    }
+
     fn renewal(&self) -> Option<AcmeStatus> {
         Some(self.status())
     }

@@ -163,6 +163,7 @@ impl Node {
             service.reach_nodes(link.other_nodes(&ledger));
             service.share_files(config.file_sources());
         }
+        service.links.aim_at(public_url.clone(), config.public.listen, identity.ledger_id);
         service.mint_with(minter);
         service.mail_with(mailer::open(&config, &public_url));
         service.locate(&public_url, opening::daily_backups(&config));

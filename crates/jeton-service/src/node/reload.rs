@@ -51,6 +51,7 @@ impl Runner {
             );
         }
         self.service.comparisons.reloaded.notify_one();
+        self.service.links.request();
     }
 
     /// Returns the configuration with what can change while the node runs: the places of keys and

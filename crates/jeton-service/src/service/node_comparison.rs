@@ -43,7 +43,7 @@ impl Service {
                 // The other nodes would report a difference until the next round.
                 self.compare_nodes().await;
             }
-            let _ = timeout(COMPARED_EVERY, self.comparisons.renewal_seen.notified()).await;
+            let _ = timeout(COMPARED_EVERY, self.comparisons.is_due.notified()).await;
         }
     }
 
@@ -63,6 +63,8 @@ impl Service {
                 }
             }
             self.comparisons.reloaded.notified().await;
+            // `jeton mint` may follow the reload at once, and must learn which nodes lack a new key.
+            self.comparisons.is_due.notify_one();
         }
     }
 
@@ -147,7 +149,7 @@ impl Service {
         let expiry = |node: &NodeDigests| node.certificate.as_ref().map(|one| one.not_after);
         let before = known.get(&this).and_then(|node| expiry(node.as_ref().ok()?));
         if before.is_some() && expiry(&theirs).max(expiry(&own)) > before {
-            self.comparisons.renewal_seen.notify_one();
+            self.comparisons.is_due.notify_one();
         }
         known.extend([(from, Ok(theirs)), (this, Ok(own.clone()))]);
         self.note_voters(&known);

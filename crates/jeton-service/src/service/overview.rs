@@ -18,6 +18,11 @@ impl Service {
             ready: self.ledger.status().ready.is_ok(),
             nodes: members.members.len(),
             certificate_expires_at: self.certificate_expires_at(),
+            certificate_is_placeholder: self
+                .certificate
+                .as_ref()
+                .is_some_and(|served| served.is_placeholder()),
+            links: self.link_overview(),
             servers: self.server_overviews(),
             users: people.users().count(),
             blocked: people.users().filter(|person| person.is_blocked).count(),

@@ -10,6 +10,7 @@ use jeton_openvpn::findings::FindingName;
 use super::Service;
 use super::membership::is_reachable;
 use crate::activity::metrics::{ClusterReadings, MemberReading, Readings};
+use crate::api::links::LinkHealth;
 use crate::api::servers::{Proof, ServerConfirmation, ServerState};
 
 impl Service {
@@ -28,6 +29,7 @@ impl Service {
         let servers = |state: ServerState| {
             (state.as_str(), servers.iter().filter(|server| server.state == state).count())
         };
+        let links = self.link_overview().map_or(LinkHealth::Unchecked, |links| links.state);
         let renewal = self.renewal();
         let people = self.people_sources.summary.load();
         let problems = self.recent_problems();
@@ -36,6 +38,7 @@ impl Service {
             verify_cache_misses: lookups.misses,
             certificate_expires_at: self.certificate_expires_at(),
             certificate_refused: self.certificate.as_ref().map(|served| served.is_refused()),
+            link_check: LinkHealth::ALL.map(|it| (it.as_str(), usize::from(it == links))).into(),
             acme_next_attempt: renewal.as_ref().map(|renewal| renewal.next_attempt.max(self.now())),
             acme_failed: renewal.map(|renewal| renewal.last_error.is_some()),
             trusted_keys: KeyPurpose::ALL.map(count).into(),

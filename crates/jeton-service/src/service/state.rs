@@ -10,6 +10,7 @@ use jeton_ledger::raft::DailyBackups;
 use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
 
+use super::health::links::checks::LinkChecks;
 use super::health::survey::Surveys;
 use super::link_records::LinkRecords;
 use super::reloads::ReloadRequests;
@@ -54,6 +55,7 @@ pub struct Service {
     pub sign_in: Arc<SignIn>,
     pub(crate) reloads: ReloadRequests,
     pub(crate) surveys: Surveys,
+    pub(crate) links: LinkChecks,
     pub(crate) comparisons: Comparisons,
     pub(crate) link_records: Arc<LinkRecords>,
 }
@@ -71,6 +73,11 @@ pub trait ServedCertificate: Debug + Send + Sync {
 
     /// Returns `true` if recipients see it, and it has signed itself.
     fn is_self_signed(&self) -> bool {
+        false
+    }
+
+    /// Returns `true` if it is self-signed, and serves only until the ACME server issues one.
+    fn is_placeholder(&self) -> bool {
         false
     }
 
@@ -141,6 +148,7 @@ impl Service {
             people_sources,
             sign_in,
             surveys: Surveys::default(),
+            links: LinkChecks::default(),
             comparisons: Comparisons::default(),
             link_records: Arc::default(),
         }

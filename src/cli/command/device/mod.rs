@@ -12,6 +12,7 @@ use jeton_core::failure::Failure;
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
+use crate::cli::notice;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -43,10 +44,12 @@ enum DeviceCommand {
 pub(crate) fn run(args: DeviceArgs, global: &Global) -> Result<(), Failure> {
     let config = args.node.config(global)?;
     let node = args.node.open(global)?;
-    match args.command {
+    notice::around(&node, || match args.command {
         DeviceCommand::List(args) => list::run(args, &node),
         DeviceCommand::Revoke(args) => revoke::run(&args, &node, config),
         DeviceCommand::Label(args) => label::run(args, &node),
-        DeviceCommand::Renew(renew) => renew::run(&renew, node, args.node.passphrase(), global),
-    }
+        DeviceCommand::Renew(renew) => {
+            renew::run(&renew, node.clone(), args.node.passphrase(), global)
+        }
+    })
 }

@@ -161,6 +161,7 @@ fn mint(
     global: &Global,
 ) -> Result<RenewalLinks, Failure> {
     let minter = minting::open_minter(args.key.as_ref(), None, passphrase, global)?;
+    minting::wait_for_ledger(global.loaded()?);
     let now = SystemClock.now();
     let lifetime = link_args::lifetime(&args.expires, now)?;
     let orders = renewals.iter().map(|renewal| order(renewal, lifetime));

@@ -2,9 +2,12 @@
 
 mod blocked;
 mod dry_run;
+mod help;
 mod last_days;
 pub(super) mod mailing;
+mod outlook;
 mod refused;
+mod save;
 mod service;
 mod sheet_file;
 pub(super) mod show;
@@ -36,7 +39,8 @@ use jeton_service::texts::share::{Language, Sender};
 
 use self::blocked::BlockedOrders;
 use self::mailing::{Mailed, Mailing, MailingArgs};
-use self::service::{MintService, SentLinks};
+use self::outlook::LinkOutlook;
+use self::service::{CheckedLink, MintService, SentLinks};
 use crate::cli::global::Global;
 use crate::cli::minting::{self, MinterArgs, PermissionArgs, RecordArgs};
 use crate::cli::terminal::format::MintFormat;
@@ -46,43 +50,12 @@ use crate::client::AdminClient;
 /// The most cards of a sheet, whose links are held in memory. Such a sheet exceeds a gigabyte.
 const CARDS_MAX: usize = 100_000;
 
-const EXAMPLES: &str = "\
-Examples:
-  jeton mint --user alice                              # one use, one hour
-  jeton mint --user alice --user bob --expires 7d      # a link for each, in one batch
-  jeton mint --user alice --uses unlimited --expires 2026-12-01T12:00Z
-  jeton mint --user alice --qr                         # with a QR code for the phone
-  jeton mint --user alice --note 'new phone'           # label the device
-  jeton mint --user carl --access-until 2027-03-31     # a contractor
-  jeton mint --user alice --mail alice@example.com     # email the share link
-  jeton mint --csv people.csv --mail --expires 7d      # to each address in the column email
-  jeton mint --csv people.csv > links.csv              # a link for each line, in one batch
-  jeton mint --csv export.xlsx --dry-run               # who would get what
-  jeton mint --csv entra.csv --user-column mail        # name the column of the users
-  jeton mint --csv people.csv --sheet links.html       # a page to print, with QR codes
-  jeton mint --user alice --key k.pem --public-url https://vpn.example.com
-                                                       # on a machine without jeton.toml
-
-The header of people.csv names its columns: user, and optionally profile_type, expires,
-uses, network, access_until and note. The options apply to empty cells. Other columns, such
-as email, are copied to the output. jeton also reads .xlsx, the exports of directory
-services and databases, a plain list of names, and the tables that it writes itself.
-
-If jeton.toml on this machine has [profiles], a user without a profile is refused. If
-the service runs here, the links are recorded, and no link is sent to a blocked user.
-
-Minting needs a signing key and the public URL, but no network. Send users the share link:
-previews and scanners that open it do not use it up.
-
-The separate binary jeton-mint mints on Linux, macOS and Windows without a configuration;
-see `jeton-mint --help`.";
-
 /// Create links from which users download their profiles
 ///
 /// By default, a link works once, within one hour. All links of one run are a batch, which `jeton
 /// revoke --batch` revokes as a whole.
 #[derive(clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = help::EXAMPLES)]
 #[command(group(ArgGroup::new("orders").required(true).args(["users", "csv"])))]
 pub(crate) struct MintArgs {
     /// User of the profile; repeat the option to mint a link for each
@@ -138,6 +111,12 @@ pub(crate) struct MintArgs {
     #[arg(long)]
     qr: bool,
 
+    /// Download the profile from the service on this machine into a new file, and show no link
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    #[arg(conflicts_with_all = ["csv", "sheet", "mail", "qr", "format", "uses", "network"])]
+    #[arg(conflicts_with_all = ["offline", "node", "unchecked"])]
+    save: Option<PathBuf>,
+
     /// Skip the checks that each user has a profile and that the service accepts the links. The
     /// links are then recorded only with --record
     #[arg(long)]
@@ -157,7 +136,13 @@ pub(crate) struct MintArgs {
 }
 
 pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
-    let recorder = args.recording.open(&args.minter.passphrase, global)?;
+    if let Some(path) = &args.save {
+        save::check(path, &args.users)?;
+    }
+    if !args.dry_run && !args.unchecked {
+        args.minter.wait_for_ledger(global);
+    }
+    let recorder = args.recording.open(args.save.is_some(), &args.minter.passphrase, global)?;
     if let Some(recorder) = recorder {
         return mint(args, Some(&MintService::required(recorder)?), global);
     }
@@ -177,22 +162,13 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
 fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Result<(), Failure> {
     let now = SystemClock.now();
     let permissions = args.permission.read()?;
-    let has_permissions = !matches!(permissions, Permissions::Unknown);
-    let check = match service {
-        Some(service) if service.is_required => service.recorder.ask(permissions)?,
-        Some(service) => args
-            .offline_check(permissions, global, now)
-            .with_related_users(|| service.users_around(args.users.iter().map(NewUserName::name))),
-        None => args.offline_check(permissions, global, now),
-    };
-    let check = if args.unchecked { check.without_profiles() } else { check };
-    let check = check.with_passwords(minting::passwords(global));
+    let has_permissions = args.save.is_none() && !matches!(permissions, Permissions::Unknown);
+    let check = args.order_check(permissions, service, global, now)?;
 
     let mut orders = args.orders(&check, service, now)?;
     let mut last_days = last_days::collect(&orders, args.access_until.as_ref(), now)?;
-    if !args.unchecked {
-        refused::warn(&args.users, args.link.profile_type, global, now);
-    }
+    let is_stopped =
+        !args.unchecked && refused::warn(&args.users, args.link.profile_type, global, now);
     let blocked = match service {
         Some(it) => blocked::sort_out(
             &mut orders,
@@ -220,24 +196,30 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
 
     let resumed = mailing.as_ref().and_then(|mailing| mailing.batch(now));
     let batch = resumed.unwrap_or(Batch(random::bytes()?));
-    let mut parts = mint_in_parts(&minter, orders.rows(), batch, now).peekable();
-    let dates = match (service, parts.peek()) {
-        (Some(service), Some(Ok(part))) if !args.unchecked => {
-            service.check(&part.links, &blocked, has_permissions)?
-        }
-        _ => None,
+    let mint_at =
+        |at| Box::new(mint_in_parts(&minter, orders.rows(), batch, at)) as MintedParts<'_>;
+    let (parts, CheckedLink { outlook, dates }) = match service.filter(|_| !args.unchecked) {
+        Some(service) => service.mint_checked(mint_at, now, &blocked, has_permissions)?,
+        None => (mint_at(now), CheckedLink::default()),
     };
 
-    let parts = Box::new(parts);
-    let addresses = match mailing {
-        Some(mailing) => args.mail(mailing, &minter, parts, &orders, &blocked, service)?,
-        None => args.print(parts, &orders, &blocked, batch, service, global).map(|()| None)?,
+    let recorder = service.filter(|_| !matches!(outlook, LinkOutlook::Untrusted(_)));
+    let addresses = match (mailing, args.save.as_ref().zip(service)) {
+        (_, Some((path, service))) => save::run(path, parts, service, global).map(|()| None)?,
+        (Some(mailing), None) => args.mail(mailing, &minter, parts, &orders, &blocked, recorder)?,
+        (None, None) => {
+            args.print(parts, &orders, &blocked, batch, recorder, global).map(|()| None)?
+        }
     };
     // A resumed run keeps its earlier links, which have other dates.
-    let dates = dates.filter(|_| resumed.is_none() && !args.is_brief());
+    let dates = dates.filter(|_| resumed.is_none() && args.save.is_none() && !args.is_brief());
     let remarks: Vec<_> = dates.into_iter().chain(addresses).collect();
     if !remarks.is_empty() {
         output::remark(&remarks.join(" "));
+    }
+    if let Some(service) = service.filter(|_| !is_stopped) {
+        let url = args.minter.configured_url(global).filter(|_| args.recording.is_local());
+        service.warn(&outlook, url);
     }
     blocked.conclude()
 }
@@ -298,6 +280,27 @@ impl MintArgs {
         minting::remark_on_devices(global, orders);
         minting::remark_on_certificate(global);
         service.map_or(Ok(()), |service| service.record(&shown).map(drop))
+    }
+
+    /// Returns the check that each order must pass.
+    fn order_check(
+        &self,
+        permissions: Permissions,
+        service: Option<&MintService>,
+        global: &Global,
+        now: UnixSeconds,
+    ) -> Result<OrderCheck, Failure> {
+        let check = match service {
+            Some(service) if service.is_required => service.recorder.ask(permissions)?,
+            Some(service) => {
+                self.offline_check(permissions, global, now).with_related_users(|| {
+                    service.users_around(self.users.iter().map(NewUserName::name))
+                })
+            }
+            None => self.offline_check(permissions, global, now),
+        };
+        let check = if self.unchecked { check.without_profiles() } else { check };
+        Ok(check.with_passwords(minting::passwords(global)))
     }
 
     /// Returns what can be checked without recording: the profiles on this machine, if there are

@@ -13,31 +13,41 @@ use crate::cli::terminal::output;
 const USERS_MAX: usize = 16;
 
 /// Warns if the links of `users`, or of a table if `users` is empty, deliver no profile for now.
-/// The links are minted anyway, because they work as soon as the cause is fixed.
-pub(super) fn warn(users: &[NewUserName], kind: ProfileKind, global: &Global, now: UnixSeconds) {
-    let Ok(config) = global.loaded() else { return };
+/// The links are minted anyway, because they work as soon as the cause is fixed. Returns `true`
+/// if it has warned of that.
+pub(super) fn warn(
+    users: &[NewUserName],
+    kind: ProfileKind,
+    global: &Global,
+    now: UnixSeconds,
+) -> bool {
+    let Ok(config) = global.loaded() else { return false };
     if users.is_empty() && !config.openvpn.config.is_empty() {
         let Examination { stops, .. } = examine(config, Sampling::First(USERS_MAX), now);
         if let Some(cause) = stops.cause_for_all(kind) {
             warn_of_stop("the profile", cause);
+            return true;
         }
     }
 
+    let mut has_warned = false;
     for user in users.iter().take(USERS_MAX).map(NewUserName::name) {
         let Examination { stops, findings, .. } = examine(config, Sampling::Only(user), now);
         if let Some(cause) = stops.cause_for_all(kind) {
             warn_of_stop("the profile", cause);
-            return;
+            return true;
         }
 
         let not_admitted =
             findings.iter().find(|finding| finding.name == FindingName::UserNotAdmitted);
         if let Some(cause) = stops.cause_for(user, kind) {
             warn_of_stop(&format!("the profile of {user}"), cause);
+            has_warned = true;
         } else if let Some(finding) = not_admitted {
             output::warn(one_line(&format!("{user} cannot connect for now: {finding}")));
         }
     }
+    has_warned
 }
 
 fn warn_of_stop(profile: &str, cause: &Problem) {

@@ -3,25 +3,34 @@
 //! Links work without the service. Unless an option needs the service, its failure is one remark.
 
 use std::collections::{BTreeSet, HashMap};
+use std::thread;
 use std::time::Duration;
 
 use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::{counted, shell};
+use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Token, UnixSeconds, UserName};
 use jeton_ledger::Note;
+use jeton_service::activity::Reason;
 use jeton_service::api::access_limits::AccessLimits;
+use jeton_service::api::inspection::Forecast;
+use jeton_service::api::notice::ServiceNotice;
 use jeton_service::api::tokens::{LinkRecord, RecordedToken};
 use jeton_service::api::users::UserInfo;
 use jeton_service::mint::Minted;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
+use jeton_service::tables::{MintedPart, MintedParts};
 use jeton_service::texts::humanize::local_time;
 
 use super::blocked::BlockedOrders;
+use super::outlook::LinkOutlook;
+use crate::cli::notice;
 use crate::cli::terminal::{output, progress};
 use crate::client::recording::Recorder;
 use crate::client::{AdminClient, ClientError, START_HINT};
@@ -48,6 +57,14 @@ pub(super) struct MintService {
     /// `false` for jeton 0.2.0 and older, which stores no addresses.
     knows_users: bool,
     pub(super) limits: AccessLimits,
+}
+
+/// What the service has said about the first link of a run.
+#[derive(Default)]
+pub(super) struct CheckedLink {
+    pub(super) outlook: LinkOutlook,
+    /// A remark on when the link and its profile expire.
+    pub(super) dates: Option<String>,
 }
 
 /// The links that were shown or mailed.
@@ -114,14 +131,42 @@ impl MintService {
         node.users().map(|list| list.users).unwrap_or_default()
     }
 
-    /// Asks what the first of `links` would deliver, and returns a remark on its dates. If the
-    /// service is required, rejects a link that it would refuse.
-    pub(super) fn check(
+    /// Starts minting at `now`, and asks what the first link would deliver. Rejects a link that can
+    /// never work, or any refused link if the service is required.
+    pub(super) fn mint_checked<'a>(
         &self,
-        links: &[Minted],
+        mint: impl Fn(UnixSeconds) -> MintedParts<'a>,
+        now: UnixSeconds,
         blocked: &BlockedOrders,
         has_permissions: bool,
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<(MintedParts<'a>, CheckedLink), Failure> {
+        let mut parts = mint(now).peekable();
+        let mut first = self.inspect_first(parts.peek(), blocked)?;
+        if first.as_ref().is_some_and(|(_, it)| it.refused_for() == Some(Reason::Revoked)) {
+            // A revocation of the user covers all links up to the end of its second.
+            thread::sleep(Duration::from_secs(1));
+            parts = mint(SystemClock.now()).peekable();
+            first = self.inspect_first(parts.peek(), blocked)?;
+        }
+
+        let mut checked = CheckedLink::default();
+        if let Some((link, forecast)) = first {
+            checked.outlook = LinkOutlook::judge(&forecast, link.token.id().key_id)?;
+            checked.dates = Some(dates_remark(link, forecast.profile_valid_until));
+            if self.is_required {
+                Recorder::accept(&forecast, link, has_permissions)?;
+            }
+        }
+        Ok((Box::new(parts), checked))
+    }
+
+    /// Returns the first link of `part` whose user is not blocked, and the service's forecast for it.
+    fn inspect_first<'a>(
+        &self,
+        part: Option<&'a Result<MintedPart, Failure>>,
+        blocked: &BlockedOrders,
+    ) -> Result<Option<(&'a Minted, Forecast)>, Failure> {
+        let Some(Ok(MintedPart { links, .. })) = part else { return Ok(None) };
         let is_blocked = |link: &Minted| blocked.blocked_user(&link.claims.user).is_some();
         let Some(link) = links.iter().find(|link| !is_blocked(link)) else {
             return match links.first() {
@@ -132,12 +177,32 @@ impl MintService {
                 Some(_) | None => Ok(None),
             };
         };
-        let answer = if self.is_required {
-            Some(self.recorder.check(link, has_permissions)?)
-        } else {
-            self.recorder.inspect(link).ok()
+        match self.recorder.inspect(link) {
+            Ok(forecast) => Ok(Some((link, forecast))),
+            Err(error) if self.is_required => Err(error.into()),
+            Err(_) => Ok(None),
+        }
+    }
+
+    /// Warns, in at most one line, of whatever keeps the links from working, or else of the service's
+    /// most urgent problem. `url` is the public URL in the service's `jeton.toml`.
+    pub(super) fn warn(&self, outlook: &LinkOutlook, url: Option<&PublicUrl>) {
+        if let Some(warning) = outlook.warning() {
+            return output::warn(warning);
+        }
+        let Some(ServiceNotice { public_url, problem }) = self.recorder.node().notice() else {
+            return;
         };
-        Ok(Some(dates_remark(link, answer.and_then(|answer| answer.profile_valid_until))))
+        if let Some((configured, running)) = url.zip(public_url)
+            && configured.to_string() != running
+        {
+            output::warn(format!(
+                "the link may not work, because the service runs with the public URL {running}; if \
+                 you have changed `public_url`, run `systemctl restart jeton`"
+            ));
+        } else if let Some(problem) = problem {
+            notice::mention(&problem);
+        }
     }
 
     /// Records the links, and the addresses that they were mailed to. Returns a remark on these.
@@ -207,7 +272,7 @@ fn compare_addresses(links: &SentLinks, answers: &[RecordedToken]) -> Option<Str
 /// Says why the links are not recorded.
 pub(super) fn remark_unrecorded(cause: &Failure) {
     output::remark(&format!(
-        "Not recorded: {}. An unrecorded link still works, and is listed from its first use on.",
+        "Not recorded: {}. A link needs no record, and is listed from its first use on.",
         cause.reason()
     ));
 }

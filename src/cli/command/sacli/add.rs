@@ -18,6 +18,7 @@ use jeton_service::node::config::{Config, source};
 
 use crate::cli::global::Global;
 use crate::cli::minting::{self, MinterArgs, PermissionArgs};
+use crate::cli::notice;
 use crate::cli::terminal::output;
 use crate::client::{AdminClient, ClientError};
 
@@ -49,6 +50,7 @@ pub(super) fn run(
         Some(node) => node.check.accept(order)?,
         None => OrderCheck::offline(permission.read()?).with_passwords(passwords).accept(order)?,
     }
+    minter.wait_for_ledger(global);
     let minted = minter.open(global)?.mint_one(order, SystemClock.now(), random::fill)?;
     let remark = match &node {
         Some(node) => node.check_and_record(&minted)?,
@@ -58,6 +60,9 @@ pub(super) fn run(
     output::remark(&share_advice(&minted, io::stderr().is_terminal()));
     if let Some(remark) = remark {
         output::remark(&remark);
+    }
+    if let Some(problem) = node.and_then(|node| notice::urgent_problem(&node.client)) {
+        notice::mention(&problem);
     }
     Ok(())
 }

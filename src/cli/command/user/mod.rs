@@ -13,12 +13,15 @@ use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::{NewUserName, UserName};
 use jeton_service::api::users::{UserInfo, UserList};
+use jeton_service::node::config::Config;
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
+use crate::cli::notice;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
+use crate::client::AdminClient;
 use crate::client::typos::alike_warning;
 
 const EXAMPLES: &str = "\
@@ -92,14 +95,18 @@ enum UserCommand {
 pub(crate) fn run(args: UserArgs, global: &Global) -> Result<(), Failure> {
     let config = args.node.config(global)?;
     let node = args.node.open(global)?;
-    match args.command {
-        UserCommand::List(args) => list::run(&args, &node),
-        UserCommand::Show(args) => show::run(&args, &node),
-        UserCommand::Set(args) => set::run(args, &node),
-        UserCommand::Block(args) => block::block(&args, &node, config),
-        UserCommand::Sync(args) => sync::run(&args, &node, config),
-        UserCommand::Unblock(args) => block::unblock(&args, &node),
-        UserCommand::ConfirmLastDay(args) => last_day::run(&args, &node, config),
+    notice::around(&node, || dispatch(args.command, &node, config))
+}
+
+fn dispatch(command: UserCommand, node: &AdminClient, config: &Config) -> Result<(), Failure> {
+    match command {
+        UserCommand::List(args) => list::run(&args, node),
+        UserCommand::Show(args) => show::run(&args, node),
+        UserCommand::Set(args) => set::run(args, node),
+        UserCommand::Block(args) => block::block(&args, node, config),
+        UserCommand::Sync(args) => sync::run(&args, node, config),
+        UserCommand::Unblock(args) => block::unblock(&args, node),
+        UserCommand::ConfirmLastDay(args) => last_day::run(&args, node, config),
         UserCommand::AllowAutologin { user, format } => {
             let user = user.name();
             node.permit(user, true)?;

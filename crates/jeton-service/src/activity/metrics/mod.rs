@@ -74,6 +74,8 @@ pub struct Readings {
     pub certificate_expires_at: Option<UnixSeconds>,
     /// Whether clients refuse that certificate; `None` without TLS.
     pub certificate_refused: Option<bool>,
+    /// Each result of the link check, with 1 for the current one and 0 for the others.
+    pub link_check: Vec<(&'static str, usize)>,
     /// When the next certificate is ordered; `None` without `[acme]`.
     pub acme_next_attempt: Option<UnixSeconds>,
     /// Whether the last order has failed; `None` without `[acme]`.
@@ -284,6 +286,8 @@ impl Readings {
     }
 
     fn register_problems(&self, registry: &mut Registry) {
+        let help = "Whether the check of the public URL has this result: 1 or 0";
+        registry.register("link_check", help, gauges("state", self.link_check.iter().copied()));
         let help = "Problems because of which something does not work, or is unsafe";
         registry.register("faults", help, gauges("name", self.faults.iter().copied()));
         let help = "Problems because of which something probably fails, or soon will";

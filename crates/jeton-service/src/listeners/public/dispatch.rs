@@ -40,6 +40,7 @@ fn add_all(app: &mut ServiceConfig, listener: &WorkerListener, base: &str) {
         };
         app.app.service(web::service(SHARE_PATH).finish(nothing())).default_service(nothing());
     }
+    app.add(Route::LinkCheck, async |request, _, listener, _| health::identify(request, listener));
     app.add(Route::Share, async |request, body, listener, id| match *request.method() {
         Method::POST => share::press(request, body, listener, id).await,
         _ => share::view(request, listener, id).await,

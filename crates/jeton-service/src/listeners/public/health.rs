@@ -3,10 +3,12 @@
 //! Anyone may ask, so the reason contains no path, name or system error. The log and the admin listener
 //! have the details.
 
-use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
+use actix_web::{HttpRequest, HttpResponse};
 
 use super::listener::PublicListener;
+use crate::net::http_server::UnknownClient;
+use crate::service::health::links::{LEDGER_HEADER, NO_CLIENT_HEADER};
 
 pub(super) fn alive() -> HttpResponse {
     line(StatusCode::OK, "ok\n")
@@ -17,6 +19,19 @@ pub(super) fn ready(listener: &PublicListener) -> HttpResponse {
         Ok(()) => line(StatusCode::OK, "ok\n"),
         Err(why) => line(StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {why}\n")),
     }
+}
+
+/// Answers the link check of any node.
+pub(super) fn identify(request: &HttpRequest, listener: &PublicListener) -> HttpResponse {
+    let mut response = HttpResponse::Ok();
+    response.insert_header((LEDGER_HEADER, listener.ledger_mark().unwrap_or_default()));
+    // Unlike a recipient, the checking node may have an address in `trusted_proxies`.
+    let is_announced =
+        request.peer_addr().is_some_and(|peer| listener.proxies.announces(peer.ip()));
+    if !is_announced && listener.client(request).is_err_and(|it| it != UnknownClient::OnlyProxies) {
+        response.insert_header((NO_CLIENT_HEADER, "1"));
+    }
+    response.finish()
 }
 
 fn line(status: StatusCode, text: impl Into<String>) -> HttpResponse {

@@ -95,6 +95,11 @@ impl PublicListener {
         Self { service: Some(service), ..self }
     }
 
+    /// Returns the text by which the link check recognizes this ledger.
+    pub(super) fn ledger_mark(&self) -> Option<&str> {
+        self.service.as_ref()?.links.ledger_mark()
+    }
+
     /// Returns the verdict about the device with this `name`, if it is one of `user`.
     pub(super) async fn device_verdict(&self, user: &UserName, name: &str) -> Option<Verdict> {
         self.service.as_ref()?.access.own_device_verdict(user, name).await

@@ -25,7 +25,7 @@ pub(super) fn write_line(
     id: RequestId,
     begun: Instant,
 ) {
-    if matches!(route, Some(Route::Alive | Route::Ready)) {
+    if matches!(route, Some(Route::Alive | Route::Ready | Route::LinkCheck)) {
         return;
     }
     tracing::info!(

@@ -3,6 +3,7 @@
 use actix_web::http::Method;
 use jeton_core::token::url::{REST_PATH, SHARE_PATH};
 
+use crate::service::health::links::CHECK_PATH;
 use crate::sign_in::{ACCOUNT_PATH, USER_CALLBACK_PATH};
 
 /// What a path asks for.
@@ -15,6 +16,7 @@ pub(super) enum Route {
     Crl,
     Alive,
     Ready,
+    LinkCheck,
     Root,
     Account,
     SignIn,
@@ -59,6 +61,7 @@ impl Route {
             Self::Crl => "/crl.pem",
             Self::Alive => "/healthz",
             Self::Ready => "/readyz",
+            Self::LinkCheck => CHECK_PATH,
             Self::Root => "/",
             Self::Account => ACCOUNT_PATH,
             Self::SignIn => "/account/sign-in",

@@ -8,6 +8,7 @@ use jeton_openvpn::server::{ManagementChoice, ManagementSettings};
 use super::document::Settings;
 use super::setting::{FromSetting, Raw, list};
 use crate::access::Limitation;
+use crate::service::health::links::UNREACHABLE;
 
 /// The most instances of OpenVPN on one machine.
 const SERVERS_MAX: usize = 64;
@@ -100,7 +101,8 @@ impl FromSetting for FindingNames {
     fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
         let names: Vec<String> = list(raw, "port-differs")?;
         let findings = FindingName::ALL.iter().map(|name| name.as_str());
-        let known: Vec<_> = findings.chain(Limitation::ALL.map(Limitation::as_str)).collect();
+        let known: Vec<_> =
+            findings.chain(Limitation::ALL.map(Limitation::as_str)).chain([UNREACHABLE]).collect();
         let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) else {
             return Ok(Self(names));
         };

@@ -19,8 +19,8 @@ pub(crate) struct Comparisons {
     /// This node's files. A reload replaces them.
     pub(crate) sources: ArcSwap<FileSources>,
     pub(crate) known: Mutex<KnownDigests>,
-    /// Starts the next comparison early, because a node has a renewed HTTPS certificate.
-    pub(crate) renewal_seen: Notify,
+    /// Starts the next comparison early, after a reload or if a node has a renewed HTTPS certificate.
+    pub(crate) is_due: Notify,
     /// Sends this node's digests to the others at once, because it has reloaded.
     pub(crate) reloaded: Notify,
     /// The digests of each voter, or `None` for a voter that does not answer.

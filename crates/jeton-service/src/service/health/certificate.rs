@@ -1,10 +1,11 @@
 //! The problems of the certificate of the links.
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Level, Problem};
 
+use crate::certificates::acme::AcmeStatus;
 use crate::service::Service;
 
-/// The name of the warning about a certificate that should have been issued or renewed.
+/// The name of the problem about a certificate that should have been issued or renewed.
 pub(super) const OVERDUE: &str = "links-certificate-overdue";
 
 const SEE_GUIDE: &str = "see \"HTTPS\" in the manual";
@@ -18,8 +19,8 @@ pub struct CertificateState {
     pub is_refused: bool,
     /// Whether it has signed itself.
     pub is_self_signed: bool,
-    /// Why the ACME server has not issued or renewed it.
-    pub order_failure: Option<String>,
+    /// The state of its order, with `[acme]`.
+    pub order: Option<AcmeStatus>,
 }
 
 impl CertificateState {
@@ -40,8 +41,12 @@ impl CertificateState {
             problems.push(problem.with_remedy(SEE_GUIDE));
         }
 
-        if let Some(cause) = &self.order_failure {
-            problems.push(Problem::warning(cause).named(OVERDUE).with_remedy(SEE_GUIDE));
+        if let Some(order) = &self.order
+            && let Some(cause) = order.trouble()
+        {
+            let is_dead = self.is_self_signed && order.last_error.is_some();
+            let level = if is_dead { Level::Fault } else { Level::Warning };
+            problems.push(Problem::new(level, cause).named(OVERDUE).with_remedy(order.remedy()));
         } else if self.is_self_signed {
             let cause = "the HTTPS certificate is self-signed, so browsers show recipients a \
                          security warning, and VPN apps may refuse the link";
@@ -58,15 +63,18 @@ impl Service {
         CertificateState {
             fault: served.fault(),
             is_refused: served.is_refused(),
-            is_self_signed: served.is_self_signed(),
-            order_failure: served.renewal().and_then(|renewal| renewal.trouble()),
+            is_self_signed: served.is_self_signed() || served.is_placeholder(),
+            order: served.renewal(),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::UnixSeconds;
+
     use super::*;
+    use crate::certificates::acme::ReloadEffect;
 
     #[test]
     fn a_failed_order_explains_a_self_signed_certificate() {
@@ -78,8 +86,15 @@ mod tests {
 
         assert_eq!(names(CertificateState::default()), []);
         assert_eq!(names(self_signed()), [(Some("links-certificate-self-signed"), false)]);
-        let unissued = CertificateState { order_failure: text(), ..self_signed() };
-        assert_eq!(names(unissued), [(Some(OVERDUE), false)]);
+        for (last_error, is_self_signed, is_fault) in
+            [(None, true, false), (text(), true, true), (text(), false, false)]
+        {
+            let (next_attempt, reload) = (UnixSeconds::default(), ReloadEffect::Orders { left: 4 });
+            let order =
+                Some(AcmeStatus { has_certificate: false, next_attempt, last_error, reload });
+            let unissued = CertificateState { order, is_self_signed, ..Default::default() };
+            assert_eq!(names(unissued), [(Some(OVERDUE), is_fault)]);
+        }
         let expiring = CertificateState { fault: text(), ..Default::default() };
         assert_eq!(names(expiring), [(Some(OVERDUE), false)]);
         let expired = CertificateState { fault: text(), is_refused: true, ..Default::default() };

@@ -9,6 +9,8 @@
 //! stalls        members that answer, but make no progress
 //! differences   nodes that have other keys or files than the rest
 //! certificate   the certificate of the links
+//! links         whether the public URL leads to this service
+//! notice        the one problem that everyday commands mention
 //! test_device   a server that does not accept the valid test device
 //! disks         full file systems
 //! ```
@@ -17,7 +19,9 @@ pub(super) mod causes;
 mod certificate;
 mod differences;
 mod disks;
+pub(crate) mod links;
 mod node;
+mod notice;
 mod stalls;
 pub(super) mod survey;
 mod surveying;
@@ -37,6 +41,15 @@ use crate::people::binding;
 impl Service {
     /// Returns all problems, the errors first. Each has a name and a remedy.
     pub(crate) fn problems(&self, members: &MemberList, survey: &Survey) -> Vec<Problem> {
+        self.problems_with(members, survey, self.link_problem())
+    }
+
+    fn problems_with(
+        &self,
+        members: &MemberList,
+        survey: &Survey,
+        link_problem: Option<Problem>,
+    ) -> Vec<Problem> {
         let status = self.ledger.status();
         let state = self.ledger.copy().state;
         let mut problems = node::ledger_problems(&status, members, self.cluster.wanted_voters());
@@ -65,6 +78,7 @@ impl Service {
         problems.extend(survey.user_problems.iter().cloned());
 
         problems.extend(self.certificate_state().problems());
+        problems.extend(link_problem);
         problems.extend(self.provider_problem(survey));
         if self.sign_in.settings().is_some() && state.holds_bindings() {
             problems.push(binding::hold_warning().named("bindings-lost"));
@@ -81,9 +95,9 @@ impl Service {
     }
 
     /// Returns the texts of the problems for which `jeton cluster status --check` fails: the faults
-    /// that need no survey, and a certificate that is not renewed.
+    /// that need no survey and no link check, and a certificate that is not renewed.
     pub(crate) fn alarms(&self, members: &MemberList) -> Vec<String> {
-        let mut problems = self.problems(members, &Survey::default());
+        let mut problems = self.problems_with(members, &Survey::default(), None);
         problems.retain(|problem| problem.is_fault() || problem.name == Some(certificate::OVERDUE));
 
         let text = |problem: &Problem| match problem.name.and_then(FindingName::parse) {

@@ -54,13 +54,7 @@ impl Service {
             files.mark_unchanged();
 
             let begun = Instant::now();
-            // A node that is cut off may not know that a user was unblocked.
-            if self.ledger.status().staleness.is_stale() {
-                self.surveys.latest.store(Arc::default());
-            } else if let Ok(people) = self.access.people_with_problems().await {
-                let faults = self.access.unasked_problems(&people).await;
-                self.surveys.latest.store(Arc::new(self.survey(&people, faults).await));
-            }
+            self.renew_survey().await;
 
             // A single slow survey causes no long pause.
             let took = begun.elapsed();
@@ -74,6 +68,17 @@ impl Service {
                 () = wake::next(&mut files) => {}
                 () = self.disks_changed() => {}
             }
+        }
+    }
+
+    /// Replaces the latest survey.
+    pub(super) async fn renew_survey(&self) {
+        // A node that is cut off may not know that a user was unblocked.
+        if self.ledger.status().staleness.is_stale() {
+            self.surveys.latest.store(Arc::default());
+        } else if let Ok(people) = self.access.people_with_problems().await {
+            let faults = self.access.unasked_problems(&people).await;
+            self.surveys.latest.store(Arc::new(self.survey(&people, faults).await));
         }
     }
 

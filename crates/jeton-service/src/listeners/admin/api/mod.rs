@@ -24,6 +24,7 @@ mod mailing;
 mod members;
 mod metrics;
 mod mint;
+mod notice;
 mod openapi;
 mod overview;
 mod records;

@@ -11,6 +11,7 @@ use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
 use crate::people::ViewScope;
 use crate::service::ServiceError;
+use crate::service::health::links::LinkInquiry;
 
 /// Show the service, its VPN servers, its users and all problems
 ///
@@ -27,6 +28,7 @@ pub(super) async fn show(
 ) -> Result<Json<Overview>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
     Fields::none(&request)?;
+    listener.service.links.refresh(LinkInquiry::Status).await;
     let people = match listener.service.people_live().await {
         // The finding `profiles-unreadable` reports this error.
         Err(ServiceError::Profiles(_)) => {

@@ -12,8 +12,9 @@ use utoipa::OpenApi;
 use super::totals::Totals;
 use super::{
     access_limits, access_server, activity, blocks, clock, devices, downloads, health, inspect,
-    invites, ledger_state, loss, members, metrics, mint, openapi, overview, records, renewals,
-    revocations, servers, session_info, staff, status, tokens, user_settings, users, ways_in,
+    invites, ledger_state, loss, members, metrics, mint, notice, openapi, overview, records,
+    renewals, revocations, servers, session_info, staff, status, tokens, user_settings, users,
+    ways_in,
 };
 use crate::listeners::admin::error::AdminError;
 
@@ -75,6 +76,7 @@ routes! {
     POST "/api/v1/last-days/confirmations" => ways_in::confirm_last_days;
     GET "/api/v1/status" => status::show;
     GET "/api/v1/overview" => overview::show;
+    GET "/api/v1/notice" => notice::show;
     GET "/api/v1/state" => ledger_state::show;
     GET "/api/v1/backup" => ledger_state::backup;
     GET "/api/v1/activity" => activity::list;

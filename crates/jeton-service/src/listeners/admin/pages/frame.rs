@@ -6,7 +6,8 @@ use jeton_core::profile::Passwords;
 use jeton_core::token::{AdminRole, ProfileKind, UnixSeconds};
 
 use super::error::PageError;
-use super::link::{NODES, SECTIONS, SERVER, Section, own_address};
+use super::link::{NODES, OVERVIEW, SECTIONS, SERVER, Section, own_address};
+use crate::api::people::ProblemInfo;
 use crate::listeners::admin::listener::{Holder, StaleViewer};
 use crate::listeners::admin::{AdminError, AdminListener, Sessions};
 use crate::texts::humanize::{Moment, Titled as _};
@@ -23,6 +24,8 @@ pub(super) struct Frame {
     pub(super) is_alone: bool,
     /// Whether the VPN server asks for passwords. If not, all kinds of profile work alike.
     pub(super) has_passwords: bool,
+    /// The most urgent problem, unless the page lists the problems itself.
+    pub(super) notice: Option<ProblemInfo>,
 }
 
 impl Frame {
@@ -65,7 +68,10 @@ impl Frame {
         let now = listener.service.now();
         let expires = Moment::end(*expires_at, now);
         let is_alone = listener.service.cluster.members_known_here().members.len() == 1;
+        let lists_problems = [OVERVIEW, NODES, SERVER].contains(&section);
+        let notice = if lists_problems { None } else { listener.service.urgent_problem() };
         Ok(Self {
+            notice: notice.map(ProblemInfo::from),
             section: if is_alone && section == NODES { SERVER } else { section },
             name: name.to_string(),
             role: *role,

@@ -20,6 +20,7 @@ use crate::api::sign_in::SignInOverview;
 use crate::listeners::admin::AdminListener;
 use crate::people::People;
 use crate::people::connections::ServerTunnels;
+use crate::service::health::links::LinkInquiry;
 use crate::texts::share::Language;
 
 /// The most entries that a card shows.
@@ -77,6 +78,7 @@ pub(super) async fn show(
     listener: Data<AdminListener>,
 ) -> Result<HttpResponse, PageError> {
     let frame = Frame::enter(&request, &listener, OVERVIEW)?;
+    listener.service.links.refresh(LinkInquiry::InPassing).await;
     let people = listener.service.people_live().await?;
 
     let Overview { problems, sign_in, .. } = listener.service.overview(&people).await;

@@ -33,6 +33,7 @@ async fn each_role_may_do_what_the_table_says() {
         (Method::GET, "/api/v1/users", Value::Null),
         (Method::GET, "/api/v1/users/alice", Value::Null),
         (Method::GET, "/api/v1/devices", Value::Null),
+        (Method::GET, "/api/v1/notice", Value::Null),
         (Method::GET, "/api/v1/overview", Value::Null),
         (Method::GET, "/api/v1/activity", Value::Null),
         (Method::GET, "/api/v1/ended-downloads", Value::Null),

@@ -1,0 +1,161 @@
+//! Decides from the answers at the public URL whether links work. Pure.
+//!
+//! Links count as dead only on evidence. Many routers cannot loop a connection back, or answer it
+//! themselves, so a failure at another machine's address proves nothing.
+
+use core::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+use jeton_core::problem::Problem;
+use jeton_core::token::url::PublicUrl;
+
+use super::checks::LinkOutcome;
+use crate::api::links::LinkHealth;
+use crate::net::tls::CertificateFault;
+use crate::net::visit::VisitError;
+use crate::service::health::certificate::{CertificateState, OVERDUE};
+
+/// The name of the error about a public URL that does not lead to a working node.
+pub(crate) const UNREACHABLE: &str = "links-unreachable";
+
+/// Debian's `/etc/hosts` gives this address to the machine's own name, whatever DNS says.
+const OWN_NAME_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 1);
+
+/// How this node is meant to be reached.
+pub(super) struct Deployment {
+    pub(super) url: PublicUrl,
+    pub(super) listen: SocketAddr,
+    pub(super) has_tls: bool,
+    pub(super) is_container: bool,
+    /// This machine's host name, which `/etc/hosts` often maps to a loopback address.
+    pub(super) hostname: String,
+    pub(super) has_other_nodes: bool,
+    /// Whether a node may answer that is too old to identify its ledger.
+    pub(super) may_have_old_nodes: bool,
+}
+
+/// What happened at one address of the public URL.
+pub(super) struct AddressResult {
+    pub(super) address: SocketAddr,
+    /// Whether the address belongs to this machine.
+    pub(super) is_own: bool,
+    pub(super) answer: UrlAnswer,
+}
+
+#[derive(Clone)]
+pub(super) enum UrlAnswer {
+    Missing(VisitError),
+    /// A response with this status that does not identify a ledger.
+    Stranger(u16),
+    OtherLedger,
+    OwnLedger {
+        fault: Option<CertificateFault>,
+        is_trusted: bool,
+        lacks_client: bool,
+    },
+}
+
+/// Returns the best outcome among the addresses, because a client tries them in turn.
+pub(super) fn decide(deployment: &Deployment, results: &[AddressResult]) -> LinkOutcome {
+    // For example, `localhost` has the address ::1 even where IPv6 is turned off.
+    let usable = results.iter().filter(|result| {
+        !(result.is_own && matches!(result.answer, UrlAnswer::Missing(VisitError::NotTried(_))))
+    });
+    // A client that reaches jeton tries no further address, so such an answer outweighs silence.
+    let has_reached = results.iter().any(AddressResult::is_from_own_ledger);
+    let decisive = usable.filter(|result| result.is_from_own_ledger() || !has_reached);
+    let best = decisive.map(|result| deployment.judge(result)).min_by_key(|one| one.health);
+    best.unwrap_or_else(|| {
+        LinkOutcome::unchecked(format!("{} has no usable address", deployment.url.host()))
+    })
+}
+
+impl AddressResult {
+    const fn is_from_own_ledger(&self) -> bool {
+        matches!(self.answer, UrlAnswer::OwnLedger { .. })
+    }
+}
+
+impl Deployment {
+    fn judge(&self, result: &AddressResult) -> LinkOutcome {
+        let (url, address) = (&self.url, result.address);
+        let (what, is_failure) = match &result.answer {
+            // With TLS of its own, this node may have been reached without passing the proxy.
+            UrlAnswer::OwnLedger { lacks_client: true, .. } if !self.has_tls => {
+                let why = format!("the proxy at {url} does not send the client's address");
+                let remedy = "make it set X-Forwarded-For; see \"HTTPS\" in the manual";
+                return LinkOutcome::dead(UNREACHABLE, why, remedy);
+            }
+            UrlAnswer::OwnLedger { fault, is_trusted, .. } => {
+                return self.judge_certificate(*fault, *is_trusted);
+            }
+            UrlAnswer::OtherLedger => {
+                let why = format!("{url} leads to a jeton with another ledger, at {address}");
+                let remedy = "point DNS and any proxy to this service, or correct `public_url`";
+                return LinkOutcome::dead(UNREACHABLE, why, remedy);
+            }
+            UrlAnswer::Stranger(..500) if self.may_have_old_nodes => {
+                return LinkOutcome::unchecked("a node may still run an older release");
+            }
+            // A proxy may admit only the recipients' networks, or limit this machine's rate.
+            UrlAnswer::Stranger(status) => (
+                format!("another program answers with the status {status}"),
+                !matches!(status, 403 | 429),
+            ),
+            UrlAnswer::Missing(error) => (error.to_string(), true),
+        };
+
+        if !is_failure || !result.is_own || self.may_differ_for_recipients(address.ip()) {
+            return LinkOutcome::unchecked(format!("{what} at {address}"));
+        }
+        let why = format!("{url} leads to this machine, where {what}");
+        LinkOutcome::dead(UNREACHABLE, why, &self.remedy())
+    }
+
+    fn judge_certificate(&self, fault: Option<CertificateFault>, is_trusted: bool) -> LinkOutcome {
+        let mut problem = None;
+        if let Some(fault) = fault {
+            let why = format!("the HTTPS certificate at {} {fault}", self.url);
+            let remedy = "replace it in the proxy or the node that serves it, and reload that";
+            if fault.is_refused() {
+                return LinkOutcome::dead(CertificateState::REFUSED, why, remedy);
+            }
+            problem = Some(Problem::warning(why).named(OVERDUE).with_remedy(remedy));
+        }
+        let detail =
+            (!is_trusted).then(|| "this machine does not trust the certificate".to_owned());
+        LinkOutcome { health: LinkHealth::Working, detail, problem }
+    }
+
+    /// Returns `true` if recipients may reach jeton although this machine's `own` address does not.
+    fn may_differ_for_recipients(&self, own: IpAddr) -> bool {
+        let host = self.url.host();
+        let is_name = host != "localhost" && host.parse::<IpAddr>().is_err();
+        let is_hostname = host.split('.').next() == self.hostname.split('.').next();
+        let is_private = match own {
+            IpAddr::V4(own) => own.is_private() || own.is_loopback(),
+            IpAddr::V6(own) => own.is_unique_local() || own.is_loopback(),
+        };
+        let is_exposed = !self.listen.ip().is_loopback();
+        // A local DNS record bypasses the router, which forwards port 443 to jeton's port.
+        let is_forwarded = self.has_tls && self.url.port() == 443 && self.listen.port() != 443;
+
+        (is_name && (own == OWN_NAME_ADDRESS || (own.is_loopback() && is_hostname)))
+            || (is_exposed && is_name && is_private && is_forwarded)
+            // The host publishes a container's port under any number.
+            || (is_exposed && self.is_container && is_private)
+            // All nodes share the URL, but `localhost` is another machine for each of them.
+            || (self.has_other_nodes && self.has_tls && host == "localhost")
+    }
+
+    fn remedy(&self) -> String {
+        let listen = self.listen;
+        if self.has_tls {
+            format!("make `public_url` lead to {listen}, where jeton listens, or run `jeton setup`")
+        } else {
+            format!(
+                "start your proxy, and make it forward that URL to http://{listen}. If you have no \
+                 proxy, run `jeton setup`"
+            )
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! Requests the public URL at each of its addresses.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::path::Path;
+
+use jeton_core::os::input;
+use jeton_core::token::UnixSeconds;
+use jeton_core::token::url::PublicUrl;
+use jeton_core::x509::Certificate;
+use jeton_openvpn::probe::routes;
+
+use super::decide::{AddressResult, Deployment, UrlAnswer};
+use crate::net::tls::{self, CertificateFault};
+use crate::net::visit::{ADDRESSES_MAX, Visit};
+
+/// The path of the check. It looks like a share link, because a proxy may forward nothing else.
+pub(crate) const CHECK_PATH: &str = "/t/check";
+
+/// The response header that identifies the ledger.
+pub(crate) const LEDGER_HEADER: &str = "jeton-ledger";
+
+/// The response header which says that the proxy has not sent the client's address.
+pub(crate) const NO_CLIENT_HEADER: &str = "jeton-no-client";
+
+/// Domains that are reserved for examples and tests. Source: RFC 2606.
+const RESERVED: [&str; 6] =
+    ["example", "example.com", "example.net", "example.org", "invalid", "test"];
+
+/// Visits each address of the public URL. The nodes of this ledger answer with `ledger_mark`.
+pub(super) fn observe(
+    deployment: &Deployment,
+    ledger_mark: &str,
+    now: UnixSeconds,
+) -> Vec<AddressResult> {
+    let url = &deployment.url;
+    // jeton 0.5.0 would count the check as a refused link.
+    let path = if deployment.may_have_old_nodes { "/healthz" } else { CHECK_PATH };
+    routes::at_once(&addresses(url), |&address| {
+        let answer = match Visit::make(url, path, address) {
+            Err(error) => UrlAnswer::Missing(error),
+            Ok(visit) => match visit.headers.get(LEDGER_HEADER) {
+                None => UrlAnswer::Stranger(visit.status),
+                Some(mark) if mark != ledger_mark => UrlAnswer::OtherLedger,
+                Some(_) => UrlAnswer::OwnLedger {
+                    fault: certificate_fault(&visit, url.host(), now),
+                    is_trusted: visit.rejection.is_none(),
+                    lacks_client: visit.headers.contains_key(NO_CLIENT_HEADER),
+                },
+            },
+        };
+        AddressResult { address, is_own: is_own(address), answer }
+    })
+}
+
+fn certificate_fault(visit: &Visit, host: &str, now: UnixSeconds) -> Option<CertificateFault> {
+    let leaf = Certificate::from_der(&visit.certificate).ok()?;
+    // `openssl req -x509` writes only a common name, and browsers warn about the result either way.
+    let is_homemade = leaf.is_self_issued() && leaf.common_name().is_some_and(|name| name == host);
+    tls::fault_of_pem(leaf.to_pem().as_bytes(), (!is_homemade).then_some(host), now)
+}
+
+/// Resolves the host of `url`. Looks up a reserved name only in `/etc/hosts`, so that an example
+/// configuration causes no traffic.
+fn addresses(url: &PublicUrl) -> Vec<SocketAddr> {
+    let mut addresses = if is_reserved(url.host()) {
+        let hosts = input::text(Path::new("/etc/hosts"), input::LIST_MAX).unwrap_or_default();
+        listed(&hosts, url.host()).map(|ip| SocketAddr::new(ip, url.port())).collect()
+    } else {
+        routes::resolve(url.host(), url.port())
+    };
+    addresses.dedup();
+    addresses.truncate(ADDRESSES_MAX);
+    addresses
+}
+
+pub(super) fn hostname() -> String {
+    let name = input::text(Path::new("/proc/sys/kernel/hostname"), input::KEY_MAX);
+    name.unwrap_or_default().trim().to_ascii_lowercase()
+}
+
+fn is_reserved(host: &str) -> bool {
+    let mut rests = RESERVED.iter().filter_map(|it| host.trim_end_matches('.').strip_suffix(it));
+    rests.any(|rest| rest.is_empty() || rest.ends_with('.'))
+}
+
+/// Returns the addresses of `host` in the text of a hosts file.
+fn listed(hosts: &str, host: &str) -> impl Iterator<Item = IpAddr> {
+    hosts.lines().filter_map(move |line| {
+        let mut words = line.split('#').next()?.split_whitespace();
+        let address = words.next()?.parse().ok()?;
+        words.any(|name| name.eq_ignore_ascii_case(host)).then_some(address)
+    })
+}
+
+/// Returns `true` if the route to `address` starts at that address. Sends no packet. Binding to the
+/// address would prove nothing, because load balancers often set `ip_nonlocal_bind`.
+fn is_own(address: SocketAddr) -> bool {
+    let any: IpAddr =
+        if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+    let source = UdpSocket::bind((any, 0))
+        .and_then(|socket| socket.connect(address).and_then(|()| socket.local_addr()));
+    address.ip().is_loopback() || source.is_ok_and(|source| source.ip() == address.ip())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_whole_labels_make_a_name_reserved() {
+        for host in ["vpn.example.com", "example.org", "vpn.test", "a.b.example.", "x.invalid"] {
+            assert!(is_reserved(host), "{host}");
+        }
+        for host in ["myexample.com", "example.com.au", "contest", "localhost", "192.0.2.1"] {
+            assert!(!is_reserved(host), "{host}");
+        }
+    }
+
+    #[test]
+    fn reads_aliases_but_no_comments_of_a_hosts_file() {
+        let hosts = "#10.0.0.1 a.test\n10.0.0.2 b # a.test\n10.0.0.3\tb A.test\n::1 a.test\n";
+        let found: Vec<_> = listed(hosts, "a.test").map(|ip| ip.to_string()).collect();
+        assert_eq!(found, ["10.0.0.3", "::1"]);
+    }
+}
