@@ -5,9 +5,10 @@ use std::collections::HashMap;
 use super::index::{CertificateStatus, Index, IndexEntry, IndexFault};
 use super::index_queries::{common_name, parse_time};
 use super::serial::Serial;
+use crate::text::hex;
 use crate::token::{UnixSeconds, UserName};
 
-/// A whole index. All bytes stay as they are, except for the status and the time of a revocation.
+/// A whole index. Its rows stay as they are, except for the status and the time of a revocation.
 #[derive(Debug)]
 #[doc(hidden)]
 pub struct IndexEditor {
@@ -46,6 +47,32 @@ impl IndexEditor {
         let at = self.line_by_serial.get(&Serial::from_bytes(serial))?;
         let entry = entry(self.lines.get(*at)?)?;
         (common_name(&entry) == user.as_str()).then_some(entry.status == CertificateStatus::Revoked)
+    }
+
+    /// Appends a valid certificate, unless the index lists its serial number.
+    #[doc(hidden)]
+    pub fn add(&mut self, serial: &[u8], common_name: &str, not_after: UnixSeconds) {
+        let serial = Serial::from_bytes(serial);
+        if self.line_by_serial.contains_key(&serial) {
+            return;
+        }
+        // Dates before 2050 have no century. Source: RFC 5280, section 4.1.2.5.
+        let mut expiry: String =
+            not_after.to_string().chars().filter(char::is_ascii_digit).collect();
+        if expiry.as_str() < "2050" {
+            expiry.drain(..2);
+        }
+        let mut name = String::new();
+        for byte in common_name.bytes() {
+            if matches!(byte, b' '..=b'~') && !b"/+\\".contains(&byte) {
+                name.push(byte.into());
+            } else {
+                name += &format!("\\x{byte:02X}");
+            }
+        }
+        let digits = hex::upper(&serial.to_bytes());
+        self.line_by_serial.insert(serial, self.lines.len());
+        self.lines.push(format!("V\t{expiry}Z\t\t{digits}\tunknown\t/CN={name}\n"));
     }
 
     /// Marks a certificate as revoked at `now`, unless it is revoked already.
@@ -111,6 +138,17 @@ mod tests {
                 IndexRevocation { serial: vec![0x8b], at: earlier, reason: "keyCompromise".into() },
             ]
         );
+    }
+
+    #[test]
+    fn adds_a_certificate_once_in_the_form_that_openssl_writes() {
+        let mut index = IndexEditor::parse(INDEX).unwrap();
+        for (serial, year) in [(0x0a, 2049), (0x0c, 2049), (0x0c, 2049), (0x0d, 2050)] {
+            index.add(&[serial], "a b\t/", format!("{year}-01-02T03:04:05Z").parse().unwrap());
+        }
+        let rows = "V\t490102030405Z\t\t0C\tunknown\t/CN=a b\\x09\\x2F\n\
+                    V\t20500102030405Z\t\t0D\tunknown\t/CN=a b\\x09\\x2F\n";
+        assert_eq!(index.to_text(), format!("{INDEX}{rows}"));
     }
 
     #[test]

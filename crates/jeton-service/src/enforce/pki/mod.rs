@@ -28,6 +28,8 @@ mod tests;
 mod tunnels;
 
 pub use renewal::CrlRenewal;
-pub use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, check_can_revoke};
+pub use revoker::{
+    Authorization, PkiOutcome, PkiRevoker, PkiTarget, check_can_edit, check_can_revoke,
+};
 pub use runner::PkiService;
 pub use tunnels::disconnect_users;

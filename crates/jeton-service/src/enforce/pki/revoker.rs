@@ -12,6 +12,7 @@ use jeton_core::os::file_access::check_writers;
 use jeton_core::os::{durable, input};
 use jeton_core::profile::IndexEditor;
 use jeton_core::token::{UnixSeconds, UserName};
+use jeton_core::x509::Certificate;
 use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::pki::{PkiSearch, ca_certificate_file, ca_key_file, read_certificates};
 use jeton_openvpn::server::VpnServer;
@@ -82,9 +83,14 @@ pub struct PkiRevoker {
 
 /// Fails unless `jeton enforce` can revoke in `pki` without help.
 pub fn check_can_revoke(pki: &Path, now: UnixSeconds) -> Result<(), Failure> {
-    check_owner(pki)?;
-    read_index(pki)?;
+    check_can_edit(pki)?;
     open_authority(pki, Authorization::Service, now).map(drop)
+}
+
+/// Fails unless `pki` has an index that this user can change safely.
+pub fn check_can_edit(pki: &Path) -> Result<(), Failure> {
+    check_owner(pki)?;
+    read_index(pki).map(drop)
 }
 
 impl PkiRevoker {
@@ -144,6 +150,23 @@ impl PkiRevoker {
         outcome
     }
 
+    /// Revokes the `certificates` of one of jeton's former CAs, which no index lists. Only a command
+    /// calls this, because the service must not be able to lock out a whole CA.
+    pub fn revoke_ca(
+        &self,
+        certificates: &[Certificate],
+        ask: AskPassphrase<'_>,
+        now: UnixSeconds,
+    ) -> Result<(), Failure> {
+        for (pki, records) in &self.pkis {
+            let records = records.as_ref().map_err(|why| Failure::say(why.reason(), BY_HAND))?;
+            let (index, by) = (read_index(pki)?, Authorization::Administrator(ask));
+            PkiChange { revoker: self, pki, records, index, by, now }
+                .revoke_unlisted(certificates)?;
+        }
+        Ok(())
+    }
+
     /// Returns what counts toward the daily limit, in all PKIs.
     fn counted(&self, now: UnixSeconds) -> Result<Vec<PkiSerial>, Failure> {
         let mut serials = Vec::new();
@@ -173,12 +196,8 @@ impl PkiChange<'_> {
         outcome: &mut PkiOutcome,
     ) -> Result<(), Failure> {
         let pki = self.pki;
-        let ca_file = ca_certificate_file(pki);
-        let Some(ca) = read_certificates(&ca_file).into_iter().next() else {
-            return Err(CaError::NoCertificate(ca_file).into());
-        };
-        let servers = servers_of(pki, &self.revoker.servers);
-        let places = CrlPlaces::read(pki, &ca, &servers)?;
+        let ca = read_ca(pki)?;
+        let places = CrlPlaces::read(pki, &ca, &servers_of(pki, &self.revoker.servers))?;
 
         let (mut due, valid): (Vec<&PkiTarget>, Vec<_>) =
             targets.iter().partition(|target| is_revoked(&self.index, target) == Some(true));
@@ -207,6 +226,33 @@ impl PkiChange<'_> {
         places.install(&crl, &serials(&due))?;
         outcome.revoked.extend(due.into_iter().cloned());
         moved.map_err(unwritable(pki))
+    }
+
+    /// Adds the `certificates` to the index as revoked, as `openssl ca -revoke` does for unknown ones.
+    fn revoke_unlisted(mut self, certificates: &[Certificate]) -> Result<(), Failure> {
+        let pki = self.pki;
+        let ca = read_ca(pki)?;
+        let places = CrlPlaces::read(pki, &ca, &servers_of(pki, &self.revoker.servers))?;
+        let authority = open_authority(pki, self.by, self.now)?;
+        let before = self.index.to_text();
+        let dir = pki.join("revoked/certs_by_serial");
+
+        let mut serials = Vec::new();
+        for certificate in certificates.iter().filter(|one| one.is_issued_by(&ca)) {
+            let Some(serial) = PkiSerial::from_bytes(certificate.serial()) else { continue };
+            let name = certificate.common_name().unwrap_or_default();
+            self.index.add(serial.as_bytes(), &name, certificate.not_after());
+            self.index.revoke(serial.as_bytes(), self.now);
+            serials.push(serial);
+            // Without its file, the new row would look like a user's certificate.
+            let file = dir.join(format!("{serial}.crt"));
+            durable::create_dirs(&dir, 0o700)
+                .and_then(|()| durable::update(&file, 0o600, certificate.to_pem().as_bytes()))
+                .map_err(unwritable(pki))?;
+        }
+        let crl = places.sign(&authority, self.index.revocations(), self.now, self.now)?;
+        self.write_index(&before, &serials).map_err(unwritable(pki))?;
+        places.install(&crl, &serials)
     }
 
     /// Returns the `valid` certificates that pass root's checks and fit into the daily limit.
@@ -306,6 +352,11 @@ pub(super) fn check_owner(pki: &Path) -> Result<(), Failure> {
             .map_err(|error| Failure::new(&error, BY_HAND))?;
     }
     Ok(())
+}
+
+fn read_ca(pki: &Path) -> Result<Certificate, Failure> {
+    let file = ca_certificate_file(pki);
+    read_certificates(&file).into_iter().next().ok_or_else(|| CaError::NoCertificate(file).into())
 }
 
 pub(super) fn read_index(pki: &Path) -> Result<IndexEditor, Failure> {
