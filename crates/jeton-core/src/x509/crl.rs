@@ -8,7 +8,9 @@ use x509_cert::ext::pkix::AuthorityKeyIdentifier;
 use x509_cert::ext::pkix::name::GeneralName;
 
 use super::name::{self, Name};
-use super::{Certificate, ObjectIdentifier, ParseError, pem, signed_parts, unix_seconds};
+use super::{
+    Certificate, ObjectIdentifier, ParseError, PkiSerial, pem, signed_parts, unix_seconds,
+};
 use crate::token::UnixSeconds;
 
 /// The DER of the version field of a version 1 CRL: the integer 0.
@@ -103,6 +105,14 @@ impl Crl {
     pub fn serials(&self) -> impl ExactSizeIterator<Item = &[u8]> {
         let entries = self.fields.revoked_certificates.as_deref().unwrap_or_default();
         entries.iter().map(|entry| entry.serial_number.as_bytes())
+    }
+
+    /// Returns when `serial` was revoked, if the CRL lists it.
+    pub fn revoked_at(&self, serial: PkiSerial) -> Option<UnixSeconds> {
+        let mut entries = self.fields.revoked_certificates.iter().flatten();
+        let entry = entries
+            .find(|it| PkiSerial::from_bytes(it.serial_number.as_bytes()) == Some(serial))?;
+        Some(unix_seconds(entry.revocation_date))
     }
 
     /// Returns `true` if the CRL has the serial number of `certificate`, whatever its issuer.

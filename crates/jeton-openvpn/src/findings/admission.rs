@@ -21,7 +21,8 @@ use crate::server::{CrlVerify, Restart};
 
 /// For how many seconds after the date of its last CRL a CA may have signed certificates. A CRL is
 /// dated a minute back, and is renewed once a minute.
-const CRL_LAG_S: u64 = 180;
+const CRL_LAG_S: u64 = CRL_BACKDATED_S + 120;
+const CRL_BACKDATED_S: u64 = 60;
 
 /// Which clients the servers of this machine admit.
 #[derive(Clone, Debug, Default)]
@@ -176,7 +177,9 @@ fn admission(
         has_gate: server.asks_gate() && server.control_keys.len() == 1,
         pki: inspection.pki.clone(),
         crl_prerequisite: crl_prerequisite(inspection),
-        former_cas: former_crls.map(|crl| former_ca(inspection, crl, &revoked, chains)).collect(),
+        former_cas: former_crls
+            .map(|crl| former_ca(inspection, crl, &crls, &revoked, chains))
+            .collect(),
         roots: trusted_roots(inspection),
         foreign_cas: foreign_cas(inspection, pki_ca.as_ref(), own_ca),
         password_line: server.login.certificate_optional.as_ref().map(ToString::to_string),
@@ -255,22 +258,34 @@ fn trusted_roots(inspection: &ServerInspection) -> Option<TrustedRoots> {
 fn former_ca(
     inspection: &ServerInspection,
     crl: &Crl,
+    all_crls: &[Crl],
     refused: &BTreeSet<PkiSerial>,
     chains: &[Certificate],
 ) -> FormerCa {
     let name = crl.issuer_common_name().unwrap_or_default();
     let in_index = inspection.pki_revocations.iter().flat_map(|revoked| &revoked.certificates);
-    let mut own_serials = in_index
+    let own_serials = in_index
         .filter(|entry| entry.name == name)
         .filter_map(|entry| PkiSerial::from_bytes(&entry.serial));
     let is_revoked = inspection.revoked_users.contains(&name)
         && inspection.server.crl_file().is_some()
-        && own_serials.all(|serial| refused.contains(&serial));
+        && own_serials.clone().all(|serial| refused.contains(&serial));
 
     let trusted = inspection.trusted_cas.as_deref().and_then(Certificate::decode);
     let is_discarded = is_from_discarded_ca(crl, chains, trusted.as_deref());
-    let used_until = crl.this_update().plus(CRL_LAG_S);
+    let revocations =
+        own_serials.flat_map(|serial| all_crls.iter().filter_map(move |it| it.revoked_at(serial)));
+    let used_until = last_use(crl.this_update(), revocations.max().filter(|_| is_revoked));
     FormerCa { name, used_until, revoked: serials(crl).collect(), is_revoked, is_discarded }
+}
+
+/// Returns until when a CA may have signed certificates. jeton stops downloads when its CA is revoked,
+/// so the revocation ends that time, unless the CA has signed a CRL since.
+fn last_use(last_crl: UnixSeconds, revoked_at: Option<UnixSeconds>) -> UnixSeconds {
+    let by_crl = last_crl.plus(CRL_LAG_S);
+    revoked_at
+        .filter(|at| last_crl.plus(CRL_BACKDATED_S) <= *at)
+        .map_or(by_crl, |at| at.min(by_crl))
 }
 
 /// Returns the names of the trusted CAs of which jeton has no index. That includes a root above the
@@ -290,4 +305,19 @@ fn foreign_cas(
         .filter(|ca| !is_known(ca))
         .map(Certificate::label)
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_revocation_ends_the_use_of_a_ca_that_has_signed_no_crl_since() {
+        for (revoked_at, expected) in
+            [(None, 180), (Some(59), 180), (Some(60), 60), (Some(999), 180)]
+        {
+            let found = last_use(UnixSeconds::new(0), revoked_at.map(UnixSeconds::new));
+            assert_eq!(found, UnixSeconds::new(expected), "{revoked_at:?}");
+        }
+    }
 }
