@@ -57,7 +57,7 @@ impl Plan {
 }
 
 /// What has the port of the links, and passes them on to the node.
-#[derive(Debug, Eq, PartialEq)]
+#[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) enum Front {
     None,
     /// A web server of this machine, which has the certificate.

@@ -16,6 +16,7 @@ use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::setup::doctor::{self, CheckResult, DoctorCheck};
+use crate::setup::guided::start_problems;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -100,7 +101,9 @@ fn checks(args: &DoctorArgs, global: &Global) -> Result<Vec<DoctorCheck>, Failur
     match &args.profile {
         Some(path) => doctor::diagnose_profile(path, &config),
         None => {
-            let mut checks = doctor::diagnose(&config, &args.passphrase);
+            let mut checks: Vec<_> =
+                start_problems::find(&config).into_iter().map(DoctorCheck::from).collect();
+            checks.extend(doctor::diagnose(&config, &args.passphrase));
             checks.extend(doctor::service_problems(&config));
             Ok(checks)
         }

@@ -2,25 +2,22 @@
 
 mod cluster;
 mod questions;
+mod report;
 
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum, ValueHint};
 use jeton_core::failure::Failure;
-use jeton_core::text::counted;
-use jeton_core::text::plain_text::without_steering;
 use jeton_core::token::url::PublicUrl;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
-use jeton_service::node::config::Config;
 
-use super::doctor;
+use self::report::{conclude, lines_of, say, show_empty_plan, show_list};
 use crate::cli::global::Global;
 use crate::cli::terminal::{output, question};
-use crate::setup::doctor::CheckResult;
 use crate::setup::guided::cluster::is_joined;
 use crate::setup::guided::{
-    AcmeOptions, CertificateChoice, RestartOffer, SetupOutcome, SetupPlan, SetupRequest, UndoPlan,
-    parse_organization, plan_step,
+    AcmeOptions, CertificateChoice, Offer, RestartOffer, SetupOutcome, SetupPlan, SetupRequest,
+    UndoPlan, known_errors, parse_organization, plan_step, start_problems,
 };
 use crate::setup::layout::Layout;
 use crate::setup::openvpn_server::DevicesAtOnce;
@@ -47,8 +44,8 @@ failed, you declined the plan, or `jeton doctor` has found an error.";
 /// This finds the VPN server, shows a plan, and asks before it changes anything. Then it creates
 /// jeton's keys and configuration, and gets an HTTPS certificate for the links. It adds the lines
 /// that the VPN server needs to refuse and disconnect revoked devices, starts the services, and
-/// runs `jeton doctor`. Enter gives the recommended answer to each question. A second run changes
-/// only what is still wrong.
+/// runs `jeton doctor`. Enter gives the recommended answer to each question. A later run looks at
+/// the machine again, and changes only what is broken or what an option asks for.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct SetupArgs {
@@ -82,7 +79,7 @@ pub(crate) struct SetupArgs {
     verbose: bool,
 
     /// Remove jeton's lines from the VPN server's configuration, except for `crl-verify` and a
-    /// moved pool, and stop the services
+    /// moved pool, close the ports that jeton opened, and stop the services
     #[arg(long)]
     undo: bool,
 
@@ -90,6 +87,11 @@ pub(crate) struct SetupArgs {
     /// this when they are removed
     #[arg(long, hide = true, requires = "undo")]
     only_warn: bool,
+
+    /// Only add the AppArmor rules that jeton's existing lines need. The packages run this when they
+    /// are upgraded
+    #[arg(long, hide = true, conflicts_with_all = ["undo", "dry_run"])]
+    only_apparmor: bool,
 
     /// Directory for jeton's files, as for `jeton init`
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
@@ -160,6 +162,9 @@ pub(crate) struct SetupArgs {
     passphrase: PassphraseArgs,
 
     #[command(flatten)]
+    offers: questions::OfferOptions,
+
+    #[command(flatten)]
     nodes: cluster::NodeOptions,
 }
 
@@ -169,13 +174,6 @@ enum CertificatesArg {
     Device,
     /// Each user gets the certificate that the PKI has for that user
     Pki,
-}
-
-/// The node that a run is about.
-enum TargetNode {
-    Existing(Box<Config>),
-    /// A node that is to have links at this address.
-    New(PublicUrl),
 }
 
 pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
@@ -203,8 +201,14 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         }),
         may_mint: !args.no_minting,
         organization: args.organization.clone(),
+        consents: args.offers.consents(),
         passphrase: &args.passphrase,
     };
+    if args.only_apparmor {
+        let report = request.existing()?.as_ref().map(start_problems::add_apparmor_rules);
+        report.transpose()?.iter().flatten().for_each(|line| say(line));
+        return Ok(());
+    }
     if !args.dry_run {
         staging::finish_interrupted(&request.layout)?;
     }
@@ -213,83 +217,75 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
     }
     let Some(cluster) = args.set_up_node(&request)? else { return Ok(()) };
 
-    let node = match request.existing()? {
+    let existing = request.existing()?;
+    let url = match &existing {
         Some(config) => {
             if cluster.keeps_certificate && config.acme.is_none() && args.acme_directory.is_none() {
                 request.acme = None;
             }
-            TargetNode::Existing(Box::new(config))
+            args.public_url.clone()
         }
-        None => TargetNode::New(args.ask_about_new_node(&mut request)?),
+        None => Some(args.ask_about_new_node(&mut request)?),
     };
-    let plan = args.plan(&request, &node)?;
-    plan.notes().iter().for_each(|note| say(note));
-    let items = plan_step::items(&plan.steps(), args.shows_details());
-    if args.dry_run || args.may_ask() && !items.is_empty() {
-        // The first order of a certificate would fail.
-        plan.closed_ports().iter().for_each(|paragraph| say(paragraph));
-    }
-    if args.dry_run {
-        plan.lines_for_templates().iter().for_each(|paragraph| say(paragraph));
-    }
-
-    let agreed = args.agree(&items, plan.restart_offer().as_ref())?;
-    if args.dry_run
-        && !args.restart_openvpn
-        && let Some(advice) = plan.restart_advice()
-    {
-        say(&advice);
-    }
-    let Some(may_restart) = agreed else { return Ok(()) };
-    let mut outcome = plan.carry_out(may_restart, output::remark)?;
+    let plan = SetupPlan::new(&request, url.as_ref(), &|offer| args.answer(offer))?;
+    let Some(mut outcome) = args.show_and_carry_out(plan)? else { return Ok(()) };
     outcome.left.extend(cluster.left);
     outcome.later.extend(cluster.later);
-    if matches!(&node, TargetNode::Existing(config) if is_joined(config)) {
+    if existing.as_ref().is_some_and(is_joined) {
         outcome.mint += "    # on a node that can mint links";
     }
     conclude(&outcome)
 }
 
-/// Shows the result of `jeton doctor`, what is left to do, and the commands to begin with.
-fn conclude(outcome: &SetupOutcome) -> Result<(), Failure> {
-    let with = |result| outcome.checks.iter().filter(move |check| check.result == result);
-    if !outcome.checks.is_empty() {
-        let mut untested: Vec<_> = with(CheckResult::NotTested).map(|check| check.name).collect();
-        untested.dedup();
-        let label = if untested.is_empty() { "" } else { "; not tested: " };
-        let untested = untested.join(", ");
-        let passed = counted(with(CheckResult::Ok).count(), "check");
-        let shown = doctor::text(&outcome.remarkable());
-        output::show(&format!("\n{shown}jeton doctor: {passed} ok{label}{untested}\n"))?;
-    }
-    outcome.left.iter().chain(&outcome.later).for_each(|paragraph| say(&format!("\n{paragraph}")));
-
-    let faults = with(CheckResult::Fault).count();
-    if faults > 0 {
-        let what = format!("`jeton doctor` has found {}, see above", counted(faults, "error"));
-        return Err(Failure::say(what, "fix the first error, and run this again"));
-    }
-
-    let unproven = outcome.unproven().join(", or that ");
-    let then = if !outcome.left.is_empty() {
-        "Then send a link".to_owned()
-    } else if unproven.is_empty() && outcome.has_spared_handshake() {
-        "This run changed nothing, so it did not test a link. `jeton doctor` does that.\n\
-         Send a link"
-            .to_owned()
-    } else if unproven.is_empty() {
-        "Ready. Send a link".to_owned()
-    } else {
-        format!(
-            "jeton could not confirm that {unproven}.\nTry a link and a block yourself before you rely on them"
-        )
-    };
-    let pages =
-        outcome.admin_link.as_ref().map(|line| format!("Open the admin pages:\n  {line}\n"));
-    output::show(&format!("\n{then}:\n  {}\n{}", outcome.mint, pages.unwrap_or_default()))
-}
-
 impl SetupArgs {
+    /// Returns the answer to `offer`. A dry run on a terminal shows what Enter would do.
+    fn answer(&self, offer: &Offer) -> Result<Option<bool>, Failure> {
+        if self.yes || !question::is_possible() {
+            return Ok(None);
+        }
+        say(&offer.reason());
+        if self.dry_run {
+            return Ok(Some(offer.is_recommended()));
+        }
+        question::yes_or_no(&offer.question(), offer.is_recommended()).map(Some)
+    }
+
+    /// Shows `plan`, and carries it out with consent. Returns `None` for a dry run.
+    fn show_and_carry_out(&self, plan: SetupPlan<'_>) -> Result<Option<SetupOutcome>, Failure> {
+        plan.notes().iter().for_each(|note| say(note));
+        let items = plan_step::items(&plan.steps(), self.shows_details());
+        let restart = plan.restart_offer();
+        let steps = self.show_plan(&items, restart.as_ref())?;
+        let errors = steps.is_empty().then(|| plan.errors());
+
+        let mut advice = Vec::from_iter(plan.router_advice());
+        if self.dry_run || self.may_ask() && !items.is_empty() {
+            // The first order of a certificate would fail.
+            advice.extend(plan.closed_ports());
+        }
+        if self.dry_run {
+            errors.as_deref().map(show_empty_plan).transpose()?;
+            advice.extend(plan.lines_for_templates());
+            advice.extend(plan.unanswered_offers());
+            advice.extend(plan.restart_advice().filter(|_| !self.restart_openvpn));
+        }
+        advice.iter().for_each(|paragraph| say(paragraph));
+        if self.dry_run {
+            return Ok(None);
+        }
+
+        self.get_consent(&steps, plan.is_recommended())?;
+        let may_restart = self.may_restart(restart.as_ref())?;
+        let outcome = plan.carry_out(may_restart, output::remark)?;
+        // The result of the checks lists the errors, if they have found any.
+        let has_failed = outcome.checks.iter().any(|check| check.is_fault());
+        let has_restarted = may_restart && restart.is_some();
+        if let Some(errors) = errors.filter(|_| !has_failed && !has_restarted) {
+            show_empty_plan(&errors)?;
+        }
+        Ok(Some(outcome))
+    }
+
     fn may_ask(&self) -> bool {
         !self.yes && !self.dry_run && question::is_possible()
     }
@@ -300,8 +296,13 @@ impl SetupArgs {
         request: &SetupRequest<'_>,
     ) -> Result<Option<cluster::ClusterNotes>, Failure> {
         let agree = |steps: &[String]| -> Result<bool, Failure> {
-            show_plan("The plan", steps)?;
-            if self.dry_run { Ok(false) } else { self.get_consent(steps).map(|()| true) }
+            if steps.is_empty() {
+                show_empty_plan(
+                    &request.existing()?.as_ref().map(known_errors).unwrap_or_default(),
+                )?;
+            }
+            show_list("The plan", steps)?;
+            if self.dry_run { Ok(false) } else { self.get_consent(steps, true).map(|()| true) }
         };
         self.nodes.run(&cluster::NodeDialog {
             request,
@@ -314,19 +315,6 @@ impl SetupArgs {
 
     const fn shows_details(&self) -> bool {
         self.dry_run || self.verbose
-    }
-
-    fn plan<'a>(
-        &self,
-        request: &'a SetupRequest<'a>,
-        node: &TargetNode,
-    ) -> Result<SetupPlan<'a>, Failure> {
-        match node {
-            TargetNode::Existing(config) => {
-                SetupPlan::existing(request, self.public_url.as_ref(), config)
-            }
-            TargetNode::New(url) => SetupPlan::new(request, url.clone()),
-        }
     }
 
     /// Completes `request` with what only the administrator knows. Returns the address of the links.
@@ -363,37 +351,36 @@ impl SetupArgs {
         Ok(url)
     }
 
-    /// Shows a plan and gets consent. Returns whether VPN servers may restart; `None` for a dry run.
-    fn agree(
+    /// Shows the `steps`, with the restart that an option asks for, and returns what it has shown.
+    fn show_plan(
         &self,
         steps: &[String],
         restart: Option<&RestartOffer>,
-    ) -> Result<Option<bool>, Failure> {
+    ) -> Result<Vec<String>, Failure> {
         let mut steps = steps.to_vec();
         if self.restart_openvpn {
             steps.extend(restart.map(RestartOffer::step));
         }
         let is_whole = self.shows_details() || self.undo;
-        show_plan(
+        show_list(
             if is_whole { "The plan" } else { "The plan (--dry-run has the details)" },
             &steps,
         )?;
-        if self.dry_run {
-            return Ok(None);
-        }
-        self.get_consent(&steps)?;
+        Ok(steps)
+    }
 
+    fn may_restart(&self, restart: Option<&RestartOffer>) -> Result<bool, Failure> {
         let Some(restart) = restart.filter(|_| !self.restart_openvpn && self.may_ask()) else {
-            return Ok(Some(self.restart_openvpn));
+            return Ok(self.restart_openvpn);
         };
         if let Some(advice) = &restart.advice {
             say(advice);
         }
-        question::yes_or_no(&restart.question(), restart.is_needed).map(Some)
+        question::yes_or_no(&restart.question(), restart.is_needed)
     }
 
     /// Fails unless the administrator agrees to `steps`.
-    fn get_consent(&self, steps: &[String]) -> Result<(), Failure> {
+    fn get_consent(&self, steps: &[String], is_recommended: bool) -> Result<(), Failure> {
         if steps.is_empty() || self.yes {
             return Ok(());
         }
@@ -403,7 +390,7 @@ impl SetupArgs {
                 "add --yes to carry out this plan",
             ));
         }
-        if question::yes_or_no("Go ahead?", !self.undo)? {
+        if question::yes_or_no("Go ahead?", is_recommended)? {
             return Ok(());
         }
         Err(Failure::say("nothing was changed", "`jeton setup --help` has the options"))
@@ -425,13 +412,19 @@ impl SetupArgs {
 
         if self.only_warn {
             plan.save_ca_certificates()?;
-        } else if let Some(may_restart) =
-            self.agree(&plan.steps(), plan.restart_offer().as_ref())?
-        {
+        } else {
+            let restart = plan.restart_offer();
+            let steps = self.show_plan(&plan.steps(), restart.as_ref())?;
+            if steps.is_empty() {
+                show_empty_plan(&[])?;
+            }
+            if self.dry_run {
+                return Ok(());
+            }
+            self.get_consent(&steps, false)?;
+            let may_restart = self.may_restart(restart.as_ref())?;
             plan.carry_out(may_restart)?.iter().for_each(|line| say(line));
             say("jeton's keys, ledger and configuration stay, and `jeton setup` starts it again.");
-        } else {
-            return Ok(());
         }
 
         if let Some(leftovers) = plan.leftovers() {
@@ -439,24 +432,4 @@ impl SetupArgs {
         }
         Ok(())
     }
-}
-
-fn show_plan(heading: &str, steps: &[String]) -> Result<(), Failure> {
-    let lines: String = steps.iter().flat_map(|step| ["\n- ", step]).collect();
-    let plan = if steps.is_empty() {
-        "Nothing needs to change.".to_owned()
-    } else {
-        format!("{heading}:{lines}")
-    };
-    output::show(&format!("{}\n", lines_of(&plan)))
-}
-
-/// Returns `text` without what would steer a terminal, but for line ends and tabs.
-fn lines_of(text: &str) -> String {
-    let line = |line: &str| without_steering(&line.replace('\t', "    ")).into_owned();
-    text.split('\n').map(line).collect::<Vec<_>>().join("\n")
-}
-
-fn say(text: &str) {
-    output::remark(&lines_of(text));
 }

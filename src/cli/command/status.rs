@@ -16,6 +16,7 @@ use crate::cli::terminal::{output, table};
 use crate::client::ClientError;
 use crate::setup::check::service;
 use crate::setup::damaged_ledger;
+use crate::setup::guided::start_problems;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -50,6 +51,7 @@ pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
     };
     if args.node.is_local() {
         service::add_file_problems(config, &mut overview.problems, &SystemClock);
+        start_problems::add_to(&mut overview.problems, config);
     }
     output::show(&match args.format {
         CheckFormat::Text => for_people(&overview),

@@ -27,7 +27,8 @@ pub(super) fn collisions(config: &Config) -> Vec<Problem> {
     faults
 }
 
-fn collide(one: SocketAddr, other: SocketAddr) -> bool {
+/// Returns `true` if two sockets cannot both listen at these addresses.
+pub(crate) fn collide(one: SocketAddr, other: SocketAddr) -> bool {
     // For port 0, the system chooses a free port.
     let is_same_port = one.port() == other.port() && one.port() != 0;
     is_same_port && (covers(one.ip(), other.ip()) || covers(other.ip(), one.ip()))

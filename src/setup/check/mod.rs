@@ -33,6 +33,7 @@ use jeton_service::node::config::{
 use jeton_service::node::{audit_target, opening};
 use rustix::fs::{Access, access};
 
+pub(crate) use self::listeners::collide;
 use crate::setup::{openvpn_server, sign_in};
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]

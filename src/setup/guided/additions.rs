@@ -15,13 +15,14 @@ use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::{ConfigLine, ControlChannelKind, GATE_SCRIPT, KeyHandover, VpnServer};
 
 use super::ca_directory;
-use super::config_block::LinePosition;
+use super::config_block::{LinePosition, ONLY_ROOT};
 use super::confinement::{self, Confinement, StartingUser};
 use super::gate_script;
 use super::left_out::{LeftOut, RUN, SHARED_MEMORY, unchangeable};
-use super::line_paths::{self, CRL, PEERS};
+use super::line_paths::{self, CRL, PEERS, home, plain};
 use super::named_file::NamedFile;
 use super::node_needs::NodeNeeds;
+use super::own_lines;
 use super::server_program::ProgramTitle;
 
 const SOCKETS: &str = "jeton-sockets";
@@ -41,13 +42,11 @@ pub(super) struct Addition {
     /// The existing line that this line has to override.
     overrides: Option<ConfigLine>,
     pub(super) file: Option<NamedFile>,
-    /// The rule that has to be installed before the server starts with this line.
-    pub(super) apparmor_rule: Option<String>,
 }
 
 impl Addition {
     fn new(line: impl Into<String>, purpose: &'static str) -> Self {
-        Self { line: line.into(), purpose, overrides: None, file: None, apparmor_rule: None }
+        Self { line: line.into(), purpose, overrides: None, file: None }
     }
 
     /// Returns a line that takes the place of the line at `old`.
@@ -80,11 +79,6 @@ impl Addition {
     pub(super) const fn overridden(&self) -> Option<&ConfigLine> {
         self.overrides.as_ref()
     }
-}
-
-/// Returns the directory in which the running server finds a relative path.
-pub(super) fn home(server: &VpnServer) -> &Path {
-    server.chroot.as_ref().map_or(&server.directory, |jail| &jail.value)
 }
 
 /// Returns where `port-share` of `server` writes, or is to write, the addresses of its clients.
@@ -175,7 +169,7 @@ pub(super) fn missing(
     if (needs.issues || has_device_keys) && server.management.is_none() {
         take(chooser.socket(), "management socket", "So jeton cannot disconnect revoked devices.");
     }
-    if needs.reads_peers && server.has_tcp_port(needs.port) && server.port_share_dir.is_none() {
+    if needs.shares_port_of(server) && server.port_share_dir.is_none() {
         take(chooser.port_share(needs.listen), "`port-share`", "So the links need another port.");
     }
     all
@@ -220,9 +214,7 @@ impl LineChooser<'_> {
 
         let text = format!("crl-verify {}", self.argument_for(CRL)?);
         let mut line = Addition::new(text, "refuses revoked devices");
-        if !file.starts_with("/etc/openvpn") {
-            line.apparmor_rule = self.apparmor_rule(&file, " r,")?;
-        }
+        self.check_apparmor(&line)?;
         line.file = Some(NamedFile::Crl(file));
         Ok(vec![line])
     }
@@ -234,9 +226,7 @@ impl LineChooser<'_> {
         let dir = home(self.server).join(ca_directory::NAME);
         let text = format!("capath {}", self.argument_for(ca_directory::NAME)?);
         let mut line = Addition::new(text, "jeton's CA, for clients that send no chain");
-        if !dir.starts_with("/etc/openvpn") {
-            line.apparmor_rule = self.apparmor_rule(&dir, "/* r,")?;
-        }
+        self.check_apparmor(&line)?;
         line.file = Some(NamedFile::CaDirectory(dir));
         Ok(vec![line])
     }
@@ -350,13 +340,15 @@ impl LineChooser<'_> {
 
         let text = format!("management {} unix", socket.display());
         let mut line = Addition::new(text, "disconnects clients");
-        line.apparmor_rule = self.apparmor_rule(&socket, " rw,")?;
+        self.check_apparmor(&line)?;
+        let guard = (dir == Path::new(RUN) && !is_only_for(owner.unwrap_or(0), &dir))
+            .then(|| Addition::new(ONLY_ROOT, "keeps the directory's group out"));
         line.file = Some(NamedFile::SocketDir { dir, owner });
-        Ok(vec![line])
+        Ok([line].into_iter().chain(guard).collect())
     }
 
-    /// Returns a directory that only the `user` who starts the server can enter. OpenVPN exits if it
-    /// cannot create its socket.
+    /// Returns a directory to which only the `user` who starts the server can write. OpenVPN exits if
+    /// it cannot create its socket.
     fn socket_dir(&self, user: u32) -> Result<PathBuf, LeftOut> {
         let Self { server, confinement } = self;
         if server.mounted_at.is_some() {
@@ -367,7 +359,8 @@ impl LineChooser<'_> {
         }
 
         let run = Path::new(RUN);
-        let can_use_run = is_only_for(user, run) && confinement.can_write(run);
+        let is_safe = is_only_for(user, run) || user == 0 && is_roots_with_a_group(run);
+        let can_use_run = is_safe && confinement.can_write(run);
         let can_use_own = !confinement.has_selinux && confinement.can_write(&server.directory);
         let unit_uses_run =
             confinement.unit.as_ref().is_some_and(|unit| unit.starts_with("openvpn-server@"));
@@ -403,7 +396,7 @@ impl LineChooser<'_> {
         let text = format!("port-share {} {} {peers}", target.ip(), target.port());
         let mut line = Addition::new(text, "passes the links on to jeton");
         line.overrides = self.server.port_share.as_ref().map(|old| old.place.clone());
-        line.apparmor_rule = self.apparmor_rule(&dir, "/* rw,")?;
+        self.check_apparmor(&line)?;
         line.file = Some(NamedFile::Peers(dir));
         Ok(vec![line])
     }
@@ -418,22 +411,15 @@ impl LineChooser<'_> {
         line_paths::argument(&self.name_for(file)?)
     }
 
-    /// Returns the rule that begins with `path`, if AppArmor confines the server.
-    fn apparmor_rule(&self, path: &Path, rest: &str) -> Result<Option<String>, LeftOut> {
-        if !self.confinement.has_apparmor {
-            return Ok(None);
+    /// Fails if AppArmor confines the server, and jeton cannot add the rules for `addition`.
+    fn check_apparmor(&self, addition: &Addition) -> Result<(), LeftOut> {
+        if self.confinement.has_apparmor
+            && let Some(rule) = own_lines::apparmor_rules(&addition.line, self.server)?.pop()
+            && self.confinement.apparmor_rules.is_none()
+        {
+            return Err(LeftOut::AppArmorRule(rule));
         }
-
-        // AppArmor compares the path after all symbolic links.
-        let real = path
-            .ancestors()
-            .skip(1)
-            .find_map(|dir| Some(dir.canonicalize().ok()?.join(path.strip_prefix(dir).ok()?)));
-        let rule = format!("{}{rest}", plain(real.unwrap_or_else(|| path.to_owned()))?.display());
-        match self.confinement.apparmor_rules {
-            Some(_) => Ok(Some(rule)),
-            None => Err(LeftOut::AppArmorRule(rule)),
-        }
+        Ok(())
     }
 
     fn check_not_on_command_line(&self, option: &'static str) -> Result<(), LeftOut> {
@@ -450,11 +436,6 @@ impl LineChooser<'_> {
     }
 }
 
-/// Returns `path` if it is one word for OpenVPN and AppArmor without quotes.
-fn plain(path: PathBuf) -> Result<PathBuf, LeftOut> {
-    if line_paths::is_plain(&path) { Ok(path) } else { Err(LeftOut::UnusualPath(path)) }
-}
-
 /// Returns `true` if `dir` has a CRL under the name that OpenSSL looks for.
 fn has_hashed_crl(dir: &Path) -> bool {
     let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
@@ -465,6 +446,11 @@ fn is_only_for(user: u32, dir: &Path) -> bool {
     fs::metadata(dir).is_ok_and(|dir| {
         dir.uid() == user && dir.mode() & 0o007 == 0 && (dir.gid() == 0 || dir.mode() & 0o070 == 0)
     })
+}
+
+/// Returns `true` if only root can write to `dir`, and only its group can enter it, as on Fedora.
+fn is_roots_with_a_group(dir: &Path) -> bool {
+    fs::metadata(dir).is_ok_and(|dir| dir.uid() == 0 && dir.mode() & 0o027 == 0)
 }
 
 #[cfg(all(test, target_os = "linux"))]

@@ -1,13 +1,18 @@
 //! Notices an AppArmor profile that confines OpenVPN, and adds rules to its local file.
+//!
+//! The rules are also written while there is no profile, because a system upgrade can bring one.
 
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
+use rustix::fs::{Access, access};
 
 use super::config_block::LinePosition;
+use super::plan_step::{PlanStep, StepTopic};
 use super::program::output;
 use super::server_file::{ServerFile, WRITABLE};
+use super::wording;
 
 const LOADED_PROFILES: &str = "/sys/kernel/security/apparmor/profiles";
 const PARSER: &str = "apparmor_parser";
@@ -31,53 +36,79 @@ fn is_enforced_for_openvpn(line: &str) -> bool {
 
 /// Returns the local files that have rules of jeton.
 pub(super) fn changed_files() -> impl Iterator<Item = PathBuf> {
-    FILE_NAMES.into_iter().map(|name| LocalRules { name }.path()).filter(|path| {
+    FILE_NAMES.into_iter().map(|name| local_file(name)).filter(|path| {
         ServerFile::read(path).and_then(|file| file.block()).is_ok_and(|block| block.is_some())
     })
 }
 
-/// The file that OpenVPN's profile includes for rules of this machine.
-#[derive(Clone, Copy)]
+fn local_file(name: &str) -> PathBuf {
+    Path::new(PROFILES).join("local").join(name)
+}
+
+/// The file that OpenVPN's profile includes, or will include, for rules of this machine.
+#[derive(Clone)]
 pub(super) struct LocalRules {
-    name: &'static str,
+    pub(super) file: PathBuf,
+    /// The file of the profile, if the kernel enforces it.
+    pub(super) enforced_profile: Option<String>,
 }
 
 impl LocalRules {
-    /// Returns the file, if jeton can add rules to it that last, and can load them.
-    pub(super) fn find() -> Option<Self> {
+    /// Returns the file, if AppArmor is installed, and jeton can add rules to the file that last.
+    pub(super) fn find(is_enforced: bool) -> Option<Self> {
+        access(PROFILES, Access::WRITE_OK).ok()?;
         output(PARSER, &["--version"])?;
-        let name = FILE_NAMES.into_iter().find(|name| {
+        let including = FILE_NAMES.into_iter().find(|name| {
             input::text(&Path::new(PROFILES).join(name), input::SETTINGS_MAX)
                 .is_ok_and(|profile| profile.contains(&format!("<local/{name}>")))
-        })?;
+        });
+        let [usual, _] = FILE_NAMES;
+        let name = if is_enforced { including? } else { including.unwrap_or(usual) };
 
-        let rules = Self { name };
-        let is_managed =
-            ServerFile::read(&rules.path()).is_ok_and(|file| file.managed_notice().is_some());
-        (!is_managed).then_some(rules)
+        let file = local_file(name);
+        let is_managed = ServerFile::read(&file).is_ok_and(|file| file.managed_notice().is_some());
+        let enforced_profile = is_enforced.then(|| format!("{PROFILES}/{name}"));
+        (!is_managed).then_some(Self { file, enforced_profile })
     }
 
-    pub(super) fn path(self) -> PathBuf {
-        Path::new(PROFILES).join("local").join(self.name)
+    /// Returns the `rules` that the file does not contain, each once.
+    pub(super) fn missing(&self, rules: impl IntoIterator<Item = String>) -> Vec<String> {
+        let text = input::text(&self.file, input::SETTINGS_MAX).unwrap_or_default();
+        let mut missing = Vec::new();
+        for rule in rules {
+            if !missing.contains(&rule) && !text.lines().any(|line| line.trim() == rule) {
+                missing.push(rule);
+            }
+        }
+        missing
     }
 
-    /// Adds `rules`, and loads the profile again. Takes the rules out if it does not load.
-    pub(super) fn install(self, rules: &[String]) -> Result<(), Failure> {
-        let path = self.path();
+    pub(super) fn step(&self, rules: &[String]) -> PlanStep {
+        let (file, rules) = (self.file.display(), wording::indented(rules));
+        if self.enforced_profile.is_some() {
+            let text = format!("add to {file}, and reload AppArmor's profile:{rules}");
+            return PlanStep::new(StepTopic::Server, text);
+        }
+        let brief = format!("add rules to {file}, in case AppArmor confines OpenVPN later");
+        PlanStep::new(StepTopic::Server, format!("{brief}:{rules}")).briefly(brief)
+    }
+
+    /// Adds `rules`, and loads an enforced profile again. Takes the rules out if it does not load.
+    pub(super) fn install(&self, rules: &[String]) -> Result<(), Failure> {
+        let path = &self.file;
         if !path.exists() {
-            durable::create_dirs(durable::parent(&path), 0o755)
-                .and_then(|()| durable::write_new(&path, 0o644, b""))
-                .map_err(Failure::cannot("create", &path, WRITABLE))?;
+            durable::create_dirs(durable::parent(path), 0o755)
+                .and_then(|()| durable::write_new(path, 0o644, b""))
+                .map_err(Failure::cannot("create", path, WRITABLE))?;
         }
 
-        let before = ServerFile::read(&path)?;
-        let present = before.block()?.unwrap_or_default();
-        let missing = rules.iter().filter(|rule| !present.contains(rule));
-        let missing: Vec<_> = missing.map(|rule| (LinePosition::Top, rule.clone())).collect();
+        let before = ServerFile::read(path)?;
+        let missing = self.missing(rules.to_vec()).into_iter();
+        let missing: Vec<_> = missing.map(|rule| (LinePosition::Top, rule)).collect();
         let after = before.edit(&missing, &[], &[])?;
 
-        let profile = format!("{PROFILES}/{}", self.name);
-        if output(PARSER, &["--replace", "--skip-read-cache", &profile]).is_some() {
+        let Some(profile) = &self.enforced_profile else { return Ok(()) };
+        if output(PARSER, &["--replace", "--skip-read-cache", profile]).is_some() {
             return Ok(());
         }
         after.put_back(&before)?;

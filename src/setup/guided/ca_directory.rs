@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_core::x509::{Certificate, Crl, name_hash};
-use jeton_openvpn::pki::{ca_certificate_file, certificates_at, read_certificates};
+use jeton_openvpn::pki::{ca_certificate_file, certificates_at, read_certificates, share_a_key};
 use jeton_openvpn::server::{OWN_CA_DIRECTORY, PemSource, VpnServer};
 use jeton_service::node::config::Config;
 
@@ -23,6 +23,9 @@ pub(super) const NAME: &str = OWN_CA_DIRECTORY;
 
 /// The most CAs of one name that the directory can have.
 const NAMESAKES_MAX: u32 = 100;
+
+/// The most entries of a directory that are looked at.
+const ENTRIES_MAX: usize = 10_000;
 
 /// The certificate of jeton's CA, and that of the CA above it.
 pub(super) struct DeviceCa {
@@ -135,6 +138,36 @@ pub(super) fn write(dir: &Path, config: &Config) -> Result<(), Failure> {
         fs::set_permissions(dir, Permissions::from_mode(0o755)).map_err(&failed)?;
     }
     durable::update(&file, 0o644, own.to_pem().as_bytes()).map_err(failed)
+}
+
+/// Returns the paths in `dir`, sorted; none if it cannot be read.
+pub(super) fn entries(dir: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten().take(ENTRIES_MAX);
+    let mut paths: Vec<_> = entries.map(|entry| entry.path()).collect();
+    paths.sort();
+    paths
+}
+
+/// Returns the CRLs in the file of the server's `crl-verify`.
+pub(super) fn crls_of(server: &VpnServer) -> Vec<Crl> {
+    let pem =
+        server.crl_file().and_then(|file| input::regular_or_linked(file, input::LIST_MAX).ok());
+    Crl::parse_pem(&pem.unwrap_or_default()).flatten().collect()
+}
+
+/// Removes the `certificates` of a CA that the server refuses from jeton's directory at `server`.
+pub(super) fn remove(server: &VpnServer, certificates: &[Certificate]) -> Result<(), Failure> {
+    let files = own_directory(server).map(entries).unwrap_or_default();
+    for file in &files {
+        // A gap in the numbers would hide the later CAs of the same name from OpenSSL.
+        let is_last =
+            !files.iter().any(|other| other > file && other.file_stem() == file.file_stem());
+        if is_last && share_a_key(&read_certificates(file), certificates) {
+            let removed = fs::remove_file(file).and_then(|()| durable::sync_name(file));
+            removed.map_err(Failure::cannot("remove", file, WRITABLE))?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the file in `dir` that has a certificate for the key of `ca`, or else the next free name.

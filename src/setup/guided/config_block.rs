@@ -16,6 +16,9 @@ pub(super) const END: &str = "# END jeton setup";
 pub(super) const KEPT: &str = "# This CRL keeps out the devices that were revoked with jeton.";
 pub(super) const KEPT_POOL: &str = "# This pool keeps the devices from jeton off fixed addresses.";
 
+/// The line that goes with a management socket in a directory that a group can enter.
+pub(super) const ONLY_ROOT: &str = "management-client-user root";
+
 /// The options that jeton adds only to a server that lacks them.
 const DEFAULTS: [&str; 4] = ["capath", "crl-verify", "management", "tmp-dir"];
 
@@ -191,7 +194,7 @@ pub(super) fn outlasts(line: &str) -> bool {
     match option(line) {
         "capath" | "management" | "port-share" | "tls-crypt-v2-verify" => !line.contains("jeton"),
         "script-security" | "tmp-dir" => false,
-        _ => true,
+        _ => !line.trim_start().starts_with(ONLY_ROOT),
     }
 }
 

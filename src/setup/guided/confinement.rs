@@ -42,6 +42,8 @@ pub(super) struct Confinement {
     /// Where jeton can add rules for AppArmor.
     pub(super) apparmor_rules: Option<LocalRules>,
     pub(super) has_selinux: bool,
+    /// Whether this machine is an unprivileged container, whose root is subject to `LimitNPROC`.
+    pub(super) is_in_user_namespace: bool,
     /// The unit of OpenVPN's packages that starts the server.
     pub(super) unit: Option<String>,
     pub(super) sandbox: UnitSandbox,
@@ -78,12 +80,14 @@ impl Confinement {
         let mut found = Self {
             has_apparmor: apparmor::confines_openvpn(),
             has_selinux: read(Path::new(SELINUX_MODE)).trim() == "1",
+            is_in_user_namespace: maps_root_elsewhere(&read(Path::new("/proc/self/uid_map"))),
             unit: systemd::unit_for(server),
             ..Self::default()
         };
 
-        if found.has_apparmor {
-            found.apparmor_rules = LocalRules::find();
+        // A distribution's profile would not let a server in another place read its own files.
+        if found.has_apparmor || server.file.starts_with("/etc/openvpn") {
+            found.apparmor_rules = LocalRules::find(found.has_apparmor);
         }
         if let Some(unit) = &found.unit {
             found.sandbox = systemd::sandbox(unit);
@@ -130,6 +134,12 @@ pub(super) fn has_room(dir: &Path) -> bool {
     })
 }
 
+/// Returns `true` if the `uid_map` of a process makes its root another user outside.
+fn maps_root_elsewhere(uid_map: &str) -> bool {
+    !uid_map.is_empty()
+        && !uid_map.lines().any(|line| line.split_whitespace().take(2).eq(["0", "0"]))
+}
+
 /// Returns the number of threads that `user` runs.
 fn tasks(user: u32) -> usize {
     let mut total = 0;
@@ -152,6 +162,12 @@ fn read(file: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn knows_an_unprivileged_container_by_its_map_of_users() {
+        let maps = ["", "  0  0 4294967295\n", "  0  100000 65536\n"];
+        assert_eq!(maps.map(maps_root_elsewhere), [false, false, true]);
+    }
 
     #[test]
     fn knows_the_user_of_a_unit_by_name_or_by_id() {

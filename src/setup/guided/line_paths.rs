@@ -1,7 +1,7 @@
 //! Writes paths into the lines of a server, and repairs the relative paths that jeton 0.4.0 wrote.
 //! With those, a server did not start from another working directory.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use jeton_core::profile::server::syntax::in_quotes;
 use jeton_openvpn::server::VpnServer;
@@ -17,9 +17,19 @@ pub(super) const PEERS: &str = "jeton-peers";
 const PATH_LEN_MAX: usize = 190;
 
 /// Returns `true` if `path` is one word for OpenVPN and AppArmor without quotes.
-pub(super) fn is_plain(path: &Path) -> bool {
+fn is_plain(path: &Path) -> bool {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._-@+".contains(c);
     path.to_str().is_some_and(|text| text.chars().all(is_plain))
+}
+
+/// Returns `path` if it is one word for OpenVPN and AppArmor without quotes.
+pub(super) fn plain(path: PathBuf) -> Result<PathBuf, LeftOut> {
+    if is_plain(&path) { Ok(path) } else { Err(LeftOut::UnusualPath(path)) }
+}
+
+/// Returns the directory in which the running server finds a relative path.
+pub(super) fn home(server: &VpnServer) -> &Path {
+    server.chroot.as_ref().map_or(&server.directory, |jail| &jail.value)
 }
 
 /// Returns `path` as an argument in OpenVPN's configuration.

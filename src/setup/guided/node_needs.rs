@@ -3,10 +3,13 @@
 use std::net::SocketAddr;
 
 use jeton_openvpn::findings::FindingName;
+use jeton_openvpn::server::VpnServer;
 use jeton_service::node::config::{Config, ControlKey, ProfilesConfig};
 
 use super::ca_directory::DeviceCa;
+use super::decide::{LinkRoute, LinkTarget};
 use super::pool_move::PoolChoice;
+use crate::setup::openvpn_server::shared_port;
 
 /// What the node needs of each server.
 pub(super) struct NodeNeeds {
@@ -23,14 +26,18 @@ pub(super) struct NodeNeeds {
     pub(super) port: u16,
     /// Where the node listens.
     pub(super) listen: SocketAddr,
-    /// Whether the node looks for its clients' addresses in the directory of `port-share`.
-    pub(super) reads_peers: bool,
+    pub(super) route: LinkRoute,
 }
 
 impl NodeNeeds {
-    /// Returns the needs of the existing node of `config`, whose links have this `port`.
+    /// Returns the needs of the node of `config`, which serves these `links`.
     /// Unless the administrator `moves_pool`, only a plan that `is_interactive` moves it.
-    pub(super) fn new(config: &Config, port: u16, moves_pool: bool, is_interactive: bool) -> Self {
+    pub(super) fn new(
+        config: &Config,
+        links: LinkTarget,
+        moves_pool: bool,
+        is_interactive: bool,
+    ) -> Self {
         let control_key = match &config.profiles {
             Some(
                 ProfilesConfig::EasyRsa { control_key, .. }
@@ -53,9 +60,28 @@ impl NodeNeeds {
             is_new: false,
             pool,
             ca: DeviceCa::configured(config),
-            port,
+            port: links.url_port,
             listen: config.public.listen,
-            reads_peers: config.public.port_share_dir.is_some(),
+            route: links.route,
+        }
+    }
+
+    /// Returns `true` if `server` has to pass the links on to jeton.
+    pub(super) fn shares_port_of(&self, server: &VpnServer) -> bool {
+        matches!(self.route, LinkRoute::Shared(_)) && server.has_tcp_port(self.port)
+    }
+
+    /// Returns `true` if a `port-share` line that jeton has added to `server` is still right.
+    pub(super) fn keeps_port_share(&self, server: &VpnServer) -> bool {
+        match self.route {
+            LinkRoute::Direct(_) | LinkRoute::Forwarded(_) => false,
+            LinkRoute::Shared(port) => {
+                self.shares_port_of(server)
+                    && shared_port(server).is_some_and(|to| to.port() == port)
+            }
+            // The administrator may have pointed the line at the proxy.
+            LinkRoute::Proxy(_) => server.has_tcp_port(self.port),
+            LinkRoute::Custom(_) => true,
         }
     }
 }

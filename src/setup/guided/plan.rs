@@ -1,27 +1,37 @@
-//! What `jeton setup` still has to do, and doing it.
+//! The difference between the machine and the decision, and applying it.
+
+pub(super) mod advice;
 
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
-use jeton_openvpn::server::port_number;
+use jeton_openvpn::pki::read_certificates;
 use jeton_service::certificates::acme::AcmeSettings;
 use jeton_service::node::config::Config;
 
-use super::node::{NodePlan, NodeWork, SetupRequest};
-use super::outcome::{LINKS, Promise, SetupOutcome};
+use super::decide::{Offer, SetupAnswers, SetupDecision, decide};
+use super::firewall::FirewallRule;
+use super::firewall::opened::OpenedPorts;
+use super::former_ca::{self, RetirableCa};
+use super::node::NodePlan;
+use super::observe::{MachineState, observe};
+use super::outcome::{Promise, SetupOutcome};
 use super::plan_step::{PlanStep, StepTopic};
+use super::request::SetupRequest;
 use super::restart::{RestartOffer, RestartReasons};
 use super::server_plan::ServerPlan;
+use super::surroundings::{RealSurroundings, Surroundings};
 use super::systemd::{self, SERVICES};
-use super::{conflicts, firewall, proxy, secrets_step, wording};
+use super::{ca_directory, ports, secrets_step, start_problems, wording};
 use crate::client::health::{self, ProxyHeader};
 use crate::client::{AdminClient, confirmation};
-use crate::setup::doctor::{self, CheckResult, DoctorCheck};
-use crate::setup::grant;
+use crate::setup::check::collide;
+use crate::setup::{doctor, grant};
 
 /// How long to wait for the first certificate, and how often to look.
 const ORDERING: Duration = Duration::from_secs(45);
@@ -30,67 +40,129 @@ const POLL: Duration = Duration::from_millis(200);
 /// How long `jeton-enforce` may take to report on the servers.
 const REPORTING: Duration = Duration::from_secs(15);
 
+/// The unit with which systemd listens in jeton's place, whatever `public.listen` says.
+const SOCKET_UNIT: &str = "jeton.socket";
+
+/// Returns the administrator's answer to an offer; `None` if nobody can be asked.
+pub(crate) type AskOffer<'a> = &'a dyn Fn(&Offer) -> Result<Option<bool>, Failure>;
+
 /// The steps from the machine as it is to a link that works.
 pub(crate) struct SetupPlan<'a> {
     request: &'a SetupRequest<'a>,
-    node: NodePlan,
+    surroundings: &'a dyn Surroundings,
+    state: MachineState,
+    decision: SetupDecision,
+    pub(super) node: NodePlan,
     servers: Vec<ServerPlan>,
     /// Whether systemd runs the node.
     has_services: bool,
+    /// Whether the services have to load other settings than they run with.
+    restarts_services: bool,
 }
 
 impl<'a> SetupPlan<'a> {
-    /// Plans a new node with links at `url`.
-    pub(crate) fn new(request: &'a SetupRequest<'a>, url: PublicUrl) -> Result<Self, Failure> {
-        Self::with_servers(request, NodePlan::new(request, url)?)
-    }
-
-    /// Plans what is still wrong with the node of `config`, whose links are to be at `url`.
-    pub(crate) fn existing(
+    /// Observes this machine, and plans for links at `url`, or else at the configured URL.
+    pub(crate) fn new(
         request: &'a SetupRequest<'a>,
         url: Option<&PublicUrl>,
-        config: &Config,
+        ask: AskOffer<'_>,
     ) -> Result<Self, Failure> {
-        config.check_access()?;
-        conflicts::check(request, config)?;
-        let mut node = NodePlan::existing(request, url, config)?;
-        node.notes.extend(conflicts::unused(request, config));
-        Self::with_servers(request, node)
+        Self::within(&RealSurroundings, request, url, ask)
     }
 
-    fn with_servers(request: &'a SetupRequest<'a>, mut node: NodePlan) -> Result<Self, Failure> {
-        let mut servers = Vec::new();
-        for file in &node.servers {
-            servers.push(ServerPlan::new(file, &node.needs, &mut node.notes)?);
+    pub(super) fn within(
+        surroundings: &'a dyn Surroundings,
+        request: &'a SetupRequest<'a>,
+        url: Option<&PublicUrl>,
+        ask: AskOffer<'_>,
+    ) -> Result<Self, Failure> {
+        let (installation, state) = observe(request, url, surroundings)?;
+        let mut answers = SetupAnswers { options: request.consents, given: Vec::new() };
+        let mut decision = decide(&state.facts, &answers);
+        while let Some(offer) = decision.unanswered.first() {
+            let Some(answer) = ask(offer)? else { break };
+            answers.given.push((offer.clone(), answer));
+            decision = decide(&state.facts, &answers);
         }
+        if decision.links.is_refused {
+            return Err(Failure::say(
+                format!("port {} is in use, so nothing was changed", decision.links.url_port),
+                "choose another port; or, if a reverse proxy listens there, run this without --yes",
+            ));
+        }
+
+        let mut node = NodePlan::new(request, installation, &state, &decision)?;
+        let mut servers = Vec::new();
+        for (file, server) in state.server_files.iter().zip(&state.servers) {
+            let confinement = surroundings.confinement(server);
+            let is_hindered = node.old_config.as_ref().is_some_and(|old| {
+                start_problems::of_server(server, old, &confinement).iter().any(Problem::is_fault)
+            });
+            let mut plan =
+                ServerPlan::new(file, &node.needs, &mut node.changes.notes, |_| confinement)?;
+            let may_start =
+                node.has_work() || !plan.steps().is_empty() || !plan.new_files().is_empty();
+            if may_start && (is_hindered || !node.needs.is_new && plan.raises_task_limit()) {
+                plan.start_if_failing();
+            }
+            servers.push(plan);
+        }
+
         let has_services = request.layout.service && systemd::is_running();
-        Ok(Self { request, node, servers, has_services })
+        let restarts_services = node.has_work()
+            || has_services
+                && node
+                    .old_config
+                    .as_ref()
+                    .is_some_and(|it| listens_elsewhere(it, &state, surroundings));
+        Ok(Self {
+            request,
+            surroundings,
+            state,
+            decision,
+            node,
+            servers,
+            has_services,
+            restarts_services,
+        })
     }
 
     /// Returns what was chosen, and why.
     pub(crate) fn notes(&self) -> &[String] {
-        &self.node.notes
+        &self.node.changes.notes
     }
 
     /// Returns what will change, apart from restarts.
     pub(crate) fn steps(&self) -> Vec<PlanStep> {
         let starts_services = self.has_services && !are_services_up();
-        let changes_settings = !matches!(self.node.work, NodeWork::None);
+        let changes_settings = self.restarts_services;
         let mut steps = Vec::new();
         if starts_services || changes_settings {
             steps.push(self.listening_step(starts_services));
             steps.extend(self.access_steps(starts_services));
         }
 
-        steps.extend(self.node.steps.iter().cloned());
-        let edits = self.servers.iter().flat_map(ServerPlan::steps);
-        steps.extend(edits.map(|text| PlanStep::new(StepTopic::Server, text)));
+        steps.extend(self.node.changes.steps.iter().cloned());
+        if self.gives_up_socket_unit() {
+            steps.push(PlanStep::new(StepTopic::Links, format!("disable {SOCKET_UNIT}")));
+        }
+        for rule in self.firewall_rules() {
+            let text = format!("open TCP port {}: {}", rule.port(), rule.opening_command());
+            steps.push(PlanStep::new(StepTopic::Firewall, text));
+        }
+        steps.extend(
+            self.cas_to_retire().map(|ca| PlanStep::new(StepTopic::Revocations, ca.step())),
+        );
+        steps.extend(self.servers.iter().flat_map(ServerPlan::steps));
         let new_files: Vec<_> = self.servers.iter().flat_map(ServerPlan::new_files).collect();
         if !new_files.is_empty() {
             let text = format!("create {}", wording::paths(&new_files));
             steps.push(PlanStep::detail(StepTopic::Server, text));
         }
-        if !steps.is_empty() {
+        if starts_services
+            || self.node.needs.is_new
+            || self.servers.iter().any(ServerPlan::is_new_to_revocations)
+        {
             steps.extend(self.revocation_step());
         }
 
@@ -100,6 +172,30 @@ impl<'a> SetupPlan<'a> {
             steps.push(PlanStep::detail(StepTopic::Links, format!("{verb} {services}")));
         }
         steps
+    }
+
+    fn firewall_rules(&self) -> impl Iterator<Item = FirewallRule> {
+        self.decision.ports_to_open.iter().filter_map(|port| self.state.firewalls.rule_for(*port))
+    }
+
+    fn cas_to_retire(&self) -> impl Iterator<Item = &RetirableCa> {
+        self.state.former_cas.iter().filter(|ca| self.decision.cas_to_retire.contains(&ca.name))
+    }
+
+    /// Returns `true` if the packaged service leaves a port that a VPN server needs.
+    fn gives_way(&self) -> bool {
+        let Some(old) = &self.node.old_config else { return false };
+        self.has_services
+            && self.node.has_work()
+            && self
+                .state
+                .servers
+                .iter()
+                .any(|server| ports::is_needed_by(server, old.public.listen))
+    }
+
+    fn gives_up_socket_unit(&self) -> bool {
+        self.gives_way() && systemd::is_active(SOCKET_UNIT)
     }
 
     fn revocation_step(&self) -> Option<PlanStep> {
@@ -113,15 +209,15 @@ impl<'a> SetupPlan<'a> {
 
     /// Returns which secrets the service may read, and which ACLs change for it.
     fn access_steps(&self, starts_services: bool) -> Vec<PlanStep> {
-        let NodePlan { config, servers, work, .. } = &self.node;
+        let NodePlan { config, needs, .. } = &self.node;
         // A service that runs has its secrets already.
-        let is_new = starts_services || matches!(work, NodeWork::Create(_));
+        let is_new = starts_services || needs.is_new;
         let mut steps = Vec::from_iter(secrets_step::describe(config, is_new));
 
-        let changed = match (work, self.request.layout.service_user()) {
-            (_, None) => Vec::new(),
-            (NodeWork::Create(_), Some(user)) => grant::files_to_close(servers, user),
-            (NodeWork::Complete(..) | NodeWork::None, Some(_)) => grant::files_to_change(config),
+        let changed = match self.request.layout.service_user() {
+            None => Vec::new(),
+            Some(user) if needs.is_new => grant::files_to_close(&self.state.server_files, user),
+            Some(_) => grant::files_to_change(config),
         };
         if !changed.is_empty() {
             let files = wording::paths(&changed);
@@ -133,10 +229,11 @@ impl<'a> SetupPlan<'a> {
     }
 
     fn listening_step(&self, starts_services: bool) -> PlanStep {
-        let NodePlan { config, url, check_port, .. } = &self.node;
+        let NodePlan { config, url, .. } = &self.node;
         let admin =
             config.admin.listen.map(|address| format!(", and the admin pages on {address}"));
-        let challenge = check_port.map(|port| format!(", ACME challenges on port {port}"));
+        let challenge =
+            self.decision.challenge_port.map(|port| format!(", ACME challenges on port {port}"));
         let text = format!(
             "serve links on TCP port {} ({}){}{}",
             url.port(),
@@ -173,32 +270,82 @@ impl<'a> SetupPlan<'a> {
         self.servers.iter().flat_map(|plan| plan.restart.costs()).collect()
     }
 
+    /// Changes the files and the firewall, and restarts VPN servers if it `may_restart`. Returns the new
+    /// configuration, and what is left to the administrator.
+    pub(super) fn apply(&mut self, may_restart: bool) -> Result<(Config, SetupOutcome), Failure> {
+        self.servers.iter().try_for_each(ServerPlan::check_unchanged)?;
+        let config = self.node.carry_out(self.request)?;
+        for rule in self.firewall_rules() {
+            OpenedPorts::read(&self.request.layout)?.open(&rule)?;
+        }
+        if self.gives_up_socket_unit() {
+            systemd::run(&["disable", "--now"], &[SOCKET_UNIT])?;
+        }
+        if self.gives_way() {
+            systemd::run(&["stop"], &["jeton"])?;
+        }
+
+        let outcome = self.change_servers(&config, may_restart);
+        if outcome.is_err() && self.gives_way() {
+            // Blocks need the service, too. The first failure is the one to report.
+            let _ = start_services(&config, true);
+        }
+        Ok((config, outcome?))
+    }
+
+    fn change_servers(&self, config: &Config, may_restart: bool) -> Result<SetupOutcome, Failure> {
+        let old_ca = self.node.old_config.as_ref().and_then(Config::ca_cert);
+        let mut outcome =
+            SetupOutcome { left: self.lines_for_templates(), ..SetupOutcome::default() };
+        for plan in &self.servers {
+            match old_ca {
+                Some(file) if self.decision.replaces_ca => {
+                    ca_directory::remove(&plan.server, &read_certificates(file))?
+                }
+                Some(file) => former_ca::mark_as_used(file, &plan.server)?,
+                None => {}
+            }
+            let list =
+                if plan.restart.is_needed() { &mut outcome.left } else { &mut outcome.later };
+            list.extend(plan.carry_out(config, may_restart)?);
+        }
+        for ca in self.cas_to_retire() {
+            ca.retire(&self.state.server_files, &self.request.passphrase.read()?)?;
+        }
+        Ok(outcome)
+    }
+
+    /// Returns `true` if a VPN server keeps jeton's new port until it restarts.
+    fn awaits_port(&self, config: &Config) -> bool {
+        let sockets = self.surroundings.listening_sockets();
+        let of_vpn = ports::split_by_vpn(&sockets, &self.state.servers).0;
+        of_vpn.iter().any(|socket| collide(socket.address, config.public.listen))
+    }
+
     /// Carries out the plan, and checks the result. Restarts VPN servers only if it `may_restart`.
     pub(crate) fn carry_out(
         mut self,
         may_restart: bool,
         report: impl Fn(&str),
     ) -> Result<SetupOutcome, Failure> {
-        self.servers.iter().try_for_each(ServerPlan::check_unchanged)?;
         let is_finished = self.steps().is_empty() && self.restart_reasons().is_empty();
-
-        let work = std::mem::replace(&mut self.node.work, NodeWork::None);
-        let is_changed = !matches!(work, NodeWork::None);
-        let config = work.carry_out(self.request)?;
-        let mut left = self.lines_for_templates();
-        let awaits_template = !left.is_empty();
-        let mut later = Vec::new();
-        for plan in &self.servers {
-            let list = if plan.restart.is_needed() { &mut left } else { &mut later };
-            list.extend(plan.carry_out(&config, may_restart)?);
-        }
-        if self.has_services {
+        let is_changed = self.restarts_services;
+        let awaits_template = !self.lines_for_templates().is_empty();
+        let (config, SetupOutcome { mut left, mut later, .. }) = self.apply(may_restart)?;
+        let awaits_port = self.has_services && self.awaits_port(&config);
+        if awaits_port {
+            let port = config.public.listen.port();
+            left.push(format!(
+                "Once the VPN server has released port {port}: systemctl restart jeton"
+            ));
+        } else if self.has_services {
             start_services(&config, is_changed)?;
             self.wait_for_reports(&config);
         }
 
         let url = health::local(&config.public);
-        let answers = health::ask(&url, ProxyHeader::expected_by(&config.public)).is_ok();
+        let answers =
+            !awaits_port && health::ask(&url, ProxyHeader::expected_by(&config.public)).is_ok();
         let option = self.request.layout.config_option();
         if !answers && !self.has_services {
             left.push(format!(
@@ -220,7 +367,7 @@ impl<'a> SetupPlan<'a> {
             wait_for_certificate(acme, &report);
         }
 
-        let is_started = (answers || self.has_services) && !has_old_settings;
+        let is_started = (answers || self.has_services) && !has_old_settings && !awaits_port;
         // The checks would only report the lines that the template still lacks.
         let checks = (is_started && !awaits_template).then(|| {
             if is_finished {
@@ -232,6 +379,7 @@ impl<'a> SetupPlan<'a> {
         left.extend(self.network_remedies(&config));
         let checks = checks.unwrap_or_default();
         later.extend(self.address_remedy(&checks));
+        later.extend(self.unanswered_offers());
 
         Ok(SetupOutcome {
             checks,
@@ -265,41 +413,19 @@ impl<'a> SetupPlan<'a> {
         }
         promises
     }
+}
 
-    /// Returns how to correct the address of the links, if `checks` have not reached them there.
-    fn address_remedy(&self, checks: &[DoctorCheck]) -> Option<String> {
-        let is_doubtful =
-            |check: &DoctorCheck| check.name == LINKS && check.result != CheckResult::Ok;
-        (checks.iter().any(is_doubtful) && !doctor::is_reached(&self.node.url)).then(|| {
-            format!(
-                "If {} is the wrong address: jeton setup{} --public-url https://HOST",
-                self.node.url,
-                self.request.layout.config_option()
-            )
-        })
-    }
-
-    /// Returns what a web server and the firewall need.
-    fn network_remedies(&self, config: &Config) -> Vec<String> {
-        let NodePlan { url, is_proxied, .. } = &self.node;
-        let mut left = Vec::new();
-        if *is_proxied && !doctor::is_reached(url) {
-            let sharing = self.servers.iter().filter(|plan| plan.server.has_tcp_port(url.port()));
-            let shared = sharing
-                .filter_map(|plan| port_number(&plan.server.port_share.as_ref()?.value.1))
-                .next();
-            let program = proxy::program_on(shared.unwrap_or_else(|| url.port()));
-            left.push(proxy::lines_for(program.as_deref(), url, config.public.listen));
-        }
-        left.extend(self.closed_ports());
-        left
-    }
-
-    /// Returns what to do about each port that the node needs and a firewall closes.
-    pub(crate) fn closed_ports(&self) -> Vec<String> {
-        let ports = [self.node.url.port()].into_iter().chain(self.node.check_port);
-        ports.flat_map(|port| firewall::remedies(self.node.url.host(), port)).collect()
-    }
+/// Returns `true` if the service runs, but has not been restarted since `public.listen` changed.
+fn listens_elsewhere(
+    config: &Config,
+    state: &MachineState,
+    surroundings: &dyn Surroundings,
+) -> bool {
+    let sockets = surroundings.listening_sockets();
+    let port = config.public.listen.port();
+    ports::split_by_vpn(&sockets, &state.servers).1.iter().all(|it| it.address.port() != port)
+        && systemd::is_active("jeton")
+        && !systemd::is_active(SOCKET_UNIT)
 }
 
 fn are_services_up() -> bool {
@@ -311,7 +437,11 @@ fn are_services_up() -> bool {
 fn start_services(config: &Config, is_changed: bool) -> Result<(), Failure> {
     let was_active = systemd::is_active("jeton");
     let is_unknown = |acme: &AcmeSettings| !acme.certificate_file().exists();
-    if was_active && (is_changed || config.acme.as_ref().is_some_and(is_unknown)) {
+    if !was_active {
+        // A unit that has failed too often in a row would not be started.
+        let _ = systemd::run(&["reset-failed"], &SERVICES);
+    }
+    if is_changed || was_active && config.acme.as_ref().is_some_and(is_unknown) {
         systemd::run(&["try-restart"], &SERVICES)?;
     } else if was_active && config.acme.as_ref().is_some_and(has_failed) {
         systemd::run(&["reload"], &["jeton"])?;

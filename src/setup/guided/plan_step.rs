@@ -5,10 +5,14 @@
 pub(crate) enum StepTopic {
     /// jeton's own settings and keys.
     Keys,
+    /// The files from which jeton makes profiles.
+    Template,
     /// What the service can read.
     Secrets,
     /// The service, and the certificate of its links.
     Links,
+    /// The ports that jeton opens.
+    Firewall,
     /// How the VPN server tells devices apart.
     Devices,
     /// An edit of a file of the VPN server. Each edit is an item of its own.
@@ -37,6 +41,10 @@ impl PlanStep {
     /// secret, or an edit of a file of the administrator.
     pub(crate) fn detail(topic: StepTopic, text: impl Into<String>) -> Self {
         Self { topic, text: text.into(), brief: None }
+    }
+
+    pub(crate) fn is_about(&self, topic: StepTopic) -> bool {
+        self.topic == topic
     }
 
     /// Gives the step a text of its own for the short plan.

@@ -1,12 +1,14 @@
 //! Notices a web server on the port of the links, and says what it needs to pass them on.
 
-use std::fs;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::path::Path;
 
-use jeton_core::os::input;
 use jeton_core::token::url::PublicUrl;
+use jeton_service::node::config::Config;
+
+use super::decide::PortHolder;
+use super::network;
+use crate::setup::new_node;
 
 /// The tests run the examples of this page.
 const GUIDE: &str = include_str!("../../../docs/guide/https.md");
@@ -19,8 +21,8 @@ const EXAMPLES: [(&str, &str); 4] = [
     ("traefik", "Traefik"),
 ];
 
-/// The state of a listening socket in `/proc/net/tcp`.
-const LISTENING: &str = "0A";
+/// The reverse proxies for which the guide has no example.
+const OTHER_PROXIES: [&str; 5] = ["apache2", "envoy", "httpd", "lighttpd", "openresty"];
 
 pub(super) fn is_taken(address: SocketAddr) -> bool {
     TcpListener::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
@@ -32,26 +34,24 @@ pub(super) fn free_from(first: u16) -> SocketAddr {
     (first..u16::MAX).map(address).find(|one| !is_taken(*one)).unwrap_or_else(|| address(first))
 }
 
+/// Returns where a node that serves its public URL itself listens for `url`. An IP address that the
+/// administrator has chosen stays.
+pub(super) fn direct_address(config: &Config, url: &PublicUrl) -> SocketAddr {
+    let listen = config.public.listen;
+    let is_usual = config.public_url.as_ref().is_some_and(|old| listen == new_node::listen(old));
+    if is_usual { new_node::listen(url) } else { SocketAddr::new(listen.ip(), url.port()) }
+}
+
 /// Returns the name of the program that listens on `port`, if this user can see it.
 pub(super) fn program_on(port: u16) -> Option<String> {
-    let read = |file: &str| input::text(Path::new(file), input::LIST_MAX).unwrap_or_default();
-    let sockets = read("/proc/net/tcp") + &read("/proc/net/tcp6");
-    let end = format!(":{port:04X}");
-    let link = sockets.lines().find_map(|line| {
-        match line.split_whitespace().collect::<Vec<_>>().as_slice() {
-            [_, local, _, LISTENING, _, _, _, _, _, inode, ..] if local.ends_with(&end) => {
-                Some(format!("socket:[{inode}]"))
-            }
-            _ => None,
-        }
-    })?;
-    let has_socket = |process: &fs::DirEntry| {
-        let mut files = fs::read_dir(process.path().join("fd")).into_iter().flatten().flatten();
-        files.any(|file| fs::read_link(file.path()).is_ok_and(|target| target == Path::new(&link)))
-    };
-    let process = fs::read_dir("/proc").ok()?.flatten().find(has_socket)?;
-    let name = input::text(&process.path().join("comm"), input::KEY_MAX).ok()?;
-    Some(name.trim().escape_debug().to_string())
+    network::listening_sockets().into_iter().find(|socket| socket.address.port() == port)?.program
+}
+
+/// Returns what the `program` on a port is.
+pub(super) fn classify(program: Option<&str>) -> PortHolder {
+    let name = program.unwrap_or("another program").to_owned();
+    let mut known = EXAMPLES.iter().map(|(name, _)| *name).chain(OTHER_PROXIES);
+    if known.any(|proxy| proxy == name) { PortHolder::Proxy(name) } else { PortHolder::Other(name) }
 }
 
 /// Returns what to tell `program`, so that it passes the links at `url` on to `listen`.
@@ -98,11 +98,9 @@ mod tests {
     }
 
     #[test]
-    fn names_the_program_on_a_port() {
+    fn skips_a_port_that_is_taken() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         assert!(is_taken(address) && free_from(address.port()) != address);
-        let own = fs::read_to_string("/proc/self/comm").unwrap();
-        assert_eq!(program_on(address.port()).as_deref(), Some(own.trim()));
     }
 }

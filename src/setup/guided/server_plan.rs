@@ -1,5 +1,7 @@
 //! What `jeton setup` does to one VPN server.
 
+mod template_lines;
+
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
@@ -17,24 +19,28 @@ use super::crl_access::ClosedDirectories;
 use super::left_out::{LeftOut, unchangeable};
 use super::named_file::NamedFile;
 use super::node_needs::NodeNeeds;
+use super::plan_step::{PlanStep, StepTopic};
 use super::pool_move::{PoolChoice, PoolMove};
 use super::recovery::{FileEdit, recover};
 use super::restart::{RestartReasons, WaitingCost};
 use super::server_file::ServerFile;
 use super::systemd::{self, ServerStart};
 use super::task_limit::TaskLimitDropIn;
-use super::{ca_directory, config_block, gate_script, line_paths, wording};
+use super::{ca_directory, config_block, gate_script, line_paths, own_lines, wording};
 
 pub(super) struct ServerPlan {
     pub(super) server: VpnServer,
     file: ServerFile,
     has_block: bool,
     additions: Vec<Addition>,
-    /// jeton's lines that give way to lines of the administrator.
+    /// jeton's lines that give way to lines of the administrator, or that no longer fit.
     superseded: Vec<String>,
     /// jeton's directory of `capath`, if the CA was renewed or replaced since it was written.
     outdated_cas: Option<PathBuf>,
-    apparmor: Option<LocalRules>,
+    /// The deleted files that jeton's existing lines need.
+    lost_files: Vec<NamedFile>,
+    /// AppArmor's local file, and the rules that are missing from it.
+    apparmor: Option<(LocalRules, Vec<String>)>,
     task_limit: Option<TaskLimitDropIn>,
     repairs: Vec<LineReplacement>,
     closed_directories: Option<ClosedDirectories>,
@@ -44,19 +50,13 @@ pub(super) struct ServerPlan {
     pub(super) restart: RestartReasons,
     /// The unit that runs the server now.
     pub(super) unit: Option<String>,
+    /// The unit, if it fails to start for a reason that this run removes.
+    failed_unit: Option<String>,
 }
 
 impl ServerPlan {
     /// Plans for the server that is started with `path`. Adds to `notes` what is left out.
     pub(super) fn new(
-        path: &Path,
-        needs: &NodeNeeds,
-        notes: &mut Vec<String>,
-    ) -> Result<Self, Failure> {
-        Self::with_confinement(path, needs, notes, Confinement::detect)
-    }
-
-    fn with_confinement(
         path: &Path,
         needs: &NodeNeeds,
         notes: &mut Vec<String>,
@@ -68,18 +68,29 @@ impl ServerPlan {
         let confinement = detect(&facts.server);
 
         let block = file.block()?;
+        let mut kept = file.own_lines()?;
+        let mut superseded = superseded_lines(&file, &facts.server)?;
+        let remaining =
+            drop_unfit_lines(&kept, &facts.server, &confinement, needs, &mut superseded);
+        kept.retain(|line| !superseded.contains(line));
         let mut additions =
-            additions::beside_own_key_check(&facts.server, &confinement, needs, notes)?;
-        additions.extend(additions::missing(&facts.server, &confinement, needs, notes));
+            additions::beside_own_key_check(&remaining, &confinement, needs, notes)?;
+        additions.extend(additions::missing(&remaining, &confinement, needs, notes));
+        notes.extend(password_only_warning(&facts.server, needs));
 
         let mut plan = Self {
             has_block: block.is_some(),
             additions,
-            superseded: superseded_lines(&file, &facts.server)?,
+            superseded,
+            lost_files: kept
+                .iter()
+                .filter_map(|line| own_lines::missing_file(line, &facts.server, &confinement))
+                .collect(),
             outdated_cas: needs.ca.as_ref().and_then(|ca| ca.outdated_directory(&facts.server)),
-            apparmor: confinement.apparmor_rules,
-            task_limit: TaskLimitDropIn::missing(&facts.server, &confinement),
-            unit: confinement.unit.filter(|unit| systemd::is_active(unit)),
+            apparmor: None,
+            task_limit: None,
+            unit: confinement.unit.clone().filter(|unit| systemd::is_active(unit)),
+            failed_unit: None,
             repairs: Vec::new(),
             closed_directories: None,
             closed_crl: None,
@@ -94,16 +105,30 @@ impl ServerPlan {
         {
             plan.plan_pool(needed, needs.pool, &block, notes);
         }
-        if !plan.will_have_gate() {
-            plan.task_limit = None;
-        }
-
+        plan.task_limit =
+            TaskLimitDropIn::missing(&plan.server, &confinement, plan.will_have_gate());
         plan.plan_paths(notes)?;
+
+        let lines = kept.iter().chain(plan.additions.iter().map(|addition| &addition.line));
+        let rules = own_lines::missing_apparmor_rules(lines, &plan.server, &confinement);
+        plan.apparmor = confinement.apparmor_rules.zip((!rules.is_empty()).then_some(rules));
 
         if plan.unit.is_some() || facts.started_at.is_some() {
             plan.restart = plan.restart_reasons(&block, &facts.restart());
         }
         Ok(plan)
+    }
+
+    /// Plans to start the server if its unit is failing. That disconnects nobody, so it needs no question.
+    pub(super) fn start_if_failing(&mut self) {
+        self.failed_unit = systemd::unit_for(&self.server).filter(|unit| systemd::is_failing(unit));
+        if self.failed_unit.is_some() {
+            self.restart = RestartReasons::default();
+        }
+    }
+
+    pub(super) const fn raises_task_limit(&self) -> bool {
+        self.task_limit.is_some()
     }
 
     /// Plans what the server needs to reach jeton's files from any directory, and to read its CRL.
@@ -119,7 +144,7 @@ impl ServerPlan {
             crl.check()?;
         }
 
-        let on_the_way = ClosedDirectories::before_files_in(server, additions::home(server));
+        let on_the_way = ClosedDirectories::before_files_in(server, line_paths::home(server));
         let is_opened = |dir: &&PathBuf| closed.as_ref().is_some_and(|all| all.contains(dir));
         if let Some(dir) = on_the_way.iter().find(|dir| !is_opened(dir)) {
             // A relative path works here, and an absolute path would not.
@@ -179,6 +204,12 @@ impl ServerPlan {
         let mut costs: Vec<_> =
             lines.filter_map(|line| WaitingCost::of(line, has_own_key_check)).collect();
 
+        if is_edited && self.superseded.iter().any(|line| own_lines::is_port_share(line)) {
+            costs.push(WaitingCost::LinksDown);
+        }
+        if self.lost_files.iter().any(|file| matches!(file, NamedFile::SocketDir { .. })) {
+            costs.push(WaitingCost::TunnelsStay);
+        }
         if self.outdated_cas.is_some() {
             costs.push(WaitingCost::OldCaExpires);
         }
@@ -202,7 +233,7 @@ impl ServerPlan {
     }
 
     fn named_files(&self) -> impl Iterator<Item = &NamedFile> {
-        self.additions.iter().filter_map(|addition| addition.file.as_ref())
+        self.additions.iter().filter_map(|addition| addition.file.as_ref()).chain(&self.lost_files)
     }
 
     fn will_have_gate(&self) -> bool {
@@ -224,14 +255,18 @@ impl ServerPlan {
         server.management.is_some() || self.named_files().any(is_socket)
     }
 
-    fn apparmor_rules(&self) -> Option<(LocalRules, Vec<String>)> {
-        let rules = self.additions.iter().filter_map(|addition| addition.apparmor_rule.clone());
-        let rules: Vec<_> = rules.collect();
-        (!rules.is_empty()).then_some((self.apparmor?, rules))
+    /// Returns the changes to existing files, and to the unit.
+    pub(super) fn steps(&self) -> Vec<PlanStep> {
+        let edits = self.edits().into_iter();
+        let mut steps: Vec<_> = edits.map(|text| PlanStep::new(StepTopic::Server, text)).collect();
+        steps.extend(self.apparmor.as_ref().map(|(file, rules)| file.step(rules)));
+        if let Some(unit) = &self.failed_unit {
+            steps.push(PlanStep::new(StepTopic::Server, format!("start {unit}, which is down")));
+        }
+        steps
     }
 
-    /// Returns the changes to existing files, and to the unit.
-    pub(super) fn steps(&self) -> Vec<String> {
+    fn edits(&self) -> Vec<String> {
         let name = self.server.file.display();
         let mut steps = Vec::new();
         if self.edits_file() && !self.additions.is_empty() {
@@ -259,18 +294,11 @@ impl ServerPlan {
         }
         if self.edits_file() && !self.superseded.is_empty() {
             let lines = self.shown_superseded();
-            steps.push(format!("remove from {name} what a newer line replaces:{lines}"));
+            steps.push(format!("remove from {name} the lines of jeton that no longer fit:{lines}"));
         }
         if let Some(dir) = &self.outdated_cas {
             steps
                 .push(format!("update jeton's CA in {}, in effect after a restart", dir.display()));
-        }
-        if let Some((file, rules)) = self.apparmor_rules() {
-            let rules = wording::indented(rules);
-            steps.push(format!(
-                "add to {}, and reload AppArmor's profile:{rules}",
-                file.path().display()
-            ));
         }
         steps.extend(self.task_limit.as_ref().map(TaskLimitDropIn::step));
         steps
@@ -294,6 +322,16 @@ impl ServerPlan {
         files
     }
 
+    /// Returns `true` if this run may be the first to give the server jeton's revocations.
+    pub(super) fn is_new_to_revocations(&self) -> bool {
+        self.named_files().any(|file| match file {
+            NamedFile::Crl(_) | NamedFile::Gate(_) => true,
+            NamedFile::CaDirectory(_) | NamedFile::SocketDir { .. } | NamedFile::Peers(_) => {
+                !self.has_block
+            }
+        })
+    }
+
     /// Returns the files of the server to which jeton will write its revocations.
     pub(super) fn revocation_files(&self, issues: bool) -> Vec<PathBuf> {
         let mut files = Vec::new();
@@ -312,53 +350,6 @@ impl ServerPlan {
         files
     }
 
-    /// Returns what to write into the template, if a tool such as Ansible writes the server's file.
-    pub(super) fn lines_for_template(&self) -> Option<String> {
-        let notice = self.file.managed_notice()?;
-        if !self.needs_other_lines() {
-            return None;
-        }
-
-        let name = self.server.file.display();
-        let mut text = vec![format!(
-            "{name} says in line {notice} that it is managed by a tool, so jeton does not edit it."
-        )];
-        for group in self.template_groups() {
-            let mut lines = vec![config_block::BEGIN.to_owned()];
-            lines.extend(group.iter().map(|addition| addition.for_template()));
-            lines.push(config_block::END.to_owned());
-            let place = match group.first().and_then(|addition| addition.overridden()) {
-                None => "at the top of its template".to_owned(),
-                Some(old) => format!("into its template, below the line for {old}"),
-            };
-            text.push(format!("Put these lines {place}:{}", wording::indented(lines)));
-        }
-        if !self.superseded.is_empty() {
-            text.push(format!("Remove from its template:{}", self.shown_superseded()));
-        }
-        if !self.repairs.is_empty() {
-            text.push(format!(
-                "Make these paths in its template absolute:{}",
-                self.shown_repairs()
-            ));
-        }
-        text.push(
-            "After `jeton setup`, deploy the template, restart the VPN server, and run `jeton doctor`."
-                .to_owned(),
-        );
-        Some(text.join("\n"))
-    }
-
-    /// Returns the new lines, grouped by the line that they have to follow.
-    fn template_groups(&self) -> Vec<Vec<&Addition>> {
-        let mut additions: Vec<_> = self.additions.iter().collect();
-        additions.sort_by_key(|addition| addition.position(&self.server));
-        additions
-            .chunk_by(|one, next| one.overridden() == next.overridden())
-            .map(Vec::from)
-            .collect()
-    }
-
     /// Fails if the server's file was edited since the plan was made.
     pub(super) fn check_unchanged(&self) -> Result<(), Failure> {
         self.file.check_unchanged()
@@ -370,8 +361,8 @@ impl ServerPlan {
         config: &Config,
         may_restart: bool,
     ) -> Result<Option<String>, Failure> {
-        if let Some((file, rules)) = self.apparmor_rules() {
-            file.install(&rules)?;
+        if let Some((file, rules)) = &self.apparmor {
+            file.install(rules)?;
         }
         if let Some(file) = &self.task_limit {
             file.install()?;
@@ -390,6 +381,11 @@ impl ServerPlan {
         }
         let edited = self.edits_file().then(|| self.edit_file()).transpose()?;
 
+        if let Some(unit) = &self.failed_unit
+            && systemd::restart_server(unit) == ServerStart::Down
+        {
+            return Err(Failure::say(format!("{unit} IS STILL DOWN"), systemd::see_log(unit)));
+        }
         let Some(advice) = self.restart.advice() else { return Ok(None) };
         let Some(unit) = &self.unit else {
             let name = self.server.file.display();
@@ -437,6 +433,44 @@ fn superseded_lines(file: &ServerFile, server: &VpnServer) -> Result<Vec<String>
         lines.extend(file.block()?.into_iter().flatten().filter(is_gate));
     }
     Ok(lines)
+}
+
+/// Adds to `removed` those of jeton's `lines` that no longer fit the server or the links. Returns the
+/// server without them, for which the missing lines can then be chosen as on a first run.
+fn drop_unfit_lines(
+    lines: &[String],
+    server: &VpnServer,
+    confinement: &Confinement,
+    needs: &NodeNeeds,
+    removed: &mut Vec<String>,
+) -> VpnServer {
+    let mut remaining = server.clone();
+    for line in lines {
+        let is_obstacle = own_lines::obstacle(line, server, confinement).is_some();
+        if own_lines::is_port_share(line) && (is_obstacle || !needs.keeps_port_share(server)) {
+            remaining.port_share_dir = None;
+            removed.push(line.clone());
+        } else if is_obstacle && !removed.contains(line) {
+            remaining.management = None;
+            removed.push(line.clone());
+        }
+    }
+    if removed.iter().any(|line| config_block::option(line) == "management") {
+        removed.extend(lines.iter().filter(|line| line.contains(config_block::ONLY_ROOT)).cloned());
+    }
+    remaining
+}
+
+/// Warns that requiring certificates, which revocations need, locks out the existing users.
+fn password_only_warning(server: &VpnServer, needs: &NodeNeeds) -> Option<String> {
+    (needs.issues && server.login.ignores_certificates).then(|| {
+        format!(
+            "warning: {} asks for no certificate, so a revoked device can still connect with its \
+             password.\n`verify-client-cert require` fixes that, but LOCKS OUT every existing profile \
+             without a certificate.\nSo setup does not add that line: send everyone a new link first.",
+            server.name()
+        )
+    })
 }
 
 #[cfg(test)]

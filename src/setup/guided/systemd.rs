@@ -33,6 +33,11 @@ pub(super) fn is_active(unit: &str) -> bool {
     property(unit, "ActiveState") == "active"
 }
 
+/// Returns `true` if `unit` has failed or is about to be tried again, and so was not stopped on purpose.
+pub(super) fn is_failing(unit: &str) -> bool {
+    matches!(property(unit, "ActiveState").as_str(), "failed" | "activating")
+}
+
 pub(crate) fn is_enabled(unit: &str) -> bool {
     property(unit, "UnitFileState") == "enabled"
 }

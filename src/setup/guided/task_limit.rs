@@ -1,10 +1,12 @@
-//! Raises `LimitNPROC` of a VPN server that has a gate.
+//! Raises `LimitNPROC` of a VPN server that has a gate, or whose limit counts jeton's own threads.
 
 use std::path::PathBuf;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::durable;
-use jeton_openvpn::findings::{ServerInspection, TASK_LIMIT_SETTING, is_task_limit_low};
+use jeton_openvpn::findings::{
+    ServerInspection, TASK_LIMIT_MIN, TASK_LIMIT_SETTING, is_task_limit_low,
+};
 use jeton_openvpn::server::VpnServer;
 use rustix::process::geteuid;
 
@@ -22,26 +24,28 @@ impl TaskLimitDropIn {
         Self { path: format!("/etc/systemd/system/{unit}.service.d/jeton-gate.conf").into() }
     }
 
-    /// Returns the file if `server` needs it for a gate. If the file exists, a low limit is the
-    /// administrator's choice.
-    pub(super) fn missing(server: &VpnServer, confinement: &Confinement) -> Option<Self> {
+    /// Returns the file if `server` needs it. If the file exists, a low limit is the administrator's
+    /// choice.
+    pub(super) fn missing(
+        server: &VpnServer,
+        confinement: &Confinement,
+        has_gate: bool,
+    ) -> Option<Self> {
         let file = Self::new(confinement.unit.as_ref()?);
-        let is_limited = is_task_limit_low(
-            confinement.sandbox.task_limit?,
-            ServerInspection::account(server)?.user,
-        );
+        let gate_user = ServerInspection::account(server).filter(|_| has_gate).map(|it| it.user);
+        let is_limited = is_too_low(confinement, gate_user);
         (is_limited && geteuid().is_root() && !file.path.exists()).then_some(file)
     }
 
     pub(super) fn step(&self) -> String {
-        let line = format!("{TASK_LIMIT_SETTING}  # OpenVPN exits if it cannot start the gate");
+        let line = format!("{TASK_LIMIT_SETTING}  # OpenVPN exits if it cannot start a script");
         format!("create {}:{}", self.path.display(), wording::indented([line]))
     }
 
     /// Writes the file. It takes effect when the server restarts.
     pub(super) fn install(&self) -> Result<(), Failure> {
         let text = format!(
-            "# From `jeton setup`. OpenVPN exits if its user has too many threads to start the gate.\n\
+            "# From `jeton setup`. OpenVPN exits if its user has too many threads to start a script.\n\
              [Service]\n{TASK_LIMIT_SETTING}\n"
         );
         durable::create_dirs(durable::parent(&self.path), 0o755)
@@ -51,14 +55,33 @@ impl TaskLimitDropIn {
     }
 }
 
+/// Returns `true` if the limit can stop the gate of `gate_user`, or any script in an unprivileged
+/// container. There, the threads of jeton's root services count toward the limit of the server.
+fn is_too_low(confinement: &Confinement, gate_user: Option<u32>) -> bool {
+    confinement.sandbox.task_limit.is_some_and(|limit| {
+        confinement.is_in_user_namespace && limit < TASK_LIMIT_MIN
+            || gate_user.is_some_and(|user| is_task_limit_low(limit, user))
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::setup::guided::sandbox::UnitSandbox;
 
     #[test]
-    fn raises_a_limit_below_256_unless_the_user_is_root() {
-        for (limit, user, expected) in [(255, 1, true), (256, 1, false), (10, 0, false)] {
-            assert_eq!(is_task_limit_low(limit, user), expected, "{limit} {user}");
+    fn raises_a_limit_below_256_for_an_unprivileged_gate_or_container() {
+        for (limit, gate_user, is_in_user_namespace, expected) in [
+            (255, Some(1), false, true),
+            (256, Some(1), true, false),
+            (10, Some(0), false, false),
+            (10, None, false, false),
+            (10, None, true, true),
+        ] {
+            let sandbox = UnitSandbox::parse(&format!("LimitNPROCSoft={limit}"));
+            let confinement =
+                Confinement { is_in_user_namespace, sandbox, ..Confinement::default() };
+            assert_eq!(is_too_low(&confinement, gate_user), expected, "{limit} {gate_user:?}");
         }
     }
 }

@@ -352,7 +352,7 @@ fn crl_file(server: &VpnServer) -> Result<Option<PathBuf>, Failure> {
 }
 
 /// Returns where `port-share` of `server` passes connections on to.
-fn shared_port(server: &VpnServer) -> Option<SocketAddr> {
+pub(crate) fn shared_port(server: &VpnServer) -> Option<SocketAddr> {
     let (host, port) = &server.port_share.as_ref()?.value;
     let address = match host.as_str() {
         "localhost" => IpAddr::from(Ipv4Addr::LOCALHOST),

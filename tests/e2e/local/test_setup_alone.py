@@ -69,7 +69,7 @@ class Setup(Case):
         self.assertTrue((place.node / "keys/trusted/profile" / f"{key_id}.pem").exists())
         minted = place.jeton("mint", "--user", "bob", "--format", "json")
         self.assertNotEqual(json.loads(minted.stdout)["key_id"], key_id)
-        self.assert_failed(place.setup("--yes", "--no-minting"), "--no-minting contradicts")
+        self.assertIn("remove `admin.signing_key`", place.setup("--yes", "--no-minting").stdout)
 
     def test_adds_no_minting_key_if_declined_or_without_a_ca_or_in_a_later_run(self):
         declined = Place(self, self.installed)
@@ -130,17 +130,17 @@ class Setup(Case):
         self.assertEqual(place.setup("--yes", *first).returncode, 0)
         before = state(place.dir)
         self.assertIn("Nothing needs to change.", place.setup(*first).stdout)
-        for options, hint in (
-            (["--acme-directory", "https://127.0.0.1:9/dir"], '`directory = "https://127.0.0.1:9/dir"`'),
-            (["--acme-contact", "it@example.com"], '`contact = "it@example.com"`'),
-            (["--no-acme"], "remove that section"),
+        for options, step in (
+            (["--acme-directory", "https://127.0.0.1:9/dir"], "set `acme.directory`"),
+            (["--acme-contact", "it@example.com"], 'set `acme.contact` to "it@example.com"'),
+            (["--no-acme"], "stop using and renewing"),
         ):
-            done = place.setup("--yes", *options)
-            self.assert_failed(done, "[acme]")
-            self.assertIn(hint, done.stderr)
+            done = place.setup(*options)
+            self.assert_failed(done, "no terminal")
+            self.assertIn(step, done.stdout)
         self.assert_failed(run([*place.command, "--public-url", "https://other.example"]), "no terminal")
-        self.assertIn("--template applies only to the first run", place.setup("--template", place.conf).stderr)
-        self.assertIn("other.conf is left out", place.setup("--openvpn", place.dir / "other.conf").stderr)
+        self.assert_failed(place.setup("--yes", "--template", place.conf), "not a client configuration")
+        self.assert_failed(place.setup("--yes", "--openvpn", place.dir / "other.conf"), "other.conf")
         self.assertEqual(state(place.dir), before)
 
     def test_ends_in_the_same_state_wherever_it_is_killed(self):
@@ -215,7 +215,7 @@ class Setup(Case):
             done = place.setup("--yes", *options)
             self.assertEqual("--several-devices" in done.stderr, not options, done)
             self.assertEqual(tomllib.loads(place.config.read_text())["profiles"]["common_name"], name)
-        self.assert_failed(place.setup("--yes", "--one-device"), "--one-device contradicts")
+        self.assertIn("only one of them is connected", place.setup("--yes", "--one-device").stdout)
 
     def test_says_why_it_cannot_revoke_in_the_pki(self):
         place = Place(self, self.installed)
@@ -262,6 +262,13 @@ class Setup(Case):
         self.assertEqual(done.returncode, 0, done)
         self.assertRegex(done.stderr, rf"Let python\S* pass {place.url} on to http://127.0.0.1:80\d\d")
         self.assertIn("plain_http = true", place.config.read_text())
+
+        # The port is free now, but the proxy may only be restarting.
+        freed = place.setup("--yes")
+        self.assertIn("finds no reverse proxy", freed.stdout)
+        self.assertIn("--yes --no-proxy", freed.stderr)
+        self.assertIn(f"listen on 127.0.0.1:{port}", place.setup("--yes", "--no-proxy").stdout)
+        self.assertIn("Nothing needs to change.", place.setup().stdout)
 
     def test_without_the_authoritys_key_it_adds_a_gate_and_undo_names_its_users(self):
         place = Place(self, self.installed)

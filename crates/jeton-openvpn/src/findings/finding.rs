@@ -125,7 +125,7 @@ impl FindingName {
     }
 
     /// Returns `true` if the usual remedy is to edit the profile.
-    pub(super) const fn is_mended_in_profile(self) -> bool {
+    pub const fn is_mended_in_profile(self) -> bool {
         matches!(
             self,
             Self::RemoteNoHost

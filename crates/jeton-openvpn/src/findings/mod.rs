@@ -83,7 +83,7 @@ pub use revocation::{RevocationMethod, check_revocation};
 pub use server_names::ServerNames;
 pub(crate) use stops::NameAdmission;
 pub use stops::Stops;
-pub use task_limit::{TASK_LIMIT_SETTING, is_task_limit_low};
+pub use task_limit::{TASK_LIMIT_MIN, TASK_LIMIT_SETTING, is_task_limit_low};
 pub use transport::route_missing;
 pub use unnamed::UnnamedServer;
 pub use user_files::{PIVPN_TEMPLATE, UserFiles, is_of_pivpn, is_user_file};

@@ -7,7 +7,7 @@ use super::finding::{FindingName, VpnFinding};
 use crate::server::process::ServerProcess;
 
 /// The lowest limit that is high enough.
-const TASK_LIMIT_MIN: usize = 256;
+pub const TASK_LIMIT_MIN: usize = 256;
 
 /// The line of a systemd unit that raises the limit.
 pub const TASK_LIMIT_SETTING: &str = "LimitNPROC=4096";

@@ -1,14 +1,47 @@
-//! The questions of `jeton setup` that take a text. They stand beside questions that take `y`, so
-//! `y` accepts the proposal and never becomes the answer.
+//! The questions of `jeton setup` that take a text, and the options that answer its offers. Because
+//! other questions take `y`, that answer accepts the proposal here, and never becomes the text.
 
+use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
 
 use crate::cli::terminal::output::remark;
 use crate::cli::terminal::question;
-use crate::setup::guided::parse_organization;
+use crate::setup::guided::{Consents, parse_organization};
 
 const HOST_EXPECTED: &str = "expected a host name such as vpn.example.com, or an IP address";
+
+#[derive(Args)]
+#[command(next_help_heading = "Changes that --yes alone does not make")]
+pub(super) struct OfferOptions {
+    /// Serve the links without a reverse proxy: on the port of the public URL if it is free, and
+    /// otherwise on another port
+    #[arg(long, conflicts_with_all = ["undo", "join"])]
+    no_proxy: bool,
+
+    /// Open the ports that jeton needs in ufw or firewalld
+    #[arg(long, conflicts_with_all = ["undo", "join"])]
+    open_firewall: bool,
+
+    /// Create a new CA if the VPN server no longer accepts jeton's CA
+    #[arg(long, conflicts_with_all = ["undo", "join"])]
+    replace_ca: bool,
+
+    /// Revoke jeton's former CAs in your PKI. This locks out all of their devices
+    #[arg(long, conflicts_with_all = ["undo", "join", "no_revoke_in_pki"])]
+    retire_ca: bool,
+}
+
+impl OfferOptions {
+    pub(super) const fn consents(&self) -> Consents {
+        Consents {
+            has_no_proxy: self.no_proxy,
+            opens_firewall: self.open_firewall,
+            replaces_ca: self.replace_ca,
+            retires_cas: self.retire_ca,
+        }
+    }
+}
 
 /// Asks until `parse` accepts the answer. Returns `None` if the answer accepts the `proposal`.
 fn ask_until<T>(

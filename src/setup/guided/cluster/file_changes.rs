@@ -1,6 +1,7 @@
 //! Which files and settings a member takes from the node that it follows.
 
 use std::fs;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
@@ -18,12 +19,11 @@ use jeton_service::peers::node_files::{
 use serde_json::Value;
 use zeroize::Zeroizing;
 
-use super::setting_changes::{self, SensitiveChange, SettingChange, SettingChanges};
-use crate::setup::guided::corrections;
+use super::setting_changes::{SensitiveChange, SettingChanges};
+use crate::setup::guided::changes::{changed_lines, write_keeping_old};
+use crate::setup::guided::proxy;
+use crate::setup::guided::settings_file::{SettingChange, describe};
 use crate::setup::layout::Layout;
-
-/// The most changed lines of a template that a plan shows.
-const LINES_SHOWN: usize = 40;
 
 /// What changes, and what jeton leaves to the administrator.
 #[derive(Default)]
@@ -97,7 +97,7 @@ impl FileChanges {
     fn set(&mut self, name: &str, value: Option<Value>) {
         let change = (name.to_owned(), value);
         self.needs_restart |= needs_restart(name);
-        self.steps.push(setting_changes::describe(&change));
+        self.steps.push(describe(&change));
         self.settings.push(change);
     }
 
@@ -126,7 +126,7 @@ impl FileChanges {
 
         let new = self.changed(PUBLIC_URL).and_then(|url| url?.as_str()?.parse().ok());
         if let Some((old, new)) = config.public_url.as_ref().zip(new.as_ref())
-            && let Some(listen) = corrections::listen(config, old, new)?
+            && let Some(listen) = moved_listener(config, old, new)?
         {
             self.set("public.listen", Some(listen.to_string().into()));
         }
@@ -224,17 +224,7 @@ impl FileChanges {
 
     /// Writes the files. Each old one stays beside the new one, as `NAME.old`.
     pub(super) fn write_files(&self) -> Result<(), Failure> {
-        for (path, content) in &self.files {
-            let write = || {
-                if let Ok(old) = input::bytes(path, input::KEY_MAX) {
-                    durable::replace(&durable::with_suffix(path, ".old"), 0o600, &old)?;
-                }
-                durable::create_dirs(durable::parent(path), 0o700)?;
-                durable::update(path, 0o600, content)
-            };
-            write().map_err(Failure::cannot("write", path, "run this as root"))?;
-        }
-        Ok(())
+        self.files.iter().try_for_each(|(path, content)| write_keeping_old(path, content))
     }
 }
 
@@ -282,68 +272,31 @@ fn has_other_key(config: &Config, certificate: &[u8]) -> bool {
     matches!(read(), Some(Err(CaError::OtherKey { .. })))
 }
 
-/// Returns the lines that only the old or only the `new` template has, each on a line of its own.
-fn changed_lines(old: Option<&Path>, new: &[u8]) -> String {
-    let old = old.and_then(|path| input::bytes(path, input::KEY_MAX).ok()).unwrap_or_default();
-    let [old, new] = [old.as_slice(), new].map(shown_lines);
-    let only = |mark: char, one: &[String], other: &[String]| -> Vec<String> {
-        let lines = one.iter().filter(|line| !other.contains(line));
-        lines.map(|line| format!("\n    {mark} {line}")).collect()
-    };
-
-    let mut lines = [only('-', &old, &new), only('+', &new, &old)].concat();
-    if lines.len() > LINES_SHOWN {
-        let more = lines.split_off(LINES_SHOWN).len();
-        lines.push(format!("\n    and {more} more"));
-    } else if lines.is_empty() {
-        lines.push("\n    (only the order of its lines, or an inline block, changes)".to_owned());
+/// Returns where to listen for the cluster's `new` URL instead of the `old` one; `None` if that stays.
+fn moved_listener(
+    config: &Config,
+    old: &PublicUrl,
+    new: &PublicUrl,
+) -> Result<Option<SocketAddr>, Failure> {
+    let (public, port) = (&config.public, new.port());
+    let hint = format!(
+        "choose another port, or set `public_url` and [public] in {} as described under \"HTTPS\" in \
+         the manual",
+        config.name()
+    );
+    if public.port_share_dir.is_some() && port != old.port() {
+        let what = format!("OpenVPN passes the links on from port {}, not {port}", old.port());
+        return Err(Failure::say(what, hint));
     }
-    lines.concat()
-}
-
-/// Returns the lines of a template without those of inline blocks, which may hold secrets.
-fn shown_lines(template: &[u8]) -> Vec<String> {
-    let mut is_inside = false;
-    let mut lines = Vec::new();
-    for line in String::from_utf8_lossy(template).lines().map(str::trim) {
-        if line.starts_with('<') && !line.ends_with("connection>") {
-            is_inside = !line.starts_with("</");
-            lines.push(line.to_owned());
-        } else if !is_inside && !line.is_empty() {
-            lines.push(line.to_owned());
-        }
-    }
-    lines
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn shows_the_changed_lines_of_a_template_but_no_key() {
-        let old = tempfile::NamedTempFile::new().unwrap();
-        fs::write(&old, "client\r\nremote a\r\n<tls-crypt>\r\n0a0a\r\n</tls-crypt>\r\n").unwrap();
-        let changed = |new: &str| changed_lines(Some(old.path()), new.as_bytes());
-        let key = "<tls-crypt>\n0b0b\n</tls-crypt>\n";
-        assert_eq!(
-            changed(&format!("client\nremote b\n{key}")),
-            "\n    - remote a\n    + remote b"
-        );
-        assert!(changed(&format!("client\nremote a\n{key}")).contains("an inline block"));
-        let connection = format!("client\nremote a\n{key}<connection>\nremote c\n</connection>");
-        assert!(changed(&connection).contains("+ remote c"));
-        assert_eq!(changed(&format!("client\n\n{key}remote a\nverb 3")), "\n    + verb 3");
+    // Another program has the port of the links, and passes them on.
+    if public.plain_http || public.listen.port() != old.port() {
+        return Ok(None);
     }
 
-    #[test]
-    fn shows_at_most_40_lines() {
-        for (count, last) in [(40, "+ line 39"), (41, "and 1 more")] {
-            let new: Vec<_> = (0..count).map(|number| format!("line {number}")).collect();
-            let shown = changed_lines(None, new.join("\n").as_bytes());
-            assert!(
-                shown.ends_with(last) && shown.contains("line 39") && !shown.contains("line 40")
-            );
-        }
+    let wanted = proxy::direct_address(config, new);
+    let is_of_admin = config.admin.listen.is_some_and(|admin| admin.port() == port);
+    if port != old.port() && (is_of_admin || proxy::is_taken(wanted)) {
+        return Err(Failure::say(format!("port {port} is in use"), hint));
     }
+    Ok((wanted != public.listen).then_some(wanted))
 }

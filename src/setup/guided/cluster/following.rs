@@ -21,9 +21,9 @@ use jeton_service::peers::node_files::{
 use super::file_changes::{FileChanges, NodeView};
 use super::key_changes::{KeyChanges, KeyName, KnownKeys};
 use super::setting_changes::SensitiveChange;
-use super::settings_file::{SettingsEdit, restart_service};
 use super::starting::NodeStart;
 use crate::client::other_nodes;
+use crate::setup::guided::settings_file::{SettingsEdit, restart_service};
 use crate::setup::guided::systemd;
 use crate::setup::layout::Layout;
 

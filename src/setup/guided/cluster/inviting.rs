@@ -19,8 +19,8 @@ use jeton_service::node::config::{ClusterAddresses, Config, ProfilesConfig};
 use jeton_service::peers::node_files::Enclosures;
 use zeroize::Zeroizing;
 
-use super::settings_file::{SettingsEdit, listener_changes, restart_service};
 use crate::client::{AdminClient, members};
+use crate::setup::guided::settings_file::{SettingsEdit, listener_changes, restart_service};
 use crate::setup::guided::{firewall, proxy, systemd};
 use crate::setup::layout::Layout;
 use crate::setup::{doctor, new_node};

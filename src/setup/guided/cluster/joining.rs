@@ -19,9 +19,9 @@ use jeton_service::peers::node_files::{InvitationTerms, LINKS_KEY, PUBLIC_URL, i
 use super::inviting::{check_free, listener_for};
 use super::local_servers::LocalServers;
 use super::node_settings::{CA_KEY, NodeSettings};
-use super::settings_file::listener_changes;
 use super::starting::{NodeStart, TEST_LINK, UNFINISHED};
 use crate::setup::certificate;
+use crate::setup::guided::settings_file::listener_changes;
 use crate::setup::guided::{SetupRequest, firewall, proxy};
 use crate::setup::join::{self, Applicant};
 use crate::setup::layout::Layout;

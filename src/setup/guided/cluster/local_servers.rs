@@ -11,8 +11,8 @@ use jeton_openvpn::server::VpnServer;
 use jeton_service::enforce::pki::check_can_revoke;
 use serde_json::Value;
 
-use super::setting_changes::SettingChange;
-use crate::setup::guided::node::SERVERS;
+use crate::setup::guided::request::SERVERS;
+use crate::setup::guided::settings_file::SettingChange;
 use crate::setup::guided::{SetupRequest, pki_offer, wording};
 use crate::setup::openvpn_server::{servers_at, servers_in};
 

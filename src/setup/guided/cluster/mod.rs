@@ -10,7 +10,6 @@
 //! starting          starts the node, and downloads a profile from it
 //! following         gives a member the keys, files and settings of the node that it follows
 //! key_changes       which trusted keys change for that; see also `file_changes`, `setting_changes`
-//! settings_file     edits jeton.toml
 //! ```
 
 mod file_changes;
@@ -23,11 +22,11 @@ mod node_settings;
 mod rejoining;
 mod restored_pki;
 mod setting_changes;
-mod settings_file;
 mod starting;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use super::settings_file::listener_changes;
 pub(crate) use following::FollowPlan;
 pub(crate) use inviting::{CLUSTER_PORT, invite};
 pub(crate) use joining::{JoinPlan, check_same_cluster, is_joined, public_url, terms};
@@ -36,5 +35,4 @@ pub(crate) use local_servers::LocalServers;
 pub(crate) use node_settings::{NodeSettings, forget_local_proxy};
 pub(crate) use rejoining::{RejoinPlan, check_keys_are_from};
 pub(crate) use restored_pki::RestoredPki;
-pub(crate) use settings_file::listener_changes;
 pub(crate) use starting::{NodeStart, StartOutcome};

@@ -11,8 +11,8 @@ use jeton_service::peers::node_files::{
 };
 use serde_json::{Value, json};
 
-use super::setting_changes::SettingChange;
 use crate::setup::guided::proxy;
+use crate::setup::guided::settings_file::SettingChange;
 use crate::setup::layout::Layout;
 use crate::setup::new_node;
 

@@ -14,9 +14,9 @@ use jeton_service::peers::node_files::InvitationTerms;
 
 use super::inviting::check_free;
 use super::joining::{self, public_url};
-use super::settings_file::{SettingsEdit, listener_changes};
 use super::starting::NodeStart;
 use crate::setup::guided::firewall;
+use crate::setup::guided::settings_file::{SettingsEdit, listener_changes};
 use crate::setup::join::{self, Applicant};
 use crate::setup::layout::Layout;
 

@@ -3,8 +3,7 @@
 use jeton_service::peers::node_files::{SensitiveTopic, SettingValues, SharedSetting, Sharing};
 use serde_json::Value;
 
-/// The name of a setting, and its new value; `None` removes the setting.
-pub(super) type SettingChange = (String, Option<Value>);
+use crate::setup::guided::settings_file::SettingChange;
 
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct SettingChanges {
@@ -85,20 +84,13 @@ impl SensitiveChange {
     }
 }
 
-/// Returns a change as a step, such as ``set `profiles.passwords` to "none"``.
-pub(super) fn describe((name, value): &SettingChange) -> String {
-    match value {
-        Some(value) => format!("set `{name}` to {value}"),
-        None => format!("remove `{name}`"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use SensitiveTopic::{Proxies, PublicUrl, SignIn};
     use serde_json::json;
 
     use super::*;
+    use crate::setup::guided::settings_file::describe;
 
     fn changes(
         wanted: &Value,

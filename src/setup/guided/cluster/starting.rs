@@ -16,10 +16,10 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::local_servers::LocalServers;
-use super::settings_file::{SettingsEdit, restart_service};
 use crate::client::health::{self, ProxyHeader};
 use crate::client::{AdminClient, members};
 use crate::setup::doctor;
+use crate::setup::guided::settings_file::{SettingsEdit, restart_service};
 use crate::setup::guided::{proxy, systemd};
 use crate::setup::layout::Layout;
 

@@ -1,24 +1,39 @@
 //! Asks firewalld about a port.
 
-use jeton_core::text::shell;
 use jeton_openvpn::server::IpFamily;
 
 use super::ports;
+use super::rule::FirewallRule;
 use crate::setup::guided::program::output;
 
-/// Returns the command that opens `port`, if the zone of the interface `uplink` closes it.
-pub(super) fn opening_command(family: IpFamily, uplink: Option<&str>, port: u16) -> Option<String> {
+/// Returns the name and the rules of the zone of the interface `uplink`.
+pub(super) fn read_zone(uplink: Option<&str>) -> Option<(String, String)> {
     let zone = uplink.and_then(|name| output("firewall-cmd", &["--get-zone-of-interface", name]));
     let zone = zone.or_else(|| output("firewall-cmd", &["--get-default-zone"]))?;
     let rules = output("firewall-cmd", &["--zone", zone.trim(), "--list-all"])?;
-    if is_open(&rules, family, port) {
-        return None;
-    }
+    Some((zone.trim().to_owned(), rules))
+}
 
-    // A reload would drop the rules that other programs have added at run time.
-    let zone = shell::option("--zone", zone.trim());
-    let add = format!("firewall-cmd {zone} --add-port={port}/tcp");
-    Some(format!("{add} && {add} --permanent"))
+/// Returns the rule that opens `port`, if the `rules` of `zone` close it.
+pub(super) fn opening_rule(
+    zone: &str,
+    rules: &str,
+    family: IpFamily,
+    port: u16,
+) -> Option<FirewallRule> {
+    let rule = FirewallRule::Firewalld { port, zone: zone.to_owned(), is_permanent: true };
+    (!is_open(rules, family, port)).then_some(rule)
+}
+
+/// Returns `true` if `zone` will have `port` after the next reload.
+pub(super) fn has_permanent_port(zone: &str, port: u16) -> bool {
+    let listed = output("firewall-cmd", &["--permanent", "--zone", zone, "--list-ports"]);
+    listed.unwrap_or_default().split_whitespace().any(|listed| ports::include(listed, port))
+}
+
+/// Returns `true` if one of the `rules` opens `port` for certain networks.
+pub(super) fn allows_some_sources(rules: &str, port: u16) -> bool {
+    rules.lines().any(|rule| rule.contains(" source ") && rich_rule_opens(rule, IpFamily::V4, port))
 }
 
 fn is_open(zone: &str, family: IpFamily, port: u16) -> bool {
@@ -29,7 +44,9 @@ fn is_open(zone: &str, family: IpFamily, port: u16) -> bool {
     values("target:").eq(["ACCEPT"])
         || values("services:").any(|service| service_has(service, port))
         || values("ports:").any(|listed| ports::include(listed, port))
-        || zone.lines().any(|rule| rich_rule_opens(rule, family, port))
+        || zone
+            .lines()
+            .any(|rule| !rule.contains(" source ") && rich_rule_opens(rule, family, port))
 }
 
 fn service_has(service: &str, port: u16) -> bool {
@@ -39,7 +56,7 @@ fn service_has(service: &str, port: u16) -> bool {
 fn rich_rule_opens(rule: &str, family: IpFamily, port: u16) -> bool {
     let value = |key: &str| rule.split_once(key)?.1.split('"').next();
     let family = if family == IpFamily::V6 { "ipv6" } else { "ipv4" };
-    if rule.contains(" source ") || value(" family=\"").is_some_and(|named| named != family) {
+    if value(" family=\"").is_some_and(|named| named != family) {
         return false;
     }
 

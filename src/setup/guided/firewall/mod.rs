@@ -1,21 +1,43 @@
-//! Notices a firewall of this machine that closes a TCP port, and names the command that opens the
-//! port. It changes no firewall.
+//! Notices a firewall of this machine that closes a TCP port. jeton can open a port in ufw and in
+//! firewalld. For nftables and iptables it prints the command, because it cannot save their rules.
 
 mod firewalld;
 mod iptables;
 mod nftables;
+pub(super) mod opened;
 mod ports;
+mod rule;
 mod ufw;
 
 use std::net::IpAddr;
-use std::path::Path;
 
-use jeton_core::os::input;
 use jeton_openvpn::server::IpFamily;
+pub(super) use rule::FirewallRule;
 
+use super::decide::OpenablePort;
+use super::network;
 use super::program::output;
 
 const NOT_SAVED: &str = "That lasts until the rules are loaded again: add it to their file, too.";
+
+/// The rules of one firewall, as its program prints them.
+enum FirewallListing {
+    Ufw(String),
+    Firewalld { zone: String, rules: String },
+    Nftables(String),
+    Iptables { program: String, saved: String },
+}
+
+/// The firewalls for one address family.
+struct FamilyFirewalls {
+    family: IpFamily,
+    uplink: Option<String>,
+    listings: Vec<FirewallListing>,
+}
+
+/// The firewalls between the internet and this machine's listeners.
+#[derive(Default)]
+pub(super) struct Firewalls(Vec<FamilyFirewalls>);
 
 /// A firewall that closes a port.
 #[derive(Eq, PartialEq)]
@@ -26,97 +48,125 @@ struct ClosedPort {
 
 /// Returns what to do about each firewall that keeps the internet from `port` of `host`.
 pub(super) fn remedies(host: &str, port: u16) -> Vec<String> {
-    let read = |file: &str| input::text(Path::new(file), input::LIST_MAX).unwrap_or_default();
-    let ipv4_routes = read("/proc/net/route");
-    let ipv6_routes = read("/proc/net/ipv6_route");
-    let ipv4 = (IpFamily::V4, ipv4_uplink(&ipv4_routes));
-    let ipv6 = (IpFamily::V6, ipv6_uplink(&ipv6_routes));
-    let families = match (host.parse(), ipv6) {
-        (Ok(IpAddr::V4(_)), _) | (Err(_), (_, None)) => vec![ipv4],
-        (Ok(IpAddr::V6(_)), _) => vec![ipv6],
-        (Err(_), (_, Some(_))) => vec![ipv4, ipv6],
-    };
+    Firewalls::read(host).remedies(port)
+}
 
-    let mut seen = Vec::new();
-    let mut paragraphs = Vec::new();
-    for (family, uplink) in families {
-        let scope = if family == IpFamily::V6 { "For IPv6, " } else { "" };
-        for closed in closing(family, uplink, port) {
-            if !seen.contains(&closed) {
-                let ClosedPort { firewall, remedy } = &closed;
-                paragraphs.push(format!("{scope}{firewall} closes TCP port {port}: {remedy}"));
-                seen.push(closed);
+impl Firewalls {
+    /// Reads the rules for the address families that `host` may have.
+    pub(super) fn read(host: &str) -> Self {
+        let (ipv4, ipv6) = network::uplinks();
+        let address = host.parse::<IpAddr>().ok();
+        let mut families = Vec::new();
+        if address.is_none_or(|address| address.is_ipv4()) {
+            families.push(FamilyFirewalls::read(IpFamily::V4, ipv4));
+        }
+        if address.map_or_else(|| ipv6.is_some(), |address| address.is_ipv6()) {
+            families.push(FamilyFirewalls::read(IpFamily::V6, ipv6));
+        }
+        Self(families)
+    }
+
+    pub(super) fn remedies(&self, port: u16) -> Vec<String> {
+        let mut seen = Vec::new();
+        let mut paragraphs = Vec::new();
+        for firewalls in &self.0 {
+            let scope = if firewalls.family == IpFamily::V6 { "For IPv6, " } else { "" };
+            for closed in firewalls.closing(port) {
+                if !seen.contains(&closed) {
+                    let ClosedPort { firewall, remedy } = &closed;
+                    paragraphs.push(format!("{scope}{firewall} closes TCP port {port}: {remedy}"));
+                    seen.push(closed);
+                }
             }
         }
+        paragraphs
     }
-    paragraphs
+
+    /// Returns `true` if no client can reach `port` over the first address family.
+    pub(super) fn is_closed(&self, port: u16) -> bool {
+        self.0.first().is_some_and(|first| !first.closing(port).is_empty() && !first.limits(port))
+    }
+
+    /// Returns the rule with which jeton would open `port`. There is none for a port that is closed
+    /// only for IPv6, because removing that rule would also remove the administrator's rule for IPv4.
+    pub(super) fn rule_for(&self, port: u16) -> Option<FirewallRule> {
+        self.0.first()?.rule_for(port)
+    }
+
+    pub(super) fn openable(&self, port: u16) -> Option<OpenablePort> {
+        let firewall = self.rule_for(port)?.firewall();
+        Some(OpenablePort { firewall, is_limited: self.0.first()?.limits(port) })
+    }
 }
 
-/// Returns the firewalls that close `port` on the interface `uplink`.
-fn closing(family: IpFamily, uplink: Option<&str>, port: u16) -> Vec<ClosedPort> {
-    if let Some(status) = output("ufw", &["status", "verbose"])
-        && status.contains("Status: active")
-    {
-        let command = ufw::opening_command(&status, family, uplink, port);
-        return Vec::from_iter(command.map(|remedy| ClosedPort { firewall: "ufw", remedy }));
+impl FamilyFirewalls {
+    fn read(family: IpFamily, uplink: Option<String>) -> Self {
+        let mut listings = Vec::new();
+        if let Some(status) = output("ufw", &["status", "verbose"])
+            && status.contains("Status: active")
+        {
+            listings.push(FirewallListing::Ufw(status));
+        } else if output("firewall-cmd", &["--state"]).is_some() {
+            let zone = firewalld::read_zone(uplink.as_deref());
+            listings.extend(zone.map(|(zone, rules)| FirewallListing::Firewalld { zone, rules }));
+        } else {
+            // The kernel applies the rules of both, and neither program shows the rules of the other.
+            let rules = output("nft", &["--numeric-protocol", "list", "ruleset"]);
+            listings.extend(rules.map(FirewallListing::Nftables));
+            let plain = if family == IpFamily::V6 { "ip6tables" } else { "iptables" };
+            for program in [format!("{plain}-legacy"), plain.to_owned()] {
+                let saved = output(&format!("{program}-save"), &[]);
+                listings.extend(saved.map(|saved| FirewallListing::Iptables { program, saved }));
+            }
+        }
+        Self { family, uplink, listings }
     }
-    if output("firewall-cmd", &["--state"]).is_some() {
-        let command = firewalld::opening_command(family, uplink, port);
-        return Vec::from_iter(command.map(|remedy| ClosedPort { firewall: "firewalld", remedy }));
+
+    fn rule_for(&self, port: u16) -> Option<FirewallRule> {
+        match self.listings.first()? {
+            FirewallListing::Ufw(status) => {
+                ufw::opening_rule(status, self.family, self.uplink.as_deref(), port)
+            }
+            FirewallListing::Firewalld { zone, rules } => {
+                firewalld::opening_rule(zone, rules, self.family, port)
+            }
+            FirewallListing::Nftables(_) | FirewallListing::Iptables { .. } => None,
+        }
     }
 
-    // The kernel applies the rules of both, and neither program shows the rules of the other.
-    let mut found = Vec::new();
-    if let Some(rules) = output("nft", &["--numeric-protocol", "list", "ruleset"])
-        && let Some(chain) = nftables::closing_chain(&rules, family, port)
-    {
-        let remedy = format!("nft insert rule {chain} tcp dport {port} accept\n{NOT_SAVED}");
-        found.push(ClosedPort { firewall: "nftables", remedy });
+    /// Returns `true` if a rule opens `port` for certain networks.
+    fn limits(&self, port: u16) -> bool {
+        self.listings.iter().any(|listing| match listing {
+            FirewallListing::Ufw(status) => ufw::allows_some_sources(status, port),
+            FirewallListing::Firewalld { rules, .. } => firewalld::allows_some_sources(rules, port),
+            FirewallListing::Nftables(_) | FirewallListing::Iptables { .. } => false,
+        })
     }
 
-    // Older systems have the legacy program under the plain name. On newer systems that name shows
-    // rules of nftables, even if `nft` is not installed.
-    let plain = if family == IpFamily::V6 { "ip6tables" } else { "iptables" };
-    let mut programs = vec![format!("{plain}-legacy")];
-    if found.is_empty() {
-        programs.push(plain.to_owned());
-    }
-    let closes = |program: &&String| {
-        output(&format!("{program}-save"), &[])
-            .is_some_and(|saved| iptables::closes(&saved, uplink, port))
-    };
-    if let Some(program) = programs.iter().find(closes) {
-        let remedy = format!("{program} -I INPUT -p tcp --dport {port} -j ACCEPT\n{NOT_SAVED}");
-        found.push(ClosedPort { firewall: "iptables", remedy });
-    }
-    found
-}
+    fn closing(&self, port: u16) -> Vec<ClosedPort> {
+        if let Some(rule) = self.rule_for(port) {
+            return vec![ClosedPort { firewall: rule.firewall(), remedy: rule.opening_command() }];
+        }
 
-/// Returns the interface of the default route. Source: `fib_route_seq_show` of Linux.
-fn ipv4_uplink(routes: &str) -> Option<&str> {
-    routes.lines().find_map(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [name, "00000000", _, _, _, _, _, "00000000", ..] => Some(name),
-        _ => None,
-    })
-}
-
-/// Returns the interface of the default route. The kernel's own route on `lo` rejects all packets.
-fn ipv6_uplink(routes: &str) -> Option<&str> {
-    routes.lines().find_map(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [_, "00", .., name] if name != "lo" => Some(name),
-        _ => None,
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn takes_the_interface_of_the_default_route() {
-        let ipv4 = "tun0 00000000 0 0 0 0 0 00000080 0\nlan 0000000A 0 0 0 0 0 00000000 0\n\
-                    wan 00000000 0 0 0 0 0 00000000 0\n";
-        assert_eq!(ipv4_uplink(ipv4), Some("wan"));
-        assert_eq!(ipv6_uplink("0 40 0 lan\n0 00 0 lo\n0 00 0 wan\n"), Some("wan"));
+        let mut found = Vec::new();
+        for listing in &self.listings {
+            if let FirewallListing::Nftables(rules) = listing
+                && let Some(chain) = nftables::closing_chain(rules, self.family, port)
+            {
+                let remedy =
+                    format!("nft insert rule {chain} tcp dport {port} accept\n{NOT_SAVED}");
+                found.push(ClosedPort { firewall: "nftables", remedy });
+            }
+            // The plain name is the legacy program on older systems, and shows the rules of nftables
+            // on newer ones, so it may repeat what was already found.
+            if let FirewallListing::Iptables { program, saved } = listing
+                && (found.is_empty() || program.ends_with("-legacy"))
+                && iptables::closes(saved, self.uplink.as_deref(), port)
+            {
+                let command = format!("{program} -I INPUT -p tcp --dport {port} -j ACCEPT");
+                found.push(ClosedPort { firewall: "iptables", remedy: command + "\n" + NOT_SAVED });
+            }
+        }
+        found
     }
 }

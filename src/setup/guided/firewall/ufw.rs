@@ -3,14 +3,16 @@
 use jeton_openvpn::server::IpFamily;
 
 use super::ports;
+use super::rule::{FirewallRule, UfwPlace};
 
-/// A rule for incoming packets from anywhere.
+/// A rule for incoming packets.
 struct UfwRule<'a> {
     /// An address, ports, or both.
     destination: &'a str,
     interface: Option<&'a str>,
     family: IpFamily,
-    allows: bool,
+    action: &'a str,
+    is_for_all_sources: bool,
 }
 
 impl<'a> UfwRule<'a> {
@@ -21,10 +23,6 @@ impl<'a> UfwRule<'a> {
 
         // Remarks such as `(v6)`, `(log)` and the name of an application stand in parentheses.
         let before_remarks = |text: &'a str| text.split(" (").next().unwrap_or_default().trim();
-        if before_remarks(source) != "Anywhere" {
-            return None;
-        }
-
         let (destination, interface) = match to.split_once(" on ") {
             Some((destination, interface)) => (destination, Some(interface.trim())),
             None => (to, None),
@@ -33,8 +31,13 @@ impl<'a> UfwRule<'a> {
             destination: before_remarks(destination),
             interface,
             family: if source.contains("(v6)") { IpFamily::V6 } else { IpFamily::V4 },
-            allows: matches!(action, "ALLOW" | "LIMIT"),
+            action,
+            is_for_all_sources: before_remarks(source) == "Anywhere",
         })
+    }
+
+    fn allows(&self) -> bool {
+        matches!(self.action, "ALLOW" | "LIMIT")
     }
 
     fn applies(&self, uplink: Option<&str>, port: u16) -> bool {
@@ -44,25 +47,35 @@ impl<'a> UfwRule<'a> {
     }
 }
 
-/// Returns the command that opens `port` on the interface `uplink`, if ufw closes it. The first rule
+/// Returns `true` if a rule opens `port`, and not simply every port, for certain networks.
+pub(super) fn allows_some_sources(status: &str, port: u16) -> bool {
+    let mut rules = status.lines().filter_map(UfwRule::parse).filter(UfwRule::allows);
+    rules.any(|rule| {
+        !rule.is_for_all_sources && rule.destination != "Anywhere" && rule.applies(None, port)
+    })
+}
+
+/// Returns the rule that opens `port` on the interface `uplink`, if ufw closes it. The first rule
 /// for the port decides, or else the default.
-pub(super) fn opening_command(
+pub(super) fn opening_rule(
     status: &str,
     family: IpFamily,
     uplink: Option<&str>,
     port: u16,
-) -> Option<String> {
-    let mut rules = status.lines().filter_map(UfwRule::parse);
-    let wanted = format!("{port}/tcp");
-    match rules.find(|rule| rule.family == family && rule.applies(uplink, port)) {
-        Some(rule) if rule.allows => None,
-        None if status.contains("allow (incoming)") => None,
-        // A new rule comes last, unless it replaces a rule for just this port.
-        Some(rule) if rule.destination != wanted || rule.interface.is_some() => {
-            Some(format!("ufw prepend allow {wanted}"))
+) -> Option<FirewallRule> {
+    let mut rules =
+        status.lines().filter_map(UfwRule::parse).filter(|rule| rule.is_for_all_sources);
+    let place = match rules.find(|rule| rule.family == family && rule.applies(uplink, port)) {
+        Some(rule) if rule.allows() => return None,
+        None if status.contains("allow (incoming)") => return None,
+        None => UfwPlace::Last,
+        Some(rule) if rule.destination != format!("{port}/tcp") || rule.interface.is_some() => {
+            UfwPlace::First
         }
-        Some(_) | None => Some(format!("ufw allow {wanted}")),
-    }
+        Some(rule) if rule.action == "REJECT" => UfwPlace::ReplacesReject,
+        Some(_) => UfwPlace::ReplacesDeny,
+    };
+    Some(FirewallRule::Ufw { port, place })
 }
 
 #[cfg(test)]
@@ -92,7 +105,9 @@ mod tests {
             ("Default: allow (incoming)", V4, None),
             ("Default: allow (incoming)\n443  REJECT IN  Anywhere", V4, prepend),
         ] {
-            let command = opening_command(rules, family, Some("wan"), 443);
+            let command =
+                opening_rule(rules, family, Some("wan"), 443).map(|it| it.opening_command());
+            assert_eq!(allows_some_sources(rules, 443), rules.contains("10.0.0.0/8"), "{rules}");
             assert_eq!(command.as_deref(), expected, "{rules}");
         }
     }

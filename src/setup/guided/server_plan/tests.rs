@@ -13,8 +13,7 @@ const FILE: &str = "vpn/server.conf";
 /// Plans for a server without restrictions, which lacks only the management socket.
 fn plan(machine: &Machine) -> ServerPlan {
     let unconfined = |_: &VpnServer| Confinement::default();
-    ServerPlan::with_confinement(&machine.path(FILE), &needs(true), &mut Vec::new(), unconfined)
-        .unwrap()
+    ServerPlan::new(&machine.path(FILE), &needs(true), &mut Vec::new(), unconfined).unwrap()
 }
 
 fn machine(lines: &str) -> Machine {
@@ -30,7 +29,7 @@ fn adds_its_block_once_and_keeps_a_copy_of_the_file_without_it() {
     let first = plan(&machine);
     let new_files =
         ["vpn/jeton-sockets", "vpn/server.conf.before-jeton"].map(|name| machine.path(name));
-    assert_eq!((first.steps().len(), first.new_files()), (1, new_files.to_vec()));
+    assert_eq!((first.edits().len(), first.new_files()), (1, new_files.to_vec()));
     assert_eq!(first.revocation_files(true), [machine.path("vpn/crl.pem")]);
     assert!(first.revocation_files(false).is_empty());
 
@@ -38,12 +37,12 @@ fn adds_its_block_once_and_keeps_a_copy_of_the_file_without_it() {
     assert!(machine.read(FILE).starts_with(BEGIN) && new_files[0].is_dir());
     assert_eq!(machine.read("vpn/server.conf.before-jeton"), before);
     assert_eq!(machine.mode("vpn/server.conf.before-jeton"), 0o600);
-    assert_eq!(plan(&machine).steps(), [""; 0]);
+    assert_eq!(plan(&machine).edits(), [""; 0]);
 
     // The administrator's own line takes the place of jeton's.
     machine.append(FILE, "management own.sock unix");
     let last = plan(&machine);
-    assert!(last.steps()[0].starts_with("remove from") && last.new_files().is_empty());
+    assert!(last.edits()[0].starts_with("remove from") && last.new_files().is_empty());
     last.carry_out(&machine.config(""), true).unwrap();
     assert_eq!(machine.read(FILE), format!("{before}management own.sock unix\n"));
     assert!(!machine.path("vpn/server.conf.before-jeton.2").exists());
@@ -55,7 +54,7 @@ fn edits_no_file_that_a_tool_manages() {
     let before = machine.read(FILE);
     let first = plan(&machine);
     assert_has(&first.lines_for_template().unwrap(), "management /");
-    assert!(first.steps().is_empty() && first.restart_reasons(&[], &Restart::NotNeeded).is_empty());
+    assert!(first.edits().is_empty() && first.restart_reasons(&[], &Restart::NotNeeded).is_empty());
     first.carry_out(&machine.config(""), true).unwrap();
     assert_eq!(machine.read(FILE), before);
 
@@ -99,11 +98,11 @@ fn makes_a_relative_path_absolute_without_a_restart() {
     let expected = machine.read(FILE).replace("jeton-crl.pem", &absolute);
 
     let first = plan(&machine);
-    assert_has(&first.steps().concat(), &absolute);
+    assert_has(&first.edits().concat(), &absolute);
     assert!(first.restart_reasons(&[], &Restart::NotNeeded).is_empty());
     first.carry_out(&machine.config(""), false).unwrap();
     assert_eq!(machine.read(FILE), expected);
-    assert_eq!(plan(&machine).steps(), [""; 0]);
+    assert_eq!(plan(&machine).edits(), [""; 0]);
 }
 
 #[test]
@@ -119,8 +118,7 @@ fn knows_whether_a_block_can_work() {
     assert!(!usual.will_refuse_revoked(false));
 
     let file = machine.write(FILE, SERVER);
-    let bare =
-        ServerPlan::with_confinement(&file, &needs(false), &mut Vec::new(), socket_is_left_out);
+    let bare = ServerPlan::new(&file, &needs(false), &mut Vec::new(), socket_is_left_out);
     let bare = bare.unwrap();
     assert!(!bare.will_have_socket(&config) && !bare.will_refuse_revoked(true));
 }
@@ -181,20 +179,18 @@ fn moves_the_pool_only_on_request_and_again_when_a_fixed_address_reaches_it() {
     for (host, expected) in [(2, "10.8.0.128 10.8.0.254"), (250, "10.8.0.128 10.8.0.249")] {
         let line = format!("ifconfig-push 10.8.0.{host} 255.255.255.0\n");
         machine.write(&format!("vpn/ccd/user{host}"), &line);
-        assert_eq!(plan(&machine).steps(), [""; 0]);
+        assert_eq!(plan(&machine).edits(), [""; 0]);
 
         let unconfined = |_: &VpnServer| Confinement::default();
-        let moved =
-            ServerPlan::with_confinement(&machine.path(FILE), &moving, &mut Vec::new(), unconfined);
+        let moved = ServerPlan::new(&machine.path(FILE), &moving, &mut Vec::new(), unconfined);
         let moved = moved.unwrap();
-        assert_has(&moved.steps().concat(), &format!("  {}, for", expected.replace(' ', " to ")));
+        assert_has(&moved.edits().concat(), &format!("  {}, for", expected.replace(' ', " to ")));
         moved.carry_out(&machine.config(""), false).unwrap();
         let network = "server 10.8.0.0 255.255.255.0";
         let block =
             format!("{network}\n{BEGIN}\n{network} nopool\nifconfig-pool {expected}\n{END}\n");
         assert!(machine.read(FILE).starts_with(&block), "{}", machine.read(FILE));
-        let again =
-            ServerPlan::with_confinement(&machine.path(FILE), &moving, &mut Vec::new(), unconfined);
-        assert_eq!(again.unwrap().steps(), [""; 0]);
+        let again = ServerPlan::new(&machine.path(FILE), &moving, &mut Vec::new(), unconfined);
+        assert_eq!(again.unwrap().edits(), [""; 0]);
     }
 }

@@ -9,6 +9,7 @@ use super::{SERVER, needs};
 use crate::setup::guided::additions;
 use crate::setup::guided::config_block::{self, LinePosition};
 use crate::setup::guided::confinement::Confinement;
+use crate::setup::guided::decide::LinkRoute::{Direct, Shared};
 use crate::setup::guided::named_file::NamedFile;
 use crate::setup::guided::node_needs::NodeNeeds;
 use crate::setup::guided::sandbox::UnitSandbox;
@@ -73,7 +74,7 @@ fn names_its_files_by_paths_that_work_from_any_directory() {
         ("my vpn/server.conf", "chroot jail", PathBuf::new()),
     ] {
         let file = machine.write(file, &format!("{SERVER}{shared}\n{more}\n"));
-        let needs = NodeNeeds { reads_peers: true, ..needs(true) };
+        let needs = NodeNeeds { route: Shared(8443), ..needs(true) };
         let server = VpnServer::read(&file).unwrap();
         let new = additions::missing(&server, &Confinement::default(), &needs, &mut Vec::new());
         let last_argument = |new: &additions::Addition| {
@@ -110,16 +111,16 @@ fn puts_the_gate_before_the_servers_own_command_or_creates_no_node() {
 
 #[test]
 fn shares_a_port_only_if_the_server_has_that_of_the_links() {
-    for (reads_peers, lines, is_shared) in [
-        (true, "proto tcp\nport 443", true),
-        (false, "proto tcp\nport 443", false),
-        (true, "proto udp\nport 443", false),
-        (true, "proto tcp\nport 444", false),
-        (true, "proto tcp\nport 443\nport-share 127.0.0.1 8443", true),
-        (true, "proto tcp\nport 443\nport-share 127.0.0.1 8443 peers", false),
+    for (route, lines, is_shared) in [
+        (Shared(8443), "proto tcp\nport 443", true),
+        (Direct(443), "proto tcp\nport 443", false),
+        (Shared(8443), "proto udp\nport 443", false),
+        (Shared(8443), "proto tcp\nport 444", false),
+        (Shared(8443), "proto tcp\nport 443\nport-share 127.0.0.1 8443", true),
+        (Shared(8443), "proto tcp\nport 443\nport-share 127.0.0.1 8443 peers", false),
     ] {
         let machine = Machine::new();
-        let needs = NodeNeeds { reads_peers, ..needs(false) };
+        let needs = NodeNeeds { route, ..needs(false) };
         let (options, _) = choose(&server(&machine, lines), &Confinement::default(), &needs);
         assert_eq!(options == "port-share", is_shared, "{lines}");
     }
@@ -144,7 +145,7 @@ fn says_why_it_leaves_a_line_out() {
     ] {
         let machine = Machine::new();
         let server = moved(server(&machine, lines), "/etc");
-        let needs = NodeNeeds { reads_peers: true, ..needs(issues) };
+        let needs = NodeNeeds { route: Shared(8443), ..needs(issues) };
         let (options, notes) = choose(&server, &confinement, &needs);
         assert_has(&notes, words);
         assert!(["", "management"].contains(&options.as_str()), "{words}: {options}");

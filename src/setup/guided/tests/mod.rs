@@ -1,9 +1,13 @@
-//! The decisions of `jeton setup` and `setup --undo`. No test starts a service or a program.
+//! The decisions of `jeton setup` and `setup --undo`. No test starts a service.
 
+mod cas;
+mod convergence;
 mod lines;
+mod model;
 mod node;
 mod undo;
 
+use super::decide::LinkRoute;
 use super::node_needs::NodeNeeds;
 use super::pool_move::PoolChoice;
 
@@ -19,6 +23,6 @@ pub(super) fn needs(issues: bool) -> NodeNeeds {
         ca: None,
         port: 443,
         listen,
-        reads_peers: false,
+        route: LinkRoute::Direct(443),
     }
 }

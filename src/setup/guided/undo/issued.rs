@@ -1,11 +1,12 @@
 //! What becomes of the devices with certificates of jeton's CA when jeton is gone.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::raft::Identity;
 use jeton_openvpn::pki;
 use jeton_openvpn::pki::PkiCommands;
 use jeton_openvpn::server::VpnServer;
@@ -14,15 +15,18 @@ use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::device_count::DeviceCount;
 use crate::setup::authority::files::{CERTIFICATE, KEY};
+use crate::setup::guided::ca_directory::entries;
+use crate::setup::guided::former_ca::{self, COPY_PREFIX};
 use crate::setup::guided::server_file::WRITABLE;
-use crate::setup::guided::wording;
+use crate::setup::guided::{new_ca, wording};
 use crate::setup::layout::Layout;
 
 /// How many digits of the serial number are in the name of a copy.
 const SERIAL_DIGITS: usize = 8;
 
-/// The most entries of a directory that are looked at.
-const ENTRIES_MAX: usize = 10_000;
+/// Maximum seconds between the start dates of a CA and a ledger that one run has created. A new CA is
+/// dated an hour back, and a new ledger a minute ahead.
+const CREATED_TOGETHER_S: u64 = 3_600 + 120;
 
 /// A certificate of jeton's CA. The PKI has no record of it, and needs the file to revoke it.
 pub(super) struct CaCertificate {
@@ -46,14 +50,6 @@ impl CaCertificate {
         input::regular(file, input::LIST_MAX)
             .is_ok_and(|text| !self.chain.signed_crls(&text).is_empty())
     }
-}
-
-/// Returns the paths in `dir`, sorted; none if it cannot be read.
-pub(super) fn entries(dir: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(dir).into_iter().flatten().flatten().take(ENTRIES_MAX);
-    let mut paths: Vec<_> = entries.map(|entry| entry.path()).collect();
-    paths.sort();
-    paths
 }
 
 /// Returns the certificates of the present CA and of former CAs, with those that renewals have left.
@@ -81,12 +77,39 @@ pub(super) fn ca_certificates(
     let dir = servers.first().map_or(layout.dir.as_path(), |server| durable::parent(&server.file));
     let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     let mut by_serial = BTreeMap::new();
-    for chain in files.iter().chain(&renewed).flat_map(|file| CertificateChain::read(file)) {
+    for file in files.iter().chain(&renewed) {
+        let Ok(chain) = CertificateChain::read(file) else { continue };
+        // The present PKI cannot revoke a former CA from before a reinstallation.
+        let all = pki::read_certificates(file);
+        if !servers.is_empty()
+            && config.ca_cert() != Some(file)
+            && servers.iter().all(|server| new_ca::has_other_root(server, &all))
+        {
+            continue;
+        }
         let serial = chain.serial();
-        let copy = dir.join(format!("jeton-ca-{serial:.SERIAL_DIGITS$}.crt"));
+        let copy = dir.join(format!("{COPY_PREFIX}{serial:.SERIAL_DIGITS$}.crt"));
         by_serial.insert(serial, CaCertificate { chain, copy });
     }
     by_serial.into_values().collect()
+}
+
+/// Records for a later `setup` whether the present CA has issued only test devices. An empty ledger
+/// proves that only if it is as old as the CA, and if no other node goes on using the CA.
+pub(super) fn record_use(
+    certificates: &[CaCertificate],
+    config: &Config,
+    empty_at: Option<UnixSeconds>,
+) -> Result<(), Failure> {
+    let Some(Ok(present)) = config.ca_cert().map(CertificateChain::read) else { return Ok(()) };
+    let own: Vec<_> =
+        certificates.iter().filter(|ca| ca.chain.own().has_same_key(present.own())).collect();
+    let is_proof = config.cluster.listener.is_none()
+        && Identity::read(&config.ledger.dir).is_ok_and(|ledger| {
+            own.iter()
+                .all(|ca| ledger.born_at <= ca.chain.own().not_before().plus(CREATED_TOGETHER_S))
+        });
+    own.iter().try_for_each(|ca| former_ca::record_use(&ca.copy, empty_at.filter(|_| is_proof)))
 }
 
 /// Says how many devices outlast jeton, and how to shut them out.

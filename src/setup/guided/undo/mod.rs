@@ -12,13 +12,18 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::UnixSeconds;
 use jeton_openvpn::pki;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ConfigError, Environment, ProfilesConfig};
 
 use self::device_count::DeviceCount;
-use self::issued::{CaCertificate, entries};
+use self::issued::CaCertificate;
+use super::ca_directory::entries;
+use super::firewall::FirewallRule;
+use super::firewall::opened::OpenedPorts;
 use super::restart::{Outage, RestartOffer, RestartReasons};
 use super::server_file::ServerFile;
 use super::systemd::{self, SERVICES, ServerStart};
@@ -41,6 +46,11 @@ pub(crate) struct UndoPlan {
     /// The configurations that could not be read.
     skipped: Vec<PathBuf>,
     ca_certificates: Vec<CaCertificate>,
+    /// When the ledger was found to list only test devices, if it was.
+    empty_at: Option<UnixSeconds>,
+    layout: Layout,
+    /// The rules that `setup` has added to a firewall.
+    firewall_rules: Vec<FirewallRule>,
     /// jeton's units that are enabled or running.
     units: Vec<&'static str>,
     /// What may go wrong without jeton, and how to prevent it.
@@ -110,6 +120,9 @@ impl UndoPlan {
             blocks: Vec::new(),
             skipped: Vec::new(),
             ca_certificates: Vec::new(),
+            empty_at: None,
+            layout: layout.clone(),
+            firewall_rules: Vec::new(),
             config,
             warnings,
         };
@@ -121,6 +134,7 @@ impl UndoPlan {
             }
         }
 
+        plan.add_firewall_rules();
         plan.ca_certificates = issued::ca_certificates(layout, &plan.config, &plan.servers);
         plan.warn_of_issued_devices(passphrase);
         if let Some(ProfilesConfig::EasyRsa { .. } | ProfilesConfig::Directory { .. }) =
@@ -146,6 +160,7 @@ impl UndoPlan {
         let has_ca = !self.ca_certificates.is_empty();
         let count = if has_ca { device_count::read(&self.config, passphrase) } else { None };
         if count == Some(DeviceCount::default()) {
+            self.empty_at = Some(SystemClock.now());
             return;
         }
         for block @ BlockRemoval { server, .. } in &self.blocks {
@@ -166,6 +181,16 @@ impl UndoPlan {
                 &self.servers,
             ));
         }
+    }
+
+    /// Plans to close the ports that `setup` has opened, except those that a VPN server uses by now.
+    fn add_firewall_rules(&mut self) {
+        match OpenedPorts::read(&self.layout) {
+            Ok(opened) => self.firewall_rules = opened.rules,
+            Err(failure) => self.warnings.push(format!("No port is closed: {}", failure.reason())),
+        }
+        self.firewall_rules
+            .retain(|rule| !self.servers.iter().any(|server| server.has_tcp_port(rule.port())));
     }
 
     fn add_server(&mut self, path: &Path) -> Result<(), Failure> {
@@ -199,6 +224,9 @@ impl UndoPlan {
         }
 
         steps.extend(self.blocks.iter().flat_map(BlockRemoval::steps));
+        for rule in &self.firewall_rules {
+            steps.push(format!("close TCP port {} again: {}", rule.port(), rule.closing_command()));
+        }
 
         if !self.units.is_empty() {
             let units = self.units.join(" and ");
@@ -235,7 +263,8 @@ impl UndoPlan {
 
     /// Copies the CA's certificates to where the printed commands find them after a purge.
     pub(crate) fn save_ca_certificates(&self) -> Result<(), Failure> {
-        self.ca_certificates.iter().try_for_each(CaCertificate::save)
+        self.ca_certificates.iter().try_for_each(CaCertificate::save)?;
+        issued::record_use(&self.ca_certificates, &self.config, self.empty_at)
     }
 
     /// Carries out the plan, and returns what the administrator has to do or to check. The files that
@@ -253,6 +282,14 @@ impl UndoPlan {
         }
 
         let mut left = Vec::new();
+        for rule in self.firewall_rules.iter().rev() {
+            if !OpenedPorts::read(&self.layout)?.close(rule)? {
+                left.push(format!(
+                    "This has failed, so run it yourself: {}",
+                    rule.closing_command()
+                ));
+            }
+        }
         for (unit, _) in self.restarts() {
             if !may_restart {
                 left.push(format!("{unit} keeps using those lines until you restart it."));
@@ -304,6 +341,14 @@ impl UndoPlan {
         changed.extend(
             apparmor::changed_files().map(|file| format!("jeton's rules in {}", file.display())),
         );
+
+        for rule in OpenedPorts::read(&self.layout).iter().flat_map(|opened| &opened.rules) {
+            changed.insert(format!(
+                "jeton's rule for TCP port {} in {}",
+                rule.port(),
+                rule.firewall()
+            ));
+        }
 
         let mut own: Vec<_> = dirs
             .iter()

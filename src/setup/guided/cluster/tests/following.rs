@@ -7,8 +7,8 @@ use jeton_service::peers::node_files::SensitiveTopic::{self, Proxies, PublicUrl,
 use jeton_service::peers::node_files::{FileContent, NodeComparison, OfferedCertificate};
 
 use super::super::FollowPlan;
-use super::super::settings_file::SettingsEdit;
 use super::{TestNode, block, key};
+use crate::setup::guided::settings_file::SettingsEdit;
 use crate::setup::tests::assert_has;
 
 const SERVER: &str = "openvpn.config = ['/none/server.conf']\n";

@@ -1,15 +1,62 @@
 //! Edits the `jeton.toml` of a node.
 
-use std::path::PathBuf;
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_service::node::config::{
     ClusterAddresses, Config, Environment, with_value, without_setting,
 };
+use serde_json::Value;
 
-use super::setting_changes::{SettingChange, describe};
-use crate::setup::guided::{managed, systemd};
+use super::{managed, systemd};
+
+/// The name of a setting, and its new value; `None` removes the setting.
+pub(super) type SettingChange = (String, Option<Value>);
+
+/// Returns a change as a step, such as ``set `profiles.passwords` to "none"``.
+pub(super) fn describe((name, value): &SettingChange) -> String {
+    match value {
+        Some(value) => format!("set `{name}` to {value}"),
+        None => format!("remove `{name}`"),
+    }
+}
+
+pub(super) fn read(file: &Path) -> Result<String, Failure> {
+    input::text(file, input::SETTINGS_MAX).map_err(Failure::cannot(
+        "read",
+        file,
+        "run this as root",
+    ))
+}
+
+/// Returns `true` if the file of `config` contains this section `header`, even without a setting.
+pub(super) fn has_section(config: &Config, header: &str) -> Result<bool, Failure> {
+    let text = config.file.as_deref().map(read).transpose()?.unwrap_or_default();
+    Ok(text.lines().any(|line| line.trim_start().starts_with(header)))
+}
+
+/// Returns `text`, which is from `file`, with the `changes`.
+pub(super) fn edited(
+    text: &str,
+    changes: &[SettingChange],
+    file: &Path,
+) -> Result<String, Failure> {
+    let edited = changes.iter().try_fold(text.to_owned(), |text, (name, value)| match value {
+        Some(value) => with_value(&text, name, value),
+        None => without_setting(&text, name),
+    });
+    edited.ok_or_else(|| refusal(file.display(), changes, "it has no line for a setting"))
+}
+
+fn refusal(file: impl Display, changes: &[SettingChange], why: &str) -> Failure {
+    let changes: Vec<_> = changes.iter().map(describe).collect();
+    Failure::say(
+        format!("jeton cannot edit {file}: {why}"),
+        format!("{}; then restart jeton, and run this again", changes.join(", ")),
+    )
+}
 
 /// A change to `jeton.toml` that was checked, and can be taken back.
 pub(super) struct SettingsEdit {
@@ -21,25 +68,14 @@ pub(super) struct SettingsEdit {
 impl SettingsEdit {
     /// Prepares `changes`. If jeton must not make them, the hint has them for the administrator.
     pub(super) fn new(config: &Config, changes: &[SettingChange]) -> Result<Self, Failure> {
-        let by_hand = |why: &str| {
-            let changes: Vec<_> = changes.iter().map(describe).collect();
-            Failure::say(
-                format!("jeton cannot edit {}: {why}", config.name()),
-                format!("{}; then restart jeton, and run this again", changes.join(", ")),
-            )
-        };
+        let by_hand = |why: &str| refusal(config.name(), changes, why);
         let file = config.file.clone().ok_or_else(|| by_hand("there is no file"))?;
-        let unreadable = Failure::cannot("read", &file, "run this as root");
-        let old = input::text(&file, input::SETTINGS_MAX).map_err(unreadable)?;
+        let old = read(&file)?;
         if managed::notice_in(old.as_bytes()).is_some() {
             return Err(by_hand("a tool manages it"));
         }
 
-        let edited = changes.iter().try_fold(old.clone(), |text, (name, value)| match value {
-            Some(value) => with_value(&text, name, value),
-            None => without_setting(&text, name),
-        });
-        let new = edited.ok_or_else(|| by_hand("it has no line for a setting"))?;
+        let new = edited(&old, changes, &file)?;
         let parse = |text| Config::parse(text, &Environment::default(), &file);
         let (changed, faults) = parse(&new);
         if let Some(fault) = faults.first() {
