@@ -39,6 +39,8 @@ refuse the devices that you revoke.
 %post
 systemd-sysusers jeton.conf
 systemd-tmpfiles --create jeton.conf
+# A later system upgrade may bring a profile for OpenVPN, which has to allow jeton's lines.
+[ ! -f /etc/jeton/jeton.toml ] || [ ! -d /etc/apparmor.d ] || jeton setup --only-apparmor || true
 [ ! -d /run/systemd/system ] || systemctl daemon-reload
 
 %preun
