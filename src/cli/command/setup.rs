@@ -14,6 +14,7 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use self::report::{conclude, lines_of, say, show_empty_plan, show_list};
 use crate::cli::global::Global;
 use crate::cli::terminal::{output, question};
+use crate::setup::doctor::DoctorCheck;
 use crate::setup::guided::cluster::is_joined;
 use crate::setup::guided::{
     AcmeOptions, CertificateChoice, Offer, RestartOffer, SetupOutcome, SetupPlan, SetupRequest,
@@ -251,12 +252,14 @@ impl SetupArgs {
     }
 
     /// Shows `plan`, and carries it out with consent. Returns `None` for a dry run.
-    fn show_and_carry_out(&self, plan: SetupPlan<'_>) -> Result<Option<SetupOutcome>, Failure> {
+    fn show_and_carry_out(&self, mut plan: SetupPlan<'_>) -> Result<Option<SetupOutcome>, Failure> {
         plan.notes().iter().for_each(|note| say(note));
         let items = plan_step::items(&plan.steps(), self.shows_details());
         let restart = plan.restart_offer();
         let steps = self.show_plan(&items, restart.as_ref())?;
-        let errors = steps.is_empty().then(|| plan.errors());
+        if self.dry_run && steps.is_empty() {
+            show_empty_plan(&plan.errors())?;
+        }
 
         let mut advice = Vec::from_iter(plan.router_advice());
         if self.dry_run || self.may_ask() && !items.is_empty() {
@@ -264,7 +267,6 @@ impl SetupArgs {
             advice.extend(plan.closed_ports());
         }
         if self.dry_run {
-            errors.as_deref().map(show_empty_plan).transpose()?;
             advice.extend(plan.lines_for_templates());
             advice.extend(plan.unanswered_offers());
             advice.extend(plan.restart_advice().filter(|_| !self.restart_openvpn));
@@ -278,10 +280,10 @@ impl SetupArgs {
         let may_restart = self.may_restart(restart.as_ref())?;
         let outcome = plan.carry_out(may_restart, output::remark)?;
         // The result of the checks lists the errors, if they have found any.
-        let has_failed = outcome.checks.iter().any(|check| check.is_fault());
+        let has_failed = outcome.checks.iter().any(DoctorCheck::is_fault);
         let has_restarted = may_restart && restart.is_some();
-        if let Some(errors) = errors.filter(|_| !has_failed && !has_restarted) {
-            show_empty_plan(&errors)?;
+        if steps.is_empty() && !has_failed && !has_restarted {
+            show_empty_plan(&plan.errors())?;
         }
         Ok(Some(outcome))
     }

@@ -324,7 +324,7 @@ impl<'a> SetupPlan<'a> {
 
     /// Carries out the plan, and checks the result. Restarts VPN servers only if it `may_restart`.
     pub(crate) fn carry_out(
-        mut self,
+        &mut self,
         may_restart: bool,
         report: impl Fn(&str),
     ) -> Result<SetupOutcome, Failure> {

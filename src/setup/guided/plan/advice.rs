@@ -16,7 +16,14 @@ use crate::setup::guided::{proxy, start_problems};
 pub(crate) fn known_errors(config: &Config) -> Vec<String> {
     let mut problems = start_problems::find(config);
     problems.extend(check::all_problems(config, &[], Use::Serve, &SystemClock));
-    problems.extend(service::other_problems(config).iter().map(|info| info.to_problem()));
+    for info in service::other_problems(config) {
+        // The service may have checked the links before the administrator set up a proxy.
+        let is_outdated = info.name.as_deref() == Some("links-unreachable")
+            && config.public_url.as_ref().is_some_and(doctor::is_reached);
+        if !is_outdated {
+            problems.push(info.to_problem());
+        }
+    }
     problems.into_iter().filter(Problem::is_fault).map(|problem| problem.cause).collect()
 }
 
