@@ -118,6 +118,8 @@ fn candidates(members: &[ObservedMember]) -> Vec<&ObservedMember> {
     let mut stable: Vec<_> = members
         .iter()
         .filter(|one| one.may_vote() && one.healthy_for >= Some(STABLE_AFTER))
+        // A voter that has just been replaced looks healthy until its last answer is old enough.
+        .filter(|one| !members.iter().any(|other| other.succeeds(one)))
         .collect();
     stable.sort_by_key(|one| std::cmp::Reverse(one.healthy_for));
     stable
@@ -238,6 +240,13 @@ mod tests {
             ("v v v l l", 5, promote([4, 5])),
             ("v v v v v", 3, None),
         ]);
+    }
+
+    #[test]
+    fn does_not_promote_the_voter_that_it_has_just_replaced() {
+        let mut members = members("v v l l v+0@3");
+        members[2].silent_for = Duration::from_secs(1);
+        assert_eq!(next_step(&members, VoterCount::new(5)), remove([3]));
     }
 
     #[test]

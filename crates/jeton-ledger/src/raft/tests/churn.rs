@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::task::JoinHandle;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::autopilot::{PERSISTENT, within};
 use super::history::ClientHistory;
@@ -96,7 +96,7 @@ pub(super) async fn run(world: World, faults: &Faults) -> BTreeSet<ChurnEvent> {
     injector.end_faults().await;
     world.last_late_message().await;
     within(60, "all nodes join", || orchestrator.joins.iter().all(JoinHandle::is_finished)).await;
-    within(90, "the members settle", || is_settled(&world, wanted as usize)).await;
+    settle(&world, wanted as usize).await;
     liveness::check_healed(&world).await;
 
     history.end();
@@ -104,6 +104,18 @@ pub(super) async fn run(world: World, faults: &Faults) -> BTreeSet<ChurnEvent> {
     history.check(&world, &world.converged().await);
     check_non_members(&world).await;
     watcher.await.unwrap()
+}
+
+/// Waits until the members have settled. Fails with the leader's list if that takes over 90 s.
+async fn settle(world: &World, wanted: usize) {
+    let give_up = Instant::now() + Duration::from_secs(90);
+    while !is_settled(world, wanted) {
+        if Instant::now() >= give_up {
+            let members = world.call(world.ids()[0], async |ledger| ledger.members().await).await;
+            panic!("the members do not settle with {wanted} voters: {members:?}");
+        }
+        sleep(Duration::from_millis(20)).await;
+    }
 }
 
 /// Returns `true` if all members run, and as many of them vote as can and should.
