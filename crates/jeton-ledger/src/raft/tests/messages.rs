@@ -99,7 +99,8 @@ fn nodes_learn_the_clocks_of_others_from_requests_and_from_answers() {
 #[test]
 fn a_clock_is_compared_with_the_median_of_the_others() {
     simulate(1, |world| async move {
-        world.create_cluster(1).await;
+        world.create_cluster(3).await;
+        world.add_learner(4).await;
         let peers = &world.node(1).peers;
         let now = peers.clock.now();
         for (other, ahead) in [(2, 100), (3, 7_200), (4, 3_600)] {

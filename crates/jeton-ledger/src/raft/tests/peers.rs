@@ -109,9 +109,9 @@ fn idle_nodes_send_and_write_little() {
         let (later, later_syncs) = counts();
         let [between_followers, to_leader, to_follower] = [0, 1, 2].map(|n| later[n] - messages[n]);
         assert!((45..=60).contains(&between_followers), "{between_followers}");
-        // A node that hears no leader asks it whether it is still a member.
+        // A node that hears no leader asks all who may lead by now whether it is still a member.
         assert!((20..=30).contains(&to_leader), "{to_leader}");
-        assert_eq!(to_follower, 0);
+        assert_eq!(to_follower, to_leader);
         // Two files every 10 s.
         assert!(later_syncs - syncs <= 2 * 6, "{}", later_syncs - syncs);
     });
