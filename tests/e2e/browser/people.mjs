@@ -55,7 +55,7 @@ async function search(page) {
   await page.waitForURL(/users$/);
   await page.getByLabel('Search').fill('dor');
   await row(page, 'erik').waitFor({ state: 'hidden' });
-  assert.deepEqual(await page.getByRole('rowheader').allInnerTexts(), ['dora']);
+  assert.deepEqual(await page.getByRole('rowheader').allInnerTexts(), ['dora\nd@example.com']);
   assert.equal(await page.getByRole('switch').count(), 0, 'without passwords, autologin is no column');
 }
 
