@@ -166,7 +166,7 @@ impl Node {
         service.links.aim_at(public_url.clone(), config.public.listen, identity.ledger_id);
         service.mint_with(minter);
         service.mail_with(mailer::open(&config, &public_url));
-        service.locate(&public_url, opening::daily_backups(&config));
+        service.back_up_to(opening::daily_backups(&config));
         let runner = Runner {
             vpn_watch: VpnWatch::new(&config),
             ca_cert: Arc::new(Mutex::new(config.ca_cert().map(PathBuf::from))),

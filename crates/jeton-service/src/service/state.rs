@@ -4,7 +4,6 @@ use std::fmt::Debug;
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
-use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::raft::DailyBackups;
 use jeton_ledger::{Ledger, Membership};
@@ -44,7 +43,6 @@ pub struct Service {
     pub minter: ArcSwapOption<Minter>,
     /// `None` if this node mails no links.
     pub mailer: ArcSwapOption<Mailer>,
-    pub(crate) public_url: OnceLock<PublicUrl>,
     /// Not set on an ephemeral node.
     pub(crate) backups: OnceLock<DailyBackups>,
     pub(crate) access: Access,
@@ -140,7 +138,6 @@ impl Service {
             certificate,
             minter: ArcSwapOption::empty(),
             mailer: ArcSwapOption::empty(),
-            public_url: OnceLock::new(),
             backups: OnceLock::new(),
             findings: ArcSwap::default(),
             reloads: ReloadRequests::default(),
@@ -154,9 +151,8 @@ impl Service {
         }
     }
 
-    /// Sets the public URL and the place for daily backups, which only a restart changes.
-    pub(crate) fn locate(&self, public_url: &PublicUrl, backups: Option<DailyBackups>) {
-        self.public_url.get_or_init(|| public_url.clone());
+    /// Sets the place for daily backups, which only a restart changes.
+    pub(crate) fn back_up_to(&self, backups: Option<DailyBackups>) {
         if let Some(backups) = backups {
             self.backups.get_or_init(|| backups);
         }

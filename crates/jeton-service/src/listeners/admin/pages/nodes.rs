@@ -79,7 +79,7 @@ pub(super) async fn show(
         node,
         mints_with: listener.service.mints_with(),
         minting: Minting::new(&listener),
-        public_url: listener.service.public_url.get().cloned(),
+        public_url: listener.service.links.url().cloned(),
         backups: LastBackups::read(listener.service.backups.get().cloned(), frame.now).await,
         frame,
     };
