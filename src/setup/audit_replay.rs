@@ -121,22 +121,22 @@ fn apply(
                 continue;
             }
             AccessEvent::RevokeLink { id, devices } => {
-                copy.revoke(Revocation::Token { nonce: id, expires_at: None }, devices)
+                copy.revoke(Revocation::Token { nonce: id, expires_at: None }, devices);
             }
             AccessEvent::RevokeBatch { batch, devices } => {
-                copy.revoke(Revocation::Batch(batch), devices)
+                copy.revoke(Revocation::Batch(batch), devices);
             }
             AccessEvent::RevokeUser { user, devices } => {
-                copy.revoke(Revocation::User { user, issued_until }, devices)
+                copy.revoke(Revocation::User { user, issued_until }, devices);
             }
             AccessEvent::RevokeKey { key_id, devices } => {
-                copy.revoke(Revocation::Key(key_id), devices)
+                copy.revoke(Revocation::Key(key_id), devices);
             }
             AccessEvent::RevokeDevice { id, number } => {
-                copy.revoke_devices(DownloadRule::Download { token: id, number })
+                copy.revoke_devices(DownloadRule::Download { token: id, number });
             }
             AccessEvent::RevokeCertificate(certificate) => {
-                copy.revoke_in_pki(&certificate, RevocationCause::Device)
+                copy.revoke_in_pki(&certificate, RevocationCause::Device);
             }
         }
         replay.revocations += 1;

@@ -306,7 +306,7 @@ fn read_notification(
         ("ENV", Some(("X509_0_CN", name))) => client.as_mut()?.common_name = name.into(),
         ("ENV", Some(("X509_1_CN", name))) => client.as_mut()?.issuer = name.into(),
         ("ENV", Some(("tls_serial_hex_0", digits))) => {
-            client.as_mut()?.serial = digits.replace(':', "").parse().ok()
+            client.as_mut()?.serial = digits.replace(':', "").parse().ok();
         }
         _ => {}
     }

@@ -28,7 +28,7 @@ const SERVER_HAS_IT: &str = "the server has this setting";
 pub(super) fn new_template(server: &VpnServer, link_host: &str) -> String {
     let options = &server.negotiation;
     let mut lines = vec!["client".to_owned()];
-    if let Some(listener) = remotes::udp_listener(server).or(server.listeners.first()) {
+    if let Some(listener) = remotes::udp_listener(server).or_else(|| server.listeners.first()) {
         let host = remotes::host(listener, link_host);
         let role = if listener.protocol == VpnProtocol::Tcp { "-client" } else { "" };
         lines.push(format!(

@@ -199,9 +199,6 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
     let pki = pki::choose(&instances.first, named_pki, search.ca_key, search.issues)?;
     remarks.extend(pki::remark_on_copies(&instances.first));
     let found = template_choice::locate(&mut instances, search.template, &pki)?;
-    if found.is_none() {
-        instances.prefer_udp();
-    }
     let template = found.as_ref().map(|(_, template)| template);
     let remote_host = remote_host(&instances, template, search.host, &mut remarks)?;
 

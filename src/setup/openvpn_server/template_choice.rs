@@ -48,7 +48,7 @@ pub(super) enum TemplateChoice {
 }
 
 /// Returns the template for `instances` if there is one in a usual place, and makes the instance
-/// that it connects to the first.
+/// that it connects to the first. Without a template, an instance with UDP becomes the first.
 pub(super) fn locate(
     instances: &mut Instances,
     named: Option<&Path>,
@@ -83,6 +83,9 @@ pub(super) fn locate(
             return Ok(Some((file, template)));
         }
         first.get_or_insert((file, template));
+    }
+    if first.is_none() {
+        instances.prefer_udp();
     }
     Ok(first)
 }

@@ -57,7 +57,7 @@ fn print_renewal(renewal: &CrlRenewal) {
     let pki = renewal.pki.display();
     match &renewal.error {
         None => output::remark(&format!("renewed the CRL of the PKI in {pki}")),
-        Some(error) => output::warn(&format!("cannot renew the CRL of the PKI in {pki}: {error}")),
+        Some(error) => output::warn(format!("cannot renew the CRL of the PKI in {pki}: {error}")),
     }
 }
 
