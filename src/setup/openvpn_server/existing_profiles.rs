@@ -8,7 +8,7 @@ use std::{env, fs};
 
 use jeton_core::os::file_access::check_writers;
 use jeton_core::profile::server::syntax::{ConfigOption, in_quotes};
-use jeton_core::profile::{ClientOptions, check_template, read_unchecked_template};
+use jeton_core::profile::{ClientOptions, Subject, lint, read_unchecked_template};
 use jeton_core::x509::Certificate;
 use jeton_openvpn::client::routes::DEFAULT_ROUTE;
 use jeton_openvpn::client::{self, ClientRemote};
@@ -20,11 +20,11 @@ use super::container::image_setting;
 
 /// The options that a generated template inherits. None contains a secret, a file, a program or a
 /// user's name. Whatever must match the server comes from the server's configuration instead.
-const INHERITED: &str = "allow-pull-fqdn auth-nocache auth-retry block-ipv6 client-nat \
+const INHERITED: &str = "allow-pull-fqdn auth-nocache auth-retry block-ipv6 \
     connect-retry connect-retry-max connect-timeout dhcp-option dns explicit-exit-notify float \
     hand-window inactive keepalive mssfix mute-replay-warnings persist-key persist-remote-ip ping \
     ping-exit ping-restart pull-filter push-peer-info rcvbuf redirect-gateway redirect-private \
-    reneg-sec route route-delay route-gateway route-ipv6 route-metric route-nopull \
+    reneg-sec route route-delay route-ipv6 route-metric route-nopull \
     server-poll-timeout sndbuf static-challenge tls-version-min";
 
 /// Inherited options that exist only on Windows. They become optional, for the other clients.
@@ -109,7 +109,8 @@ fn of_freedombox(server: &VpnServer) -> Option<ExistingOptions> {
         .then(|| ExistingOptions::new(source, &ClientOptions::parse(DEFAULT_ROUTE)))
 }
 
-/// Returns `option` as a line without its comment; `None` if it is not inherited, or is invalid.
+/// Returns `option` as a line without its comment; `None` if it is not inherited, or if a client
+/// would reject it.
 fn inherited_line(option: &ConfigOption) -> Option<String> {
     let name = option.name();
     let is_for_windows = INHERITED_ON_WINDOWS.contains(&name);
@@ -120,7 +121,9 @@ fn inherited_line(option: &ConfigOption) -> Option<String> {
     let prefix = if is_for_windows || option.is_optional { "setenv opt " } else { "" };
     let words: Vec<_> = std::iter::once(name).chain(option.args()).map(quote).collect();
     let line = format!("{prefix}{}", words.join(" "));
-    check_template(&format!("client\ndev tun\nremote localhost\n{line}\n")).is_ok().then_some(line)
+    let findings = lint(&line, Subject::Template);
+    // The findings without a line number are about what a whole template lacks.
+    findings.0.iter().all(|finding| finding.line.is_none()).then_some(line)
 }
 
 fn quote(word: &str) -> String {

@@ -189,7 +189,7 @@ fn refuses_a_template_that_serve_would_refuse_by_its_own_line_number() {
         ("push \"route 10.0.0.0\"", "line 5: `push`"),
         ("--nobind", "line 5: `nobind`: remove the two dashes"),
         ("verify-x509-name ${NAME} name", "line 5: `verify-x509-name`: this still has a"),
-        ("<dh>\n</dh>", "line 5: `dh`"),
+        ("<secret>\n</secret>", "line 5: `secret`"),
         ("setenv GENERIC_CONFIG", "line 5: `setenv`"),
     ] {
         let machine = Machine::with("");
@@ -612,7 +612,7 @@ fn writes_the_common_name_for_the_number_of_devices_that_is_wanted() {
 #[test]
 fn gives_profiles_a_remote_for_each_socket_that_clients_can_reach() {
     for (lines, template, expected) in [
-        ("local * 8443 tcp\nlocal * 1194 udp", None, "h.example 8443 tcp, h.example 1194 udp"),
+        ("local * 8443 tcp\nlocal * 1194 udp", None, "h.example 1194 udp, h.example 8443 tcp"),
         (
             "local * 1195 tcp\nlocal *",
             Some(CLIENT),
