@@ -297,7 +297,6 @@ fn one_init_starts_a_waiting_cluster_whose_mounted_keys_may_have_older_links() {
     let path = |name| mounted.path(name).to_str().unwrap().to_owned();
     let pod = || {
         Node::persistent()
-            .with("PUBLIC_URL", "https://vpn.example.com")
             .with("KEYS_TRUSTED", &path("keys/trusted"))
             .with("PROFILES_SOURCE", "easy-rsa")
             .with("PROFILES_PKI", &path("openvpn/pki"))
@@ -305,7 +304,9 @@ fn one_init_starts_a_waiting_cluster_whose_mounted_keys_may_have_older_links() {
     };
     let (one, two) = (pod(), pod());
     let peers = [one.get("CLUSTER_LISTEN"), two.get("CLUSTER_LISTEN")].join(",");
-    let [one, two] = [one, two].map(|node| node.with("CLUSTER_PEERS", &peers));
+    let url = format!("https://{}", one.get("PUBLIC_LISTEN"));
+    let [one, two] =
+        [one, two].map(|node| node.with("CLUSTER_PEERS", &peers).with("PUBLIC_URL", &url));
     let older_link = mounted.mint(1);
     assert!(!one.works("init --dir ."), "a silent peer may have a ledger");
 

@@ -237,10 +237,10 @@ class Trouble(Installed):
 
         self.conf.write_text(with_block)
         self.must(f"systemctl reset-failed; systemctl restart {self.unit}; sleep 0.1")
-        self.conf.write_text(f"mute 5\n{with_block}mute-replay-warnings\n")
+        self.conf.write_text(f"max-clients 99\n{with_block}mute-replay-warnings\n")
         self.refuse_to_start_with("^management")
         self.assert_failed(self.machine.run(restarting), "and the server runs again")
-        self.assertEqual(self.conf.read_text(), f"mute 5\n{self.original}mute-replay-warnings\n")
+        self.assertEqual(self.conf.read_text(), f"max-clients 99\n{self.original}mute-replay-warnings\n")
 
         self.refuse_to_start_with("^nothing")
         before = self.must(process)
@@ -256,10 +256,10 @@ class Trouble(Installed):
         restarting = "jeton setup --no-acme --yes --restart-openvpn"
         self.must(restarting)
         self.assertIn("tls-crypt-v2-verify", self.conf.read_text())
-        self.conf.write_text(f"{self.conf.read_text()}mute 5\n")
+        self.conf.write_text(f"{self.conf.read_text()}max-clients 99\n")
         self.refuse_to_start_with("^tls-crypt-v2-verify")
         self.assert_failed(self.machine.run(restarting), "REVOKED DEVICES CAN CONNECT AGAIN")
-        self.assertEqual(self.conf.read_text(), f"{self.original}mute 5\n")
+        self.assertEqual(self.conf.read_text(), f"{self.original}max-clients 99\n")
 
     def test_names_a_firewall_if_and_only_if_it_closes_the_port(self):
         self.install(installers.nyr)
