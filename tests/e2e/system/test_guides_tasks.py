@@ -200,7 +200,8 @@ class KeysAndCa(Tasks):
         self.assertGreater(len(options), 4)
         for option in options:
             words = shlex.split(option.replace("KIND", "user-locked"))
-            self.assertIn("/t/", self.must(shlex.join(["jeton", "mint", "--user", "bob", *words])))
+            expected = "Saved the profile" if "--save" in words else "/t/"
+            self.assertIn(expected, self.must(shlex.join(["jeton", "mint", "--user", "bob", *words])))
 
         old = self.profile_of("alice")
         self.follow("../reference/vpn-server.md", "Add a CRL file")
