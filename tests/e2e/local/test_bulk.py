@@ -10,6 +10,7 @@ import codes
 from fixtures import Case, World, directory_source
 from operators import Operator
 from processes import JETON, run
+from tiers import long_story
 from web import REST
 
 PEOPLE = """\
@@ -195,6 +196,7 @@ class Bulk(Case):
             self.assertIn(b"revoked", body)
         self.assertEqual(self.world.curl(others[0]["download_url"])[0], 200)
 
+    @long_story
     def test_100_000_rows_are_minted_in_seconds(self):
         count = 100_000
         text = "user\n" + "".join(f"user{number}@example.test\n" for number in range(count))

@@ -21,6 +21,7 @@ from cluster import enable_cluster_listener
 from fixtures import Case, World
 from operators import Operator
 from processes import HARNESS, TIMEOUT_S
+from tiers import long_story
 
 FLOOD = HARNESS / "flood.py"
 # The sizes of the floods, and whether to measure.
@@ -123,6 +124,7 @@ class Floods(Case):
         operator = Operator(world)
         self.assert_holds(world, world.admin_port, False, lambda: operator.must("GET", "status"))
 
+    @long_story
     def test_cluster_door(self):
         world = enable_cluster_listener(self.world())
         world.serve()

@@ -264,6 +264,7 @@ class Certificates(Guide):
         wait_until("the renewed certificate", lambda: self.must(served) == new)
         self.follow("https.md", "Check your links")
 
+    @long_story
     def test_acme_sh(self):
         self.start_acme()
         script = must(["chroot", E2E / ".clients", "sh", "-c", "cat $(dpkg -L acme.sh | grep bin/)"])

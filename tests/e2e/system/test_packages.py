@@ -10,6 +10,7 @@ from fixtures import Case
 from machine import NAME, PACKAGING, Machine, package
 from processes import ROOT, must, run, wait_until
 from test_guides import Guide
+from tiers import long_story
 
 # A system call that the unit does not allow ends the node, instead of failing.
 STRICT = """
@@ -141,6 +142,7 @@ class Package(Case):
 
 
 class Contents(Case):
+    @long_story
     def test_the_deb_follows_debians_rules_and_suits_the_dpkg_of_debian_11(self):
         deb = package("deb", compression="")
         done = run(["lintian", "--allow-root", "--fail-on", "error", deb], timeout=900)

@@ -8,6 +8,7 @@ from machine import NAME
 from processes import wait_until
 from terminal import rows
 from test_setup import Installed
+from tiers import long_story
 
 SERVER = "/etc/openvpn/server"
 SETUP = f"jeton setup --yes --restart-openvpn --no-acme --public-url https://{NAME}"
@@ -124,6 +125,7 @@ class Upgrade(Story):
         self.assertIn(f"capath {SERVER}/jeton-cas", self.must(SETUP))
         self.assertIn("Nothing needs to change", self.must(SETUP))
 
+    @long_story
     def test_with_the_gate(self):
         self.install(installers.angristan, edit=self.without_ca_key)
         self.assert_goes_on_working()
