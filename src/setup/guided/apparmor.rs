@@ -36,7 +36,7 @@ fn is_enforced_for_openvpn(line: &str) -> bool {
 
 /// Returns the local files that have rules of jeton.
 pub(super) fn changed_files() -> impl Iterator<Item = PathBuf> {
-    FILE_NAMES.into_iter().map(|name| local_file(name)).filter(|path| {
+    FILE_NAMES.into_iter().map(local_file).filter(|path| {
         ServerFile::read(path).and_then(|file| file.block()).is_ok_and(|block| block.is_some())
     })
 }

@@ -120,11 +120,10 @@ impl WantedListener {
             Front::SharedPort(dir) if !is_same_directory(dir, public.port_share_dir.as_deref()) => {
                 changes.set("public.port_share_dir", path_value(dir, layout)?);
             }
-            Front::SharedPort(_) => {}
             Front::None | Front::Proxy if self.is_new_route => {
                 changes.unset("public.port_share_dir", public.port_share_dir.is_some());
             }
-            Front::None | Front::Proxy => {}
+            Front::SharedPort(_) | Front::None | Front::Proxy => {}
         }
         if !self.is_new_route {
             return Ok(());

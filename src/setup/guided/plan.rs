@@ -300,7 +300,7 @@ impl<'a> SetupPlan<'a> {
         for plan in &self.servers {
             match old_ca {
                 Some(file) if self.decision.replaces_ca => {
-                    ca_directory::remove(&plan.server, &read_certificates(file))?
+                    ca_directory::remove(&plan.server, &read_certificates(file))?;
                 }
                 Some(file) => former_ca::mark_as_used(file, &plan.server)?,
                 None => {}

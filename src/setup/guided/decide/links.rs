@@ -159,7 +159,7 @@ pub(super) fn choose(
             match offers.answer(offer) {
                 Some(true) if facts.is_behind_nat => target.route = LinkRoute::Forwarded(instead),
                 Some(true) => {
-                    (target.url_port, target.route) = (instead, LinkRoute::Direct(instead))
+                    (target.url_port, target.route) = (instead, LinkRoute::Direct(instead));
                 }
                 answer @ (Some(false) | None) => {
                     target.route = facts.behind_proxy();
