@@ -69,7 +69,8 @@ class ThreeNodes(SignInCase):
             session = visitor.cookies[SESSION]
             visitor.submit("sign-out")
             visitor.cookies[SESSION] = session
-            self.assertIsNone(visitor.user())
+            # The minting node is a follower, which applies the revocation just after the leader.
+            wait_until("the end of the session", lambda visitor=visitor: visitor.user() is None, 5)
 
         alice = Visitor(self.provider, *self.others).sign_in(account("alice"))
         self.stop(self.world)
