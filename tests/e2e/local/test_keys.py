@@ -87,8 +87,10 @@ class Keys(Case):
             vouching = "mint --user alice --profile-type autologin --allow-autologin --record".split()
             world.must(*vouching)
             world.must("revoke", "--key", key_id)
-            for refused in untrusted, mint(), world.jeton(*vouching):
-                self.assert_failed(refused, "the service would refuse the link for alice")
+            self.assert_failed(untrusted, "the service would refuse the link for alice")
+            self.assertEqual(untrusted.stdout, "")
+            for refused in mint(), world.jeton(*vouching):
+                self.assert_failed(refused, f"its key {key_id} or its batch is revoked")
                 self.assertEqual(refused.stdout, "")
 
     def test_an_encrypted_key_mints_only_with_its_passphrase(self):

@@ -34,7 +34,6 @@ class Output(test_guides_tasks.Tasks):
         self.compare("revoke.md", "A lost device", **name)
         self.compare("users.md", "Set a last day")
 
-        self.profile_of("alice")
         self.file("/root/alice.ovpn").write_text(self.profile_of("alice"))
         self.must("openvpn --config alice.ovpn --route-nopull --ifconfig-noexec --daemon")
         wait_until("her tunnel", lambda: "connected" in self.must("jeton user list"))

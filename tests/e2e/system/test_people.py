@@ -64,7 +64,8 @@ def existing_staff_and_new_devices(site: Site) -> None:
         "both connections",
         lambda: {name: row["connected"] for name, row in users(site).items()} == connected,
     )
-    (laptop,) = (row for row in ask(site, "device", "list") if row["connected"])
+    laptop, older = (row for row in ask(site, "device", "list") if row["connected"])
+    assert (older["user"], older["source"]) == ("mira", "pki"), older
     assert f"CN={laptop['name']}" in site.servers["server"].log
 
     ask(site, "device", "label", laptop["serial"], "laptop")
