@@ -38,6 +38,10 @@ Done = subprocess.CompletedProcess[str]
 URL = "https://127.0.0.1:21443"
 UP = "Initialization Sequence Completed"
 
+# A server passes the kernel's IPv6 router solicitations on to its clients. A client whose device is
+# down cannot write that packet, and reads nothing more from the server, not even a request to stop.
+NO_SOLICITATIONS = "sysctl --quiet --ignore net.ipv6.conf.default.router_solicitations=0"
+
 SERVER = """\
 port 21194
 proto udp
@@ -160,7 +164,7 @@ class Site:
         shutil.copytree(shared_server(), self.vpn)
         # The second directory is the default place of the gate's rules.
         cache = "mount -t tmpfs none /var/cache && mkdir /var/cache/jeton"
-        self.inside = self.namespace(cache)[1]
+        self.inside = self.namespace(f"{cache} && {NO_SOLICITATIONS}")[1]
 
     def __enter__(self) -> Self:
         return self
