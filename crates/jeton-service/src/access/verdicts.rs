@@ -156,8 +156,13 @@ impl Access {
         // A server that only follows jeton's files has the revocation by then, too.
         self.confirmation(inquiry).await;
         loop {
+            let recovered = self.state().recovered_devices().count();
             let (people, unreadable) = self.people_to_judge(inquiry.judged, &users).await?;
             let files = self.file_evidence(&people, users.clone(), &inquiry.covered).await?;
+            // A device that was recovered meanwhile is no longer lost, but may not be in `people`.
+            if files.state.recovered_devices().count() > recovered {
+                continue;
+            }
             let mut cases = self.open_cases(inquiry.judged, &files, unreadable.as_ref()).await;
             let is_closing = cases.iter().any(|case| case.reasons.is_closing());
             if is_closing && Instant::now() < inquiry.deadline {
