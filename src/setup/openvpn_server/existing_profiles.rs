@@ -52,7 +52,7 @@ impl ExistingOptions {
 
     fn new(source: String, options: &ClientOptions) -> Self {
         let lines = options.as_slice().iter().filter_map(inherited_line).collect();
-        Self { source, lines, remotes: client::remotes(options.as_slice()) }
+        Self { source, lines, remotes: Vec::new() }
     }
 }
 
@@ -82,7 +82,10 @@ fn of_profile(file: &Path, cas: &[Certificate]) -> Option<ExistingOptions> {
     let is_model = (options.has("client") || options.has("tls-client"))
         && pki::share_a_key(&own_cas, cas)
         && !client::routes::is_generated(&options);
-    is_model.then(|| ExistingOptions::new(file.display().to_string(), &options))
+    is_model.then(|| ExistingOptions {
+        remotes: client::remotes(options.as_slice()),
+        ..ExistingOptions::new(file.display().to_string(), &options)
+    })
 }
 
 /// Returns the options that the image kylemanna/openvpn writes into profiles.
