@@ -379,7 +379,9 @@ fn files_of(dir: &Path) -> Vec<(PathBuf, Vec<u8>)> {
     let entries = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     let (dirs, files): (Vec<_>, Vec<_>) = entries.partition(|path| path.is_dir());
     let here = files.into_iter().map(|path| (path.clone(), fs::read(path).unwrap()));
-    here.chain(dirs.iter().flat_map(|dir| files_of(dir))).collect()
+    let mut all: Vec<_> = here.chain(dirs.iter().flat_map(|dir| files_of(dir))).collect();
+    all.sort();
+    all
 }
 
 /// Creates a ledger with a snapshot, and a token with three uses of which one is left.
@@ -399,23 +401,21 @@ async fn a_flipped_bit_in_any_file_is_refused_or_adds_no_use() {
     let step = std::env::var("JETON_BITS").map_or(199, |step| step.parse().unwrap());
     let (mut parent, mut dir) = created_with_one_use_left().await;
     let (mut flipped, mut refused) = (0, 0);
-    let files = files_of(&dir).into_iter().map(|(path, bytes)| {
+    for (number, (_, bytes)) in files_of(&dir).into_iter().enumerate() {
         // The rest of a segment is zeros.
         let end = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 2);
-        (path.strip_prefix(&dir).unwrap().to_owned(), end.min(bytes.len()))
-    });
-    for (file, end) in files.collect::<Vec<_>>() {
         for bit in (0..8 * end).step_by(step) {
-            let whole = fs::read(dir.join(&file)).unwrap();
+            // The snapshot of a new ledger may have another index in its name.
+            let (file, whole) = files_of(&dir).swap_remove(number);
             let mut damaged = whole.clone();
             // The file of a new ledger may be shorter.
             let Some(byte) = damaged.get_mut(bit / 8) else { break };
             *byte ^= 1 << (bit % 8);
-            fs::write(dir.join(&file), damaged).unwrap();
+            fs::write(&file, damaged).unwrap();
             flipped += 1;
             let Ok(ledger) = open(&dir).await else {
                 refused += 1;
-                fs::write(dir.join(&file), whole).unwrap();
+                fs::write(&file, whole).unwrap();
                 continue;
             };
             let mut granted = 0;
