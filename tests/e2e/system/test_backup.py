@@ -7,6 +7,7 @@ import tarfile
 import tempfile
 from pathlib import Path
 
+from cluster import ClusterCase
 from faults import require_strace
 from fixtures import Case, World
 from installed_server import ADDRESS, InstalledServer
@@ -57,6 +58,25 @@ class Daily(Case):
         world.serve()
         wait_until("the warning", lambda: "reserved for the ledger" in world.log.read_text())
         self.assertEqual([path.name for path in disk.iterdir()], ["ledger"])
+
+
+class Member(ClusterCase):
+    def test_its_backup_starts_no_second_ledger_unless_the_others_are_gone(self):
+        first = self.first()
+        other = self.member(first)
+        archive = first.must("backup", other.dir).strip()
+        self.stop(first)
+        shutil.rmtree(first.dir / "ledger")
+        before = file_contents(first.dir)
+
+        refused = run([JETON, "restore", "--yes", archive])
+        self.assert_failed(refused, "member of a cluster", other.cluster_port)
+        self.assertIn("jeton setup --join -", refused.stderr)
+        self.assertEqual(file_contents(first.dir), before)
+
+        self.stop(other)
+        must([JETON, "restore", "--yes", "--others-are-gone", archive])
+        first.serve()
 
 
 class Interrupted(Case):
