@@ -72,6 +72,9 @@ impl Access {
             if !self.lost_devices.lock().note(found.list, found.tunnel, survey.people, &state) {
                 continue;
             }
+            for person in found.owners() {
+                self.intrusions.lock().expect_reconnect(&person.name, found.tunnel);
+            }
             if let Some(tunnel) = found.tunnel.key() {
                 let closing = Closing { tunnel, is_final: false, identifies: true };
                 self.people.connections.close(&found.list.server, closing);

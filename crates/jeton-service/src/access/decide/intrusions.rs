@@ -62,6 +62,19 @@ impl Intrusions {
         watched.in_effect_since = Some(watched.in_effect_since.map_or(since, |at| at.min(since)));
     }
 
+    /// Notes that jeton lets `tunnel` reconnect, because it may be a lost device of `user`. If the
+    /// tunnel is older than the verdict that found no way in, the block is not in effect yet, and the
+    /// next connection is no intrusion. A known intrusion stays one.
+    pub(crate) fn expect_reconnect(&mut self, user: &UserName, tunnel: &Tunnel) {
+        if let Some(watched) = self.0.get_mut(user) {
+            let known = watched.latest.as_ref().map(|latest| latest.began_at);
+            let last_began_at = known.max(tunnel.since.map(UnixSeconds::new));
+            if last_began_at < watched.in_effect_since {
+                watched.in_effect_since = None;
+            }
+        }
+    }
+
     pub(crate) fn is_in_effect(&self, user: &UserName) -> bool {
         self.0.get(user).is_some_and(|watched| watched.in_effect_since.is_some())
     }
@@ -157,6 +170,20 @@ mod tests {
 
             intrusions.retain(|_| false);
             assert_eq!(intrusions.after_block(&mira, NOW), None);
+        }
+    }
+
+    #[test]
+    fn a_requested_reconnect_is_no_intrusion_and_hides_none() {
+        let mira = UserName::new("mira").unwrap();
+        for (known, lost, is_reported) in [(800, 899, false), (800, 900, true), (910, 899, true)] {
+            let mut intrusions = Intrusions::default();
+            intrusions.note_in_effect(&mira, UnixSeconds::new(900));
+            intrusions.note(&mira, "server.conf", &tunnel(known), NOW);
+            intrusions.expect_reconnect(&mira, &tunnel(lost));
+            intrusions.note(&mira, "server.conf", &tunnel(950), NOW);
+            intrusions.note_in_effect(&mira, UnixSeconds::new(950));
+            assert_eq!(intrusions.after_block(&mira, NOW).is_some(), is_reported, "{known} {lost}");
         }
     }
 

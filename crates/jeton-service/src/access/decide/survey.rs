@@ -23,6 +23,13 @@ pub(crate) struct SurveyedTunnel<'a> {
     owner: TunnelOwner<'a>,
 }
 
+impl<'a> SurveyedTunnel<'a> {
+    /// Returns the users whom its name or its login means; none if that is unclear.
+    pub(crate) fn owners(&self) -> &[&'a Person] {
+        if let TunnelOwner::Among(persons) = &self.owner { persons } else { &[] }
+    }
+}
+
 /// Which tunnels of one user a verdict is about.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct TunnelScope {
