@@ -1,4 +1,4 @@
-"""With the keys mounted, every node, the secret and the signing key are replaced under load."""
+"""With the keys mounted, every voter, the secret and the signing key are replaced under load."""
 
 import itertools
 import secrets
@@ -34,6 +34,8 @@ class Replacing(ClusterCase):
     def test_no_link_exceeds_its_limit_and_no_lost_node_needs_a_command(self):
         tokens = [link.token for link in self.first.mint_each(map("u{}".format, range(200)), uses=USES)]
         kept, done = self.first.mint(uses=1_000_000).token, threading.Event()
+        used = self.first.mint(uses=1).token
+        self.assert_profile(self.first.download(used))
         (old_key,) = (self.keys / "trusted/profile").iterdir()
         with ThreadPoolExecutor() as pool:
             clients = [pool.submit(download_until, done, node, tokens) for node in self.nodes]
@@ -45,6 +47,8 @@ class Replacing(ClusterCase):
                     voter.serve()
                     self.fleet.wait_for_members(learners=2)
                 self.wait_for_status(kept, 200)
+                for node in self.nodes:
+                    self.assert_refused(node.download(used), 410, "used up")
                 self.rotate_the_key(old_key, kept)
             finally:
                 done.set()
