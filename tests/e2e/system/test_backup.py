@@ -72,7 +72,8 @@ class Member(ClusterCase):
         refused = run([JETON, "restore", "--yes", archive])
         self.assert_failed(refused, "member of a cluster", other.cluster_port)
         self.assertIn("jeton setup --join -", refused.stderr)
-        self.assertEqual(file_contents(first.dir), before)
+        changed = {path for path, _ in before.items() ^ file_contents(first.dir).items()}
+        self.assertEqual(changed, set())
 
         self.stop(other)
         must([JETON, "restore", "--yes", "--others-are-gone", archive])
