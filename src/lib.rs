@@ -54,8 +54,9 @@
 //! # The binary
 //!
 //! This package is the top of jeton's six crates, which `ARCHITECTURE.md` maps. It contains the
-//! command line: `cli` parses arguments and prints output, `setup` creates and checks a machine's
-//! files, and `client` calls the admin API. Start reading at `cli/command/mod.rs`.
+//! command line: `cli` parses arguments and prints output, and the other modules do the work.
+//! From the top, they are `backup`, `cluster`, `setup`, `diagnose`, `server_edit`, `init`, `recovery`,
+//! `grant`, `host` and `client`. Start reading at `cli/command/mod.rs`.
 
 #![cfg_attr(
     test,
@@ -66,15 +67,34 @@
 pub use jeton_core::{keyring, profile, token};
 
 #[cfg(feature = "server")]
+mod backup;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod cli;
 #[cfg(feature = "server")]
 mod client;
+#[cfg(feature = "server")]
+#[doc(hidden)]
+pub mod cluster;
+#[cfg(feature = "server")]
+mod diagnose;
+#[cfg(feature = "server")]
+mod grant;
+#[cfg(feature = "server")]
+mod host;
+#[cfg(feature = "server")]
+mod init;
+#[cfg(feature = "server")]
+mod recovery;
 #[cfg(all(test, feature = "server"))]
 #[path = "../crates/jeton-mint/tests/support/samples.rs"]
 mod samples;
 #[cfg(feature = "server")]
+mod server_edit;
+#[cfg(feature = "server")]
 mod setup;
+#[cfg(all(test, feature = "server"))]
+mod test_machine;
 
 mod old_paths;
 #[doc(hidden)]

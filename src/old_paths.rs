@@ -11,7 +11,7 @@ pub use {
     jeton_core::failure,
     jeton_service::activity::{self, metrics},
     jeton_service::certificates::{acme, ca, issuing},
-    jeton_service::listeners::{admin, cluster, public},
+    jeton_service::listeners::{admin, public},
     jeton_service::net::{self, tls},
     jeton_service::node::config,
     jeton_service::redeem::{self, cache},

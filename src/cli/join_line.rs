@@ -5,7 +5,7 @@ use jeton_service::listeners::cluster::{AddressError, JoinLine, NodeAddress};
 
 use super::pasted;
 use super::terminal::{output, question};
-use crate::setup::guided::cluster::CLUSTER_PORT;
+use crate::cluster::CLUSTER_PORT;
 
 /// Returns the join line that `argument` is, or that stdin has for `-`.
 pub(crate) fn read(argument: &str) -> Result<JoinLine, Failure> {

@@ -25,8 +25,9 @@ use crate::cli::node_choice::AdminKeyArgs;
 use crate::cli::terminal::output;
 use crate::client::endpoint::NodeUrl;
 use crate::client::recording::Recorder;
-use crate::setup::check::{SELF_SIGNED, is_self_signed};
-use crate::setup::openvpn_server::one_device_remark;
+use crate::diagnose::check::is_self_signed;
+use crate::init::certificate::SELF_SIGNED;
+use crate::init::openvpn_server::one_device_remark;
 
 #[derive(clap::Args)]
 pub(crate) struct MinterArgs {

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use super::confirmation::WaitArgs;
 use super::terminal::output;
 use crate::client::{self, AdminClient};
-use crate::setup::local_pki::{self, LocalPki};
+use crate::grant::local_pki::{self, LocalPki};
 
 /// What the service has recorded.
 pub(super) struct RecordedChanges {

@@ -1,36 +1,35 @@
-//! Setting up a machine, and checking that it is set up.
+//! `jeton setup`: from a VPN server to a link that works, and back.
 //!
-//! [`new_node`] creates the first node of a ledger and [`join`] a further one. Both write through
-//! [`staging`], all or nothing, to where [`layout`] says. [`openvpn_server`] finds the files of a
-//! VPN server, [`authority`] creates the authority for downloads, and [`ledger`] and [`restore`]
-//! create a ledger. [`check`] finds the faults of a configuration, and [`grant`] lets the node read
-//! what it names. [`doctor`] proves that a link gives a profile that connects. [`guided`] does all
-//! that a first node needs, and [`automatic`] joins a node without any command. [`backup`] saves and
-//! restores a whole machine, and [`damaged_ledger`] replaces a ledger that does not open.
+//! Every run observes the machine, decides what it should look like, shows the difference, and applies
+//! it. A first run is the case in which nothing exists yet, and the next run finishes an interrupted one.
+//!
+//! ```text
+//! observe  reads the `request`, the files, the ports and the other surroundings
+//! decide   chooses the route of the links, and what to offer. It is a pure function
+//! plan     the difference between the machine and the decision
+//! apply    makes these changes, and checks the result
+//! outcome  whether a run has proved that links and blocks work
+//! ca       replaces and retires jeton's CA; `certificate_choice` says if there is such a CA
+//! undo     takes it all back, and says what stays
+//! ```
 
-mod audit_replay;
-pub(crate) mod authority;
-pub(crate) mod automatic;
-pub(crate) mod backup;
-mod certificate;
-pub(crate) mod check;
-pub(crate) mod damaged_ledger;
-pub(crate) mod demo;
-pub(crate) mod doctor;
-pub(crate) mod grant;
-pub(crate) mod guided;
-pub(crate) mod join;
-pub(crate) mod key_trust;
-pub(crate) mod layout;
-pub(crate) mod ledger;
-pub(crate) mod local_pki;
-pub(crate) mod new_node;
-pub(crate) mod openvpn_server;
-pub(crate) mod restore;
-mod server_files;
-pub(crate) mod sign_in;
-pub(crate) mod staging;
-pub(crate) mod takeover;
+mod apply;
+mod ca;
+mod certificate_choice;
+mod decide;
+pub(crate) mod observe;
+mod outcome;
+pub(crate) mod plan;
+pub(crate) mod request;
 #[cfg(test)]
 mod tests;
-mod unprivileged;
+mod undo;
+
+pub(crate) use certificate_choice::CertificateChoice;
+pub(crate) use decide::{Consents, Offer};
+pub(crate) use outcome::SetupOutcome;
+pub(crate) use plan::SetupPlan;
+pub(crate) use plan::advice::known_errors;
+pub(crate) use plan::option_settings::parse_organization;
+pub(crate) use request::{AcmeOptions, SetupRequest};
+pub(crate) use undo::UndoPlan;

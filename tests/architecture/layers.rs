@@ -11,7 +11,7 @@ use crate::source::{CRATES, Source, planted};
 type Layers = [&'static [(&'static str, &'static [&'static str])]];
 
 /// The directories that have layers, each with its crate.
-const LAYERED: [(&str, &str, &Layers); 8] = [
+const LAYERED: [(&str, &str, &Layers); 9] = [
     ("jeton-core", "", CORE),
     ("jeton-ledger", "raft/", RAFT_LAYERS),
     ("jeton-mint", "", MINT),
@@ -20,6 +20,7 @@ const LAYERED: [(&str, &str, &Layers); 8] = [
     ("jeton-service", "listeners/", LISTENERS),
     ("jeton-service", "certificates/", CERTIFICATES),
     ("jeton", "", PROGRAM),
+    ("jeton", "setup/", SETUP),
 ];
 
 const CORE: &Layers = &[
@@ -74,8 +75,30 @@ const LISTENERS: &Layers = &[&[("public", &[]), ("admin", &[]), ("cluster", &[])
 const CERTIFICATES: &Layers =
     &[&[("ca", &[]), ("acme", &[])], &[("issuing", &[])], &[("mod", &[])]];
 
-const PROGRAM: &Layers =
-    &[&[("client", &[]), ("old_paths", &[])], &[("setup", &[])], &[("cli", &[])], &[("lib", &[])]];
+const PROGRAM: &Layers = &[
+    &[("client", &[]), ("old_paths", &[])],
+    &[("host", &[])],
+    &[("grant", &[])],
+    &[("recovery", &[])],
+    &[("init", &[])],
+    &[("server_edit", &[])],
+    &[("diagnose", &[])],
+    &[("setup", &[])],
+    &[("cluster", &[])],
+    &[("backup", &[])],
+    &[("cli", &[])],
+    &[("lib", &[])],
+];
+
+const SETUP: &Layers = &[
+    &[("certificate_choice", &[]), ("decide", &[]), ("outcome", &[])],
+    &[("request", &[])],
+    &[("ca", &[])],
+    &[("observe", &[])],
+    &[("plan", &[])],
+    &[("apply", &[]), ("undo", &[])],
+    &[("mod", &[])],
+];
 
 const RAFT_LAYERS: &Layers = &[
     &[("runtime", &[])],

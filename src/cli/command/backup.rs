@@ -8,9 +8,9 @@ use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
+use crate::backup::{MachineBackup, destination};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::setup::backup::{MachineBackup, destination};
 
 const EXAMPLES: &str = "\
 Examples:

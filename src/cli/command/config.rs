@@ -13,9 +13,9 @@ use serde_json::json;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
-use crate::setup::automatic;
-use crate::setup::check::{self, Use};
-use crate::setup::grant::{Granting, grant};
+use crate::cluster::automatic;
+use crate::diagnose::check::{self, Use};
+use crate::grant::{Granting, grant};
 
 /// Check the configuration, print an example, or grant file access
 #[derive(Args, Debug)]

@@ -16,10 +16,10 @@ use jeton_service::node::{Node, logging, startup};
 
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::setup::demo::cluster::{DOWNLOAD_NODE, DownloadNodes};
-use crate::setup::demo::{PORT, address, free, link_for_alice, load_config, public_url, temp_dir};
-use crate::setup::layout::Layout;
-use crate::setup::new_node::{self, Front, MintingKey, Plan, Vpn};
+use crate::host::layout::Layout;
+use crate::init::demo::cluster::{DOWNLOAD_NODE, DownloadNodes};
+use crate::init::demo::{PORT, address, free, link_for_alice, load_config, public_url, temp_dir};
+use crate::init::new_node::{self, Front, MintingKey, Plan, Vpn};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -15,8 +15,8 @@ use serde_json::json;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
-use crate::setup::doctor::{self, CheckResult, DoctorCheck};
-use crate::setup::guided::start_problems;
+use crate::diagnose::doctor::{self, CheckResult, DoctorCheck};
+use crate::diagnose::start_problems;
 
 const EXAMPLES: &str = "\
 Examples:

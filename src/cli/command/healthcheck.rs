@@ -21,7 +21,7 @@ use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::START_HINT;
 use crate::client::health::{ProxyHeader, ask, local};
-use crate::setup::check::{is_self_signed, service, vpn};
+use crate::diagnose::check::{is_self_signed, service, vpn};
 
 const EXAMPLES: &str = "\
 Examples:

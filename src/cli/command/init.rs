@@ -12,12 +12,12 @@ use jeton_service::node::config::{Config, Environment, LocalSettings};
 
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::setup::automatic;
-use crate::setup::layout::Layout;
-use crate::setup::new_node::{
+use crate::cluster::automatic;
+use crate::host::layout::Layout;
+use crate::init::new_node::{
     Front, MintingKey, Plan, Vpn, admin_beside, create_born_at, listen, next_steps,
 };
-use crate::setup::openvpn_server::{self, DevicesWish, ServerSearch};
+use crate::init::openvpn_server::{self, DevicesWish, ServerSearch};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -20,7 +20,7 @@ use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
 use crate::client::other_nodes;
-use crate::setup::key_trust::{self, KeyAcceptance};
+use crate::host::key_trust::{self, KeyAcceptance};
 
 const EXAMPLES: &str = "\
 Examples:

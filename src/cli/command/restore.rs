@@ -17,9 +17,9 @@ use jeton_service::node::config::Config;
 
 use super::ledger::report_restored;
 use super::setup::{self, SetupArgs};
+use crate::backup::{RestoreOptions, RestorePlan, services};
 use crate::cli::global::Global;
 use crate::cli::terminal::{output, question};
-use crate::setup::backup::{RestoreOptions, RestorePlan, services};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -14,7 +14,7 @@ use jeton_service::node::{Node, logging, opening};
 
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::setup::automatic;
+use crate::cluster::automatic;
 
 const LOG_TARGET: &str = "jeton::cli::command::serve";
 

@@ -14,15 +14,18 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use self::report::{conclude, lines_of, say, show_empty_plan, show_list};
 use crate::cli::global::Global;
 use crate::cli::terminal::{output, question};
-use crate::setup::doctor::DoctorCheck;
-use crate::setup::guided::cluster::is_joined;
-use crate::setup::guided::{
-    AcmeOptions, CertificateChoice, Offer, RestartOffer, SetupOutcome, SetupPlan, SetupRequest,
-    UndoPlan, known_errors, parse_organization, plan_step, start_problems,
+use crate::diagnose::doctor::DoctorCheck;
+use crate::diagnose::start_problems;
+use crate::host::key_trust::is_joined;
+use crate::host::layout::Layout;
+use crate::host::plan_step;
+use crate::host::restart::RestartOffer;
+use crate::init::openvpn_server::DevicesAtOnce;
+use crate::init::staging;
+use crate::setup::{
+    AcmeOptions, CertificateChoice, Offer, SetupOutcome, SetupPlan, SetupRequest, UndoPlan,
+    known_errors, parse_organization,
 };
-use crate::setup::layout::Layout;
-use crate::setup::openvpn_server::DevicesAtOnce;
-use crate::setup::staging;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -17,7 +17,7 @@ use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
-use crate::setup::sign_in;
+use crate::diagnose::sign_in;
 
 const EXAMPLES: &str = "\
 Examples:

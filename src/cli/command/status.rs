@@ -14,9 +14,9 @@ use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::{output, table};
 use crate::client::ClientError;
-use crate::setup::check::service;
-use crate::setup::damaged_ledger;
-use crate::setup::guided::start_problems;
+use crate::diagnose::check::service;
+use crate::diagnose::start_problems;
+use crate::recovery::damaged_ledger;
 
 const EXAMPLES: &str = "\
 Examples:

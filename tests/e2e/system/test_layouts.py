@@ -455,7 +455,7 @@ def export_with_a_prefixed_name(site):
 
 
 # Rust tests cover these cases: crates/jeton-openvpn/src/server/tests, crates/jeton-openvpn/src/findings/tests and
-# src/setup/openvpn_server/tests.rs.
+# src/init/openvpn_server/tests.rs.
 LONG = [
     "layout later_port",
     "layout lport",

@@ -10,7 +10,7 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use super::options::DirArgs;
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::setup::authority::renewal;
+use crate::init::authority::renewal;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -14,10 +14,10 @@ use jeton_service::texts::humanize::local_time;
 use super::options::{DirArgs, LifetimeArgs, ParentKeyArgs};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::setup::authority::files::{AuthorityFiles, CERTIFICATE, KEY, REQUEST};
-use crate::setup::authority::{authority_name, under, write};
-use crate::setup::layout::Layout;
-use crate::setup::staging::Staging;
+use crate::host::layout::Layout;
+use crate::init::authority::files::{AuthorityFiles, CERTIFICATE, KEY, REQUEST};
+use crate::init::authority::{authority_name, under, write};
+use crate::init::staging::Staging;
 
 const EXAMPLES: &str = "\
 Examples:

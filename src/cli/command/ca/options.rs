@@ -9,9 +9,9 @@ use jeton_service::certificates::ca::CertificateChain;
 use jeton_service::mint::signing::passphrase::Passphrase;
 
 use crate::cli::global::Global;
-use crate::setup::authority::files::AuthorityFiles;
-use crate::setup::authority::parent::Parent;
-use crate::setup::authority::{self, DAYS};
+use crate::init::authority::files::AuthorityFiles;
+use crate::init::authority::parent::Parent;
+use crate::init::authority::{self, DAYS};
 
 /// The most days that a CA can be valid: 100 years.
 const DAYS_MAX: i64 = 36_525;

@@ -11,7 +11,7 @@ use jeton_service::texts::humanize::local_time;
 use super::options::{DirArgs, LifetimeArgs, ParentKeyArgs};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::setup::authority::renewal::{self, next_steps};
+use crate::init::authority::renewal::{self, next_steps};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -12,7 +12,7 @@ use crate::cli::join_line;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::setup::guided::cluster;
+use crate::cluster;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -13,9 +13,9 @@ use serde_json::json;
 use crate::cli::join_line;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::setup::automatic::join_again;
-use crate::setup::join::join;
-use crate::setup::layout::Layout;
+use crate::cluster::automatic::join_again;
+use crate::cluster::join::join;
+use crate::host::layout::Layout;
 
 const EXAMPLES: &str = "\
 Examples:

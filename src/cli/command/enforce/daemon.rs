@@ -27,7 +27,7 @@ use crate::cli::terminal::output;
 use crate::client::endpoint::NodeUrl;
 use crate::client::enforcement::EnforcementClient;
 use crate::client::work_feed::WorkFeed;
-use crate::setup::grant;
+use crate::grant;
 
 /// Keeps the servers beside a node current, and follows changes of jeton.toml. Never returns `Ok`.
 pub(super) fn beside_node(

@@ -12,7 +12,7 @@ use jeton_service::wake::Waiter;
 use crate::cli::shutout::{obstacle_warnings, revoked_users};
 use crate::cli::terminal::{output, question};
 use crate::client::enforcement::EnforcementClient;
-use crate::setup::local_pki::{self, LocalPki};
+use crate::grant::local_pki::{self, LocalPki};
 
 const EXAMPLES: &str = "\
 Examples:

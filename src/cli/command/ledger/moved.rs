@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::setup::ledger::become_owner_above;
+use crate::recovery::ledger::become_owner_above;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -11,8 +11,8 @@ use serde_json::json;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::setup::automatic::check_no_other_ledger;
-use crate::setup::ledger::replace_lost;
+use crate::cluster::automatic::check_no_other_ledger;
+use crate::recovery::ledger::replace_lost;
 
 const EXAMPLES: &str = "\
 Examples:

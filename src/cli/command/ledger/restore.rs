@@ -13,13 +13,13 @@ use jeton_service::api::ways_in::REVOKE_UNLISTED;
 use jeton_service::people::binding;
 use serde_json::{Value, json};
 
+use crate::backup::services;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::setup::automatic::check_no_other_ledger;
-use crate::setup::backup::services;
-use crate::setup::restore::{Restored, restore, restore_in_place};
-use crate::setup::takeover::Takeover;
+use crate::cluster::automatic::check_no_other_ledger;
+use crate::recovery::restore::{Restored, restore, restore_in_place};
+use crate::recovery::takeover::Takeover;
 
 const EXAMPLES: &str = "\
 Examples:

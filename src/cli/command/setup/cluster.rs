@@ -11,11 +11,12 @@ use jeton_service::peers::node_files::SensitiveTopic;
 
 use crate::cli::join_line;
 use crate::cli::terminal::{output, question};
-use crate::setup::guided::SetupRequest;
-use crate::setup::guided::cluster::{
+use crate::cluster::{
     FollowPlan, JoinPlan, KeyName, LocalServers, NodeStart, RejoinPlan, RestoredPki, StartOutcome,
-    check_same_cluster, is_joined,
+    check_same_cluster,
 };
+use crate::host::key_trust::is_joined;
+use crate::setup::SetupRequest;
 
 /// The options of `jeton setup` for a cluster.
 #[derive(Args)]

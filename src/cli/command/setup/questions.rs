@@ -7,7 +7,7 @@ use jeton_core::token::url::PublicUrl;
 
 use crate::cli::terminal::output::remark;
 use crate::cli::terminal::question;
-use crate::setup::guided::{Consents, parse_organization};
+use crate::setup::{Consents, parse_organization};
 
 const HOST_EXPECTED: &str = "expected a host name such as vpn.example.com, or an IP address";
 

@@ -6,8 +6,8 @@ use jeton_core::text::plain_text::without_steering;
 
 use crate::cli::command::doctor;
 use crate::cli::terminal::output;
-use crate::setup::doctor::CheckResult;
-use crate::setup::guided::SetupOutcome;
+use crate::diagnose::doctor::CheckResult;
+use crate::setup::SetupOutcome;
 
 /// Shows the `items` below a heading. Shows nothing if there are none.
 pub(super) fn show_list(heading: &str, items: &[String]) -> Result<(), Failure> {

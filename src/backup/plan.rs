@@ -1,0 +1,275 @@
+//! What `jeton restore` will change, and doing it.
+//!
+//! Each file is replaced atomically, and the ledger comes after the files. A repeated run therefore
+//! plans only what is left. A mark next to `jeton.toml` tells it that a working ledger is its own.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use jeton_core::failure::{Failure, SUDO};
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::{durable, input};
+use jeton_core::text::shell;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::raft::{Identity, LedgerCopy};
+use jeton_ledger::{AccessChange, Revocation};
+use jeton_service::node::config::Config;
+use jeton_service::node::opening::explain_ledger;
+use rustix::process::geteuid;
+
+use super::archive::{ArchiveItem, BackupArchive, BackupManifest};
+use super::changes::RestoredFiles;
+use super::collecting::{KEPT_PREFIX, RESTORE_MARK};
+use super::owners::IdTable;
+use super::placing::HostFiles;
+use super::services;
+use crate::cluster::automatic::check_no_other_ledger;
+use crate::host::layout::Layout;
+use crate::recovery::damaged_ledger;
+use crate::recovery::restore::{self, Restored};
+use crate::recovery::unprivileged::{as_controller_of, first_foreign};
+
+/// What the administrator has confirmed.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct RestoreOptions {
+    pub(crate) others_are_gone: bool,
+    pub(crate) trust_clock: bool,
+}
+
+/// The steps from this machine to the one in a backup.
+pub(crate) struct RestorePlan {
+    archive: BackupArchive,
+    host: HostFiles,
+    options: RestoreOptions,
+    /// `None` if an interrupted run has already restored the files and the ledger.
+    ledger: Option<LedgerCopy>,
+    changes: RestoredFiles,
+    /// The directory for the files that are replaced.
+    kept: PathBuf,
+}
+
+impl RestorePlan {
+    /// Reads and checks the backup at `path`, or on stdin for `-`. Changes nothing.
+    pub(crate) fn new(path: &Path, options: RestoreOptions) -> Result<Self, Failure> {
+        let mut archive = read_archive(path)?;
+        let copy = LedgerCopy::from_backup(&archive.ledger, path)
+            .map_err(|error| explain_ledger(&error))?;
+        check_user(&archive.manifest)?;
+        let host = HostFiles::new(IdTable::users().local_id(&archive.manifest.service)?);
+        let now = SystemClock.now();
+        let kept = archive
+            .manifest
+            .config
+            .with_file_name(KEPT_PREFIX.to_owned() + &damaged_ledger::time_in_name(now));
+        if has_restored_ledger(&archive.manifest)? {
+            return Ok(Self {
+                archive,
+                host,
+                options,
+                ledger: None,
+                changes: RestoredFiles::default(),
+                kept,
+            });
+        }
+
+        let copy = match damaged_ledger::remains(&archive.manifest.ledger)? {
+            Some(remains) => combine(copy, remains, now),
+            None => copy,
+        };
+        if !copy.others().is_empty() && !options.others_are_gone {
+            return Err(member_of_cluster(path, copy.others()));
+        }
+        if restore::is_ahead(&copy, now) && !options.trust_clock {
+            return Err(restore::ahead(&copy, now, false));
+        }
+        for item in archive.files.values().chain(archive.service_files.values()) {
+            host.users.local_id(&item.user)?;
+            host.groups.local_id(&item.group)?;
+        }
+        let changes =
+            RestoredFiles::plan(&host, &archive.manifest, std::mem::take(&mut archive.files))?;
+        Ok(Self { archive, host, options, ledger: Some(copy), changes, kept })
+    }
+
+    /// Returns the path of the restored `jeton.toml`.
+    pub(crate) fn config_file(&self) -> &Path {
+        &self.archive.manifest.config
+    }
+
+    pub(crate) fn warnings(&self) -> &[String] {
+        &self.changes.warnings
+    }
+
+    /// Describes the plan. With `details`, it names each file.
+    pub(crate) fn steps(&self, details: bool) -> Vec<String> {
+        let manifest = &self.archive.manifest;
+        let mut steps = self.changes.steps(manifest, &self.kept, details);
+        if let Some(copy) = &self.ledger {
+            steps.push(format!(
+                "restore the ledger as of {}; all older links stop working",
+                copy.log_time()
+            ));
+        }
+        if !manifest.servers.is_empty() {
+            let restart =
+                if services::are_managed(&manifest.config) { "restart OpenVPN, and " } else { "" };
+            steps.push(format!("{restart}finish with `jeton setup`"));
+        }
+        steps
+    }
+
+    /// Restores the files and the ledger. Returns no ledger if an earlier run has restored it.
+    pub(crate) fn carry_out(&mut self) -> Result<(Config, Option<Restored>), Failure> {
+        let manifest = &self.archive.manifest;
+        if services::are_managed(&manifest.config) {
+            services::stop()?;
+        }
+        self.changes.carry_out(&self.host, &self.kept)?;
+        let config = Config::load(Some(&manifest.config))?;
+        let mut restored = None;
+        if let Some(copy) = self.ledger.take() {
+            check_no_other_ledger(Some(&manifest.config), self.options.others_are_gone)?;
+            let new = restore::prepare(&config, copy, self.options.trust_clock, SystemClock.now())?;
+            let (mark, text) = mark(manifest);
+            durable::replace(&mark, 0o600, text.as_bytes())
+                .map_err(Failure::cannot("write", &mark, SUDO))?;
+            let kept = damaged_ledger::replace(&manifest.ledger, new.born_at, &new.copy)?;
+            restored = Some(Restored { kept, ..new });
+        }
+        for (path, item) in &self.archive.service_files {
+            self.add_service_file(path, item)?;
+        }
+        Ok((config, restored))
+    }
+
+    /// Writes a file of the service, unless the machine still has it.
+    fn add_service_file(&self, path: &Path, item: &ArchiveItem) -> Result<(), Failure> {
+        if path.symlink_metadata().is_ok() {
+            return Ok(());
+        }
+        let dir = durable::parent(path);
+        let failed = Failure::cannot("restore", path, "fix that, and run this again");
+        as_controller_of(dir, || durable::create_dirs(dir, 0o700))?.map_err(&failed)?;
+        if first_foreign(dir).is_none() {
+            return self.host.replace(path, Some(item), &self.kept);
+        }
+        as_controller_of(dir, || {
+            durable::replace(path, item.mode, item.bytes().unwrap_or_default())
+        })?
+        .map_err(failed)
+    }
+
+    /// Returns the time from which the restored ledger accepts links.
+    pub(crate) fn start_time(&self) -> Result<UnixSeconds, Failure> {
+        let dir = &self.archive.manifest.ledger;
+        let identity = as_controller_of(dir, || Identity::read(dir))?;
+        Ok(identity.map_err(|error| explain_ledger(&error.into()))?.born_at)
+    }
+
+    /// Ends the restore, so that another run refuses to replace the ledger.
+    pub(crate) fn finish(self) -> Result<(), Failure> {
+        let (mark, _) = mark(&self.archive.manifest);
+        fs::remove_file(&mark)
+            .and_then(|()| durable::sync_name(&mark))
+            .map_err(Failure::cannot("remove", &mark, SUDO))
+    }
+}
+
+fn read_archive(path: &Path) -> Result<BackupArchive, Failure> {
+    if path.as_os_str() == "-" {
+        return Ok(BackupArchive::read(io::stdin().lock())?);
+    }
+    let service = Layout::choose(None).service_user();
+    if first_foreign(path).is_some_and(|data| Some(data.uid()) == service) {
+        let what = format!("jeton's service could have changed {}", path.display());
+        return Err(Failure::say(
+            what,
+            "a backup can replace any file, so use a copy that you have kept elsewhere",
+        ));
+    }
+    let file =
+        if path.is_dir() { Err(io::ErrorKind::IsADirectory.into()) } else { File::open(path) };
+    Ok(BackupArchive::read(file.map_err(Failure::cannot(
+        "read",
+        path,
+        "name a file from `jeton backup`",
+    ))?)?)
+}
+
+/// Fails unless the backup's maker runs this. Root must not write the paths that another user chose.
+fn check_user(manifest: &BackupManifest) -> Result<(), Failure> {
+    let maker = &manifest.made_by;
+    match (maker.id == 0, geteuid().is_root()) {
+        (true, false) => {
+            Err(Failure::say("only root can restore this backup", "run this with sudo"))
+        }
+        (false, true) => Err(Failure::say(
+            format!("the user {} ({}) made this backup", maker.name, maker.id),
+            "run this as that user",
+        )),
+        (true, true) | (false, false) => Ok(()),
+    }
+}
+
+/// Returns the path and the content of the mark of an unfinished restore.
+fn mark(manifest: &BackupManifest) -> (PathBuf, String) {
+    (manifest.config.with_file_name(RESTORE_MARK), format!("{}\n", manifest.made_at))
+}
+
+/// Returns `true` if an interrupted run has created the ledger. Fails for any other working ledger.
+fn has_restored_ledger(manifest: &BackupManifest) -> Result<bool, Failure> {
+    let (mark, text) = mark(manifest);
+    let present = Config::load(Some(&manifest.config)).ok().map(|config| config.ledger.dir);
+    for dir in [&manifest.ledger]
+        .into_iter()
+        .chain(present.as_ref().filter(|dir| **dir != manifest.ledger))
+    {
+        match damaged_ledger::defect(dir)? {
+            Some(defect) if damaged_ledger::is_replaceable(&defect) => {}
+            Some(defect) => return Err(explain_ledger(&defect)),
+            None if input::regular(&mark, input::KEY_MAX)
+                .is_ok_and(|found| *found == text.as_bytes()) =>
+            {
+                return Ok(true);
+            }
+            None => return Err(restore::still_works(dir)),
+        }
+    }
+    Ok(false)
+}
+
+/// Returns the state to restore, given the `remains` of a ledger on this machine.
+fn combine(mut saved: LedgerCopy, remains: LedgerCopy, now: UnixSeconds) -> LedgerCopy {
+    if remains.log_time() < saved.log_time() {
+        return saved;
+    }
+    let state = remains.state();
+    if state.born_at() == saved.state().born_at() && saved.log_time() < remains.log_time() {
+        return remains;
+    }
+    // The remains may be those of another installation, so they can only take access away.
+    state.revoked_keys().for_each(|key| saved.revoke(Revocation::Key(key), false));
+    state.download_rules().until(now).iter().for_each(|rule| saved.revoke_devices(rule));
+    saved.change_access(
+        state
+            .access()
+            .blocked()
+            .iter()
+            .map(|user| AccessChange::Block { user: user.clone(), at: now }),
+    );
+    saved
+}
+
+fn member_of_cluster(path: &Path, others: &[String]) -> Failure {
+    Failure::say(
+        format!("this backup is from a member of a cluster with {}", others.join(", ")),
+        format!(
+            "nothing was changed. Unpack the files with `tar -xzf {} -C / --exclude jeton-backup`, \
+             restart OpenVPN, and run `jeton setup --join -`. Only if all other nodes are lost for \
+             good, add --others-are-gone",
+            shell::path(path)
+        ),
+    )
+}

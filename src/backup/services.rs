@@ -1,0 +1,53 @@
+//! Stops and starts the units around a restore.
+
+use std::path::{Path, absolute};
+
+use jeton_core::failure::Failure;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::node::config::Config;
+
+use crate::host::layout::Layout;
+use crate::host::systemd::{self, SERVICES, ServerStart};
+
+/// Returns `true` if `config` is the configuration file of the package's service.
+pub(crate) fn is_packaged(config: &Path) -> bool {
+    let layout = Layout::choose(None);
+    layout.service && absolute(config).is_ok_and(|file| file == layout.path("jeton.toml"))
+}
+
+/// Returns `true` if systemd runs the service with the configuration file `config`.
+pub(crate) fn are_managed(config: &Path) -> bool {
+    is_packaged(config) && systemd::is_running()
+}
+
+/// Stops jeton's services, which would otherwise write to the files that are being restored.
+pub(super) fn stop() -> Result<(), Failure> {
+    systemd::run(&["stop"], &SERVICES)?;
+    // A unit that has failed too often would not start. This fails for one that was never loaded.
+    let _ = systemd::run(&["reset-failed"], &SERVICES);
+    Ok(())
+}
+
+/// Restarts those of jeton's services that are enabled. Returns `false` if there are none.
+pub(crate) fn restart(config: &Config) -> Result<bool, Failure> {
+    if !config.file.as_deref().is_some_and(are_managed) || !systemd::is_enabled("jeton") {
+        return Ok(false);
+    }
+    let enabled: Vec<_> = SERVICES.into_iter().filter(|unit| systemd::is_enabled(unit)).collect();
+    let _ = systemd::run(&["reset-failed"], &enabled);
+    systemd::run(&["restart"], &enabled).map(|()| true)
+}
+
+/// Enables and restarts the VPN server with the configuration `file`. Returns `false` if it has no unit.
+pub(crate) fn restart_server(file: &Path) -> Result<bool, Failure> {
+    let Some(unit) = systemd::unit_for(&VpnServer::read(file)?) else { return Ok(false) };
+    systemd::run(&["enable"], &[&unit])?;
+    if systemd::restart_server(&unit) == ServerStart::Down {
+        let hint = format!("{}. Fix that, and run this again", systemd::see_log(&unit));
+        return Err(Failure::say(
+            format!("the files are restored, but {unit} does not start"),
+            hint,
+        ));
+    }
+    Ok(true)
+}

@@ -1,0 +1,275 @@
+//! Creates a node that delivers the same profiles as the inviting node, completely or not at all.
+
+use std::net::SocketAddr;
+
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::url::PublicUrl;
+use jeton_core::x509::Certificate;
+use jeton_ledger::NodeId;
+use jeton_ledger::raft::Identity;
+use jeton_service::listeners::cluster::{
+    self, Authority, JoinLine, JoiningMachine, NodeAddress, NodeSupplies, Welcome,
+};
+use jeton_service::node::config::{ClusterAddresses, Config, Environment};
+use jeton_service::node::startup::runtime;
+use jeton_service::peers::node_files::{InvitationTerms, LINKS_KEY, PUBLIC_URL};
+
+use super::inviting::{check_free, listener_for};
+use super::join::{self, Applicant};
+use super::local_servers::LocalServers;
+use super::node_settings::{CA_KEY, NodeSettings};
+use super::starting::{NodeStart, TEST_LINK, UNFINISHED};
+use crate::host::firewall;
+use crate::host::layout::Layout;
+use crate::host::settings_file::listener_changes;
+use crate::init::certificate;
+use crate::init::staging::Staging;
+use crate::setup::SetupRequest;
+use crate::setup::observe::proxy;
+
+/// What `jeton setup --join` will do.
+pub(crate) struct JoinPlan<'a> {
+    layout: &'a Layout,
+    line: &'a JoinLine,
+    address: NodeAddress,
+    url: PublicUrl,
+    terms: InvitationTerms,
+    servers: LocalServers,
+    settings: NodeSettings,
+    /// The configuration as it will be.
+    config: Config,
+}
+
+impl<'a> JoinPlan<'a> {
+    /// Asks the inviting node what this node will get. The invitation stays valid.
+    pub(crate) fn new(
+        request: &'a SetupRequest<'_>,
+        line: &'a JoinLine,
+        (listen, address): (Option<SocketAddr>, Option<&str>),
+    ) -> Result<Self, Failure> {
+        let terms = terms(line)?;
+        let listener = addresses(line, listen, address)?;
+        check_free(listener.listen)?;
+        let cas: Vec<_> =
+            Certificate::parse_pem(terms.ca_certificates.as_bytes()).flatten().collect();
+        let servers = LocalServers::find(request, &cas)?;
+        Self::with_terms(&request.layout, line, terms, listener, servers)
+    }
+
+    pub(super) fn with_terms(
+        layout: &'a Layout,
+        line: &'a JoinLine,
+        terms: InvitationTerms,
+        listener: ClusterAddresses,
+        servers: LocalServers,
+    ) -> Result<Self, Failure> {
+        let url = public_url(&terms)?;
+        let own = listener_changes(&listener).into_iter().chain(servers.settings()).collect();
+        let settings = NodeSettings::new(&terms, &url, own, proxy::is_taken);
+        let environment = Environment::from_variables(std::env::vars_os());
+        let (config, faults) =
+            Config::parse(&settings.to_toml(layout), &environment, &layout.path("jeton.toml"));
+        if let Some(fault) = faults.first() {
+            return Err(Failure::say(
+                format!("the settings of the inviting node do not work here: {}", fault.what),
+                "run `jeton config check` there, and the same version of jeton on both nodes",
+            ));
+        }
+        Ok(Self { layout, line, address: listener.address, url, terms, servers, settings, config })
+    }
+
+    pub(crate) const fn url(&self) -> &PublicUrl {
+        &self.url
+    }
+
+    /// Returns what was chosen and why, and what a firewall needs.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let mut notes = self.servers.notes.clone();
+        if self.settings.is_behind_web_server {
+            notes.push("Another program uses the public port, so jeton runs behind it.".into());
+        } else {
+            notes.extend(firewall::remedies(self.url.host(), self.config.public.listen.port()));
+        }
+        notes.extend(firewall::remedies(self.address.host(), self.address.port()));
+        notes
+    }
+
+    /// Returns what will change. It names each secret.
+    pub(crate) fn steps(&self) -> Vec<String> {
+        let (secret, public): (Vec<_>, Vec<_>) = self
+            .settings
+            .files
+            .iter()
+            .map(|file| (file.title, self.terms.secrets.contains(file.setting)))
+            .partition(|(_, is_secret)| *is_secret);
+        let titles = |files: Vec<(&str, bool)>| -> String {
+            files.into_iter().map(|(title, _)| format!(", the {title}")).collect()
+        };
+        let mut secrets = format!("the key of the cluster{}", titles(secret));
+        if self.terms.has_test_link {
+            secrets += ", one link for a test";
+        }
+        if self.terms.has_ca_key {
+            secrets +=
+                ",\n  and the key of the CA, whose holder can connect to the VPN as any user";
+        }
+
+        let mut steps = vec![
+            format!("join the cluster of {}, as the node {}", self.line.address, self.address),
+            format!(
+                "store in {}: the settings, the trusted keys{}",
+                self.layout.dir.display(),
+                titles(public)
+            ),
+            format!("store these secrets there: {secrets}"),
+            "create an admin key that only this node trusts".to_owned(),
+            format!("serve the links of {} on {}", self.url, self.config.public.listen),
+        ];
+        if let Some(acme) = &self.config.acme {
+            let server = &acme.directory;
+            steps.push(format!("share the certificate from {server}, and accept its terms"));
+        }
+        if self.terms.to_copy.is_empty() {
+            steps.extend(NodeStart::steps_for(self.layout, self.terms.has_test_link));
+        }
+        steps.extend(self.servers.steps());
+        steps
+    }
+
+    /// Joins the cluster and creates the node. Returns what starts it.
+    pub(crate) fn carry_out(self) -> Result<NodeStart<'a>, Failure> {
+        let machine = JoiningMachine::Persistent { hosts_vpn: !self.servers.is_empty() };
+        let machine = self.terms.records_traits().then_some(machine);
+        let applicant =
+            Applicant { line: self.line, address: &self.address, wants_files: true, machine };
+        let write = |staging: &Staging, welcome: &Welcome| {
+            self.write_files(staging, welcome.supplies.as_ref().ok_or_else(join::bad_answer)?)?;
+            join::write_admin_key(&staging.path("keys"))?;
+            staging.write("jeton.toml", 0o644, &self.settings.to_toml(self.layout))
+        };
+        join::add_member(&applicant, self.layout, &self.names(), write, retry_hint)?;
+
+        let config = Config::load(Some(&self.layout.path("jeton.toml")))?;
+        Ok(NodeStart::new(self.layout, config).with_origins(self.terms.to_copy))
+    }
+
+    /// Returns the files and directories to create, in the order in which they move. The ledger is
+    /// first, so that an interrupted run never gets a new one. jeton.toml is last.
+    pub(super) fn names(&self) -> Vec<&'static str> {
+        let mut places: Vec<_> = self.settings.files.iter().map(|file| file.place).collect();
+        places.extend(self.settings.has_tls().then_some(LINKS_KEY.place));
+        places.extend(self.terms.has_ca_key.then_some(CA_KEY));
+        places.extend(self.terms.has_test_link.then_some(TEST_LINK));
+        places.extend((!self.servers.is_empty()).then_some(UNFINISHED));
+
+        let mut names: Vec<_> = places.iter().filter_map(|place| place.split('/').next()).collect();
+        names.sort_unstable();
+        names.dedup();
+        ["ledger", "keys"].into_iter().chain(names).chain(["jeton.toml"]).collect()
+    }
+
+    /// Writes what the plan has named, and nothing else that was sent.
+    pub(super) fn write_files(
+        &self,
+        staging: &Staging,
+        supplies: &NodeSupplies,
+    ) -> Result<(), Failure> {
+        for file in &self.settings.files {
+            let content = supplies.files.get(file.setting).and_then(|content| content.bytes());
+            staging.write_bytes(file.place, 0o600, &content.ok_or_else(join::bad_answer)?)?;
+        }
+        if self.settings.has_tls() && !self.settings.files.contains(&&LINKS_KEY) {
+            certificate::write(staging, &self.url, SystemClock.now())?;
+        }
+
+        if !self.servers.is_empty() {
+            staging.write(UNFINISHED, 0o644, "")?;
+        }
+
+        let enclosed = [
+            (self.terms.has_ca_key, CA_KEY, &supplies.enclosures.ca_key),
+            (self.terms.has_test_link, TEST_LINK, &supplies.enclosures.test_link),
+        ];
+        for (_, place, text) in enclosed.into_iter().filter(|(is_named, ..)| *is_named) {
+            staging.write(place, 0o600, text.as_ref().ok_or_else(join::bad_answer)?)?;
+        }
+        Ok(())
+    }
+}
+
+/// Asks the inviting node what an invitation gives. The invitation stays valid.
+pub(crate) fn terms(line: &JoinLine) -> Result<InvitationTerms, Failure> {
+    let terms = runtime()?.block_on(cluster::invitation_terms(line));
+    terms.map_err(|error| join::explain(&error, NodeId::default()))
+}
+
+pub(crate) fn public_url(terms: &InvitationTerms) -> Result<PublicUrl, Failure> {
+    let url = terms.settings.get(PUBLIC_URL).and_then(|url| url.as_str()?.trim().parse().ok());
+    url.ok_or_else(join::bad_answer)
+}
+
+/// Returns the addresses of a new node for the options `--listen` and `--address`.
+pub(super) fn addresses(
+    line: &JoinLine,
+    listen: Option<SocketAddr>,
+    address: Option<&str>,
+) -> Result<ClusterAddresses, Failure> {
+    let port = listen.map_or_else(|| line.address.port(), |listen| listen.port());
+    let address = address.map(|text| NodeAddress::with_default_port(text, port)).transpose();
+    let address = address.map_err(|error| Failure::new(&error, "correct --address"))?;
+    let (_, address) = join::addresses(line, listen, address)?;
+    Ok(ClusterAddresses { listen: listen.unwrap_or_else(|| listener_for(&address)), address })
+}
+
+/// The next run removes the learner that a failed one has left.
+pub(super) fn retry_hint(_: NodeId) -> String {
+    "nothing was created here. Fix that, and run this again with a new invitation".to_owned()
+}
+
+/// Rejects an existing node that is not the result of an earlier run with an invitation of the same
+/// cluster, and with the same `address`.
+pub(crate) fn check_same_cluster(
+    config: &Config,
+    line: &JoinLine,
+    address: Option<&str>,
+) -> Result<(), Failure> {
+    let ledger = &config.ledger.dir;
+    let identity = Identity::read(ledger).ok();
+    let authority = identity.and_then(|known| Authority::read(ledger, known.ledger_id).ok()?);
+    let is_same = authority.is_some_and(|authority| authority.fingerprint() == line.fingerprint);
+    check_repeated(config, is_same, &line.address, address)
+}
+
+/// Does that for a node that `is_same` cluster as the node at `inviter`, or not.
+pub(super) fn check_repeated(
+    config: &Config,
+    is_same: bool,
+    inviter: &NodeAddress,
+    address: Option<&str>,
+) -> Result<(), Failure> {
+    let again = format!(
+        "stop jeton, move the directory of {} and {} away, and run this again",
+        config.name(),
+        config.ledger.dir.display()
+    );
+
+    let Some(own) = config.cluster.listener.as_ref().filter(|_| is_same) else {
+        return Err(Failure::say(
+            format!("{} exists, and is not a node of that cluster", config.name()),
+            format!("nothing was changed. To give up the links and keys of this machine: {again}"),
+        ));
+    };
+    if own.address == *inviter {
+        let hint = "run this on the new machine";
+        return Err(Failure::say("this is the node that has made the invitation", hint));
+    }
+    let wanted = address.map(|text| NodeAddress::with_default_port(text, own.address.port()));
+    if wanted.is_some_and(|wanted| wanted.as_ref() != Ok(&own.address)) {
+        return Err(Failure::say(
+            format!("this node has joined with the address {}", own.address),
+            format!("to change that, remove the node with `jeton cluster remove`, {again}"),
+        ));
+    }
+    Ok(())
+}

@@ -1,0 +1,171 @@
+//! Applies the cluster's blocks to the PKI of a machine that has just joined. That PKI may come from
+//! a backup, in which the certificates of users who were blocked later are still valid.
+
+use std::collections::BTreeSet;
+
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::text::shell;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::PkiDevice;
+use jeton_openvpn::pki::PkiClient;
+use jeton_openvpn::pki::reader::PkiReader;
+use jeton_service::api::ways_in::PkiQuery;
+use jeton_service::enforce::EnforcementSettings;
+use jeton_service::enforce::pki::PkiTarget;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::Config;
+
+use crate::client::AdminClient;
+use crate::client::enforcement::EnforcementClient;
+use crate::grant::local_pki::{self, LocalPki};
+use crate::host::wording;
+
+/// The PKIs of this machine, and the certificates in them that must not be valid.
+pub(crate) struct RestoredPki<'a> {
+    config: &'a Config,
+    /// The directories, as a message names them.
+    name: String,
+    targets: Vec<PkiTarget>,
+}
+
+impl<'a> RestoredPki<'a> {
+    /// Compares the PKIs with the ledger of the running service. Returns `None` without a PKI.
+    pub(crate) fn read(
+        config: &'a Config,
+        passphrase: &PassphraseArgs,
+    ) -> Result<Option<Self>, Failure> {
+        let indexes = PkiReader::default().read(&config.pki_places());
+        if config.openvpn.config.is_empty() || indexes.is_empty() {
+            return Ok(None);
+        }
+
+        let users = AdminClient::open(config, None, passphrase)?.users()?.users;
+        let blocked = users.into_iter().filter(|user| user.blocked).map(|user| user.user).collect();
+        let node = EnforcementClient::local(config, EnforcementSettings::default());
+        let recorded = node.pki_requests(&PkiQuery::default())?;
+        let recorded = recorded.map(|requests| requests.certificates).unwrap_or_default();
+
+        let clients = indexes.iter().flat_map(|index| &index.clients);
+        let dirs: Vec<_> = indexes.iter().map(|index| index.dir.clone()).collect();
+        let targets = to_revoke(clients, &blocked, &recorded, SystemClock.now());
+        Ok(Some(Self { config, name: wording::paths(&dirs), targets }))
+    }
+
+    /// Names each user, because root revokes on the administrator's word, not on that of the service.
+    pub(crate) fn steps(&self) -> Vec<String> {
+        if self.targets.is_empty() || !self.config.openvpn.revoke_in_pki {
+            return Vec::new();
+        }
+        let lines =
+            self.targets.iter().map(|PkiTarget { serial, user }| format!("{user} ({serial})"));
+        let lines = wording::indented(lines);
+        vec![format!("revoke in {} what the cluster has blocked or revoked:{lines}", self.name)]
+    }
+
+    pub(crate) fn warning(&self) -> String {
+        format!(
+            "warning: if {} is from a backup, revocations that were made there without jeton since \
+             then are lost. Repeat them.",
+            self.name
+        )
+    }
+
+    /// Revokes the certificates. Returns what the administrator has to do if some stay valid.
+    pub(crate) fn apply_blocks(
+        &self,
+        passphrase: &PassphraseArgs,
+    ) -> Result<Option<String>, Failure> {
+        if self.targets.is_empty() {
+            return Ok(None);
+        }
+        let outcome = LocalPki::lock(self.config).revoke(&self.targets, &passphrase.read()?);
+        // `jeton enforce` closes the tunnels that this misses, and the checks report a missing socket.
+        local_pki::disconnect(self.config, &users_of(&outcome.revoked));
+
+        let left = LocalPki::lock(self.config).still_valid(&self.targets);
+        let left = users_of(left.as_deref().unwrap_or(&self.targets));
+        let why = match outcome.obstacles.first() {
+            Some(obstacle) => obstacle.cause.as_str(),
+            None if left.is_empty() => return Ok(None),
+            None => "jeton may not revoke there",
+        };
+        let all = if left.is_empty() { users_of(&self.targets) } else { left };
+        let names: Vec<_> = all.iter().map(|user| shell::operand(user.as_str())).collect();
+        Ok(Some(format!(
+            "{} may still connect with certificates of {}: {why}.\n`jeton status` prints the commands \
+             that revoke them. Then run `jeton setup` again.",
+            names.join(", "),
+            self.name
+        )))
+    }
+}
+
+fn users_of(targets: &[PkiTarget]) -> BTreeSet<UserName> {
+    targets.iter().map(|target| target.user.clone()).collect()
+}
+
+/// Returns the valid certificates of `blocked` users, and those whose revocation is `recorded`.
+fn to_revoke<'a>(
+    clients: impl Iterator<Item = &'a PkiClient>,
+    blocked: &BTreeSet<UserName>,
+    recorded: &[PkiDevice],
+    now: UnixSeconds,
+) -> Vec<PkiTarget> {
+    let recorded: BTreeSet<_> = recorded.iter().map(|one| (one.serial, &one.user)).collect();
+    let valid = clients.filter(|one| one.revoked_at.is_none() && now < one.certificate.not_after);
+    valid
+        .map(|client| &client.certificate)
+        .filter(|one| blocked.contains(&one.user) || recorded.contains(&(one.serial, &one.user)))
+        .map(|one| one.clone().into())
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_machine::Machine;
+
+    fn certificate(user: &str, serial: &str, not_after: u64) -> PkiDevice {
+        let (user, serial) = (user.parse().unwrap(), serial.parse().unwrap());
+        PkiDevice { serial, user, not_after: UnixSeconds::new(not_after) }
+    }
+
+    #[test]
+    fn revokes_the_valid_certificates_of_blocked_users_and_the_revoked_devices_of_others() {
+        let now = UnixSeconds::new(100);
+        let blocked = BTreeSet::from(["mira".parse().unwrap()]);
+        let recorded = [certificate("noor", "0A", 200)];
+        for (certificate, revoked_at, expected) in [
+            (certificate("mira", "01", 101), None, 1),
+            (certificate("mira", "01", 100), None, 0),
+            (certificate("mira", "01", 200), Some(now), 0),
+            (certificate("mira-b", "01", 200), None, 0),
+            (certificate("noor", "0A", 200), None, 1),
+            (certificate("noor", "0B", 200), None, 0),
+            (certificate("wes", "0A", 200), None, 0),
+        ] {
+            let client = PkiClient { certificate, revoked_at };
+            let found = to_revoke([&client].into_iter(), &blocked, &recorded, now);
+            assert_eq!(found.len(), expected, "{client:?}");
+        }
+    }
+
+    #[test]
+    fn names_each_user_whose_certificate_it_will_revoke_or_has_to_leave_valid() {
+        let machine = Machine::new();
+        for (may_revoke, count) in [(true, 1), (true, 0), (false, 1), (false, 0)] {
+            let mut config = machine.config("");
+            config.openvpn.revoke_in_pki = may_revoke;
+            let targets = vec![certificate("mira", "01", 200).into(); count];
+            let pki = RestoredPki { config: &config, name: "/old/pki".to_owned(), targets };
+            let named: Vec<_> = pki.steps().iter().map(|step| step.contains("mira")).collect();
+            assert_eq!(named, vec![true; if may_revoke { count } else { 0 }]);
+            assert!(pki.warning().contains("/old/pki"));
+            if !may_revoke {
+                let left = pki.apply_blocks(&PassphraseArgs::default()).unwrap();
+                assert_eq!(left.map(|text| text.contains("mira")), (count > 0).then_some(true));
+            }
+        }
+    }
+}

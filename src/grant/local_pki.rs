@@ -1,0 +1,78 @@
+//! What a command does in the PKI by itself, when root runs it on the machine of the VPN server.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::Problem;
+use jeton_core::token::UserName;
+use jeton_openvpn::management::ManagementError;
+use jeton_service::enforce::pki::{
+    Authorization, PkiOutcome, PkiRevoker, PkiTarget, disconnect_users,
+};
+use jeton_service::mint::signing::passphrase::Passphrase;
+use jeton_service::node::config::Config;
+use rustix::process::geteuid;
+use zeroize::Zeroizing;
+
+use crate::grant;
+
+/// The PKIs of this machine, locked if this command may revoke in them. A command takes the lock
+/// before it records revocations, so that `jeton enforce` does not count them toward its daily limit.
+pub(crate) struct LocalPki<'a> {
+    config: &'a Config,
+    revoker: Option<PkiRevoker>,
+}
+
+impl<'a> LocalPki<'a> {
+    pub(crate) fn lock(config: &'a Config) -> Self {
+        publish(config);
+        let may_revoke = config.openvpn.revoke_in_pki && geteuid().is_root();
+        let lock = || PkiRevoker::lock(&config.pki_places().find_all(), &config.openvpn.config);
+        Self { config, revoker: may_revoke.then(lock) }
+    }
+
+    /// Returns the `targets` that are still valid; `None` if this command may not revoke.
+    pub(crate) fn still_valid(&self, targets: &[PkiTarget]) -> Option<Vec<PkiTarget>> {
+        Some(self.revoker.as_ref()?.still_valid(targets))
+    }
+
+    /// Revokes the `targets` without the daily limit, if this command may. If the CA's key needs a
+    /// passphrase and there is none, this asks on the terminal.
+    pub(crate) fn revoke(self, targets: &[PkiTarget], passphrase: &Passphrase) -> PkiOutcome {
+        let Some(revoker) = &self.revoker else { return PkiOutcome::default() };
+        let ask = |key: &Path| {
+            let passphrase = passphrase.opening(key)?;
+            Ok(passphrase.as_str().map(|text| Zeroizing::new(text.to_owned())))
+        };
+        let outcome =
+            revoker.revoke(targets, Authorization::Administrator(&ask), SystemClock.now());
+        if !outcome.revoked.is_empty() {
+            publish(self.config);
+        }
+        outcome
+    }
+}
+
+/// Lets the service see the files as they are now. Root's own services do that a second later.
+fn publish(config: &Config) {
+    if let Some(mut publisher) = grant::publisher_for_node(config) {
+        // The service reports a publication that is out of date.
+        let _ = publisher.refresh();
+    }
+}
+
+/// Disconnects `users`. Returns a warning for each server at which a tunnel may stay.
+pub(crate) fn disconnect(config: &Config, users: &BTreeSet<UserName>) -> Vec<Problem> {
+    let failures =
+        disconnect_users(&config.openvpn.config, &config.openvpn.management, users).into_iter();
+    failures
+        .filter(|(_, error)| !matches!(error, ManagementError::NotRunning))
+        .map(|(server, error)| {
+            Problem::warning(format!(
+                "a client with a revoked certificate of the PKI may stay connected to {server}: {error}"
+            ))
+            .with_remedy("a restart of the VPN server disconnects it")
+        })
+        .collect()
+}

@@ -1,0 +1,179 @@
+//! Notices a firewall of this machine that closes a TCP port. jeton can open a port in ufw and in
+//! firewalld. For nftables and iptables it prints the command, because it cannot save their rules.
+
+mod firewalld;
+mod iptables;
+mod nftables;
+pub(crate) mod opened;
+mod ports;
+mod rule;
+mod ufw;
+
+use std::net::IpAddr;
+
+use jeton_openvpn::server::IpFamily;
+pub(crate) use rule::FirewallRule;
+
+use super::network;
+use super::program::output;
+
+const NOT_SAVED: &str = "That lasts until the rules are loaded again: add it to their file, too.";
+
+/// A port that ufw or firewalld closes.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) struct OpenablePort {
+    pub(crate) firewall: &'static str,
+    /// Whether the administrator has opened the port for certain networks.
+    pub(crate) is_limited: bool,
+}
+
+/// The rules of one firewall, as its program prints them.
+enum FirewallListing {
+    Ufw(String),
+    Firewalld { zone: String, rules: String },
+    Nftables(String),
+    Iptables { program: String, saved: String },
+}
+
+/// The firewalls for one address family.
+struct FamilyFirewalls {
+    family: IpFamily,
+    uplink: Option<String>,
+    listings: Vec<FirewallListing>,
+}
+
+/// The firewalls between the internet and this machine's listeners.
+#[derive(Default)]
+pub(crate) struct Firewalls(Vec<FamilyFirewalls>);
+
+/// A firewall that closes a port.
+#[derive(Eq, PartialEq)]
+struct ClosedPort {
+    firewall: &'static str,
+    remedy: String,
+}
+
+/// Returns what to do about each firewall that keeps the internet from `port` of `host`.
+pub(crate) fn remedies(host: &str, port: u16) -> Vec<String> {
+    Firewalls::read(host).remedies(port)
+}
+
+impl Firewalls {
+    /// Reads the rules for the address families that `host` may have.
+    pub(crate) fn read(host: &str) -> Self {
+        let (ipv4, ipv6) = network::uplinks();
+        let address = host.parse::<IpAddr>().ok();
+        let mut families = Vec::new();
+        if address.is_none_or(|address| address.is_ipv4()) {
+            families.push(FamilyFirewalls::read(IpFamily::V4, ipv4));
+        }
+        if address.map_or_else(|| ipv6.is_some(), |address| address.is_ipv6()) {
+            families.push(FamilyFirewalls::read(IpFamily::V6, ipv6));
+        }
+        Self(families)
+    }
+
+    pub(crate) fn remedies(&self, port: u16) -> Vec<String> {
+        let mut seen = Vec::new();
+        let mut paragraphs = Vec::new();
+        for firewalls in &self.0 {
+            let scope = if firewalls.family == IpFamily::V6 { "For IPv6, " } else { "" };
+            for closed in firewalls.closing(port) {
+                if !seen.contains(&closed) {
+                    let ClosedPort { firewall, remedy } = &closed;
+                    paragraphs.push(format!("{scope}{firewall} closes TCP port {port}: {remedy}"));
+                    seen.push(closed);
+                }
+            }
+        }
+        paragraphs
+    }
+
+    /// Returns `true` if no client can reach `port` over the first address family.
+    pub(crate) fn is_closed(&self, port: u16) -> bool {
+        self.0.first().is_some_and(|first| !first.closing(port).is_empty() && !first.limits(port))
+    }
+
+    /// Returns the rule with which jeton would open `port`. There is none for a port that is closed
+    /// only for IPv6, because removing that rule would also remove the administrator's rule for IPv4.
+    pub(crate) fn rule_for(&self, port: u16) -> Option<FirewallRule> {
+        self.0.first()?.rule_for(port)
+    }
+
+    pub(crate) fn openable(&self, port: u16) -> Option<OpenablePort> {
+        let firewall = self.rule_for(port)?.firewall();
+        Some(OpenablePort { firewall, is_limited: self.0.first()?.limits(port) })
+    }
+}
+
+impl FamilyFirewalls {
+    fn read(family: IpFamily, uplink: Option<String>) -> Self {
+        let mut listings = Vec::new();
+        if let Some(status) = output("ufw", &["status", "verbose"])
+            && status.contains("Status: active")
+        {
+            listings.push(FirewallListing::Ufw(status));
+        } else if output("firewall-cmd", &["--state"]).is_some() {
+            let zone = firewalld::read_zone(uplink.as_deref());
+            listings.extend(zone.map(|(zone, rules)| FirewallListing::Firewalld { zone, rules }));
+        } else {
+            // The kernel applies the rules of both, and neither program shows the rules of the other.
+            let rules = output("nft", &["--numeric-protocol", "list", "ruleset"]);
+            listings.extend(rules.map(FirewallListing::Nftables));
+            let plain = if family == IpFamily::V6 { "ip6tables" } else { "iptables" };
+            for program in [format!("{plain}-legacy"), plain.to_owned()] {
+                let saved = output(&format!("{program}-save"), &[]);
+                listings.extend(saved.map(|saved| FirewallListing::Iptables { program, saved }));
+            }
+        }
+        Self { family, uplink, listings }
+    }
+
+    fn rule_for(&self, port: u16) -> Option<FirewallRule> {
+        match self.listings.first()? {
+            FirewallListing::Ufw(status) => {
+                ufw::opening_rule(status, self.family, self.uplink.as_deref(), port)
+            }
+            FirewallListing::Firewalld { zone, rules } => {
+                firewalld::opening_rule(zone, rules, self.family, port)
+            }
+            FirewallListing::Nftables(_) | FirewallListing::Iptables { .. } => None,
+        }
+    }
+
+    /// Returns `true` if a rule opens `port` for certain networks.
+    fn limits(&self, port: u16) -> bool {
+        self.listings.iter().any(|listing| match listing {
+            FirewallListing::Ufw(status) => ufw::allows_some_sources(status, port),
+            FirewallListing::Firewalld { rules, .. } => firewalld::allows_some_sources(rules, port),
+            FirewallListing::Nftables(_) | FirewallListing::Iptables { .. } => false,
+        })
+    }
+
+    fn closing(&self, port: u16) -> Vec<ClosedPort> {
+        if let Some(rule) = self.rule_for(port) {
+            return vec![ClosedPort { firewall: rule.firewall(), remedy: rule.opening_command() }];
+        }
+
+        let mut found = Vec::new();
+        for listing in &self.listings {
+            if let FirewallListing::Nftables(rules) = listing
+                && let Some(chain) = nftables::closing_chain(rules, self.family, port)
+            {
+                let remedy =
+                    format!("nft insert rule {chain} tcp dport {port} accept\n{NOT_SAVED}");
+                found.push(ClosedPort { firewall: "nftables", remedy });
+            }
+            // The plain name is the legacy program on older systems, and shows the rules of nftables
+            // on newer ones, so it may repeat what was already found.
+            if let FirewallListing::Iptables { program, saved } = listing
+                && (found.is_empty() || program.ends_with("-legacy"))
+                && iptables::closes(saved, self.uplink.as_deref(), port)
+            {
+                let command = format!("{program} -I INPUT -p tcp --dport {port} -j ACCEPT");
+                found.push(ClosedPort { firewall: "iptables", remedy: command + "\n" + NOT_SAVED });
+            }
+        }
+        found
+    }
+}

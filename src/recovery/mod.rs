@@ -1,0 +1,14 @@
+//! Creates ledgers, and replaces those that are lost or damaged.
+//!
+//! [`ledger`] creates an empty ledger, [`restore`] creates one from an older copy, and
+//! [`damaged_ledger`] replaces one that does not open. [`takeover`] and [`audit_replay`] recover the
+//! revocations that the copy is missing.
+
+pub(crate) mod audit_replay;
+pub(crate) mod damaged_ledger;
+pub(crate) mod ledger;
+pub(crate) mod restore;
+pub(crate) mod takeover;
+#[cfg(test)]
+mod tests;
+pub(crate) mod unprivileged;

@@ -1,0 +1,35 @@
+//! Adds jeton's lines to the configuration of a VPN server, without making the server fail.
+//!
+//! ```text
+//! server_plan   the changes to one VPN server, from the `node_needs`
+//! additions     the lines that a server is missing; `named_file` creates the files that they name
+//! own_lines     what jeton's existing lines need
+//! line_paths    the paths in these lines; `crl_access` lets the server's user reach them
+//! gate_script   the script of the gate, which keeps the server's own check of keys in force
+//! pool_move     moves the pool away from fixed addresses
+//! ca_directory  the server's copy of jeton's CA
+//! confinement   what would make a line fail; see also `apparmor` and `task_limit`
+//! server_file   edits jeton's block in a file
+//! rollback      brings back a server that does not start
+//! ```
+
+pub(crate) mod additions;
+pub(crate) mod apparmor;
+pub(crate) mod ca_directory;
+pub(crate) mod confinement;
+mod crl_access;
+pub(crate) mod gate_script;
+mod left_out;
+mod line_paths;
+pub(crate) mod link_route;
+pub(crate) mod named_file;
+pub(crate) mod node_needs;
+pub(crate) mod own_lines;
+pub(crate) mod pool_move;
+mod rollback;
+pub(crate) mod server_file;
+pub(crate) mod server_plan;
+mod server_program;
+pub(crate) mod task_limit;
+#[cfg(test)]
+pub(crate) mod tests;

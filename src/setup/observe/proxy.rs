@@ -1,0 +1,106 @@
+//! Notices a web server on the port of the links, and says what it needs to pass them on.
+
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+
+use jeton_core::token::url::PublicUrl;
+use jeton_service::node::config::Config;
+
+use crate::host::network;
+use crate::init::new_node;
+use crate::setup::decide::PortHolder;
+
+/// The tests run the examples of this page.
+const GUIDE: &str = include_str!("../../../docs/guide/https.md");
+
+/// The name of each program, and the heading of its example.
+const EXAMPLES: [(&str, &str); 4] = [
+    ("nginx", "nginx"),
+    ("caddy", "Caddy"),
+    ("haproxy", "HAProxy with the certificate"),
+    ("traefik", "Traefik"),
+];
+
+/// The reverse proxies for which the guide has no example.
+const OTHER_PROXIES: [&str; 5] = ["apache2", "envoy", "httpd", "lighttpd", "openresty"];
+
+pub(crate) fn is_taken(address: SocketAddr) -> bool {
+    TcpListener::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
+}
+
+/// Returns the first free port of loopback from `first` on.
+pub(crate) fn free_from(first: u16) -> SocketAddr {
+    let address = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+    (first..u16::MAX).map(address).find(|one| !is_taken(*one)).unwrap_or_else(|| address(first))
+}
+
+/// Returns where a node that serves its public URL itself listens for `url`. An IP address that the
+/// administrator has chosen stays.
+pub(crate) fn direct_address(config: &Config, url: &PublicUrl) -> SocketAddr {
+    let listen = config.public.listen;
+    let is_usual = config.public_url.as_ref().is_some_and(|old| listen == new_node::listen(old));
+    if is_usual { new_node::listen(url) } else { SocketAddr::new(listen.ip(), url.port()) }
+}
+
+/// Returns the name of the program that listens on `port`, if this user can see it.
+pub(crate) fn program_on(port: u16) -> Option<String> {
+    network::listening_sockets().into_iter().find(|socket| socket.address.port() == port)?.program
+}
+
+/// Returns what the `program` on a port is.
+pub(crate) fn classify(program: Option<&str>) -> PortHolder {
+    let name = program.unwrap_or("another program").to_owned();
+    let mut known = EXAMPLES.iter().map(|(name, _)| *name).chain(OTHER_PROXIES);
+    if known.any(|proxy| proxy == name) { PortHolder::Proxy(name) } else { PortHolder::Other(name) }
+}
+
+/// Returns what to tell `program`, so that it passes the links at `url` on to `listen`.
+pub(crate) fn lines_for(program: Option<&str>, url: &PublicUrl, listen: SocketAddr) -> String {
+    let name = program.unwrap_or("the web server");
+    let host = url.host();
+    let Some(example) = program.and_then(example) else {
+        return format!(
+            "Let {name} pass {url} on to http://{listen}, with X-Forwarded-For, without a cache and \
+             without paths in its logs. \"HTTPS\" in the manual explains why."
+        );
+    };
+    let example =
+        example.replace("127.0.0.1:8080", &listen.to_string()).replace("vpn.example.com", host);
+    let example = example.replace("listen 443", &format!("listen {}", url.port()));
+    let example = example.replace(":443", &format!(":{}", url.port()));
+    format!("Give {name} these lines and a certificate for {host}, and reload it:\n\n{example}")
+}
+
+/// Returns the files that the guide has for `program`.
+fn example(program: &str) -> Option<String> {
+    let (_, heading) = EXAMPLES.iter().find(|(name, _)| *name == program)?;
+    let section = GUIDE.split_once(&format!("# {heading}\n"))?.1.split("\n##").next()?;
+    let blocks = section.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n'));
+    let files: Vec<_> =
+        blocks.filter(|(language, _)| *language != "console").map(|(_, text)| text).collect();
+    Some(files.join("\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn has_the_lines_of_each_proxy_for_this_host_and_port() {
+        let url = "https://vpn.test".parse().unwrap();
+        let listen = "127.0.0.1:8081".parse().unwrap();
+        for (program, _) in EXAMPLES {
+            let lines = lines_for(Some(program), &url, listen);
+            assert!(lines.contains(&format!("# /etc/{program}/")), "{lines}");
+            assert!(lines.contains("127.0.0.1:8081") && !lines.contains("example.com"), "{lines}");
+        }
+        assert!(lines_for(Some("apache2"), &url, listen).starts_with("Let apache2 pass"));
+    }
+
+    #[test]
+    fn skips_a_port_that_is_taken() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        assert!(is_taken(address) && free_from(address.port()) != address);
+    }
+}

@@ -1,0 +1,59 @@
+//! What `jeton setup` observes apart from files, behind a trait so that tests can model a machine.
+
+use std::net::Ipv4Addr;
+
+use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::node::config::Public;
+
+use crate::client::health::{self, ProxyHeader};
+use crate::diagnose::doctor;
+use crate::host::firewall::Firewalls;
+use crate::host::network::{self, ListeningSocket};
+use crate::server_edit::confinement::Confinement;
+
+pub(crate) trait Surroundings {
+    fn listening_sockets(&self) -> Vec<ListeningSocket>;
+
+    /// Returns this machine's address in its local network, if `url` reaches it through NAT.
+    fn address_behind_nat(&self, url: &PublicUrl) -> Option<Ipv4Addr>;
+
+    /// Returns `true` if jeton answers a request from this machine at `url`.
+    fn is_reached(&self, url: &PublicUrl) -> bool;
+
+    /// Returns `true` if jeton answers at the address in `public.listen`.
+    fn is_serving(&self, public: &Public) -> bool;
+
+    fn firewalls(&self, url: &PublicUrl) -> Firewalls;
+
+    fn confinement(&self, server: &VpnServer) -> Confinement;
+}
+
+pub(crate) struct RealSurroundings;
+
+impl Surroundings for RealSurroundings {
+    fn listening_sockets(&self) -> Vec<ListeningSocket> {
+        network::listening_sockets()
+    }
+
+    fn address_behind_nat(&self, url: &PublicUrl) -> Option<Ipv4Addr> {
+        network::address_behind_nat(url.host())
+    }
+
+    fn is_reached(&self, url: &PublicUrl) -> bool {
+        doctor::is_reached(url)
+    }
+
+    fn is_serving(&self, public: &Public) -> bool {
+        let answer = health::ask(&health::local(public), ProxyHeader::expected_by(public));
+        matches!(answer, Ok((200, Some(line))) if line == "ok")
+    }
+
+    fn firewalls(&self, url: &PublicUrl) -> Firewalls {
+        Firewalls::read(url.host())
+    }
+
+    fn confinement(&self, server: &VpnServer) -> Confinement {
+        Confinement::detect(server)
+    }
+}

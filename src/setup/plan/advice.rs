@@ -1,0 +1,149 @@
+//! What `jeton setup` cannot do itself: the router, a proxy, a firewall, and the declined offers.
+
+use jeton_core::os::clock::SystemClock;
+use jeton_core::problem::Problem;
+use jeton_openvpn::server::port_number;
+use jeton_service::node::config::Config;
+
+use super::SetupPlan;
+use crate::diagnose::check::{self, Use, service};
+use crate::diagnose::doctor::{self, CheckResult, DoctorCheck};
+use crate::diagnose::start_problems;
+use crate::server_edit::link_route::LinkRoute;
+use crate::setup::decide::{Offer, PortHolder};
+use crate::setup::observe::proxy;
+use crate::setup::outcome::LINKS;
+
+/// Returns the cause of each error that `jeton status` would show, also if the service is stopped.
+pub(crate) fn known_errors(config: &Config) -> Vec<String> {
+    let mut problems = start_problems::find(config);
+    problems.extend(check::all_problems(config, &[], Use::Serve, &SystemClock));
+    for info in service::other_problems(config) {
+        // The service may have checked the links before the administrator set up a proxy.
+        let is_outdated = info.name.as_deref() == Some("links-unreachable")
+            && config.public_url.as_ref().is_some_and(doctor::is_reached);
+        if !is_outdated {
+            problems.push(info.to_problem());
+        }
+    }
+    problems.into_iter().filter(Problem::is_fault).map(|problem| problem.cause).collect()
+}
+
+impl SetupPlan<'_> {
+    /// Returns the errors that remain if this plan has no steps.
+    pub(crate) fn errors(&self) -> Vec<String> {
+        let mut errors = self.node.old_config.as_ref().map(known_errors).unwrap_or_default();
+        if let Some(port) =
+            self.ports_left_closed().find(|port| self.state.firewalls.is_closed(*port))
+        {
+            errors.push(format!("a firewall closes TCP port {port}"));
+        }
+        let links = &self.state.facts.links;
+        if errors.is_empty()
+            && matches!(self.decision.links.route, LinkRoute::Proxy(_))
+            && !links.is_reached
+            && matches!(links.holders.get(&links.url_port), None | Some(PortHolder::Other(_)))
+        {
+            errors.push(format!("jeton finds no reverse proxy that passes {} on", self.node.url));
+        }
+        errors
+    }
+
+    /// Returns the rules that a router needs, if this machine is behind one. A cluster has a load
+    /// balancer instead.
+    fn router_rules(&self) -> Option<String> {
+        let (address, links) = (self.state.address_behind_nat?, self.decision.links);
+        if matches!(links.route, LinkRoute::Custom(_))
+            || self.node.config.cluster.listener.is_some()
+        {
+            return None;
+        }
+        let challenge =
+            self.decision.challenge_port.map(|port| format!(", and {port} to port {port}"));
+        Some(format!(
+            "forward TCP port {} to {address}, port {}{}",
+            links.url_port,
+            links.incoming_port(),
+            challenge.unwrap_or_default()
+        ))
+    }
+
+    /// Returns `true` if requests from the internet will arrive on another way than before.
+    fn moves_links(&self) -> bool {
+        let (old, new) = (&self.state.facts.links, self.decision.links);
+        old.route != Some(new.route) || old.old_url_port != Some(new.url_port)
+    }
+
+    /// Says what to do at the router before the plan is carried out.
+    pub(crate) fn router_advice(&self) -> Option<String> {
+        let rules = self.router_rules().filter(|_| self.moves_links())?;
+        Some(format!(
+            "This machine is behind NAT. Before you go ahead, on your router:\n  {rules}\nIf you cannot, \
+             `jeton mint --save` still gives you profiles as files."
+        ))
+    }
+
+    fn ports_left_closed(&self) -> impl Iterator<Item = u16> {
+        let ports = self.decision.incoming_ports().into_iter();
+        ports.filter(|port| !self.decision.ports_to_open.contains(port))
+    }
+
+    /// Returns what to do about each port that the node needs, and that this plan does not open.
+    pub(crate) fn closed_ports(&self) -> Vec<String> {
+        self.ports_left_closed().flat_map(|port| self.state.firewalls.remedies(port)).collect()
+    }
+
+    /// Returns `false` if the plan would put the links behind a firewall, so that it had better wait.
+    pub(crate) fn is_recommended(&self) -> bool {
+        !self.moves_links()
+            || !self.ports_left_closed().any(|port| self.state.firewalls.is_closed(port))
+    }
+
+    /// Returns the commands for the offers that nobody could be asked about. [`Self::closed_ports`]
+    /// has those for a firewall.
+    pub(crate) fn unanswered_offers(&self) -> Vec<String> {
+        let offers = self.decision.unanswered.iter();
+        let offers = offers.filter(|offer| !matches!(offer, Offer::OpenFirewall { .. }));
+        offers.map(|offer| offer.advice(&self.request.command())).collect()
+    }
+
+    /// Returns what may be wrong with the address of the links, if `checks` have not reached them there.
+    pub(crate) fn address_remedy(&self, checks: &[DoctorCheck]) -> Option<String> {
+        let url = &self.node.url;
+        let is_doubtful = checks.iter().any(|it| it.name == LINKS && it.result != CheckResult::Ok);
+        if !is_doubtful || doctor::is_reached(url) {
+            return None;
+        }
+        let router = self.router_rules().map(|rules| {
+            format!(
+                "Your router must {rules}. Many routers do that only for\nrequests from outside, so open \
+                 a link on a phone with Wi-Fi turned off.\n"
+            )
+        });
+        Some(format!(
+            "{}If {url} is the wrong address: jeton setup{} --public-url https://HOST",
+            router.unwrap_or_default(),
+            self.request.layout.config_option()
+        ))
+    }
+
+    /// Returns what a web server and the firewall still need.
+    pub(crate) fn network_remedies(&self, config: &Config) -> Vec<String> {
+        let url = &self.node.url;
+        let mut left = Vec::new();
+        if config.public.plain_http && !doctor::is_reached(url) {
+            let mut sharing =
+                self.state.servers.iter().filter(|server| server.has_tcp_port(url.port()));
+            let shared =
+                sharing.find_map(|server| port_number(&server.port_share.as_ref()?.value.1));
+            let program = proxy::program_on(shared.unwrap_or_else(|| url.port()));
+            left.push(proxy::lines_for(program.as_deref(), url, config.public.listen));
+        }
+        // The administrator may have opened a port while a question was waiting.
+        if !self.closed_ports().is_empty() {
+            let firewalls = self.surroundings.firewalls(url);
+            left.extend(self.ports_left_closed().flat_map(|port| firewalls.remedies(port)));
+        }
+        left
+    }
+}

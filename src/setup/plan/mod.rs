@@ -1,0 +1,275 @@
+//! The difference between the machine and the decision, as steps that the administrator confirms.
+
+pub(super) mod advice;
+pub(crate) mod changes;
+mod link_settings;
+pub(crate) mod node;
+pub(super) mod option_settings;
+pub(crate) mod pki_offer;
+mod profile_refit;
+mod secrets_step;
+
+use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
+use jeton_core::token::url::PublicUrl;
+use jeton_service::node::config::Config;
+
+use self::node::NodePlan;
+use super::ca::former_ca::RetirableCa;
+use super::decide::{Offer, SetupAnswers, SetupDecision, decide};
+use super::observe::surroundings::{RealSurroundings, Surroundings};
+use super::observe::{MachineState, observe, ports};
+use super::request::SetupRequest;
+use crate::diagnose::check::is_needed_by;
+use crate::diagnose::start_problems;
+use crate::grant;
+use crate::host::firewall::FirewallRule;
+use crate::host::plan_step::{PlanStep, StepTopic};
+use crate::host::restart::{RestartOffer, RestartReasons};
+use crate::host::systemd::{self, SERVICES};
+use crate::host::wording;
+use crate::server_edit::server_plan::ServerPlan;
+
+/// The unit with which systemd listens in jeton's place, whatever `public.listen` says.
+pub(super) const SOCKET_UNIT: &str = "jeton.socket";
+
+/// Returns the administrator's answer to an offer; `None` if nobody can be asked.
+pub(crate) type AskOffer<'a> = &'a dyn Fn(&Offer) -> Result<Option<bool>, Failure>;
+
+/// The steps from the machine as it is to a link that works.
+pub(crate) struct SetupPlan<'a> {
+    pub(super) request: &'a SetupRequest<'a>,
+    pub(super) surroundings: &'a dyn Surroundings,
+    pub(super) state: MachineState,
+    pub(super) decision: SetupDecision,
+    pub(super) node: NodePlan,
+    pub(super) servers: Vec<ServerPlan>,
+    /// Whether systemd runs the node.
+    pub(super) has_services: bool,
+    /// Whether the services have to load other settings than they run with.
+    pub(super) restarts_services: bool,
+}
+
+impl<'a> SetupPlan<'a> {
+    /// Observes this machine, and plans for links at `url`, or else at the configured URL.
+    pub(crate) fn new(
+        request: &'a SetupRequest<'a>,
+        url: Option<&PublicUrl>,
+        ask: AskOffer<'_>,
+    ) -> Result<Self, Failure> {
+        Self::within(&RealSurroundings, request, url, ask)
+    }
+
+    pub(super) fn within(
+        surroundings: &'a dyn Surroundings,
+        request: &'a SetupRequest<'a>,
+        url: Option<&PublicUrl>,
+        ask: AskOffer<'_>,
+    ) -> Result<Self, Failure> {
+        let (installation, state) = observe(request, url, surroundings)?;
+        let mut answers = SetupAnswers { options: request.consents, given: Vec::new() };
+        let mut decision = decide(&state.facts, &answers);
+        while let Some(offer) = decision.unanswered.first() {
+            let Some(answer) = ask(offer)? else { break };
+            answers.given.push((offer.clone(), answer));
+            decision = decide(&state.facts, &answers);
+        }
+        if decision.links.is_refused {
+            return Err(Failure::say(
+                format!("port {} is in use, so nothing was changed", decision.links.url_port),
+                "choose another port; or, if a reverse proxy listens there, run this without --yes",
+            ));
+        }
+
+        let mut node = NodePlan::new(request, installation, &state, &decision)?;
+        let mut servers = Vec::new();
+        for (file, server) in state.server_files.iter().zip(&state.servers) {
+            let confinement = surroundings.confinement(server);
+            let is_hindered = node.old_config.as_ref().is_some_and(|old| {
+                start_problems::of_server(server, old, &confinement).iter().any(Problem::is_fault)
+            });
+            let mut plan =
+                ServerPlan::new(file, &node.needs, &mut node.changes.notes, |_| confinement)?;
+            let may_start =
+                node.has_work() || !plan.steps().is_empty() || !plan.new_files().is_empty();
+            if may_start && (is_hindered || !node.needs.is_new && plan.raises_task_limit()) {
+                plan.start_if_failing();
+            }
+            servers.push(plan);
+        }
+
+        let has_services = request.layout.service && systemd::is_running();
+        let restarts_services = node.has_work()
+            || has_services
+                && node
+                    .old_config
+                    .as_ref()
+                    .is_some_and(|it| listens_elsewhere(it, &state, surroundings));
+        Ok(Self {
+            request,
+            surroundings,
+            state,
+            decision,
+            node,
+            servers,
+            has_services,
+            restarts_services,
+        })
+    }
+
+    /// Returns what was chosen, and why.
+    pub(crate) fn notes(&self) -> &[String] {
+        &self.node.changes.notes
+    }
+
+    /// Returns what will change, apart from restarts.
+    pub(crate) fn steps(&self) -> Vec<PlanStep> {
+        let starts_services = self.has_services && !are_services_up();
+        let changes_settings = self.restarts_services;
+        let mut steps = Vec::new();
+        if starts_services || changes_settings {
+            steps.push(self.listening_step(starts_services));
+            steps.extend(self.access_steps(starts_services));
+        }
+
+        steps.extend(self.node.changes.steps.iter().cloned());
+        if self.gives_up_socket_unit() {
+            steps.push(PlanStep::new(StepTopic::Links, format!("disable {SOCKET_UNIT}")));
+        }
+        for rule in self.firewall_rules() {
+            let text = format!("open TCP port {}: {}", rule.port(), rule.opening_command());
+            steps.push(PlanStep::new(StepTopic::Firewall, text));
+        }
+        steps.extend(
+            self.cas_to_retire().map(|ca| PlanStep::new(StepTopic::Revocations, ca.step())),
+        );
+        steps.extend(self.servers.iter().flat_map(ServerPlan::steps));
+        let new_files: Vec<_> = self.servers.iter().flat_map(ServerPlan::new_files).collect();
+        if !new_files.is_empty() {
+            let text = format!("create {}", wording::paths(&new_files));
+            steps.push(PlanStep::detail(StepTopic::Server, text));
+        }
+        if starts_services
+            || self.node.needs.is_new
+            || self.servers.iter().any(ServerPlan::is_new_to_revocations)
+        {
+            steps.extend(self.revocation_step());
+        }
+
+        if self.has_services && (starts_services || changes_settings) {
+            let verb = if starts_services { "enable and start" } else { "restart" };
+            let services = "the services jeton, jeton-enforce (as root) and jeton-grant (as root)";
+            steps.push(PlanStep::detail(StepTopic::Links, format!("{verb} {services}")));
+        }
+        steps
+    }
+
+    pub(super) fn firewall_rules(&self) -> impl Iterator<Item = FirewallRule> {
+        self.decision.ports_to_open.iter().filter_map(|port| self.state.firewalls.rule_for(*port))
+    }
+
+    pub(super) fn cas_to_retire(&self) -> impl Iterator<Item = &RetirableCa> {
+        self.state.former_cas.iter().filter(|ca| self.decision.cas_to_retire.contains(&ca.name))
+    }
+
+    /// Returns `true` if the packaged service leaves a port that a VPN server needs.
+    pub(super) fn gives_way(&self) -> bool {
+        let Some(old) = &self.node.old_config else { return false };
+        self.has_services
+            && self.node.has_work()
+            && self.state.servers.iter().any(|server| is_needed_by(server, old.public.listen))
+    }
+
+    pub(super) fn gives_up_socket_unit(&self) -> bool {
+        self.gives_way() && systemd::is_active(SOCKET_UNIT)
+    }
+
+    fn revocation_step(&self) -> Option<PlanStep> {
+        let issues = self.node.needs.issues;
+        let files: Vec<_> =
+            self.servers.iter().flat_map(|plan| plan.revocation_files(issues)).collect();
+        let brief = format!("add jeton's revocations to {}", wording::paths(&files));
+        let text = format!("{brief}, with *.jeton-* files next to it");
+        (!files.is_empty()).then(|| PlanStep::new(StepTopic::Revocations, text).briefly(brief))
+    }
+
+    /// Returns which secrets the service may read, and which ACLs change for it.
+    fn access_steps(&self, starts_services: bool) -> Vec<PlanStep> {
+        let NodePlan { config, needs, .. } = &self.node;
+        // A service that runs has its secrets already.
+        let is_new = starts_services || needs.is_new;
+        let mut steps = Vec::from_iter(secrets_step::describe(config, is_new));
+
+        let changed = match self.request.layout.service_user() {
+            None => Vec::new(),
+            Some(user) if needs.is_new => grant::files_to_close(&self.state.server_files, user),
+            Some(_) => grant::files_to_change(config),
+        };
+        if !changed.is_empty() {
+            let files = wording::paths(&changed);
+            let text = format!("limit the user jeton's access with an ACL entry on {files}");
+            let brief = format!("limit jeton's access to {files}");
+            steps.push(PlanStep::new(StepTopic::Secrets, text).briefly(brief));
+        }
+        steps
+    }
+
+    fn listening_step(&self, starts_services: bool) -> PlanStep {
+        let NodePlan { config, url, .. } = &self.node;
+        let admin =
+            config.admin.listen.map(|address| format!(", and the admin pages on {address}"));
+        let challenge =
+            self.decision.challenge_port.map(|port| format!(", ACME challenges on port {port}"));
+        let text = format!(
+            "serve links on TCP port {} ({}){}{}",
+            url.port(),
+            config.public.listen,
+            challenge.unwrap_or_default(),
+            admin.unwrap_or_default(),
+        );
+        let brief = match (self.has_services, starts_services) {
+            (true, true) => format!("start jeton's services, with links at {url}"),
+            (true, false) => format!("restart jeton's services, with links at {url}"),
+            (false, _) => format!("serve links at {url}"),
+        };
+        PlanStep::new(StepTopic::Links, text).briefly(brief)
+    }
+
+    /// Returns what to write into the templates of files that a tool such as Ansible manages.
+    pub(crate) fn lines_for_templates(&self) -> Vec<String> {
+        self.servers.iter().filter_map(ServerPlan::lines_for_template).collect()
+    }
+
+    /// Returns the restart of the VPN servers that run without jeton's lines, if systemd runs them.
+    pub(crate) fn restart_offer(&self) -> Option<RestartOffer> {
+        let waiting = self.servers.iter().filter(|plan| !plan.restart.is_empty());
+        let unit = |plan: &ServerPlan| Some((plan.unit.clone()?, systemd::outage(&plan.server)));
+        RestartOffer::new(&waiting.filter_map(unit).collect::<Vec<_>>(), &self.restart_reasons())
+    }
+
+    /// Says whether the restarts of VPN servers can wait, and what waiting costs.
+    pub(crate) fn restart_advice(&self) -> Option<String> {
+        self.restart_reasons().advice()
+    }
+
+    pub(super) fn restart_reasons(&self) -> RestartReasons {
+        self.servers.iter().flat_map(|plan| plan.restart.costs()).collect()
+    }
+}
+
+/// Returns `true` if the service runs, but has not been restarted since `public.listen` changed.
+fn listens_elsewhere(
+    config: &Config,
+    state: &MachineState,
+    surroundings: &dyn Surroundings,
+) -> bool {
+    let sockets = surroundings.listening_sockets();
+    let port = config.public.listen.port();
+    ports::split_by_vpn(&sockets, &state.servers).1.iter().all(|it| it.address.port() != port)
+        && systemd::is_active("jeton")
+        && !systemd::is_active(SOCKET_UNIT)
+}
+
+pub(super) fn are_services_up() -> bool {
+    SERVICES.iter().all(|unit| systemd::is_enabled(unit) && systemd::is_active(unit))
+}

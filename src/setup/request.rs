@@ -1,0 +1,184 @@
+//! What the administrator has asked of `jeton setup`, and the search for VPN servers that it steers.
+
+use std::path::{Path, PathBuf};
+
+use jeton_core::failure::Failure;
+use jeton_core::text::shell;
+use jeton_core::token::url::PublicUrl;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::{Config, Environment};
+
+use super::certificate_choice::{self, CertificateChoice};
+use super::decide::Consents;
+use crate::host::layout::Layout;
+use crate::init::authority::files::DIR;
+use crate::init::openvpn_server::{
+    self, DevicesAtOnce, DevicesWish, FoundServer, SearchError, ServerSearch,
+};
+
+/// Where OpenVPN's packages look for configurations. `init` also looks in its directory `server`.
+pub(crate) const SERVERS: &str = "/etc/openvpn";
+
+/// The lifetime of a device's certificate, as the installers of OpenVPN choose it.
+const CERTIFICATE_DAYS: u32 = 3650;
+
+/// What the administrator has said.
+#[derive(Clone)]
+pub(crate) struct SetupRequest<'a> {
+    pub(crate) layout: Layout,
+    /// Configurations of servers, or directories with some; empty for the usual place.
+    pub(crate) openvpn: &'a [PathBuf],
+    pub(crate) pki: Option<&'a Path>,
+    /// `None` leaves the choice to jeton.
+    pub(crate) certificates: Option<CertificateChoice>,
+    /// The key of the PKI's CA, if it is not at a usual place.
+    pub(crate) ca_key: Option<&'a Path>,
+    pub(crate) template: Option<&'a Path>,
+    /// Whether a new configuration gets `revoke_in_pki`, where that can work.
+    pub(crate) revokes_in_pki: bool,
+    /// `None` leaves the choice to jeton.
+    pub(crate) devices: Option<DevicesAtOnce>,
+    /// Whether someone at a terminal confirms the plan, which then has the recommended choices.
+    pub(crate) is_interactive: bool,
+    /// Whether a pool is moved if it has fixed addresses.
+    pub(crate) moves_pool: bool,
+    /// The port that VPN clients connect to, if it is not the server's own.
+    pub(crate) vpn_port: Option<u16>,
+    /// `None` leaves the certificate to a proxy or to files.
+    pub(crate) acme: Option<AcmeOptions<'a>>,
+    /// Whether a new service that has a CA gets a key for links.
+    pub(crate) may_mint: bool,
+    /// The name that mails show; `None` leaves it as it is.
+    pub(crate) organization: Option<String>,
+    pub(crate) consents: Consents,
+    pub(crate) passphrase: &'a PassphraseArgs,
+}
+
+/// The settings for `[acme]`.
+#[derive(Clone)]
+pub(crate) struct AcmeOptions<'a> {
+    pub(crate) directory: Option<&'a str>,
+    pub(crate) ca_file: Option<&'a Path>,
+    pub(crate) contact: Option<&'a str>,
+}
+
+impl SetupRequest<'_> {
+    pub(crate) fn file(&self) -> PathBuf {
+        self.layout.path("jeton.toml")
+    }
+
+    /// Returns the configuration, if there is one already.
+    pub(crate) fn existing(&self) -> Result<Option<Config>, Failure> {
+        let file = self.file();
+        // What may exist but cannot be accessed is reported.
+        Ok(file.try_exists().unwrap_or(true).then(|| Config::load(Some(&file))).transpose()?)
+    }
+
+    /// Returns the address at which profiles reach the server, as that of the links.
+    pub(crate) fn proposed_url(&self) -> Result<Option<PublicUrl>, Failure> {
+        let host = self.find("localhost", 0)?.remote_host;
+        let host = host.map(|host| if host.contains(':') { format!("[{host}]") } else { host });
+        Ok(host.and_then(|host| format!("https://{host}").parse().ok()))
+    }
+
+    /// Returns `true` if the administrator has named a VPN server, or this machine has one.
+    pub(crate) fn finds_server(&self) -> bool {
+        !self.openvpn.is_empty()
+            || !matches!(self.search("localhost", 0), Err(SearchError::NoServer(_)))
+    }
+
+    /// Returns `true` if the server is in a container whose published port jeton cannot find.
+    pub(crate) fn lacks_vpn_port(&self) -> bool {
+        matches!(self.search("localhost", 0), Err(SearchError::PortUnknown(_)))
+    }
+
+    pub(crate) fn find(&self, host: &str, port: u16) -> Result<FoundServer, Failure> {
+        self.search(host, port).map_err(|error| match error {
+            SearchError::NoServer(failure) if self.openvpn.is_empty() => {
+                let hint = format!("{}, with --openvpn PATH", failure.hint());
+                openvpn_server::suggest_container(Failure::say(failure.reason(), hint))
+            }
+            SearchError::NoServer(failure) => openvpn_server::suggest_container(failure),
+            SearchError::PortUnknown(failure) | SearchError::Other(failure) => failure,
+        })
+    }
+
+    /// Finds the servers, and chooses where certificates come from.
+    fn search(&self, host: &str, port: u16) -> Result<FoundServer, SearchError> {
+        certificate_choice::choose(self.certificates, |issues| self.search_with(host, port, issues))
+    }
+
+    /// Finds the settings for the profiles of an existing node, which need no key of a root CA.
+    pub(crate) fn find_profiles(&self, url: &PublicUrl) -> Result<FoundServer, Failure> {
+        let issues = self.certificates == Some(CertificateChoice::Device);
+        Ok(self.search_with(url.host(), url.port(), issues)?)
+    }
+
+    fn search_with(&self, host: &str, port: u16, issues: bool) -> Result<FoundServer, SearchError> {
+        let usual = [PathBuf::from(SERVERS)];
+        let paths = if self.openvpn.is_empty() { &usual } else { self.openvpn };
+        let default =
+            if self.is_interactive { DevicesWish::Recommended } else { DevicesWish::Cautious };
+        let search = ServerSearch {
+            paths,
+            pki: self.pki,
+            ca_key: self.ca_key,
+            template: self.template,
+            host,
+            port,
+            vpn_port: self.vpn_port,
+            issues,
+            certificate_days: Some(CERTIFICATE_DAYS),
+            devices: self.devices.map_or(default, DevicesWish::Exactly),
+        };
+        openvpn_server::find(&search, &self.layout)
+    }
+
+    /// Returns this request for a search that does not take jeton's present CA for the PKI. A search
+    /// looks for that CA in the layout's directory, and uses the directory for nothing else.
+    pub(crate) fn without_own_ca(&self) -> Self {
+        Self { layout: Layout { dir: self.layout.path(DIR), ..self.layout }, ..self.clone() }
+    }
+
+    /// Fails if this user cannot change the node of `config`, or if an option asks for another source
+    /// of certificates, after which jeton could no longer revoke the existing devices.
+    pub(crate) fn check_against(&self, config: &Config) -> Result<(), Failure> {
+        config.check_access()?;
+        let issues = config.ca_cert().is_some();
+        if self.certificates.is_none_or(|wanted| (wanted == CertificateChoice::Device) == issues) {
+            return Ok(());
+        }
+        Err(Failure::say(
+            format!(
+                "{} exists, and has a `profiles.source` that --certificates contradicts",
+                config.name()
+            ),
+            "change [profiles]: see \"CA and keys\" in the manual, restart jeton, and run this again",
+        ))
+    }
+
+    /// Returns the command for another run, with the options that jeton.toml may not remember.
+    pub(crate) fn command(&self) -> String {
+        let mut words = vec![format!("jeton setup{} --yes", self.layout.config_option())];
+        let mut paths = vec![("--pki", self.pki), ("--ca-key", self.ca_key)];
+        match &self.acme {
+            None => words.push("--no-acme".to_owned()),
+            Some(AcmeOptions { directory, ca_file, contact }) => {
+                words.extend(directory.map(|url| shell::option("--acme-directory", url)));
+                words.extend(contact.map(|address| shell::option("--acme-contact", address)));
+                paths.push(("--acme-ca-file", *ca_file));
+            }
+        }
+        for (option, path) in paths {
+            words.extend(path.map(|path| format!("{option} {}", shell::path(path))));
+        }
+        words.join(" ")
+    }
+
+    /// Returns the configuration that jeton.toml will stand for when it has `text`.
+    pub(crate) fn preview(&self, text: &str) -> Config {
+        let environment = Environment::from_variables(std::env::vars_os());
+        let (config, _faults) = Config::parse(text, &environment, &self.file());
+        config
+    }
+}

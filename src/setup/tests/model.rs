@@ -1,0 +1,214 @@
+//! A model machine. The files of the VPN server and of jeton are real, while the other programs, the
+//! router and the kernel's security modules are values. Its checks do not use the planner's code.
+
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::findings::Sampling;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::{Config, Public, source};
+use jeton_service::node::vpn_watch::examine;
+
+use crate::host::firewall::Firewalls;
+use crate::host::layout::Layout;
+use crate::host::network::ListeningSocket;
+use crate::host::sandbox::UnitSandbox;
+use crate::server_edit::apparmor::LocalRules;
+use crate::server_edit::confinement::Confinement;
+use crate::setup::observe::surroundings::Surroundings;
+use crate::setup::{Consents, SetupPlan, SetupRequest};
+use crate::test_machine::Machine;
+
+pub(super) const CONF: &str = "vpn/server.conf";
+const LOCAL_RULES: &str = "apparmor.d/local/openvpn";
+
+pub(super) struct ModelMachine {
+    pub(super) machine: Machine,
+    /// The other programs, by their TCP ports. nginx passes the links on to jeton.
+    pub(super) programs: BTreeMap<u16, &'static str>,
+    /// The router's rules from outer to inner ports; `None` on a public address.
+    pub(super) router: Option<BTreeMap<u16, u16>>,
+    pub(super) has_apparmor_tools: bool,
+    pub(super) has_apparmor_profile: bool,
+    pub(super) has_selinux: bool,
+    openvpn: [PathBuf; 1],
+    passphrase: PassphraseArgs,
+}
+
+impl ModelMachine {
+    pub(super) fn new() -> Self {
+        let machine = Machine::with_server();
+        Self {
+            programs: BTreeMap::new(),
+            router: None,
+            has_apparmor_tools: false,
+            has_apparmor_profile: false,
+            has_selinux: false,
+            openvpn: [machine.path("vpn")],
+            passphrase: PassphraseArgs::default(),
+            machine,
+        }
+    }
+
+    pub(super) fn request(&self) -> SetupRequest<'_> {
+        SetupRequest {
+            layout: Layout::in_one(&self.machine.path("node")),
+            openvpn: &self.openvpn,
+            pki: None,
+            certificates: None,
+            ca_key: None,
+            template: None,
+            revokes_in_pki: true,
+            devices: None,
+            is_interactive: false,
+            moves_pool: false,
+            vpn_port: None,
+            acme: None,
+            may_mint: true,
+            organization: None,
+            consents: Consents::default(),
+            passphrase: &self.passphrase,
+        }
+    }
+
+    /// Plans as `--yes` does, or as Enter does if the `request` is interactive.
+    pub(super) fn plan<'a>(
+        &'a self,
+        request: &'a SetupRequest<'a>,
+        url: Option<&str>,
+    ) -> Result<SetupPlan<'a>, Failure> {
+        let url = url.map(|url| url.parse().unwrap());
+        SetupPlan::within(self, request, url.as_ref(), &|offer| {
+            Ok(request.is_interactive.then(|| offer.is_recommended()))
+        })
+    }
+
+    pub(super) fn config(&self) -> Option<Config> {
+        self.request().existing().unwrap()
+    }
+
+    /// Installs the VPN server again, with a new PKI and a new TLS key.
+    pub(super) fn reinstall(&self) {
+        self.machine.remove("vpn");
+        std::fs::rename(Machine::with_server().path("vpn"), self.machine.path("vpn")).unwrap();
+    }
+
+    /// Returns the arguments of the server's last line with this `option`.
+    pub(super) fn arguments(&self, option: &str) -> Option<Vec<String>> {
+        let text = self.machine.read(CONF);
+        let line = text.lines().rfind(|line| line.split(' ').next() == Some(option))?;
+        Some(line.split(' ').skip(1).map(str::to_owned).collect())
+    }
+
+    pub(super) fn vpn_tcp_port(&self) -> Option<u16> {
+        let is_tcp = self.arguments("proto")?[0].starts_with("tcp");
+        self.arguments("port").filter(|_| is_tcp)?[0].parse().ok()
+    }
+
+    fn may_write(&self, pattern: &str) -> bool {
+        let rules = std::fs::read_to_string(self.machine.path(LOCAL_RULES)).unwrap_or_default();
+        !self.has_apparmor_profile || rules.contains(&format!("\n{pattern} rw,"))
+    }
+
+    /// Returns why OpenVPN would not start.
+    pub(super) fn check_vpn_starts(&self) -> Result<(), &'static str> {
+        let port = self.vpn_tcp_port();
+        require(port.is_none() || port != self.config().map(|it| it.public.listen.port()), "port")?;
+        require(port.is_some() || self.arguments("port-share").is_none(), "port-share with UDP")?;
+        let Some(socket) = self.arguments("management") else { return Ok(()) };
+        require(Path::new(&socket[0]).parent().unwrap().is_dir(), "no directory for the socket")?;
+        require(self.may_write(&socket[0]), "AppArmor denies the socket")?;
+        require(!self.has_selinux, "SELinux denies the socket")
+    }
+
+    /// Follows a request for the public URL, and returns why it does not reach jeton.
+    pub(super) fn check_links(&self) -> Result<(), &'static str> {
+        let config = self.config().ok_or("not set up")?;
+        let (public, outer) = (&config.public, config.public_url.as_ref().unwrap().port());
+        let own = public.listen.port();
+        require(!self.programs.contains_key(&own) && self.vpn_tcp_port() != Some(own), "no start")?;
+        require(config.admin.listen.unwrap().port() != own, "two listeners on one port")?;
+        let port = match &self.router {
+            Some(rules) => *rules.get(&outer).ok_or("not forwarded")?,
+            None => outer,
+        };
+        if let Some(program) = self.programs.get(&port) {
+            let trusts_proxy = public.plain_http && !public.trusted_proxies.is_empty();
+            return require(*program == "nginx" && trusts_proxy, "another program answers");
+        }
+
+        require(config.certificate_file().is_some_and(|file| file.is_file()), "no TLS")?;
+        require(public.trusted_proxies.is_empty(), "expects the headers of a proxy")?;
+        if self.vpn_tcp_port() != Some(port) {
+            return require(port == own && public.listen.ip().is_unspecified(), "nothing listens");
+        }
+        let share = self.arguments("port-share").ok_or("OpenVPN answers")?;
+        require(share[..2].join(":") == public.listen.to_string(), "port-share leads elsewhere")?;
+        let dir = Path::new(&share[2]);
+        require(public.port_share_dir.as_deref() == Some(dir) && dir.is_dir(), "unknown clients")?;
+        require(self.may_write(&format!("{}/*", share[2])), "AppArmor denies the clients' files")
+    }
+
+    /// Returns why the server would refuse a new profile.
+    pub(super) fn profile_errors(&self) -> Vec<String> {
+        let config = self.config().unwrap();
+        if let Err(error) = source::open(config.profiles.as_ref().unwrap()) {
+            return vec![error.to_string()];
+        }
+        let findings = examine(&config, Sampling::HEALTH, SystemClock.now()).findings;
+        findings.into_iter().filter(|finding| finding.is_refusal()).map(|it| it.cause).collect()
+    }
+}
+
+fn require(condition: bool, otherwise: &'static str) -> Result<(), &'static str> {
+    if condition { Ok(()) } else { Err(otherwise) }
+}
+
+impl Surroundings for ModelMachine {
+    fn listening_sockets(&self) -> Vec<ListeningSocket> {
+        let mut programs = self.programs.clone();
+        if let Some(config) = self.config() {
+            programs.entry(config.public.listen.port()).or_insert("jeton");
+        }
+        let sockets = programs.into_iter().map(|(port, name)| ListeningSocket {
+            address: SocketAddr::from(([0; 4], port)),
+            process: None,
+            program: Some(name.to_owned()),
+        });
+        sockets.collect()
+    }
+
+    fn address_behind_nat(&self, _: &PublicUrl) -> Option<Ipv4Addr> {
+        self.router.as_ref().map(|_| Ipv4Addr::new(192, 168, 1, 50))
+    }
+
+    /// The router does not loop connections back.
+    fn is_reached(&self, _: &PublicUrl) -> bool {
+        self.router.is_none() && self.check_links().is_ok()
+    }
+
+    fn is_serving(&self, public: &Public) -> bool {
+        !self.programs.contains_key(&public.listen.port())
+    }
+
+    fn firewalls(&self, _: &PublicUrl) -> Firewalls {
+        Firewalls::default()
+    }
+
+    fn confinement(&self, _: &VpnServer) -> Confinement {
+        let rules = LocalRules { file: self.machine.path(LOCAL_RULES), enforced_profile: None };
+        Confinement {
+            has_apparmor: self.has_apparmor_profile,
+            apparmor_rules: self.has_apparmor_tools.then_some(rules),
+            has_selinux: self.has_selinux,
+            // This keeps the test away from the real /run/openvpn-server.
+            sandbox: UnitSandbox::parse("ReadOnlyPaths=/run"),
+            ..Confinement::default()
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! What becomes of the devices that share their users' certificates when jeton is gone. The ledger
+//! does not list these devices, so the audit log has to do.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{BufRead as _, BufReader, Read as _};
+use std::path::Path;
+
+use jeton_core::os::input;
+use jeton_core::text::counted;
+use jeton_core::token::{KeyId, Nonce, TokenId, UnixSeconds, UserName};
+use jeton_ledger::{DownloadRule, DownloadRules};
+use jeton_openvpn::findings::ServerInspection;
+use jeton_openvpn::pki;
+use jeton_openvpn::pki::PkiCommands;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::enforce::gate::{ROOT_RULES, read_rules};
+use jeton_service::node::config::{Config, ProfilesConfig};
+use serde::Deserialize;
+
+use super::device_count::DeviceCount;
+use crate::host::wording;
+
+/// The most bytes of the audit log that are read: about a million lines.
+const AUDIT_LEN_MAX: u64 = 256 << 20;
+
+/// A line of the audit log.
+#[derive(Deserialize)]
+struct AuditedDevice {
+    at: UnixSeconds,
+    event: String,
+    id: Nonce,
+    key_id: KeyId,
+    user: UserName,
+}
+
+impl AuditedDevice {
+    fn has_link_named_by(&self, rule: &DownloadRule) -> bool {
+        match rule {
+            DownloadRule::Download { token, .. } | DownloadRule::Token(token) => self.id == *token,
+            DownloadRule::Batch(batch) => self.id.batch() == *batch,
+            DownloadRule::Key(key_id) => self.key_id == *key_id,
+            DownloadRule::User { .. } => false,
+        }
+    }
+}
+
+/// Says how many devices outlast jeton, and how to keep out the devices that only the gate refuses.
+pub(super) fn report(config: &Config, servers: &[VpnServer], valid_can: &str) -> Option<String> {
+    let rules = gate_rules(config, servers);
+    let mut devices = config.log.audit.as_deref().map(audited_devices).unwrap_or_default();
+    let (mut users, unknown) = revoked_users(&rules, &devices);
+
+    let revoked_in_pki: BTreeSet<_> = servers
+        .iter()
+        .flat_map(|server| ServerInspection::read(server.clone()).revoked_users)
+        .collect();
+    let matters = |user: &UserName| !user.is_doctor() && !revoked_in_pki.contains(user.as_str());
+    users.retain(matters);
+    devices.retain(|device| matters(&device.user));
+
+    let revoked = count_revoked(&rules, &devices);
+    let count = DeviceCount { valid: devices.len() - revoked, revoked };
+    let counts = if devices.is_empty() {
+        String::new()
+    } else {
+        format!("By the current audit log, {}.\n", count.describe(valid_can, ""))
+    } + "Each device has its user's certificate, which you can revoke in the PKI.";
+    if users.is_empty() && unknown == 0 {
+        return (!devices.is_empty()).then_some(counts);
+    }
+
+    let mut commands = PkiCommands::new(match &config.profiles {
+        Some(ProfilesConfig::EasyRsa { pki, .. }) => std::path::absolute(pki).ok(),
+        _ => servers.iter().find_map(pki::find),
+    });
+    for user in &users {
+        commands.revoke(user.as_str());
+    }
+    let mut lines = commands.finish(servers, |_| 0);
+    if unknown > 0 {
+        let count = counted(unknown, "more revocation");
+        lines.push(format!("# likewise for the users of {count}, who are in an older audit log"));
+    }
+    Some(format!(
+        "{counts} Do that for the users with revoked devices:{}",
+        wording::indented(lines)
+    ))
+}
+
+fn gate_rules(config: &Config, servers: &[VpnServer]) -> DownloadRules {
+    let files = servers.iter().map(|server| server.directory.join(ROOT_RULES));
+    let files = files.chain(config.gate_rules.clone());
+    files
+        .flat_map(|file| read_rules(&file))
+        .fold(DownloadRules::default(), |all, rules| all.merged(&rules))
+}
+
+fn audited_devices(log: &Path) -> Vec<AuditedDevice> {
+    let Ok(file) = input::open_regular(log) else { return Vec::new() };
+    BufReader::new(file.take(AUDIT_LEN_MAX))
+        .lines()
+        .map_while(Result::ok)
+        .filter_map(|line| serde_json::from_str::<AuditedDevice>(&line).ok())
+        .filter(|device| device.event == "delivered")
+        .collect()
+}
+
+/// Returns the users whom `rules` affect, and the number of rules that name none of `devices`.
+fn revoked_users(rules: &DownloadRules, devices: &[AuditedDevice]) -> (BTreeSet<UserName>, usize) {
+    let mut users = BTreeSet::new();
+    let mut unknown = 0;
+    for rule in rules.iter() {
+        if let DownloadRule::User { user, .. } = rule {
+            users.insert(user);
+            continue;
+        }
+
+        let mut named = devices.iter().filter(|device| device.has_link_named_by(&rule)).peekable();
+        if named.peek().is_none() {
+            unknown += 1;
+        }
+        users.extend(named.map(|device| device.user.clone()));
+    }
+    (users, unknown)
+}
+
+fn count_revoked(rules: &DownloadRules, devices: &[AuditedDevice]) -> usize {
+    let mut uses = BTreeMap::new();
+    let mut revoked = 0;
+    for device in devices {
+        let number = uses.entry(device.id).or_insert(0);
+        *number += 1;
+
+        let token = TokenId { key_id: device.key_id, nonce: device.id };
+        if rules.cover(token, *number, &device.user, device.at) {
+            revoked += 1;
+        }
+    }
+    revoked
+}
