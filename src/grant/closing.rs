@@ -13,9 +13,10 @@ use jeton_core::os::account::Account;
 use jeton_core::os::acl::{self, Acl, ENTER, READ, WRITE};
 use jeton_core::os::file_access::STICKY;
 use jeton_core::os::{durable, input};
+use jeton_core::x509::KeySearch;
 
 use super::reach::{directories_to, reach};
-use super::secrets::{ServerSecrets, has_key};
+use super::secrets::ServerSecrets;
 
 /// How many levels of directories are searched for keys. easy-rsa's revoked keys are five levels
 /// below `/etc/openvpn`.
@@ -143,7 +144,10 @@ impl<'a> ClosingSearch<'a> {
             // A program may be about to write the file.
             self.found.watched.insert(path.clone());
         }
-        let is_key = || input::regular(&path, input::KEY_MAX).is_ok_and(|text| has_key(&text));
+        let is_key = || {
+            input::regular(&path, input::KEY_MAX)
+                .is_ok_and(|text| KeySearch::LineStart.find(&text).is_some())
+        };
         if closes_all || data.is_file() && is_key() {
             self.found.paths.insert(path);
         }

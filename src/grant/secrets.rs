@@ -1,13 +1,13 @@
-//! The secrets of the VPN servers, and how to recognize a file with a key.
+//! The secrets of the VPN servers.
 
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::{durable, input};
+use jeton_core::x509::KeySearch;
 use jeton_openvpn::pki;
 use jeton_openvpn::server::process::path_in_container;
 use jeton_openvpn::server::{ConfigLine, ManagementAddress, VpnServer};
 use jeton_service::node::config::{Config, ProfilesConfig};
-use memchr::memmem;
 use zeroize::Zeroizing;
 
 use super::reach::OpenEntry;
@@ -75,62 +75,13 @@ impl ServerSecrets {
 
     fn add_file(&mut self, file: PathBuf) {
         let content = input::regular_or_linked(&file, input::KEY_MAX);
-        self.keys.extend(content.ok().filter(|content| has_private_key(content)));
+        self.keys
+            .extend(content.ok().filter(|content| KeySearch::LineStart.finds_private_key(content)));
         self.files.push(file);
     }
 
     /// Returns `true` if `file` has the private key of a server, or is a copy of such a file.
     pub(super) fn has_key_in(&self, file: &OpenEntry) -> bool {
         file.read(input::KEY_MAX).is_ok_and(|content| self.keys.contains(&content))
-    }
-}
-
-/// Returns `true` if `content` has a private key or one of OpenVPN's symmetric keys.
-pub(super) fn has_key(content: &[u8]) -> bool {
-    has_private_key(content) || lines(content).any(|line| line.starts_with(b"-----BEGIN OpenVPN"))
-}
-
-fn has_private_key(content: &[u8]) -> bool {
-    let begins_key = |line: &[u8]| {
-        line.starts_with(b"-----BEGIN ") && memmem::find(line, b"PRIVATE KEY").is_some()
-    };
-    is_binary_key(content) || lines(content).any(|line| begins_key(line) || line == b"<pkcs12>")
-}
-
-/// Recognizes PKCS #1, PKCS #8, PKCS #12 and SEC 1 in DER. Each is a SEQUENCE that begins with a
-/// small INTEGER, its version; a certificate or a CRL begins with another SEQUENCE.
-fn is_binary_key(content: &[u8]) -> bool {
-    let [0x30, length, rest @ ..] = content else { return false };
-    let length_bytes = usize::from(length.saturating_sub(0x80));
-    matches!(rest.get(length_bytes..), Some([0x02, 0x01, 0..=3, ..]))
-}
-
-fn lines(content: &[u8]) -> impl Iterator<Item = &[u8]> {
-    let content = content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(content);
-    content.split(|byte| b"\r\n".contains(byte)).map(<[u8]>::trim_ascii)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn recognizes_keys_by_their_content() {
-        let cases: [(&[u8], bool); 11] = [
-            (b"\xef\xbb\xbf-----BEGIN PRIVATE KEY-----\n", true),
-            (b"<key>\r\n  -----BEGIN ENCRYPTED PRIVATE KEY-----\r\n", true),
-            (b"#\n-----BEGIN OpenVPN Static key V1-----\n", true),
-            (b"client\n<pkcs12>\n", true),
-            (b"\x30\x82\x04\x00\x02\x01\x03\x30", true),
-            (b"\x30\x77\x02\x01\x01\x04", true),
-            (b"\x30\x82\x04\x00\x30\x82", false),
-            (b"-----BEGIN CERTIFICATE-----\n", false),
-            (b"grep -e '-----BEGIN PRIVATE KEY-----' \"$1\"\n", false),
-            (b"01\n", false),
-            (b"", false),
-        ];
-        for (content, expected) in cases {
-            assert_eq!(has_key(content), expected, "{}", content.escape_ascii());
-        }
     }
 }

@@ -9,17 +9,14 @@ use jeton_core::os::account::Account;
 use jeton_core::os::acl::{Acl, ENTER, READ};
 use jeton_core::os::{durable, input};
 use jeton_core::text::shell;
+use jeton_core::x509::KeySearch;
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::VpnServer;
-use memchr::memmem;
 
 use crate::host::wording;
 
 /// The most files and directories that are searched for a key.
 const ENTRIES_MAX: usize = 20_000;
-
-/// What the files of private keys, TLS keys and profiles contain.
-const KEY_MARKS: [&str; 3] = ["PRIVATE KEY-----", "-----BEGIN OpenVPN ", "-----BEGIN OPENSSH "];
 
 /// The endings of files that contain a key in a binary form.
 const KEY_EXTENSIONS: [&str; 3] = ["key", "p12", "pfx"];
@@ -144,7 +141,7 @@ fn is_key(server: &VpnServer, file: &Path) -> bool {
     // A log may be large, and keys are in small files.
     let start = input::open_regular(file).and_then(|file| input::start(file, input::SETTINGS_MAX));
     let Ok(start) = start.map(zeroize::Zeroizing::new) else { return true };
-    KEY_MARKS.iter().any(|mark| memmem::find(&start, mark.as_bytes()).is_some())
+    KeySearch::Anywhere.find(&start).is_some()
 }
 
 #[cfg(test)]
@@ -191,6 +188,9 @@ mod tests {
             ("clients/olga.ovpn", KEY, 0o644, true),
             ("private/ca.pem", KEY, 0o644, false),
             ("ta.txt", tls_key, 0o644, true),
+            ("olga.ovpn", "client\n<pkcs12>\nMII\n</pkcs12>\n", 0o644, true),
+            ("olga.der", "\x30\x77\x02\x01\x01\x04", 0o644, true),
+            ("olga.json", r#"{"key": "-----BEGIN PRIVATE KEY-----"}"#, 0o644, true),
             ("olga.p12", "binary", 0o644, true),
             ("passphrase", "sesame", 0o644, true),
         ] {

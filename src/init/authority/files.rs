@@ -8,6 +8,7 @@ use jeton_core::os::file_access::check_writers;
 use jeton_core::os::{durable, input};
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
+use jeton_core::x509::KeySearch;
 use jeton_service::certificates::ca::{CaError, CertificateAuthority, CertificateChain};
 use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::node::config::{Config, ConfigError, ProfilesConfig};
@@ -113,7 +114,7 @@ impl AuthorityFiles {
         let unreadable = |source| CaError::Io { path: target.clone(), source };
         let file = input::open_regular(&target).map_err(unreadable)?;
         let content = input::opened(&file, input::KEY_MAX).map_err(unreadable)?;
-        if memchr::memmem::find(&content, b"PRIVATE KEY-----").is_some() {
+        if KeySearch::Anywhere.finds_private_key(&content) {
             return Err(Failure::say(
                 format!(
                     "{} also has a private key, which a renewal would remove",

@@ -17,6 +17,7 @@ pub mod params;
 pub mod pem;
 pub(crate) mod pem_text;
 mod pki_serial;
+mod secret_keys;
 #[cfg(feature = "program")]
 mod signature;
 #[cfg(test)]
@@ -36,6 +37,7 @@ pub(crate) use self::key::KeyKind;
 pub use self::name_hash::name_hash;
 pub use self::pem_text::blocks_labeled;
 pub use self::pki_serial::{PkiDevice, PkiSerial, PkiSerialError};
+pub use self::secret_keys::{KeySearch, SecretKind};
 #[cfg(feature = "program")]
 pub use self::signature::{SignatureCheck, check_signature};
 use crate::token::UnixSeconds;

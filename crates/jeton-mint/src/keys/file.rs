@@ -12,6 +12,7 @@ use jeton_core::keyring::{self, Encryption, FILE_LEN_MAX, KeyFileError, Keyring,
 use jeton_core::os::{durable, input, random};
 use jeton_core::text::encoding;
 use jeton_core::token::{KeyPurpose, SigningKey, TrustedKey, VerifyingKey};
+use jeton_core::x509::KeySearch;
 use zeroize::Zeroizing;
 
 use super::passphrase::{HOW_TO_GIVE, Passphrase};
@@ -89,7 +90,7 @@ fn read_private(path: &Path, passphrase: &Passphrase) -> Result<SigningKey, Keyr
 /// Reads the public key in `path`, or in stdin for `-`. Rejects a private key.
 pub fn read_public(path: &Path) -> Result<VerifyingKey, Failure> {
     let text = read_text(path).map_err(explain)?;
-    if text.contains("PRIVATE KEY-----") {
+    if KeySearch::Anywhere.finds_private_key(text.as_bytes()) {
         return Err(Failure::say(
             format!(
                 "{} contains a private key, but this command needs the public key",

@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use jeton_core::os::input;
+use jeton_core::x509::KeySearch;
 
 pub use self::by_user::PkiByUser;
 pub use self::commands::PkiCommands;
@@ -197,7 +198,8 @@ pub fn ca_key_file(pki: &Path) -> Option<PathBuf> {
     // XCA exports NAME.crt and NAME.pem. Other tools give that name to a certificate.
     let key = certificate.with_extension("pem");
     let has_key = key.is_file()
-        && input::pem(&key, input::KEY_MAX).is_ok_and(|text| text.contains("PRIVATE KEY-----"));
+        && input::pem(&key, input::KEY_MAX)
+            .is_ok_and(|text| KeySearch::Anywhere.finds_private_key(text.as_bytes()));
     has_key.then_some(key)
 }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::os::input;
 use jeton_core::profile::server::option_list::OptionList;
 use jeton_core::profile::server::syntax::{ConfigOption, RefusedLine, key_direction};
+use jeton_core::x509::KeySearch;
 use zeroize::Zeroizing;
 
 use super::argument::{last_parsed, line, located, map_last, number, text};
@@ -170,7 +171,11 @@ fn secret_files(list: &OptionList, paths: &ServerPaths<'_>) -> Result<Vec<PathBu
         let index = match option.name() {
             "key" | "pkcs12" | "askpass" | "auth-gen-token-secret" | "secret" => 0,
             "management" => 2,
-            _ if option.is_inline && option.value().contains("PRIVATE KEY-----") => 0,
+            _ if option.is_inline
+                && KeySearch::Anywhere.finds_private_key(option.value().as_bytes()) =>
+            {
+                0
+            }
             _ => continue,
         };
         if option.is_inline {

@@ -2,6 +2,7 @@
 
 use jeton_core::text::hex;
 use jeton_core::x509;
+use jeton_core::x509::KeySearch;
 use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
 
@@ -117,9 +118,7 @@ impl NodeFile {
         match self.part {
             FilePart::AllSecret | FilePart::OpenVpnKey | FilePart::PrivateKey => true,
             FilePart::Certificates => false,
-            FilePart::All => [b"-----BEGIN OpenVPN".as_slice(), b"PRIVATE KEY-----"]
-                .iter()
-                .any(|mark| memchr::memmem::find(content, mark).is_some()),
+            FilePart::All => KeySearch::Anywhere.find(content).is_some(),
         }
     }
 }
@@ -169,6 +168,7 @@ mod tests {
     #[test]
     fn a_template_with_a_key_is_a_secret() {
         assert!(!TEMPLATE.is_secret(format!("client\n{}", block("CERTIFICATE")).as_bytes()));
+        assert!(TEMPLATE.is_secret(b"client\n<pkcs12>\nMII\n</pkcs12>\n"));
         assert!(TEMPLATE.is_secret(block("OpenVPN Static key V1").as_bytes()));
     }
 

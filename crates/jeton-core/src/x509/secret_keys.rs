@@ -1,0 +1,102 @@
+//! Recognizes secret keys in a file of unknown format, even if they are damaged. Pure.
+
+/// The kind of a secret key. A private key orders after a TLS key.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub enum SecretKind {
+    /// A symmetric key for OpenVPN's `tls-auth`, `tls-crypt` or `tls-crypt-v2`.
+    TlsKey,
+    /// A private key in PEM, DER or PKCS #12.
+    PrivateKey,
+}
+
+/// Where in a line a key may begin.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum KeySearch {
+    /// Also finds a key in a JSON string or a comment. Use this before you disclose a file.
+    Anywhere,
+    /// Skips a script that only mentions a key's header. Use this before you withdraw access to a
+    /// file.
+    LineStart,
+}
+
+impl KeySearch {
+    /// Returns the kind of key in `content`, or the private key if it contains both kinds.
+    pub fn find(self, content: &[u8]) -> Option<SecretKind> {
+        if is_binary_key(content) {
+            return Some(SecretKind::PrivateKey);
+        }
+        let text = content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(content);
+        let lines = text.split(|byte| matches!(byte, b'\r' | b'\n'));
+        lines.filter_map(|line| self.find_in_line(line.trim_ascii())).max()
+    }
+
+    /// Returns `true` if `content` contains a private key.
+    pub fn finds_private_key(self, content: &[u8]) -> bool {
+        self.find(content) == Some(SecretKind::PrivateKey)
+    }
+
+    fn find_in_line(self, line: &[u8]) -> Option<SecretKind> {
+        if self == Self::LineStart && !line.starts_with(b"-----BEGIN ") && line != PKCS12 {
+            return None;
+        }
+        let found = MARKS.iter().find(|(mark, _)| line.windows(mark.len()).any(|it| it == *mark));
+        found.map(|(_, kind)| *kind)
+    }
+}
+
+/// The tag of an inline PKCS #12 file in a profile, which has no PEM header.
+const PKCS12: &[u8] = b"<pkcs12>";
+
+const MARKS: [(&[u8], SecretKind); 4] = [
+    (b"PRIVATE KEY-", SecretKind::PrivateKey),
+    (b"PRIVATE KEY BLOCK-", SecretKind::PrivateKey),
+    (PKCS12, SecretKind::PrivateKey),
+    (b"-----BEGIN OpenVPN", SecretKind::TlsKey),
+];
+
+/// Recognizes PKCS #1, PKCS #8, PKCS #12 and SEC 1 in DER. Each is a SEQUENCE that begins with a
+/// small INTEGER, its version; a certificate or a CRL begins with another SEQUENCE.
+fn is_binary_key(content: &[u8]) -> bool {
+    let [0x30, length, rest @ ..] = content else { return false };
+    let length_bytes = usize::from(length.saturating_sub(0x80));
+    matches!(rest.get(length_bytes..), Some([0x02, 0x01, 0..=3, ..]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SecretKind::{PrivateKey, TlsKey};
+    use super::*;
+
+    #[test]
+    fn recognizes_keys_by_their_content() {
+        let cases: &[(&[u8], _)] = &[
+            (b"\xef\xbb\xbf-----BEGIN PRIVATE KEY-----\n", Some(PrivateKey)),
+            (b"<key>\r  -----BEGIN ENCRYPTED PRIVATE KEY-----\r\n", Some(PrivateKey)),
+            (b"-----BEGIN OPENSSH PRIVATE KEY-----", Some(PrivateKey)),
+            (b"-----BEGIN PGP PRIVATE KEY BLOCK-----", Some(PrivateKey)),
+            (b"#\n-----BEGIN OpenVPN Static key V1-----\n", Some(TlsKey)),
+            (b"-----BEGIN OpenVPN Static key V1-----\n<pkcs12>\n", Some(PrivateKey)),
+            (b"\x30\x82\x04\x00\x02\x01\x03\x30", Some(PrivateKey)),
+            (b"\x30\x77\x02\x01\x01\x04", Some(PrivateKey)),
+            (b"\x30\x82\x04\x00\x30\x82", None),
+            (b"-----BEGIN CERTIFICATE-----\n", None),
+            (b"# KEEP YOUR PRIVATE KEY SECRET\n", None),
+            (b"01\n", None),
+            (b"", None),
+        ];
+        for &(content, expected) in cases {
+            for search in [KeySearch::Anywhere, KeySearch::LineStart] {
+                assert_eq!(search.find(content), expected, "{}", content.escape_ascii());
+                assert_eq!(search.finds_private_key(content), expected == Some(PrivateKey));
+            }
+        }
+    }
+
+    #[test]
+    fn only_a_search_anywhere_looks_inside_a_line() {
+        for text in ["grep -e '-----BEGIN PRIVATE KEY-----'", r#"{"profile": "<pkcs12>\nMII"}"#] {
+            assert_eq!(KeySearch::Anywhere.find(text.as_bytes()), Some(PrivateKey));
+            assert_eq!(KeySearch::LineStart.find(text.as_bytes()), None);
+        }
+    }
+}
