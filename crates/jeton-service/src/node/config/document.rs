@@ -60,6 +60,8 @@ pub(super) struct Settings<'a> {
     base: PathBuf,
     known: BTreeSet<&'static str>,
     faults: Vec<ConfigFault>,
+    /// A warning for each known variable that has no effect.
+    ignored: Vec<String>,
 }
 
 impl<'a> Settings<'a> {
@@ -84,7 +86,14 @@ impl<'a> Settings<'a> {
         } else {
             flatten(table.get_ref(), "", &ends, &mut in_file);
         }
-        Self { in_file, environment, base: base.to_owned(), known: BTreeSet::new(), faults }
+        Self {
+            in_file,
+            environment,
+            base: base.to_owned(),
+            known: BTreeSet::new(),
+            faults,
+            ignored: Vec::new(),
+        }
     }
 
     /// Takes the setting `key`; the environment overrides the file. Returns `None` if it is not
@@ -105,6 +114,13 @@ impl<'a> Settings<'a> {
             (None, None) => return None,
         };
         T::from_setting(&raw).map_err(|why| self.fault(key, origin, format!("`{key}` {why}"))).ok()
+    }
+
+    /// Takes `key` without reading it, and warns that its variable has no effect without `missing`.
+    pub(super) fn ignore_variable(&mut self, key: &'static str, missing: &str) {
+        self.known.insert(key);
+        self.in_file.remove(key);
+        self.ignored.push(format!("{}: ignored, because `{missing}` is not set", variable(key)));
     }
 
     /// Takes a path and resolves it.
@@ -158,13 +174,13 @@ impl<'a> Settings<'a> {
     /// Returns a warning for each unknown variable that is no fault, such as one of a script. Call
     /// this after all keys are taken.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let ignored = self.unknown_variables().filter(|name| misspelled(name).is_none());
+        let unknown = self.unknown_variables().filter(|name| misspelled(name).is_none());
         let warning = |name: &String| {
             let meant = closest(name, self.known.iter().map(|key| variable(key)));
             let hint = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
             format!("{}: no setting has this name, so it is ignored{hint}", name.escape_debug())
         };
-        ignored.map(warning).collect()
+        unknown.map(warning).chain(self.ignored.iter().cloned()).collect()
     }
 
     /// Returns the variables that were not taken.
