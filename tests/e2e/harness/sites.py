@@ -1,4 +1,4 @@
-"""An OpenVPN server, jeton beside it, and real clients, in a directory and a network of their own.
+"""An OpenVPN server, jeton beside it, and real clients, with their own directory, network and processes.
 
 Sites share nothing but the PKI that they copy, so `each` runs them in threads, and all use the same
 ports. They need root.
@@ -12,6 +12,7 @@ ports. They need root.
 """
 
 import atexit
+import ctypes
 import functools
 import itertools
 import json
@@ -23,9 +24,9 @@ import subprocess
 import tempfile
 import time
 import unittest
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any, Self
 
@@ -105,6 +106,22 @@ def shared_server() -> Path:
     return directory
 
 
+def set_namespace(path: str) -> None:
+    with open(path) as namespace:
+        assert ctypes.CDLL(None).setns(namespace.fileno(), 0) == 0, path
+
+
+@contextmanager
+def children_beside(pid: int) -> Iterator[None]:
+    """Starts this thread's children in the process namespace of `pid`. `nsenter --pid` would stay as
+    their parent, and get the signals that a test sends them."""
+    set_namespace(f"/proc/{pid}/ns/pid")
+    try:
+        yield
+    finally:
+        set_namespace("/proc/self/ns/pid")
+
+
 class Process:
     """A program in the background, and its log."""
 
@@ -123,6 +140,12 @@ class Process:
     @property
     def log(self) -> str:
         return self.path.read_text(errors="replace")
+
+    @property
+    def pid_in_site(self) -> int:
+        """The ID by which the site's commands know this process."""
+        status = Path(f"/proc/{self.process.pid}/status").read_text()
+        return int(re.findall(r"(?m)^NSpid:.*\s(\d+)$", status)[0])
 
     @property
     def has_exited(self) -> bool:
@@ -162,9 +185,8 @@ class Site:
         self.program: Word = JETON
         self.servers: dict[str, Process] = {}
         shutil.copytree(shared_server(), self.vpn)
-        # The second directory is the default place of the gate's rules.
-        cache = "mount -t tmpfs none /var/cache && mkdir /var/cache/jeton"
-        self.inside = self.namespace(f"{cache} && {NO_SOLICITATIONS}")[1]
+        self.pid = self.start_first_process()
+        self.inside = [*self.prefix_for(self.pid), "--pid"]
 
     def __enter__(self) -> Self:
         return self
@@ -176,13 +198,33 @@ class Site:
                 error.add_note("\n".join([f"last lines of {log.name}:", *lines]))
         self.stack.close()
 
+    def start_first_process(self) -> int:
+        """Creates the site's namespaces, so that jeton inspects no other site's OpenVPN."""
+        steps = [
+            "ip link set lo up",
+            # The second directory is the default place of the gate's rules.
+            "mount -t tmpfs none /var/cache && mkdir /var/cache/jeton",
+            NO_SOLICITATIONS,
+            "echo made",
+            # The kernel reaps the orphans of a process that ignores this signal.
+            "exec env --ignore-signal=CHLD sleep infinity",
+        ]
+        unshare = ["unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc"]
+        parent = self.background("site", [*unshare, "sh", "-c", " && ".join(steps)])
+        assert parent.logs("made"), parent.log
+        return int(run(["pgrep", "--parent", str(parent.process.pid)]).stdout)
+
+    def prefix_for(self, pid: int) -> list[Word]:
+        return ["nsenter", "--target", pid, "--net", "--mount", f"--wd={self.dir}"]
+
     def namespace(self, setup: str = "true") -> tuple[int, list[Word]]:
-        """Makes a network and mounts. Returns their process, and the prefix of commands there."""
+        """Makes a further network and mounts. Returns the ID of their process in the site, and the
+        prefix of commands there."""
         script = f"ip link set lo up && {setup} && echo made && exec sleep infinity"
-        holder = self.background("namespace", ["unshare", "--net", "--mount", "sh", "-c", script])
+        with children_beside(self.pid):
+            holder = self.background("namespace", ["unshare", "--net", "--mount", "sh", "-c", script])
         assert holder.logs("made"), holder.log
-        pid = holder.process.pid
-        return pid, ["nsenter", "--target", pid, "--net", "--mount", f"--wd={self.dir}"]
+        return holder.pid_in_site, self.prefix_for(holder.process.pid)
 
     def background(self, name: str, command: list[Word]) -> Process:
         process = Process(command, self.dir / f"{next(self.numbers):02}-{name}.log")
@@ -191,7 +233,9 @@ class Site:
 
     def start(self, name: str, *command: Word) -> Process:
         """Starts a program in the site's network, until the site ends."""
-        return self.background(name, [*self.inside, *command])
+        nsenter, *options = self.inside
+        with children_beside(self.pid):
+            return self.background(name, [nsenter, "--no-fork", *options, *command])
 
     def run(self, *command: Word) -> Done:
         done: Done = run([*map(str, [*self.inside, *command])])

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import sites
 from fixtures import Case
-from processes import wait_until
+from processes import must, wait_until
 from sites import Process, Site, Word, said
 
 STORIES: dict[str, Callable[[Site], object]] = {}
@@ -220,7 +220,7 @@ def two_instances_share_a_list(site: Site) -> None:
 
 def link(near: Site, far: Site) -> None:
     """Connects two sites: 192.0.2.11 and 192.0.2.12."""
-    said(near.run("ip", "link", "add", "wire", "type", "veth", "peer", "wire", "netns", far.inside[2]), 0)
+    must(f"ip link add wire netns {near.pid} type veth peer wire netns {far.pid}".split())
     for site, address in (near, "192.0.2.11/24"), (far, "192.0.2.12/24"):
         said(site.run("sh", "-c", f"ip address add {address} dev wire && ip link set wire up"), 0)
 

@@ -120,12 +120,12 @@ def without(limit: str) -> Callable[[Site], None]:
         assert holder.logs("made"), holder.log
         for name in "uid_map", "gid_map":
             Path(f"/proc/{holder.process.pid}/{name}").write_text("0 0 65536")
-        inside = ["nsenter", "--user", "--target", str(holder.process.pid)]
+        inside = ["nsenter", "--user", "--target", str(holder.pid_in_site)]
         said(site.run(*inside, "sh", "-c", f"echo 0 > /proc/sys/user/{limit}"), 0)
         writer = start_unprobed(site, *inside)
         assert_restores_at_once(site, "cp $new $vpn/next; mv $vpn/next $vpn/crl.pem")
-        details = Path(f"/proc/{writer.process.pid}/fdinfo").iterdir()
-        assert not any("inotify wd" in said(site.run("cat", one)) for one in details)
+        details = site.run("sh", "-c", f"cat /proc/{writer.pid_in_site}/fdinfo/*").stdout
+        assert "mnt_id" in details and "inotify wd" not in details
 
     return story
 

@@ -122,7 +122,7 @@ def a_restart_raises_an_alarm(site: Site) -> None:
     script = f"cd {site.vpn} && mount --bind {other} server.conf && exec openvpn server.conf"
     server = site.start("server", "unshare", "--mount", "sh", "-c", script)
     assert server.logs(sites.UP)
-    unmount = ["nsenter", "--mount", "--target", str(server.process.pid), "umount"]
+    unmount = ["nsenter", "--mount", "--target", str(server.pid_in_site), "umount"]
     said(site.run(*unmount, site.vpn / "server.conf"), 0)
     wait_until("the alarm", lambda: site.jeton("cluster", "status", "--check").returncode, 60)
     assert proof(site, 1) == "none"
