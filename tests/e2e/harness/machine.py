@@ -2,6 +2,7 @@
 
 import atexit
 import ctypes
+import fcntl
 import functools
 import os
 import re
@@ -19,11 +20,29 @@ NAMESPACES = "--mount --pid --uts --ipc --net --cgroup --root --wd".split()
 
 
 @functools.cache
-def package(kind, compression="zstd"):
-    """Builds the deb or rpm from the binary under test, without its debug information.
-    zstd is much faster than the default, which `compression=""` selects for a deb."""
+def packages_directory():
+    """Returns the directory that suite.py shares between the files of a run, or a new one."""
+    if shared := os.environ.get("E2E_PACKAGES"):
+        return Path(shared)
     directory = Path(tempfile.mkdtemp(prefix="jeton-e2e-packages-"))
     atexit.register(shutil.rmtree, directory)
+    return directory
+
+
+def package(kind, compression="zstd"):
+    """Returns the deb or rpm of the binary under test, without its debug information.
+    zstd is much faster than the default, which `compression=""` selects for a deb."""
+    directory = packages_directory() / f"{kind}-{compression}"
+    with open(f"{directory}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not directory.exists():
+            unfinished = Path(tempfile.mkdtemp(dir=directory.parent))
+            build_package(kind, compression, unfinished)
+            unfinished.rename(directory)
+    return next(directory.iterdir())
+
+
+def build_package(kind, compression, directory):
     program, minter = directory / "jeton", directory / "jeton-mint"
     must(["strip", "-o", program, JETON])
     must(["strip", "-o", minter, JETON_MINT])
@@ -31,7 +50,6 @@ def package(kind, compression="zstd"):
     must(["env", *setting, PACKAGING / f"{kind}.sh", program, directory])
     program.unlink()
     minter.unlink()
-    return next(directory.iterdir())
 
 
 def child(parent, name):
@@ -45,9 +63,9 @@ def enter_network(file):
 
 
 class Machine:
-    def __init__(self, case):
+    def __init__(self, case, root=""):
         require(os.geteuid() == 0, "only root can boot a machine in namespaces")
-        process = subprocess.Popen([HARNESS / "machine.sh", "boot"], stdin=subprocess.DEVNULL)
+        process = subprocess.Popen(["env", f"MACHINE_ROOT={root}", HARNESS / "machine.sh", "boot"], stdin=subprocess.DEVNULL)
         case.addCleanup(process.wait, TIMEOUT_S)
         case.addCleanup(process.terminate)
         # The name "bash" would also match the short-lived subshells that come before it.
@@ -56,7 +74,8 @@ class Machine:
         self.pid = None
         self.wait_for_boot()
         self.file("/etc/hosts").write_text(f"127.0.0.1 localhost {NAME}\n")
-        self.copy_package("deb")
+        if not root:
+            self.copy_package("deb")
         functions = self.file(str(HARNESS / "openvpn.sh"))
         functions.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(HARNESS / "openvpn.sh", functions)

@@ -3,16 +3,19 @@
     suite.py [test_file[.Class[.test]] | test]...
     suite.py [directory]...
 
-Directories run on all processors, one file on each, if this user may create network namespaces.
+Directories run E2E_JOBS files at once, if this user may create network namespaces. The slowest
+files of times.json are first, and E2E_RECORD=1 updates that file.
 The last line is `N passed, N failed`. Skipped tests are listed before it.
 A few lines on each failure are added to the file that E2E_SUMMARY names.
 A run of directories leaves out the files that E2E_LEAVE_OUT names.
 """
 
+import json
 import os
 import re
 import subprocess
 import sys
+import tempfile
 import time
 import traceback
 import unittest
@@ -79,23 +82,34 @@ NETWORK += ' && mount -t tmpfs -o mode=755 none /var/cache/jeton && exec env E2E
 IN_ITS_OWN_NETWORK = ["unshare", "--net", "--mount", "sh", "-c", NETWORK, "sh"]
 
 
+TIMES = E2E / "times.json"
+# Tests spend much of their time waiting, so one file for each CPU would leave the CPUs idle.
+JOBS = int(os.environ.get("E2E_JOBS", os.cpu_count() + 1))
+
+
 def run_all(files):
-    """Runs each file in a process of its own, and returns the exit code. Those that take longest
-    are first: these three, and then the longest files."""
+    """Runs each file in a process of its own, and returns the exit code. A file without a recorded
+    time counts as the slowest."""
     started = time.monotonic()
-    slowest = "test_chaos", "test_openapi", "test_browser", "test_sign_in_journey"
-    files = sorted(files, key=lambda path: (path.stem not in slowest, -path.stat().st_size))
+    times = json.loads(TIMES.read_text())
+    files = sorted(files, key=lambda path: -times.get(path.stem, float("inf")))
 
     def run(path):
+        began = time.monotonic()
         command = [*IN_ITS_OWN_NETWORK, sys.executable, "-B", __file__, path.stem]
         done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        times[path.stem] = round(time.monotonic() - began)
         print(f"\n{path.name}\n{done.stdout}", end="", flush=True)
         counts = re.search(r"(\d+) passed, (\d+) failed\n$", done.stdout)
         # A file that ends without counts has failed as a whole.
         return [*map(int, counts.groups())] if counts else [0, 1]
 
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
+    with tempfile.TemporaryDirectory(prefix="jeton-e2e-") as packages, ThreadPoolExecutor(JOBS) as pool:
+        os.environ["E2E_PACKAGES"] = packages
         passed, failed = map(sum, zip(*pool.map(run, files)))
+    if os.environ.get("E2E_RECORD"):
+        recorded = {name: times[name] for name in sorted(FILES) if name in times}
+        TIMES.write_text(json.dumps(recorded, indent=2) + "\n")
     print(f"\nall files, {time.monotonic() - started:.0f} s\n{passed} passed, {failed} failed")
     return 1 if failed or not passed else 0
 
