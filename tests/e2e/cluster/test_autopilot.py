@@ -34,7 +34,7 @@ class Autopilot(ClusterCase):
         return node
 
     @long_story
-    def test_lost_nodes_need_no_command_and_ephemeral_ones_cause_no_problem(self):
+    def test_lost_ephemeral_nodes_need_no_command_and_cause_no_problem(self):
         first, voters = self.fleet.first, self.fleet.voters
         stopped, killed = self.start_download_node(), self.start_download_node()
         self.assertRegex(first.must("cluster", "status"), rf"{killed.id} +\S+ +ephemeral ")
@@ -53,9 +53,16 @@ class Autopilot(ClusterCase):
             self.assertEqual([one for one in problems if one["name"].startswith("node")], [])
         wait_until("its removal", lambda: self.is_audited(f"removed {killed.id}, which did"), 180)
 
+    def test_a_wiped_voter_returns_by_itself_and_knows_the_counts(self):
+        voters = self.fleet.voters
+        token = voters[0].mint(uses=2).token
+        self.assert_profile(voters[0].download(token))
+
         lost = voters[2].id
         voters[2].wipe()
         voters[2].serve()
         self.fleet.wait_for_members(learners=0)
+        wait_until("the audit log", lambda: self.is_audited(f"removed {lost}"))
         self.assertTrue(self.is_audited(f"promoted {voters[2].id} and demoted {lost}"))
-        self.assertTrue(self.is_audited(f"removed {lost}"))
+        self.assert_profile(voters[2].download(token))
+        self.assert_refused(voters[2].download(token), 410, "used up")
