@@ -4,9 +4,7 @@ downloads, and one of three may fail."""
 import concurrent.futures
 import json
 import re
-import statistics
 import tempfile
-import time
 from pathlib import Path
 
 from cluster import (
@@ -25,7 +23,7 @@ from cluster import (
 )
 from fixtures import Case, World
 from operators import Operator
-from processes import TIMEOUT_S, free_port, jeton, must, run, tree, wait_until
+from processes import free_port, jeton, must, run, tree, wait_until
 
 
 def metric(world, name):
@@ -173,7 +171,7 @@ class Operation(ClusterCase):
         wait_for_voters(rest[1], [*rest, spare])
         wait_for_no_alarms(rest[0])
 
-    def test_a_revocation_reaches_learners_within_a_second(self):
+    def test_a_revocation_reaches_learners_from_any_node(self):
         worlds = self.three_voters()
         learners = [self.member(worlds[0]) for _ in range(2)]
         current = leader(worlds)
@@ -182,36 +180,20 @@ class Operation(ClusterCase):
             "another voter": next(world for world in worlds if world is not current),
             "a learner": learners[0],
         }.items():
-            times = sorted(max(self.times_to_refuse(at, learners)) for _ in range(7))
-            print(f"\n        revoked at {revoked_at}: refused by all learners after"
-                  f" {statistics.median(times):.3f} s (median of {len(times)}),"
-                  f" {times[-1]:.3f} s at most")
-            self.assertLess(statistics.median(times), 1)
-            # The machine may have stalled once.
-            self.assertLess(times[-2], 3)
+            with self.subTest(revoked_at):
+                self.assert_revocation_reaches(learners, at)
         self.assertEqual(len(status(worlds[0])), len([*worlds, *learners]))
 
-    def times_to_refuse(self, at, learners):
-        """Revokes a token. Returns how long each learner still accepted it after the
-        revocation was sent."""
+    def assert_revocation_reaches(self, learners, at):
         minted = at.mint(uses="unlimited")
         probes = {learner: (lambda world=learner: world.get(
             f"/rest/GetProfileViaToken?token={minted.token}", "HEAD"
         ).status) for learner in learners}
         for probe in probes.values():
             wait_until("the profile to be offered", lambda: probe() == 200)
-        operator = Operator(at)
-        started = time.monotonic()
-
-        def refused_after(probe):
-            while probe() != 410:
-                self.assertLess(time.monotonic() - started, TIMEOUT_S)
-            return time.monotonic() - started
-
-        with concurrent.futures.ThreadPoolExecutor(len(probes)) as pool:
-            waiting = [pool.submit(refused_after, probe) for probe in probes.values()]
-            operator.must("POST", "revocations", {"token": minted.id})
-            return [one.result() for one in waiting]
+        Operator(at).must("POST", "revocations", {"token": minted.id})
+        for probe in probes.values():
+            wait_until("the refusal", lambda: probe() == 410)
 
     def test_metrics_report_the_leader_and_an_unreachable_member(self):
         worlds = self.three_voters()

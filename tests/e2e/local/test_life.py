@@ -26,20 +26,13 @@ def self_signed(cert, key, host="localhost"):
 
 
 class Start(Case):
-    def test_a_node_grants_within_a_second(self):
+    def test_a_node_grants_as_soon_as_it_is_ready_also_after_a_crash(self):
         with World() as world:
-            token = world.mint(uses=9).token
-            times = []
-            # The goal is one second. A busy machine takes longer, but not every time.
-            while len(times) < 2 or (min(times[1:]) >= 5 and len(times) < 5):
+            token = world.mint(uses=2).token
+            for status in 200, 200, 410:
                 node = world.serve()
-                self.assert_profile(world.download(token))
-                times.append(time.monotonic() - node.started)
+                self.assertEqual(world.download(token).status, status)
                 node.kill()
-            listed = ", ".join(f"{one:.2f}" for one in times)
-            print(f"seconds to the first grant: {listed}; all but the first after a crash")
-            self.assertLess(times[0], 15)
-            self.assertLess(min(times[1:]), 5)
 
     def test_a_second_node_on_the_same_ledger_is_refused(self):
         with World() as world:

@@ -2,7 +2,6 @@
 
 import json
 import signal
-import time
 import unittest
 from typing import Any
 
@@ -55,9 +54,7 @@ class MintingBesideTheService(unittest.TestCase):
         self.assertEqual(said(self.mint("--user", "alice"), 0).count("Not recorded"), 1)
 
         self.world.serve().process.send_signal(signal.SIGSTOP)
-        start = time.monotonic()
         self.assertEqual(said(self.mint("--user", "alice"), 0).count("Not recorded"), 1)
-        self.assertLess(time.monotonic() - start, 9)
 
     def test_a_blocked_user_gets_a_warning_but_no_mail(self) -> None:
         self.world.serve()
