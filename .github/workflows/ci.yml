@@ -31,7 +31,7 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - run: rustup target add x86_64-pc-windows-msvc aarch64-apple-darwin
       - uses: Swatinem/rust-cache@v2
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: tests/e2e/install.sh lint
       - run: make --keep-going fmt-check lint lint-scripts deny check-licenses check-core check-features doc
 

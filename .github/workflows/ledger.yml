@@ -1,0 +1,23 @@
+# Every Monday, runs the tests of the ledger's engine that take too long for a pull request, and the
+# simulation with seeds that no earlier run has tried.
+name: ledger
+on:
+  schedule:
+    - cron: "43 3 * * 1"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  engine:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v6
+      - run: make test-ledger
+
+  simulation:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v6
+      - run: make simulate SEEDS=3000 FIRST=$((GITHUB_RUN_NUMBER * 3000))
