@@ -24,7 +24,7 @@ RUN apt-get update && \
     rm -rf /var/lib/apt/lists/*
 COPY --from=build /image/usr/bin/jeton /usr/bin/jeton
 COPY packaging/container/openvpn.sh /usr/bin/openvpn.sh
-HEALTHCHECK --start-period=1m --interval=5s CMD ["test", "-e", "/etc/openvpn/server/created"]
+HEALTHCHECK --start-period=1m --interval=5s CMD ["test", "-e", "/etc/openvpn/server/enforce.toml"]
 CMD ["openvpn.sh"]
 
 FROM scratch

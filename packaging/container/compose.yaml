@@ -1,7 +1,7 @@
 # An OpenVPN server, and jeton beside it:
 #
 #   export JETON_PUBLIC_URL=https://vpn.example.com
-#   docker compose -f packaging/container/compose.yaml up --detach --build
+#   docker compose -f packaging/container/compose.yaml up --wait --build
 #   docker compose -f packaging/container/compose.yaml exec jeton jeton mint --user alice
 #
 # docs/guide/containers.md says what is next: a certificate for that host.
@@ -25,6 +25,8 @@ services:
   jeton:
     build: {context: ../.., dockerfile: packaging/container/Dockerfile}
     restart: unless-stopped
+    # Lets downloads whose use is already counted finish.
+    stop_grace_period: 60s
     # The first time, that container sets jeton up.
     depends_on: {openvpn: {condition: service_healthy}}
     environment:
@@ -46,8 +48,9 @@ services:
   enforce:
     build: {context: ../.., dockerfile: packaging/container/Dockerfile, target: openvpn}
     entrypoint: [jeton]
-    working_dir: /var/lib/jeton
-    command: [enforce, --openvpn, /etc/openvpn/server/server.conf]
+    # Root has its own settings, because the service `jeton` can write jeton.toml.
+    working_dir: /etc/openvpn/server
+    command: [enforce, --config, enforce.toml, --openvpn, server.conf, --ca-cert, /var/lib/jeton/ca/ca.crt]
     restart: unless-stopped
     depends_on: {openvpn: {condition: service_healthy, restart: true}}
     healthcheck: {disable: true}

@@ -66,7 +66,22 @@ CONF
     trap - EXIT
 }
 
+# The service `enforce` runs as root, so it must not obey jeton.toml, which jeton's user can write.
+write_root_settings() {
+    cat >enforce.toml.new <<CONF
+# The settings of the service "enforce". The paths must match those in /var/lib/jeton/jeton.toml.
+[ledger]
+dir = "/var/lib/jeton/ledger"
+
+[gate]
+rules = "/var/cache/jeton/gate.rules"
+CONF
+    sync enforce.toml.new
+    mv enforce.toml.new enforce.toml
+}
+
 if [ -e created ]; then share_certificates; else create; fi
+[ -e enforce.toml ] || write_root_settings
 # OpenVPN lets every user open its socket.
 install -d -m 700 /run/openvpn-server
 iptables -t nat -C POSTROUTING -s 10.8.0.0/24 -j MASQUERADE 2>/dev/null ||

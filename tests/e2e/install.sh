@@ -9,7 +9,7 @@
 #   system   for make test-system, with two Debian systems that only root can make
 #   long     for make test-long
 #   bench    the servers that the benchmarks compare jeton with
-#   release  the oldest Rust, a cross linker and an emulator for ARM, cargo-about and Kubernetes
+#   release  the oldest Rust, a cross linker and an emulator for ARM, cargo-about, Kubernetes and podman
 #
 # Debian's packages are installed with apt-get, and all else into directories beside this file.
 set -euo pipefail
@@ -68,7 +68,7 @@ missing_packages() {
     fi
     if wants long; then lacking valgrind g++; fi
     if wants release; then
-        lacking qemu-aarch64-static:qemu-user-static
+        lacking mmdebstrap qemu-aarch64-static:qemu-user-static
         [ -e /usr/aarch64-linux-gnu/lib/libc.so.6 ] || echo libc6-arm64-cross
     fi
     if wants bench; then
@@ -201,6 +201,9 @@ install_kubernetes() {
         kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 etcd=3.4.16
 }
 
+has_podman() { [ -e .tools/podman/made ]; }
+install_podman() { harness/podman.sh make "$PWD/.tools/podman"; }
+
 has_systems() { [ -e .clients/made ] && [ -e .machine/made ]; }
 install_systems() {
     harness/clients.sh make
@@ -244,6 +247,7 @@ if wants release; then
     provide zig 'the packages of packaging/requirements.txt'
     provide about cargo-about
     provide kubernetes "Kubernetes' API server, etcd, kubectl and helm"
+    if [ "$(id -u)" = 0 ]; then provide podman 'a Debian system with podman'; fi
 fi
 if wants system && [ "$(id -u)" = 0 ]; then
     provide systems 'two Debian systems for the tests of clients and packages'

@@ -1,5 +1,5 @@
-# The image that you built from packaging/container/Dockerfile. The default tag is the
-# version of the chart.
+# The image of a release, or one that you built from packaging/container/Dockerfile. The default
+# tag is the version of the chart.
 image:
   repository: jeton
   tag: ""
@@ -69,6 +69,13 @@ storage:
   # k3s, kind and minikube make volumes that all users can write to, which jeton refuses. Name an
   # image with a shell, such as busybox, to have root correct that before each start.
   permissionsImage: ""
+
+# The networks that may reach the admin listener, such as [203.0.113.7/32] for `jeton enforce` on a
+# VPN server. With any, the Service NAME-admin publishes it on port 8444, with HTTPS.
+adminFrom: []
+
+# The DNS name that you point at that Service. The certificate in tlsSecret must cover it.
+adminHost: ""
 
 # Who may read /metrics on port 9464, as `from` in a NetworkPolicy. Without any, the port is closed.
 metricsFrom: []

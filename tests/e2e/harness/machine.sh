@@ -5,7 +5,7 @@
 #   machine.sh boot     needs root, and runs until it is stopped. Changes to files go to memory,
 #                       where they outlast a reboot
 set -euo pipefail
-root=$(cd "$(dirname "$0")/.." && pwd)/.machine
+root=${MACHINE_ROOT:-$(cd "$(dirname "$0")/.." && pwd)/.machine}
 self=$(realpath "$0")
 at=/run/jeton-machine
 

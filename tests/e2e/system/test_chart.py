@@ -80,12 +80,26 @@ class Manifests(Case):
             found = [one["value"] for one in pod["env"] if one["name"] == name]
             self.assertEqual(found, [str(value)])
 
+    def test_only_the_given_networks_reach_the_admin_listener_of_the_voters(self):
+        self.assertNotIn("8444", json.dumps([*(rendered(**AUTOMATIC) | {"notes": ""}).values()]))
+        network = "203.0.113.7/32"
+        manifests = rendered(adminFrom=[network], adminHost="admin.example.com", **AUTOMATIC)
+        service, policy = ("Service", "vpn-admin"), ("NetworkPolicy", "vpn-admin")
+        self.assertEqual(manifests[service]["spec"]["loadBalancerSourceRanges"], [network])
+        rule = {"ports": [{"port": 8444}], "from": [{"ipBlock": {"cidr": network}}]}
+        self.assertEqual(manifests[policy]["spec"]["ingress"], [rule])
+        for one in (service, policy):
+            self.assertEqual(selectors(manifests)[one], selectors(manifests)[VOTERS])
+        self.assertNotIn("JETON_OPENVPN_IGNORE", json.dumps([*manifests.values()]))
+
     def test_contradictory_values_are_refused(self):
         one_at_most = {"downloads": {"autoscaling": {"maxReplicas": 1}}}
         for values, error in (
             (AUTOMATIC | {"voters": 2}, "1, 3 or 5"),
             ({"adminMinting": True}, "Set keysSecret"),
             (one_at_most, "Set clusterSecret"),
+            ({"adminFrom": ["203.0.113.7/32"]}, "Set adminHost"),
+            ({"adminHost": "admin.example.com"}, "Set adminFrom"),
             (AUTOMATIC | one_at_most, "between 1 and"),
         ):
             self.assertRaisesRegex(Exception, error, rendered, **values)

@@ -58,9 +58,14 @@ class Compose(Case):
 
         self.project.stop_openvpn()
         self.jeton.stop()
-        # The volume of 0.5.0 has these modes.
+        # The volume of 0.5.0 has these modes, and no settings for root.
         server = self.project.volumes["openvpn"]
         must(["chmod", "-R", "go=", server / "pki"])
+        (server / "enforce.toml").unlink()
+        # If root obeyed this setting of the service, it could not close bob's tunnel.
+        config = self.project.volumes["jeton"] / "jeton.toml"
+        must(["sed", "-i", '/^.openvpn]/a management = ["/run/other.sock"]', config])
+        self.assertIn("other.sock", config.read_text())
         self.project.start_openvpn()
         self.jeton = self.project.start_jeton()
         self.connect(self.jeton.must("jeton", "mint", "--user", "bob"))

@@ -2,21 +2,28 @@
 
 import re
 import shlex
+import subprocess
 
 import console
+import installers
 from api_server import ApiServer
 from containers import GUIDE, PACKAGING
 from pods import DOWNLOADS, SLOW, VOTERS, Pods, key_pair, old_chart
-from processes import JETON_MINT, TIMEOUT_S, must, wait_until
-from test_chart import DOWNLOAD, THREE, Running, new_secrets
+from processes import JETON, JETON_MINT, TIMEOUT_S, must, wait_until
+from test_chart import DOWNLOAD, THREE, Running
 from tiers import long_story
 
 AUTOSCALER = ("HorizontalPodAutoscaler", "vpn-download")
 UPGRADE = "helm upgrade vpn packaging/container/chart --reuse-values"
+CERTIFICATE = """openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 90 \
+    -subj /CN=test -addext subjectAltName=DNS:links.example.com,DNS:admin.example.com \
+    -addext basicConstraints=CA:FALSE -keyout privkey.pem -out fullchain.pem"""
+# The worst case for the Service vpn-admin: each connection leads to another pod.
+BALANCER = "listen admin\n bind 127.0.0.1:8444\n balance roundrobin\n option redispatch 1\n"
 
 
 def blocks(heading):
-    text = GUIDE.read_text().partition(f"# {heading}\n")[2].partition("\n#")[0]
+    text = GUIDE.read_text().partition(f"# {heading}\n")[2].partition("\n##")[0]
     return [console.steps(block) for block in console.BLOCK.findall(text)]
 
 
@@ -35,13 +42,20 @@ class Kubernetes(Running):
             (self.api.dir / name).parent.mkdir(exist_ok=True)
             (self.api.dir / name).write_text(text)
 
-    def install(self, steps):
-        given = new_secrets(self)
-        tls, profile = given["jeton-tls"], given["jeton-profiles"]["alice.ovpn"]
-        self.write({"fullchain.pem": tls["tls.crt"], "privkey.pem": tls["tls.key"]})
-        self.write({"profiles/alice.ovpn": profile})
-        for step in steps:
-            self.api.must(step.command.replace("jeton-mint", shlex.quote(JETON_MINT)))
+    def here(self, command):
+        """Returns a command of the guide with the test's binaries and directories."""
+        command = command.replace("/etc/openvpn/server", str(self.server.dir))
+        command = command.replace("/etc/jeton", str(self.api.dir))
+        command = command.replace("jeton-mint", shlex.quote(JETON_MINT))
+        return re.sub("^jeton ", f"{shlex.quote(JETON)} ", command)
+
+    def install(self):
+        self.server = installers.angristan(self.api.dir / "server", tls="tls-crypt")
+        self.api.must(CERTIFICATE)
+        self.write({"values.yaml": re.search(r"(?s)yaml\n(image:.*?)```", GUIDE.read_text())[1]})
+        at_server, at_cluster = blocks("Install the chart")
+        for step in at_server + at_cluster:
+            self.api.must(self.here(step.command))
         manifests = self.upgrade(*(f"settings.{name}={value}" for name, value in SLOW.items()))
         self.pods = Pods(self, manifests, self.api.secrets(), [*THREE, DOWNLOAD])
         self.pods.start()
@@ -73,10 +87,10 @@ class Kubernetes(Running):
         self.assertEqual(self.upgrade("adminMinting=true")[DOWNLOADS]["spec"]["replicas"], 7)
 
     def test_the_guide_gives_a_cluster_that_survives_the_loss_of_each_pod(self):
-        installation, start = blocks("Kubernetes")
-        self.install(installation)
+        self.install()
         pods = self.pods
-        *_, minted, link = (self.follow(one) for one in start if "port-forward" not in one.command)
+        (init, mint), (_, admin_link) = blocks("Create the ledger")
+        _, minted, link = map(self.follow, (init, mint, admin_link))
         pods.wait_until_ready()
         used = re.search(r"token=(\S+)", minted)[1]
         self.assert_delivered_once(pods, used, DOWNLOAD, "vpn-1")
@@ -88,42 +102,96 @@ class Kubernetes(Running):
             pods.wait_for_voters(name, 3)
             self.assertIn("used up", pods.download(name, used))
         page, admin = link.strip().split("#")
-        form = ["-L", "--cookie", "", "-d", f"token={admin}"]
+        form = ["-kL", "--cookie", "", "-d", f"token={admin}"]
         self.assertIn("Overview", pods.forwarded("vpn-0", page, *form))
         api = page.replace("sign-in", "api/v1/tokens")
-        mint = [api, "--oauth2-bearer", admin, "--json", '{"user": "alice"}']
+        mint = [api, "-k", "--oauth2-bearer", admin, "--json", '{"user": "alice"}']
         self.assertIn("signing_key", pods.forwarded("vpn-0", *mint))
 
         self.rotate_the_key()
         self.assertIn("token=", pods.forwarded("vpn-0", *mint))
         pods["vpn-1"].wait_for("a status without errors", "jeton", "status")
-        self.restore_all_voters()
 
     def rotate_the_key(self):
         pods = self.pods
         older = pods.mint("vpn-0")
         pods.secrets["jeton-keys"] |= key_pair("new")
-        pods.roll_out(self.upgrade("keys.profile.trusted={profile.pub.pem,new.pub.pem}"))
-        pods.roll_out(self.upgrade("keys.profile.signing=new.pem", "adminMinting=true"))
+        for step in blocks("Rotate the keys")[0]:
+            self.api.must(step.command)
+            pods.roll_out(self.upgrade("adminMinting=true"))
         pods.wait_until_ready()
         newer = pods.mint("vpn-2")
         self.assertNotEqual(older[:6], newer[:6])
         for token in (older, newer):
             self.assert_delivered_once(pods, token, DOWNLOAD, "vpn-1")
 
-    def restore_all_voters(self):
+    def spawn(self, name, script, awaited=""):
+        """Keeps a command running, with mounts of its own, and waits for a text in its output."""
+        log = self.api.dir / f"{name}.log"
+        with log.open("w") as file:
+            words = ["unshare", "--mount", "sh", "-ec", script]
+            process = subprocess.Popen(words, stdout=file, stderr=file, **self.api.options)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        wait_until(f"{awaited} from {name}", lambda: awaited in log.read_text())
+
+    def connect_the_vpn_server(self):
+        with self.server.conf.open("a") as conf:
+            conf.write(f"management {self.server.dir}/server.sock unix\n")
+        self.follow(blocks("Connect the VPN server")[0][0])
+        voters = "".join(f" server {name} {self.pods.addresses[name]}:8444\n" for name in THREE)
+        self.write({"haproxy.cfg": BALANCER + voters, "hosts": "127.0.0.1 admin.example.com\n"})
+        self.spawn("balancer", "exec haproxy -n 100 -f haproxy.cfg")
+        self.spawn("server", "cd server; exec openvpn --config server.conf", "Sequence Completed")
+        enforce = self.here("jeton enforce " + re.search("OPTIONS=(.*)", GUIDE.read_text())[1])
+        script = f"mount --bind hosts /etc/hosts; exec env SSL_CERT_FILE=fullchain.pem {enforce}"
+        self.spawn("enforce", script, "are written")
+
+    def test_a_block_takes_effect_and_survives_the_loss_of_most_voters(self):
+        self.install()
         pods = self.pods
-        (backup,), (restore,) = blocks("Back up and restore")
-        pods["vpn-1"].must("jeton", "user", "set", "alice", "--email", "alice@example.com")
-        self.follow(backup)
+        pods["vpn-0"].must("jeton", "init")
+        pods.wait_until_ready()
+        pods.wait_for_voters("vpn-0", 3)
+        self.connect_the_vpn_server()
+        self.write({"alice.ovpn": pods.download(DOWNLOAD, pods.mint("vpn-0"))})
+        client = "exec openvpn --config alice.ovpn --route-nopull --ifconfig-noexec"
+        self.spawn("client", client, "Sequence Completed")
+        self.follow(blocks("Back up the ledger")[0][0])
+        self.assertIn("gateway/server.conf", pods["vpn-1"].execute("jeton", "status").stdout)
+
+        pods["vpn-0"].must("jeton", "mint", "--user", "bob")
+        unchecked = pods["vpn-0"].execute("jeton", "user", "block", "bob", "--wait=60s")
+        self.assertRegex(unchecked.stdout + unchecked.stderr, "(?s)not check.*server-elsewhere")
+        ((accept, block),) = blocks("Block a user")
+        self.api.must(accept.command)
+        pods.roll_out(self.upgrade())
+        self.follow(block)
+        self.spawn("client", client)
+        log = self.api.dir / "server.log"
+        wait_until("the refusal", lambda: "certificate revoked: CN=alice" in log.read_text())
+
+        self.recover()
+        users = pods["vpn-2"].wait_for("the users", "jeton", "user", "list")
+        self.assertRegex(users, "alice.*blocked")
+
+    def recover(self):
+        pods = self.pods
+        (save,), (delete, create, restore) = blocks("Recover from the loss of most voters")
+        pods["vpn-2"].stop()
+        pods.lose("vpn-1")
+        pods.lose("vpn-2")
+        wait_until("the loss of the majority", lambda: not pods.is_ready("vpn-0"))
+        self.follow(save)
+        self.api.must(delete.command)
+        self.assertEqual(self.api.get("statefulsets,deployments"), {})
         for name in pods.names:
             pods[name].stop()
         pods.claims.clear()
+        self.api.must(create.command)
+        pods.manifests = self.api.get("statefulsets,deployments")
         pods.start()
         self.follow(restore)
         pods.wait_until_ready()
-
-        def shown():
-            return pods["vpn-2"].execute("jeton", "user", "show", "alice").stdout
-
-        self.assertIn("alice@example.com", wait_until("the user", shown, 2 * TIMEOUT_S))
+        listing = "jeton", "user", "list"
+        wait_until("its start time", lambda: pods["vpn-2"].execute(*listing).stdout, 2 * TIMEOUT_S)

@@ -71,6 +71,13 @@ JETON_CLUSTER_VOTERS: {{ .Values.voters }}
 {{- if and .Values.keysSecret (or $keys.profile.signing $keys.admin.signing) }}
 JETON_KEYS_SIGNING: /keys/signing
 {{- end }}
+{{- if .Values.adminFrom }}
+JETON_ADMIN_LISTEN: 0.0.0.0:8444
+JETON_ADMIN_HOSTS: {{ required "adminFrom needs a DNS name. Set adminHost" .Values.adminHost | quote }}
+JETON_ADMIN_LINK_URL: https://localhost:8444
+{{- else if .Values.adminHost }}
+  {{- fail "no network may reach adminHost. Set adminFrom" }}
+{{- end }}
 {{- if .Values.adminMinting }}
   {{- if not (and .Values.keysSecret $keys.profile.signing) }}
     {{- fail "adminMinting needs a private key. Set keysSecret and keys.profile.signing" }}

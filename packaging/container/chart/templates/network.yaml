@@ -60,3 +60,41 @@ spec:
       from: {{- toYaml . | nindent 8 }}
     {{- end }}
 {{- end }}
+{{- with .Values.adminFrom }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-admin
+  labels: {{- toYaml $labels | nindent 4 }}
+spec:
+  type: {{ $.Values.service.type }}
+  {{- if ne $.Values.service.type "ClusterIP" }}
+  # Keeps the addresses of clients, which the NetworkPolicy checks.
+  externalTrafficPolicy: Local
+  {{- end }}
+  {{- if eq $.Values.service.type "LoadBalancer" }}
+  loadBalancerSourceRanges: {{- toYaml . | nindent 4 }}
+  {{- end }}
+  # Only the pod that a VPN server reports to knows who is connected.
+  sessionAffinity: ClientIP
+  selector: {{- toYaml $labels | nindent 4 }}
+  ports:
+    - {name: admin, port: 8444}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}-admin
+  labels: {{- toYaml $labels | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: {{- toYaml $labels | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 8444}]
+      from:
+        {{- range . }}
+        - ipBlock: {cidr: {{ quote . }}}
+        {{- end }}
+{{- end }}
