@@ -1,7 +1,6 @@
-"""`make bench`: measures jeton next to its peers and its floors, in turns, and writes the tables and
-the plot of docs/performance.md. Each part is written as soon as it is measured. The parts of
-`ONLY_PRINTED` have no place on that page. A run with all of `HEADLINE_PARTS` also writes the first
-table, and the part `costs` writes the costs of the scaling model.
+"""`make bench`: measures jeton next to its peers and its floors, in turns, and writes the tables of
+docs/performance.md and benches/results.md. Each part is written as soon as it is measured. The parts of
+`ONLY_PRINTED` have no place on those pages. The part `costs` writes the costs of the scaling model.
 """
 
 import argparse
@@ -9,6 +8,7 @@ import collections
 import io
 import os
 import re
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -21,6 +21,7 @@ import matplotlib.pyplot as plot
 
 import costs as model_costs
 from download_nodes import DownloadNodes, megabytes
+from overload import CALM_S, distant_learner, slow_node, slow_signer
 from pages import DOCS, here_and_now, pages_with, table
 from peers import NGINX_GUARDS, QUIET, Contenders, minted, thread_seconds
 from processes import JETON, must, wait_until
@@ -36,8 +37,10 @@ parser.add_argument(
     action="append",
     default=[],
     metavar="NAME=PROGRAM",
-    help="another build of jeton for the part downloads; its figures are only printed",
+    help="another build of jeton for the parts downloads, certificates, peak and overload",
 )
+parser.add_argument("--profile", default="dist", help="the build profile of jeton, for the captions")
+parser.add_argument("--peers", metavar="PROGRAM", help="a build of benches/peers; by default, it is built")
 parser.add_argument("--smoke", action="store_true", help="debug builds, for a moment; writes nothing")
 OPTIONS = parser.parse_intermixed_args()
 IS_SMOKE = OPTIONS.smoke
@@ -45,6 +48,8 @@ ROUNDS = 1 if IS_SMOKE else 5
 # The links of one round, the links of a large ledger, and the numbers of clients in the plot.
 LINKS, MILLION, STEPS = (100, 1_000, [4]) if IS_SMOKE else (12_000, 1_000_000, [1, 4, 16, 64, 256])
 CLIENTS = 64
+BESIDE = {name: os.path.abspath(path) for name, _, path in (one.partition("=") for one in OPTIONS.beside)}
+BUILDS = {"jeton": JETON} | BESIDE
 
 COUNTED, UNLIMITED, NGINX = "jeton, counted", "jeton, unlimited link", "nginx, not counted"
 REDIS, POSTGRES = "actix-web and Redis", "actix-web and PostgreSQL"
@@ -87,6 +92,10 @@ def in_turns(contenders, rounds=ROUNDS):
 
 
 def run_line(command):
+    if OPTIONS.profile != "dist":
+        command += f" BENCH_PROFILE={OPTIONS.profile}"
+    if BESIDE:
+        command += f' BESIDE="{" ".join(f"{name}=PATH" for name in BESIDE)}"'
     return f"`{command}`: {must([JETON, '--version']).strip()}, {here_and_now()}."
 
 
@@ -95,11 +104,6 @@ class Report:
 
     def __init__(self, part):
         self.parts = {f"run of {part}": run_line(f"make bench PARTS={part}")}
-        self.headlines = []
-
-    def headline(self, job, peer, ours, others):
-        """Adds a row to the first table of the page."""
-        self.headlines.append([job, peer, spread(ratios(ours, others))])
 
     def table(self, name, head, rows):
         self.parts[name] = table(head, rows)
@@ -160,7 +164,7 @@ def print_builds(builds, new, kept):
 
 def downloads(report, contenders):
     servers = {
-        COUNTED: contenders.jeton(),
+        COUNTED: contenders.stored(LINKS),
         UNLIMITED: contenders.hot(contenders.jeton()),
         NGINX: contenders.nginx(),
         GUARDED: contenders.nginx(NGINX_GUARDS),
@@ -172,9 +176,9 @@ def downloads(report, contenders):
         NOTHING: contenders.hot(contenders.peer("none")),
     }
     published, builds = list(servers), []
-    for name, _, program in (one.partition("=") for one in OPTIONS.beside):
+    for name, program in BESIDE.items():
         builds.append([f"{name}, counted", f"{name}, unlimited link"])
-        servers |= zip(builds[-1], contenders.other_build(os.path.abspath(program)))
+        servers |= zip(builds[-1], contenders.other_build(program, LINKS))
 
     def measure(names, clients, keeps, rounds):
         load = lambda name: contenders.download(servers[name], clients, keeps, LINKS, seconds=1)
@@ -202,11 +206,6 @@ def downloads(report, contenders):
         for other in others
     ]
     report.table("floors", ["link", "peer", "jeton / peer", "floor / peer"], rows)
-    report.headline("a counted download, new connection", NGINX, new[COUNTED], new[NGINX])
-    for connection, runs in zip(CONNECTIONS.values(), (new, kept)):
-        for other in REDIS, POSTGRES:
-            report.headline(f"a counted download, {connection}", other, runs[COUNTED], runs[other])
-    report.headline("an unlimited link, kept connection", NGINX, kept[UNLIMITED], kept[NGINX])
     if builds:
         print_builds(builds, new, kept)
 
@@ -215,33 +214,66 @@ def downloads(report, contenders):
     line = lambda name, figure: [median(getattr(run, figure) for run in one[name]) for one in steps]
     titles = {"rate": "downloads per second", "median": "median, ms", "p99": "99th percentile, ms"}
     panels = {title: {name: line(name, one) for name in names} for one, title in titles.items()}
-    draw(DOCS / "performance.svg", "clients at once", STEPS, panels, "log")
+    draw(ROOT / "benches/performance.svg", "clients at once", STEPS, panels, "log")
 
 
 def certificates(report, contenders):
     """Measures what a certificate for each device adds to a counted download, and what the same
     key and certificate cost with other programs."""
-    servers = {"issued": contenders.issuing(), "stored": contenders.jeton(), "cfssl": contenders.cfssl()}
-    script = partial(contenders.issue_with_easy_rsa, 1 if IS_SMOKE else 10)
-    rows = []
+    servers = {f"{name}, new certificate": contenders.issuing(one) for name, one in BUILDS.items()}
+    servers["jeton, existing certificate"] = contenders.stored(LINKS)
+    servers |= {NGINX: contenders.nginx(), "cfssl": contenders.cfssl()}
+    script = partial(contenders.issue_with_easy_rsa, 1 if IS_SMOKE else 3)
     for keeps, connection in CONNECTIONS.items():
         load = lambda server: contenders.download(server, CLIENTS, keeps, LINKS // 4, seconds=1)
         turns = {name: partial(load, one) for name, one in servers.items()}
-        issued, stored, cfssl, easy_rsa = in_turns(turns | {"easy-rsa": script}).values()
-        cost, rate = spread([run.cost for run in issued], " us"), spread([run.rate for run in issued])
-        peers = [spread([run.cost for run in runs], " us") for runs in (cfssl, easy_rsa)]
-        rows.append([connection, cost, spread(ratios(issued, stored)), rate, *peers])
-        report.headline(f"a download with a new certificate, {connection}", "cfssl", issued, cfssl)
-        if not keeps:
-            report.headline(f"a download with a new certificate, {connection}", "easy-rsa", issued, easy_rsa)
-    head = ["", "CPU time", "relative to an existing certificate", "downloads per second"]
-    head += ["CPU time of cfssl", "CPU time of easy-rsa"]
-    report.table("certificates", head, rows)
+        runs = in_turns(turns if keeps else turns | {"easy-rsa": script})
+        ours, rows = runs["jeton, new certificate"], []
+        for name, others in runs.items():
+            ratio = "" if others is ours else spread(ratios(ours, others))
+            rows.append([name, others[0].exchange, spread([run.cost for run in others], " us"), ratio])
+        head = ["", "key exchange", "CPU time", "first row / this row"]
+        report.table(f"certificates, {connection}", head, rows)
+
+
+def peak(report, contenders):
+    """Measures the highest rate of downloads with a new certificate, on new connections."""
+    rows = []
+    for place, start, clients in (
+        ("one node", contenders.issuing, CLIENTS),
+        ("a download node 100 ms from its leader", partial(distant_learner, contenders), 8 * CLIENTS),
+    ):
+        load = lambda server: contenders.download(server, min(clients, LINKS // 4), False, LINKS // 2, seconds=3)
+        turns = {name: partial(load, start(program)) for name, program in BUILDS.items()}
+        # The first downloads open the connections between the nodes.
+        in_turns(turns, 1)
+        runs = in_turns(turns, min(ROUNDS, 3))
+        rows.append([place, str(clients), *(spread([run.rate for run in one]) for one in runs.values())])
+    report.table("peak", ["downloads per second at", "clients", *BUILDS], rows)
+
+
+def overload(report, contenders):
+    """Measures what bursts of several times the capacity deliver, and how many links they waste."""
+    # A debug build needs a larger share of a CPU.
+    factors, seconds, share = ([3], 3, 0.5) if IS_SMOKE else ([3, 8], 15, 0.1)
+    rows = []
+    for place, start, limit in ("one node", slow_node, share), ("one signer", slow_signer, share / 2):
+        for name, program in BUILDS.items():
+            with ExitStack() as stack:
+                bottleneck = start(contenders, stack, program, limit)
+                capacity = bottleneck.capacity(seconds // 3)
+                for factor in factors:
+                    burst = bottleneck.burst(capacity, factor, seconds)
+                    recovery = burst.recovery()
+                    rows.append([f"{name}, {place}", f"{number(capacity)}/s", f"{factor} times"])
+                    rows[-1] += [f"{burst.rate() / capacity:.0%}", f"{burst.burned():,} of {len(burst.visits):,}"]
+                    rows[-1].append(f"over {CALM_S} s" if recovery is None else f"{recovery:.1f} s")
+    report.table("overload", ["", "capacity", "load", "delivered / capacity", "links wasted", "recovery"], rows)
 
 
 def anatomy(report, contenders):
     """Measures where the time and the system calls of a counted download go."""
-    server = contenders.jeton()
+    server = contenders.stored(LINKS)
     (pid,) = server.pids
     load = lambda keeps: contenders.download(server, CLIENTS, keeps, LINKS, seconds=3).count
 
@@ -417,8 +449,9 @@ def with_contenders(part):
 
     def run(report):
         build = ["cargo", "build", "--locked", "--bins", "--bench=tokens"]
-        subprocess.run(build if IS_SMOKE else [*build, "--release"], cwd=PEERS, check=True)
-        program = PEERS / "target" / ("debug" if IS_SMOKE else "release") / "jeton-peers"
+        if not OPTIONS.peers:
+            subprocess.run(build if IS_SMOKE else [*build, "--release"], cwd=PEERS, check=True)
+        program = OPTIONS.peers or PEERS / "target" / ("debug" if IS_SMOKE else "release") / "jeton-peers"
         with ExitStack() as stack:
             part(report, Contenders(stack, program))
 
@@ -428,12 +461,11 @@ def with_contenders(part):
 PARTS = {
     "operations": operations,
     **{one.__name__: with_contenders(one) for one in (downloads, certificates, anatomy, three_nodes, one_node, costs)},
-    "download_nodes": with_contenders(download_nodes),
+    **{one.__name__: with_contenders(one) for one in (download_nodes, peak, overload)},
     "ledger_alone": ledger_alone,
     "growth": growth,
 }
 ONLY_PRINTED = {"operations", "costs", "ledger_alone", "growth"}
-HEADLINE_PARTS = ["downloads", "certificates"]
 
 
 def write(parts):
@@ -445,21 +477,14 @@ def write(parts):
 def main():
     if not set(OPTIONS.parts) <= set(PARTS):
         parser.error(f"the parts are {', '.join(PARTS)}")
-    for name, _, program in (one.partition("=") for one in OPTIONS.beside):
-        if name == "jeton" or not os.access(program, os.X_OK):
+    for name, program in BESIDE.items():
+        if name == "jeton" or not shutil.which(program):
             parser.error(f"--beside {name}: needs a name of its own, `=` and the path of a program")
-    headlines = {}
     for part in OPTIONS.parts or PARTS:
         report = Report(part)
         PARTS[part](report)
-        headlines[part] = report.headlines
         if part not in ONLY_PRINTED:
             write(report.parts)
-        if part in HEADLINE_PARTS and set(HEADLINE_PARTS) <= set(headlines):
-            rows = [row for one in HEADLINE_PARTS for row in headlines[one]]
-            first = table(["job", "peer", "CPU time, jeton / peer"], rows)
-            command = f'make bench PARTS="{" ".join(HEADLINE_PARTS)}"'
-            write({"headlines": f"{first}\n\n{run_line(command)}"})
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ from cluster import take_the_lead
 from fixtures import World
 from fleet import Fleet, FleetNode
 from load_balancer import LoadBalancer
-from peers import QUIET, Contenders, Run, Server, minted, node_of
+from peers import NEW_USERS, QUIET, Contenders, Run, Server, counting, node_of
 from processes import wait_until
 
 # Concurrent clients of each node while CPU time is measured, and of the load balancer.
@@ -124,14 +124,15 @@ class DownloadNodes:
         and another voter signs, and while they serve them and the leader signs."""
         itself = self.load(self.first, [self.first], links)
         with self.running(self.nodes):
-            counting = self.load(self.fleet.voters[1], self.nodes, links)
-            return itself, counting, self.load(self.first, self.nodes, links)
+            only_counting = self.load(self.fleet.voters[1], self.nodes, links)
+            return itself, only_counting, self.load(self.first, self.nodes, links)
 
     def load(self, leader: FleetNode, serving: list[FleetNode], links: int) -> Run:
         """Makes a voter the leader, and measures its CPU time while `serving` deliver profiles."""
         take_the_lead(leader)
         assert leader.node
-        server = Server([leader.node.pid], [*map(node_of, serving)], lambda n: minted(self.first, n))
+        mint = counting([self.first], NEW_USERS).links
+        server = Server([leader.node.pid], [*map(node_of, serving)], mint)
         # Handshakes at other nodes cost the leader nothing, and would only take this machine's CPUs.
         keeps = leader not in serving
         clients = min(CLIENTS * len(serving), links // 10)

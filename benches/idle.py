@@ -1,6 +1,6 @@
 """`make bench-idle`: what the three processes of a packaged installation cost while nothing happens:
-the service, `jeton enforce`, and `jeton config grant --follow`. It needs root, and fails if they miss
-an aim.
+the service, `jeton enforce`, and `jeton config grant --follow`. It needs root, and fails if they wake up
+or write too often. It only reports their CPU time, which depends on the machine.
 
 A real OpenVPN server runs beside them, with one connected user. One user is blocked. Each of the other
 users has two devices from jeton and a certificate in the index of the PKI.
@@ -20,7 +20,6 @@ from pathlib import Path
 from sites import URL, Site, Word, said
 from user_jobs import NAME, process_seconds
 
-SHARE_MAX = 0.003
 WAKE_UPS_MAX = 15
 # The CRL is renewed this often, which is just below ten minutes.
 WRITTEN_EVERY_S = 590
@@ -134,7 +133,6 @@ def measure(users: int, options: argparse.Namespace) -> list[str]:
     print(f"  disk writes: {writes}; new times of unchanged files: {renewals}", flush=True)
 
     aims = {
-        f"{SHARE_MAX:.1%} of a CPU": share <= SHARE_MAX,
         f"{WAKE_UPS_MAX} wake-ups a second": rate <= WAKE_UPS_MAX,
         f"one write in {WRITTEN_EVERY_S} s": writes <= math.ceil(took / WRITTEN_EVERY_S),
     }

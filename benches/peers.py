@@ -7,13 +7,14 @@
 * three nodes of etcd, which only count;
 * the server of cfssl and the script easy-rsa, which only make a key and a certificate.
 
-All serve the same bytes with the same certificate, cipher and curve. The load is made on the same
-processors.
+All have the same kind of certificate, and choose among the key exchanges that browsers offer first.
+The load is made on the same processors.
 """
 
 import base64
 import collections
 import hashlib
+import itertools
 import json
 import os
 import re
@@ -26,13 +27,16 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from cluster import start_three_voters
-from fixtures import World, vpn_directory
-from processes import ENVIRONMENT, free_port, must, run, wait_until
-from users import issuing_sections
+from fixtures import World, easy_rsa_source, vpn_directory
+from processes import ENVIRONMENT, LOOPBACK, free_port, must, run, wait_until
+from user_jobs import NAME, process_seconds
+from users import issuing_sections, write_users
 from web import REST
 
 QUIET = ("--log-level", "warn")
 SECRET = "a secret that nginx and the minter share"
+# The users of links: a new one each time, or always the same where only the ledger is measured.
+NEW_USERS, ONE_USER = map(NAME.format, itertools.count()), itertools.repeat("alice")
 
 NGINX = """
 daemon off;
@@ -51,7 +55,6 @@ http {{
         ssl_certificate {certificate};
         ssl_certificate_key {key};
         ssl_protocols TLSv1.3;
-        ssl_ecdh_curve X25519;
         location / {{
             secure_link $arg_md5,$arg_expires;
             secure_link_md5 "$secure_link_expires$uri {secret}";
@@ -81,12 +84,12 @@ CFSSL_PATH = "/api/v1/cfssl/newcert"
 CFSSL_REQUEST = json.dumps({"request": {"CN": "alice", "key": {"algo": "ecdsa", "size": 256}}})
 
 # The processes of a server, the port and the certificate of each of its nodes, and a function that
-# returns up to so many paths of links.
-Server = collections.namedtuple("Server", "pids nodes links")
+# returns up to so many paths of links. Its clients run with the command prefix.
+Server = collections.namedtuple("Server", "pids nodes links command_prefix", defaults=[()])
 
-# Processor time of a download in microseconds, downloads per second, latencies in milliseconds, and
-# the number of downloads.
-Run = collections.namedtuple("Run", "cost rate median p99 count")
+# Processor time of a download in microseconds, downloads per second, latencies in milliseconds,
+# the number of downloads, and the key exchange.
+Run = collections.namedtuple("Run", "cost rate median p99 count exchange", defaults=["none"])
 
 
 def thread_seconds(pids):
@@ -103,10 +106,11 @@ def thread_seconds(pids):
     return times
 
 
-def minted(world, count, uses=1):
+def minted(world, count, uses=1, users=ONE_USER):
     """Returns the paths of new links."""
     options = f"--csv - --unchecked --uses {uses} --expires 1d --format url".split()
-    urls = world.must("mint", *options, input="user\n" + "alice\n" * count, timeout=None)
+    table = "\n".join(["user", *itertools.islice(users, count), ""])
+    urls = world.must("mint", *options, input=table, timeout=None)
     return [f"{REST}?token={url.partition('token=')[2]}" for url in urls.splitlines()]
 
 
@@ -114,10 +118,17 @@ def node_of(world, port=None):
     return str(port or world.port), world.dir / "tls" / "cert.pem"
 
 
-def counting(worlds):
+def counting(worlds, users=ONE_USER):
     """Returns running nodes of jeton as a server of links that are good for one use."""
     pids = [world.node.pid for world in worlds]
-    return Server(pids, [*map(node_of, worlds)], lambda count: minted(worlds[0], count))
+    return Server(pids, [*map(node_of, worlds)], lambda count: minted(worlds[0], count, users=users))
+
+
+def is_idle(pid):
+    """Returns `True` if a process uses less than 3% of a CPU during the next two seconds."""
+    before = process_seconds(pid)
+    time.sleep(2)
+    return process_seconds(pid) - before < 0.06
 
 
 @contextmanager
@@ -148,15 +159,15 @@ class Contenders:
             file = self.world.dir / f"links-{number}"
             file.write_text("\n".join(links[number::nodes]))
             options = [str(max(1, clients // nodes)), str(seconds), "kept" if keeps else "new"]
-            commands.append([self.program, "load", *node, file, *options])
+            commands.append([*server.command_prefix, self.program, "load", *node, file, *options])
         before = thread_seconds(server.pids)
         loads = [subprocess.Popen(one, stdout=subprocess.PIPE, text=True) for one in commands]
-        results = [map(float, load.communicate()[0].split()) for load in loads]
+        results = [load.communicate()[0].split() for load in loads]
         used = (thread_seconds(server.pids) - before).total()
         assert not any(load.returncode for load in loads), f"a download has failed: {server}"
-        counts, times, medians, p99s = zip(*results)
+        counts, times, medians, p99s = zip(*(map(float, one[:-1]) for one in results))
         done = sum(counts)
-        return Run(used / done * 1e6, done / max(times), max(medians), max(p99s), done)
+        return Run(used / done * 1e6, done / max(times), max(medians), max(p99s), done, results[0][-1])
 
     def count_in_etcd(self, addresses, clients):
         """Has clients count uses in etcd, and returns the `Run`."""
@@ -179,12 +190,27 @@ class Contenders:
     def jeton(self):
         return counting([self.world])
 
-    def issuing(self):
-        """Starts a node of jeton that issues a certificate for each device."""
+    def stored(self, count, program=None):
+        """Starts a node of jeton with a PKI of `count` users, who get links in turn."""
+        root = self.directory()
+        write_users(root, count)
+        world = self.stack.enter_context(World(easy_rsa_source(root), program=program))
+        node = world.serve(*QUIET)
+        wait_until("the node to check all profiles", lambda: is_idle(node.pid), timeout_s=600)
+        return counting([world], itertools.cycle(map(NAME.format, range(count))))
+
+    def issuing_world(self, program=None, host=LOOPBACK):
+        """Returns a stopped node of jeton that issues a certificate for each device."""
         root = shutil.copytree(vpn_directory(), self.directory() / "vpn")
-        world = self.stack.enter_context(World(issuing_sections(root)))
+        world = World(issuing_sections(root), host, program=program)
+        world.change("\nca_cert =", f'\ntls_crypt = "{root}/tls-crypt.key"\nca_cert =')
+        return world
+
+    def issuing(self, program=None):
+        """Starts such a node. Each of its links is for a new user."""
+        world = self.stack.enter_context(self.issuing_world(program))
         world.serve(*QUIET)
-        return counting([world])
+        return counting([world], NEW_USERS)
 
     def cfssl(self):
         """Starts the server of cfssl, without a database and without authentication."""
@@ -212,13 +238,13 @@ class Contenders:
             must(command, env=environment, cwd=pki.parent)
         return Run((used() - before) / count * 1e6, None, None, None, count)
 
-    def other_build(self, program):
+    def other_build(self, program, users):
         """Starts a node of another build of jeton. Returns it with counted links, and with an
         unlimited one."""
         world = self.stack.enter_context(World(program=program))
         world.serve(*QUIET)
         server, unlimited = counting([world]), minted(world, 1, "unlimited")
-        return server, server._replace(links=lambda _: unlimited)
+        return self.stored(users, program), server._replace(links=lambda _: unlimited)
 
     def hot(self, server):
         """Returns the server with one unlimited link for all downloads."""

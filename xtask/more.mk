@@ -219,27 +219,28 @@ bots: ## update the names of preview bots from the npm package crawler-user-agen
 
 ## Measurements
 
+BENCH_PROFILE = dist
 bench: bench-deps fastest ## write docs/performance.md (root). Some parts: PARTS="downloads one_node". Other builds: BESIDE="old=PATH"
-	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/bench.py $(PARTS) $(BESIDE:%=--beside %)
+	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/bench.py --profile $(BENCH_PROFILE) $(PARTS) $(BESIDE:%=--beside %)
 
 bench-revocation: fastest ## the time until a revocation is confirmed, compared with easy-rsa (root)
-	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/revocation.py
+	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/revocation.py
 
 bench-failover: fastest ## the time without counted links after the leader fails, compared with a single node's restart
-	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/failover.py
+	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/failover.py
 
 bench-users: fastest ## compare jobs for 2,000 and 20,000 users; fails above twice the time for one user, or twelve times for all
-	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/users.py
+	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/users.py
 
 bench-minter: ## the size of jeton-mint, and its time for a link compared with minisign and openssl (needs both, and hyperfine)
 	$(CARGO) build --release --locked -p jeton-mint
 	benches/minter.sh target/release/jeton-mint
 
 bench-idle: fastest ## CPU, wake-ups and disk writes of the three idle processes; takes half an hour (root)
-	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/idle.py
+	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/idle.py
 
 fastest:
-	$(MAKE) build PROFILE=dist
+	$(MAKE) build PROFILE=$(BENCH_PROFILE)
 
 bench-deps: ## install nginx, Redis, PostgreSQL, etcd and cfssl, which the benchmarks compare jeton with
 	tests/e2e/install.sh bench

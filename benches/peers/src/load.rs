@@ -1,15 +1,17 @@
-//! Clients that download or count as fast as they can.
+//! Clients that download or count as fast as they can, or that arrive at fixed times.
 
-use std::fs;
 use std::io;
-use std::sync::Arc;
+use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use etcd_client::{Client, Compare, CompareOp, Txn, TxnOp};
+use rustls::NamedGroup;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
+use tokio::time::{sleep_until, timeout_at};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
@@ -24,13 +26,16 @@ pub(crate) struct Target {
     keeps: bool,
     /// How many requests were begun.
     next: AtomicUsize,
+    sockets: AtomicUsize,
+    /// The key exchange that the server has chosen.
+    exchange: OnceLock<NamedGroup>,
 }
 
 impl Target {
-    pub(crate) fn read(
+    pub(crate) fn new<'a>(
         port: u16,
         certificate: &str,
-        links: &str,
+        links: impl Iterator<Item = &'a str>,
         keeps: bool,
     ) -> Result<Self, AnyError> {
         let tls = tls::client(certificate.as_ref())?;
@@ -42,14 +47,42 @@ impl Target {
                 format!("POST {path} {head}Content-Length: {}\r\n\r\n{body}", body.len())
             }
         };
-        let requests = fs::read_to_string(links)?.lines().map(request).collect();
-        Ok(Self { port, tls: Arc::new(tls).into(), requests, keeps, next: AtomicUsize::new(0) })
+        let requests = links.map(request).collect();
+        Ok(Self {
+            port,
+            tls: Arc::new(tls).into(),
+            requests,
+            keeps,
+            next: AtomicUsize::new(0),
+            sockets: AtomicUsize::new(0),
+            exchange: OnceLock::new(),
+        })
     }
 
-    async fn connect(&self) -> Result<TlsStream<TcpStream>, AnyError> {
-        let stream = TcpStream::connect(("127.0.0.1", self.port)).await?;
+    /// Returns a socket with a new address, because jeton treats each address as one client, and
+    /// gives its own address priority.
+    fn socket(&self) -> io::Result<TcpSocket> {
+        let [low, high, ..] = self.sockets.fetch_add(1, Ordering::Relaxed).to_le_bytes();
+        let socket = TcpSocket::new_v4()?;
+        socket.bind((Ipv4Addr::new(127, high, low, 2), 0).into())?;
+        Ok(socket)
+    }
+
+    async fn connect(&self, socket: TcpSocket) -> Result<TlsStream<TcpStream>, AnyError> {
+        let stream = socket.connect((Ipv4Addr::LOCALHOST, self.port).into()).await?;
         stream.set_nodelay(true)?;
-        Ok(self.tls.connect(ServerName::try_from("localhost")?, stream).await?)
+        let stream = self.tls.connect(ServerName::try_from("localhost")?, stream).await?;
+        if let Some(group) = stream.get_ref().1.negotiated_key_exchange_group() {
+            self.exchange.get_or_init(|| group.name());
+        }
+        Ok(stream)
+    }
+
+    /// Requests the link with this `number` on a new connection, and returns the status.
+    async fn visit(&self, socket: TcpSocket, number: usize) -> Result<u16, AnyError> {
+        let mut stream = self.connect(socket).await?;
+        stream.write_all(self.requests[number].as_bytes()).await?;
+        receive(&mut stream, &mut Vec::new()).await
     }
 
     /// Returns a request that was not sent yet, unless there is only one. A server may have cached
@@ -70,19 +103,23 @@ impl Target {
             let started = Instant::now();
             let mut stream = match kept.take() {
                 Some(stream) => stream,
-                None => self.connect().await?,
+                None => self.connect(self.socket()?).await?,
             };
             stream.write_all(request.as_bytes()).await?;
-            receive(&mut stream, &mut buffer).await?;
-            times.push(started.elapsed());
+            match receive(&mut stream, &mut buffer).await? {
+                200 => times.push(started.elapsed()),
+                // A request that a busy server sheds takes time, but is not a download.
+                503 => continue,
+                status => return Err(format!("the status is {status}").into()),
+            }
             kept = self.keeps.then_some(stream);
         }
         Ok(times)
     }
 }
 
-/// Reads a response, which must be a success and complete.
-async fn receive(stream: &mut TlsStream<TcpStream>, buffer: &mut Vec<u8>) -> Result<(), AnyError> {
+/// Reads a complete response, and returns its status.
+async fn receive(stream: &mut TlsStream<TcpStream>, buffer: &mut Vec<u8>) -> Result<u16, AnyError> {
     buffer.clear();
     loop {
         if stream.read_buf(buffer).await? == 0 {
@@ -90,9 +127,7 @@ async fn receive(stream: &mut TlsStream<TcpStream>, buffer: &mut Vec<u8>) -> Res
         }
         let Some(end) = buffer.windows(4).position(|bytes| bytes == b"\r\n\r\n") else { continue };
         let head = str::from_utf8(&buffer[..end])?.to_ascii_lowercase();
-        if !head.starts_with("http/1.1 200") {
-            return Err(head.into());
-        }
+        let status = head.split(' ').nth(1).ok_or("a response without a status")?.parse()?;
         let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
         let length: Option<usize> = length.map(str::parse).transpose()?;
         if length.is_none() && !head.contains("transfer-encoding: chunked") {
@@ -108,7 +143,7 @@ async fn receive(stream: &mut TlsStream<TcpStream>, buffer: &mut Vec<u8>) -> Res
                 return Err("the server sent a part of the profile".into());
             }
         }
-        return Ok(());
+        return Ok(status);
     }
 }
 
@@ -127,9 +162,38 @@ pub(crate) async fn downloads(
         times.extend(client.await??);
     }
     let seconds = started.elapsed().as_secs_f64();
+    if times.is_empty() {
+        return Err("the server has delivered nothing".into());
+    }
+    let exchange = target.exchange.get().ok_or("no key exchange")?;
     times.sort_unstable();
     let at = |percent: usize| times[(times.len() - 1) * percent / 100].as_secs_f64() * 1e3;
-    println!("{} {seconds:.4} {:.3} {:.3}", times.len(), at(50), at(99));
+    println!("{} {seconds:.4} {:.3} {:.3} {exchange:?}", times.len(), at(50), at(99));
+    Ok(())
+}
+
+/// Requests each link at its time, however many earlier clients are still waiting.
+pub(crate) async fn offer(
+    target: Target,
+    times: &[Duration],
+    patience: Duration,
+) -> Result<(), AnyError> {
+    let (target, started) = (Arc::new(target), tokio::time::Instant::now());
+    let mut clients = Vec::new();
+    for (number, &time) in times.iter().enumerate() {
+        sleep_until(started + time).await;
+        let socket = target.socket()?;
+        let target = Arc::clone(&target);
+        clients.push(tokio::spawn(async move {
+            let response =
+                timeout_at(started + time + patience, target.visit(socket, number)).await;
+            (started.elapsed(), response.ok().and_then(Result::ok).unwrap_or(0))
+        }));
+    }
+    for (arrived, client) in times.iter().zip(clients) {
+        let (left, status) = client.await?;
+        println!("{:.6} {:.6} {status}", arrived.as_secs_f64(), left.as_secs_f64());
+    }
     Ok(())
 }
 

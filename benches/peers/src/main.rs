@@ -6,8 +6,12 @@
 //!     caches it, or checks nothing
 //! jeton-peers load PORT CERTIFICATE LINKS CLIENTS SECONDS new|kept
 //!     downloads each link of a file once, or its only link again and again, on new connections
-//!     or on kept ones; prints the number of downloads, the seconds, and the median and the 99th
-//!     percentile of their times in ms; a link with a tab and a text after it is a POST of that text
+//!     or on kept ones; prints the number of downloads, the seconds, the median and the 99th
+//!     percentile of their times in ms, and the key exchange; a link with a tab and a text after it
+//!     is a POST of that text
+//! jeton-peers offer PORT CERTIFICATE SCHEDULE SECONDS
+//!     starts a client for each line `TIME LINK` at that time, which gives up after SECONDS; prints
+//!     when each arrived and left, and the status of its response, or 0
 //! jeton-peers handshakes DIR
 //!     prints the microseconds that rustls takes for the server's side of a handshake
 //! jeton-peers etcd CLIENTS SECONDS ENDPOINT...
@@ -22,8 +26,8 @@ mod load;
 mod node;
 mod tls;
 
-use std::env;
 use std::time::Duration;
+use std::{env, fs};
 
 use tokio::runtime::Runtime;
 
@@ -43,9 +47,20 @@ fn main() -> Result<(), AnyError> {
         }
         ["handshakes", dir] => tls::handshakes(dir.as_ref()),
         ["load", port, certificate, links, clients, time, connections] => {
-            let target =
-                load::Target::read(port.parse()?, certificate, links, *connections == "kept")?;
+            let (links, keeps) = (fs::read_to_string(links)?, *connections == "kept");
+            let target = load::Target::new(port.parse()?, certificate, links.lines(), keeps)?;
             Runtime::new()?.block_on(load::downloads(target, clients.parse()?, seconds(time)?))
+        }
+        ["offer", port, certificate, schedule, patience] => {
+            let schedule = fs::read_to_string(schedule)?;
+            let (mut times, mut links) = (Vec::new(), Vec::new());
+            for line in schedule.lines() {
+                let (time, link) = line.split_once(' ').ok_or("a line without a time")?;
+                times.push(Duration::try_from_secs_f64(time.parse()?)?);
+                links.push(link);
+            }
+            let target = load::Target::new(port.parse()?, certificate, links.into_iter(), false)?;
+            Runtime::new()?.block_on(load::offer(target, &times, seconds(patience)?))
         }
         ["etcd", clients, time, endpoints @ ..] => {
             Runtime::new()?.block_on(load::etcd(endpoints, clients.parse()?, seconds(time)?))

@@ -30,8 +30,8 @@ pub(crate) fn server(dir: &Path) -> Result<ServerConfig, AnyError> {
 pub(crate) fn client(certificate: &Path) -> Result<ClientConfig, AnyError> {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(certificate)?)?;
-    // The only one that jeton and nginx have in common, and that both compute fast.
-    let kx_groups = vec![aws_lc_rs::kx_group::X25519];
+    // Current browsers send a key share for each of these, so an older server needs no retry.
+    let kx_groups = vec![aws_lc_rs::kx_group::X25519MLKEM768, aws_lc_rs::kx_group::X25519];
     let provider = Arc::new(CryptoProvider { kx_groups, ..aws_lc_rs::default_provider() });
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
