@@ -214,6 +214,11 @@ const ACCESS: &str = "let the user that runs this command read and write the led
 const DAMAGED: &str = "run `jeton ledger restore`. It recovers the newest readable state, keeps the \
      damaged files, and refuses all older links";
 
+/// The hint for a damaged ledger whose node was the only voter of a cluster.
+const SOLE_VOTER: &str = "its log lists no other voter. Stop all other nodes, run `jeton ledger restore \
+     --others-are-gone`, and let them join again. If other voters do run, move the directory away \
+     and join them instead";
+
 /// The hint for a directory that lacks a part of the ledger.
 const INCOMPLETE: &str = "if a part of it is on a disk that is not mounted, mount that disk. If it was \
      copied, copy the whole directory. Otherwise move it away. A member of a cluster then joins again. \
@@ -230,6 +235,9 @@ pub fn explain_ledger_of(config: &Config, error: &OpenError) -> Failure {
     let is_missing = matches!(error, OpenError::Identity(IdentityError::Missing(_)));
     if is_missing && config.cluster.listener.is_some() {
         return Failure::new(error, JOIN);
+    }
+    if matches!(error, OpenError::BehindBackup { .. }) && config.cluster.listener.is_some() {
+        return Failure::new(error, SOLE_VOTER);
     }
     let has_lost_data = error.is_damage() && !matches!(error, OpenError::CloneGuard(_));
     if has_lost_data && config.cluster.listener.is_some() {
@@ -265,6 +273,7 @@ pub fn explain_ledger(error: &OpenError) -> Failure {
              links"
         }
         OpenError::Io { .. } if error.is_damage() => DAMAGED,
+        OpenError::SnapshotFile(_) if error.is_incomplete() => DAMAGED,
         OpenError::Identity(IdentityError::Io { .. })
         | OpenError::SnapshotFile(SnapshotFileError::Io { .. })
         | OpenError::Snapshots(_)
@@ -276,7 +285,8 @@ pub fn explain_ledger(error: &OpenError) -> Failure {
         | OpenError::Snapshot {
             source: SnapshotError::Newer(_) | SnapshotError::Version(_), ..
         } => NEWER,
-        OpenError::Identity(IdentityError::Damaged(_))
+        OpenError::BehindBackup { .. }
+        | OpenError::Identity(IdentityError::Damaged(_))
         | OpenError::SnapshotFile(SnapshotFileError::Damaged(_))
         | OpenError::Snapshot {
             source: SnapshotError::Magic | SnapshotError::Damaged { .. },

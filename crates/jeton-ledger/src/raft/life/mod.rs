@@ -7,11 +7,13 @@
 //! | `backup` | the file in which a running node saves it |
 //! | `restore` | reads an older copy, from which a new ledger can begin |
 //! | `daily` | the backups that a node keeps by itself |
+//! | `lost_end` | detects a log that is behind those backups |
 //! | `salvage` | recovers such a copy from a damaged ledger |
 
 mod backup;
 mod create;
 mod daily;
+mod lost_end;
 mod open;
 mod restore;
 mod salvage;

@@ -13,6 +13,8 @@ use jeton_core::os::{file_access, random};
 use openraft::{Config, SnapshotPolicy};
 use tokio::sync::watch;
 
+use super::daily::DailyBackups;
+use super::lost_end;
 use crate::autopilot::VoterCount;
 use crate::log::{Disk, FileDisk, LedgerId, Log, LogError, LogState, Recovery, SegmentLen, Writer};
 use crate::raft::members::Changes;
@@ -341,6 +343,7 @@ impl Recovered {
         let replay = Log::lock_and_read(&mut *log, ledger_id).map_err(OpenError::log(dir))?;
         let snapshots = SnapshotFiles::new(snapshots);
         let (state, meta) = last_state(dir, first, &snapshots, &replay.state, newest_version)?;
+        lost_end::check(dir, identity.node_id, &meta, &replay.state, &DailyBackups::beside(dir))?;
         let applied = Applied::new(state, meta, newest_version)?;
         let (log, log_state, recovery) =
             Log::continue_from(replay, log, ledger_id, segment_len).map_err(OpenError::log(dir))?;

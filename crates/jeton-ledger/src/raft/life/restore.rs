@@ -14,9 +14,11 @@ use jeton_core::token::{KeyId, UnixSeconds};
 use openraft::EntryPayload;
 
 use super::backup::decode_backup;
+use super::daily::DailyBackups;
+use super::lost_end;
 use super::open::{check_permissions, last_state};
 use crate::log::{FileDisk, LedgerId, Log, LogError};
-use crate::raft::store::{Identity, OpenError, SnapshotFiles, log_store};
+use crate::raft::store::{Identity, OpenError, SnapshotFiles, check_clone_guard, log_store};
 use crate::raft::types::{Member, RaftEntry, SnapshotMeta};
 use crate::{
     AccessChange, Command, DownloadRule, Entry, NodeId, PkiDevice, Revocation, RevocationCause,
@@ -41,7 +43,11 @@ impl LedgerCopy {
     ///
     /// [`OpenError`] if the ledger is incomplete or damaged, or if a node serves it.
     pub fn read(path: &Path) -> Result<Self, OpenError> {
-        if path.is_file() { Self::read_backup(path) } else { Self::read_directory(path) }
+        if path.is_file() {
+            Self::read_backup(path)
+        } else {
+            Self::read_directory(path, &DailyBackups::beside(path))
+        }
     }
 
     /// Returns a copy that knows nothing, for a ledger of which no copy is left.
@@ -69,13 +75,22 @@ impl LedgerCopy {
         Ok(Self { dir: path.to_owned(), state, others, _locked: None })
     }
 
-    pub(super) fn read_directory(dir: &Path) -> Result<Self, OpenError> {
+    /// Reads the ledger in `dir`, which may have been renamed since it wrote these `backups`.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`read`](Self::read).
+    pub fn read_directory(dir: &Path, backups: &DailyBackups) -> Result<Self, OpenError> {
         let identity = Identity::read(dir)?;
         let disk = Self::lock(dir)?;
         let log = Log::read(&disk, LedgerId(identity.ledger_id)).map_err(OpenError::log(dir))?;
         let snapshots = SnapshotFiles::new(Box::new(FileDisk::new(dir.join("snapshot"))));
         let born = State::new(identity.born_at);
         let (state, meta) = last_state(dir, born, &snapshots, &log, StateVersion::NEWEST)?;
+        // An intact copy can be older than the backups of its original.
+        if check_clone_guard(dir).is_ok() {
+            lost_end::check(dir, identity.node_id, &meta, &log, backups)?;
+        }
         let own = Some(identity.node_id);
         let (mut copy, next) = Self::from_snapshot(dir, own, state, &meta);
         copy.apply_log(own, log.entries(), next)?;

@@ -18,7 +18,7 @@ use crate::raft::store::{Identity, Incarnations, OpenError, SnapshotFiles, check
 ///
 /// The [`OpenError`] that prevents the node from starting.
 pub fn check_ledger(dir: &Path) -> Result<(), OpenError> {
-    LedgerCopy::read_directory(dir)?;
+    LedgerCopy::read_directory(dir, &DailyBackups::beside(dir))?;
     Incarnations::check_file(&FileDisk::new(dir))?;
     check_clone_guard(dir)
 }

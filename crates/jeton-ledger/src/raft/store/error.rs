@@ -61,6 +61,14 @@ pub enum OpenError {
     /// The log continues from a snapshot that is missing.
     #[error("the snapshot from which the log of {0} continues is missing")]
     SnapshotMissing(PathBuf),
+    /// The log of a sole voter has lost entries that its daily backup contains.
+    #[error("the ledger {dir} is damaged: its log ends before its own backup {backup}")]
+    BehindBackup {
+        /// The ledger's directory.
+        dir: PathBuf,
+        /// The daily backup that shows the loss.
+        backup: PathBuf,
+    },
     /// Other users can read or write the ledger.
     #[error("other users can access {0}")]
     Permissions(PathBuf),
@@ -115,6 +123,7 @@ impl OpenError {
                     source: SnapshotError::Magic | SnapshotError::Damaged { .. },
                     ..
                 }
+                | Self::BehindBackup { .. }
                 | Self::CloneGuard(_)
         )
     }

@@ -150,6 +150,70 @@ async fn recovery_from_random_damage_loses_nothing_before_it_and_adds_no_use() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_log_that_ends_before_its_backup_is_damaged_and_stays_unchanged() {
+    for loses_segment in [false, true] {
+        let used = UsedLedger::new().await;
+        let ledger = open(&used.dir).await.unwrap();
+        ledger.revoke(Revocation::Key(revoked_key(0))).await.unwrap();
+        assert!(save(&used.dir, identity().node_id, ledger.copy(), 0));
+        ledger.close().await;
+        check_ledger(&used.dir).unwrap();
+
+        let files = used.files().into_iter();
+        let log = used.dir.join("log");
+        let (newest, mut bytes) =
+            files.rev().find(|(path, _)| path.starts_with(&log) && is_segment(path)).unwrap();
+        if loses_segment {
+            fs::remove_file(newest).unwrap();
+        } else {
+            let (segment, end) = &used.ends[usize::from(STEPS) - 1];
+            assert_eq!(*segment, newest);
+            bytes[*end..].fill(0);
+            fs::write(newest, bytes).unwrap();
+        }
+
+        let before = used.files();
+        for error in [open(&used.dir).await.unwrap_err(), check_ledger(&used.dir).unwrap_err()] {
+            assert!(matches!(error, OpenError::BehindBackup { .. }), "{error:?}");
+            assert!(error.is_damage());
+        }
+        assert!(used.files() == before);
+        let copy = salvage(&used.dir, &mut newest_backup(&used.dir)).unwrap().unwrap();
+        assert_eq!(copy.revocations(), usize::from(STEPS) + 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_readable_backup_of_this_node_beyond_snapshot_and_log_shows_a_loss() {
+    let own = identity().node_id;
+    for is_log_empty in [false, true] {
+        let (_parent, dir) = created().await;
+        let ledger = open(&dir).await.unwrap();
+        if is_log_empty {
+            ledger.compact().await.unwrap();
+        }
+        let last = ledger.copy();
+        ledger.close().await;
+        let backups = DailyBackups::beside(&dir);
+        for (node, ahead, is_readable, is_damaged) in [
+            (own, 0, true, false),
+            (own, 1, true, true),
+            (own, 1, false, false),
+            (NodeId(1), 1, true, false),
+        ] {
+            save(&dir, node, StateAt { applied: last.applied + ahead, ..last.clone() }, 0);
+            if !is_readable {
+                fs::write(&backups.list()[0].path, "damaged").unwrap();
+            }
+            // The newest backup is not the only one that counts.
+            save(&dir, NodeId(2), last.clone(), 1);
+            assert_eq!(check_ledger(&dir).is_err(), is_damaged, "{node} {ahead} {is_readable}");
+            fs::remove_dir_all(backups.dir()).unwrap();
+        }
+    }
+}
+
 /// The log of a restored ledger does not contain the state that it began with.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restored_ledger_without_its_snapshot_continues_only_from_its_own_backup() {
