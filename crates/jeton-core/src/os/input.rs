@@ -188,14 +188,26 @@ fn checked_len(file: &File, len_max: usize) -> io::Result<usize> {
     len.filter(|len| *len <= len_max).ok_or_else(|| over_limit(len_max))
 }
 
+/// Returns `len` zeros, which are wiped when they are dropped.
+///
+/// # Errors
+///
+/// [`ErrorKind::OutOfMemory`], where an ordinary allocation would abort the process.
+pub fn buffer(len: usize) -> io::Result<Zeroizing<Vec<u8>>> {
+    let mut bytes = Vec::new();
+    bytes.try_reserve_exact(len).map_err(|_| ErrorKind::OutOfMemory)?;
+    bytes.resize(len, 0);
+    Ok(bytes.into())
+}
+
 /// Grows the buffer itself, because `read_to_end` would leave copies that are not wiped.
 fn read(mut input: impl Read, first_len: usize, len_max: usize) -> io::Result<Zeroizing<Vec<u8>>> {
-    let buffer = |len: usize| Zeroizing::new(vec![0; len.min(len_max.saturating_add(1))]);
-    let mut bytes = buffer(first_len);
+    let buffer_max = len_max.saturating_add(1);
+    let mut bytes = buffer(first_len.min(buffer_max))?;
     let mut len = 0;
     while len <= len_max {
         if len == bytes.len() {
-            let mut larger = buffer(len.saturating_mul(8));
+            let mut larger = buffer(len.saturating_mul(2).min(buffer_max))?;
             larger.split_at_mut(len).0.copy_from_slice(&bytes);
             bytes = larger;
         }
@@ -230,6 +242,12 @@ mod tests {
         }
         let endless = stream(io::repeat(b'a'), KEY_MAX).unwrap_err();
         assert_eq!(endless.to_string(), "larger than the limit of 1 MiB");
+    }
+
+    #[test]
+    fn a_lack_of_memory_is_an_error() {
+        let error = read(io::empty(), usize::MAX, usize::MAX).unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::OutOfMemory);
     }
 
     #[cfg(all(feature = "system", target_os = "linux"))]
