@@ -28,6 +28,12 @@ impl VpnServer {
         Self::read_noting(path, |_| {})
     }
 
+    /// Returns the server with the options in `list`, whose files need not be on this machine.
+    pub fn from_options(mut list: OptionList) -> Result<Self, ServerError> {
+        known::sift(&mut list.options)?;
+        Ok(interpret(&list, PathMapping::Same)?)
+    }
+
     /// Reads the server as [`read`](Self::read) does, and passes each file to `note` before opening
     /// it. The result, even an error, holds until one of these files changes or the server restarts.
     pub fn read_noting(path: &Path, mut note: impl FnMut(&Path)) -> Result<Self, ServerError> {
