@@ -7,7 +7,7 @@ use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
 use jeton_service::api::verdict::{AccessVerdict, VerdictList, VerdictQuery};
-use jeton_service::api::ways_in::{Verdict, WayIn};
+use jeton_service::api::ways_in::{Verdict, WayIn, WayInKind};
 use jeton_service::enforce::pki::{PkiOutcome, PkiTarget};
 use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::node::config::Config;
@@ -160,8 +160,9 @@ impl ShutoutResult {
             return Ok(());
         };
         self.warnings.iter().for_each(output::report);
+        let is = if way.kind == WayInKind::Unlisted { "may be" } else { "is" };
         Err(Failure::say(
-            format!("access is only partly revoked: {}", way.cause),
+            format!("access {is} only partly revoked: {}", way.cause),
             "the output says how to remove the remaining access. Then repeat this command, which finishes \
              what is left",
         ))
@@ -170,8 +171,6 @@ impl ShutoutResult {
 
 #[cfg(test)]
 mod tests {
-    use jeton_service::api::ways_in::WayInKind;
-
     use super::*;
 
     fn verdict(verdict: Verdict, summary: &str, doubts: &[&str], ways: usize) -> AccessVerdict {

@@ -227,7 +227,9 @@ impl Access {
             if let Some(revocation) = one.revocation()
                 && let Some(why) = self.unendable(&revocation).await
             {
-                case.reasons.open_ways.insert(0, WayIn::unlisted(&why));
+                let way = WayIn::unlisted(&why);
+                case.reasons.open_ways.insert(0, way.clone());
+                case.reasons.possible_loss = Some(way);
             }
             if one.user().is_some() {
                 case.reasons.open_ways.extend(unreadable.cloned());

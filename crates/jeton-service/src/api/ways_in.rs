@@ -2,7 +2,7 @@
 
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::UserName;
-use jeton_ledger::{PkiDevice, PkiSerial, RevocationPosition};
+use jeton_ledger::{IndexGap, PkiDevice, PkiSerial, RevocationPosition};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -12,9 +12,9 @@ use super::servers::{ServerInfo, ServerState};
 pub const USERS_MAX: usize = 60;
 
 /// The remedy for devices that a restore has lost.
-pub const REVOKE_UNLISTED: &str = "jeton lists each such device when it connects, and revokes it if its \
-    user is blocked. To revoke one now, take its name from the audit log: `jeton revoke --downloads \
-    ID/1`. Then, or to accept the rest: `jeton ledger acknowledge-loss`";
+pub const REVOKE_UNLISTED: &str = "run `jeton ledger acknowledge-loss` if there are none, or to accept \
+    that jeton lists each one only when it connects, and revokes it then if its user is blocked. To \
+    revoke one now, take its name from the audit log: `jeton revoke --downloads ID/1`";
 
 /// `out`: all access is revoked, the running servers were seen to refuse, and no tunnel is left.
 /// `unchecked`: no access is known to remain, but see `doubts`. `open`: see
@@ -76,6 +76,16 @@ impl WayIn {
     pub fn unlisted(cause: &str) -> Self {
         Self::new(WayInKind::Unlisted, cause, REVOKE_UNLISTED)
     }
+}
+
+/// Says which certificates a restore may have lost.
+pub fn unlisted_certificates(IndexGap { from, until, .. }: IndexGap) -> String {
+    let when = if from.get() == 0 {
+        format!("before the ledger was created at {until}")
+    } else {
+        format!("between {from} and the restore at {until}")
+    };
+    format!("any certificates that were issued {when} are not listed")
 }
 
 impl ServerInfo {

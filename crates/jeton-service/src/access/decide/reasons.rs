@@ -11,6 +11,8 @@ use crate::api::ways_in::WayIn;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Reasons {
     pub(crate) open_ways: Vec<WayIn>,
+    /// The entry of `open_ways` for devices that a restore might have lost, and that may not exist.
+    pub(crate) possible_loss: Option<WayIn>,
     /// The addresses in the profiles at which a server has accepted a revoked test device.
     pub(crate) unmanaged: Vec<RemoteAddress>,
     pub(crate) connected: Vec<OpenTunnel>,

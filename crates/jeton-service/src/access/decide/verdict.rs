@@ -79,7 +79,12 @@ pub(crate) fn decide(
     tunnels.extend(doubts.iter().filter(is_own_tunnel).map(|doubt| doubt.text(commands)));
     tunnels.extend(reasons.tunnels_elsewhere.iter().cloned());
 
-    let (verdict, summary) = if !open_ways.is_empty() {
+    // The first way in is shown as the reason for the summary, so known access comes first.
+    let possible_loss = reasons.possible_loss.as_ref();
+    open_ways.sort_by_key(|way| Some(way) == possible_loss);
+    let (verdict, summary) = if possible_loss.is_some() && open_ways.first() == possible_loss {
+        (Verdict::Open, possible_loss_summary(subject))
+    } else if !open_ways.is_empty() {
         (Verdict::Open, open_summary(subject, &open_ways))
     } else if doubts.is_empty() {
         (Verdict::Out, out_summary(subject, reasons))
@@ -204,6 +209,15 @@ fn open_summary(subject: &VerdictSubject, ways: &[WayIn]) -> String {
     format!("{who} can STILL connect")
 }
 
+fn possible_loss_summary(subject: &VerdictSubject) -> String {
+    let owner = if let VerdictSubject::DevicesOf(owner) = subject {
+        owner.clone()
+    } else {
+        subject.words().0
+    };
+    format!("the known devices of {owner} are revoked, but there may be others")
+}
+
 fn unchecked_summary(subject: &VerdictSubject, is_partial: bool) -> String {
     let (who, is) = subject.words();
     let done = match subject.user() {
@@ -228,4 +242,27 @@ fn out_summary(subject: &VerdictSubject, reasons: &Reasons) -> String {
     }
     let colon = if done.is_empty() { "" } else { ": " };
     format!("{who} {is} out{colon}{}", done.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn says_that_a_user_can_connect_only_if_the_access_is_known_to_exist() {
+        let possible = WayIn::unlisted("may be lost");
+        let seen = WayIn::new(WayInKind::Unlisted, "has connected", "");
+        let mira = VerdictSubject::User(JudgedUser::new("mira".parse().unwrap()));
+        for (known, summary) in [
+            (None, "the known devices of mira are revoked, but there may be others"),
+            (Some(seen), "mira can STILL connect"),
+        ] {
+            let open_ways = [possible.clone()].into_iter().chain(known.clone()).collect();
+            let possible_loss = Some(possible.clone());
+            let reasons = Reasons { open_ways, possible_loss, ..Reasons::default() };
+            let found = decide(&mira, &reasons, &CommandLines::default());
+            assert_eq!((found.verdict, &*found.summary), (Verdict::Open, summary));
+            assert_eq!(&found.open_ways[0], known.as_ref().unwrap_or(&possible));
+        }
+    }
 }

@@ -55,6 +55,7 @@ impl Service {
         let mut problems = node::ledger_problems(&status, members, self.cluster.wanted_voters());
         problems.extend(self.stall_problems(members));
         problems.extend(node::set_back(state.access().loss()));
+        problems.extend(node::unlisted_devices(state.access().loss(), self.now()));
         problems.extend(self.cluster.peer_errors());
         problems.extend(differences::problems(&self.comparisons.known.lock(), members));
         problems.extend(self.coordinator.problems());

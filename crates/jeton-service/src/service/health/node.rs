@@ -11,6 +11,7 @@ use jeton_ledger::{
 
 use super::disks::DISK_FAULT;
 use crate::activity::AuditLoss;
+use crate::api::ways_in::{REVOKE_UNLISTED, unlisted_certificates};
 use crate::service::membership::is_reachable;
 
 /// A member may be this many log entries behind the leader. One that keeps up is less than a
@@ -158,6 +159,13 @@ pub(super) fn set_back(loss: Loss) -> Option<Problem> {
     );
     let remedy = "revoke those links again, then run `jeton ledger acknowledge-loss`";
     Some(fault("ledger-set-back", cause, remedy))
+}
+
+/// Returns the warning for certificates that a restore may have lost, until they have expired.
+pub(super) fn unlisted_devices(loss: Loss, now: UnixSeconds) -> Option<Problem> {
+    let gap = loss.gap.filter(|gap| now < gap.expires_at)?;
+    let cause = format!("{}, so a block may miss them", unlisted_certificates(gap));
+    Some(Problem::warning(cause).named("devices-unlisted").with_remedy(REVOKE_UNLISTED))
 }
 
 pub(super) fn audit_loss(loss: AuditLoss, now: UnixSeconds) -> Option<Problem> {

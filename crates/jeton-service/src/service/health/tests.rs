@@ -267,6 +267,19 @@ async fn the_list_includes_a_ledger_that_was_set_back_and_a_server_that_lags() {
 }
 
 #[tokio::test]
+async fn the_list_includes_devices_that_may_be_lost_until_they_have_expired() {
+    let site = Site::new();
+    let service = service(&site, None);
+    assert!(!has_problem(&service, "devices-unlisted"));
+    let gap = IndexGap { from: day(0), until: day(0), expires_at: day(9) };
+    site.ledger.change_access(AccessChange::Gap(gap)).await.unwrap();
+    assert!(has_problem(&service, "devices-unlisted"));
+    assert!(!service.recent_problems().iter().any(Problem::is_fault));
+    site.clock.set(day(9));
+    assert!(!has_problem(&service, "devices-unlisted"));
+}
+
+#[tokio::test]
 async fn the_list_leaves_out_a_guess_once_a_probe_has_settled_it() {
     let site = Site::new();
     let service = service(&site, None);
