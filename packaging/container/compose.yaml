@@ -53,7 +53,6 @@ services:
     command: [enforce, --config, enforce.toml, --openvpn, server.conf, --ca-cert, /var/lib/jeton/ca/ca.crt]
     restart: unless-stopped
     depends_on: {openvpn: {condition: service_healthy, restart: true}}
-    healthcheck: {disable: true}
     user: "0:0"
     # It tests the server with an OpenVPN client, and checks which files the server has loaded.
     network_mode: service:openvpn

@@ -40,7 +40,6 @@ CONF
     # Otherwise podman's API puts a registry before each short name, and misses the stand-ins.
     echo 'compat_api_enforce_docker_hub = false' >>/etc/containers/containers.conf
     rm -f /etc/containers/registries.conf.d/*
-    echo 'nameserver 127.0.0.1' >/etc/resolv.conf
 }
 
 # base STAGE: prints the base image of a stage of the Dockerfile.

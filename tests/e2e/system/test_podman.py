@@ -22,6 +22,8 @@ ip link add outside type veth peer name eth0 netns user
 ip address add 192.0.2.50/24 dev outside; ip link set outside up
 ip -n user address add 192.0.2.2/24 dev eth0; ip -n user link set eth0 up
 printf '127.0.0.1 localhost\\n192.0.2.50 vpn.example.com\\n' > /etc/hosts
+# Without a name server outside loopback, podman would give the containers public ones.
+echo 'nameserver 192.0.2.50' > /etc/resolv.conf
 """
 
 
@@ -71,11 +73,10 @@ class Podman(Case):
     def has_tunnel(self):
         return self.machine.run(f"sleep 1; {AS_USER} ping -c1 -W2 10.8.0.1").returncode == 0
 
-    def assert_refused(self, profile):
+    def assert_alice_is_refused(self, profile):
         self.dial(profile)
         log = "sleep 1; docker compose logs openvpn"
-        refusal = r"192\.0\.2\.2:.*(VERIFY SCRIPT ERROR|certificate revoked)"
-        wait_until("the refusal", lambda: re.search(refusal, self.shell(log)))
+        wait_until("the refusal", lambda: "of alice is revoked" in self.shell(log))
         self.assertFalse(self.has_tunnel())
 
     def test_a_tunnel_and_a_block_survive_the_loss_of_all_volumes(self):
@@ -86,7 +87,7 @@ class Podman(Case):
         wait_until("alice's tunnel", self.has_tunnel)
         self.follow(block)
         wait_until("the end of her tunnel", lambda: not self.has_tunnel())
-        self.assert_refused(alice)
+        self.assert_alice_is_refused(alice)
 
         bobs_link = self.shell(f"{JETON_IN_COMPOSE} mint --user bob --uses 2")
         bob = self.download(bobs_link)
@@ -98,7 +99,7 @@ class Podman(Case):
 
         self.shell("docker compose down --volumes")
         self.follow(*restore)
-        self.assert_refused(alice)
+        self.assert_alice_is_refused(alice)
         self.assertIn("<Error>", self.download(bobs_link))
         self.assertIn("<key>", self.download(self.shell(f"{JETON_IN_COMPOSE} mint --user carol")))
         self.dial(bob)
