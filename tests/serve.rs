@@ -304,3 +304,69 @@ fn a_stopping_node_accepts_no_connection_and_a_second_signal_ends_the_wait() {
     assert_eq!(node.wait().0, Some(0));
     drop(slow);
 }
+
+/// Runs a command that must exit with `code`, and returns all that it has printed.
+#[track_caller]
+fn said(dir: &Path, line: &str, code: i32) -> String {
+    let output = run(dir, &line.split(' ').collect::<Vec<_>>());
+    let said = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(code), "{line}: {said}");
+    said
+}
+
+#[test]
+fn delivers_exported_profiles_on_a_machine_without_a_vpn_server() {
+    let (appliance, port) = init();
+    let read = |name| fs::read_to_string(appliance.path().join("openvpn/pki").join(name)).unwrap();
+    let [alice, bob, carol] = [
+        include_str!("data/exports/Staff_VPN_opnsense.ovpn"),
+        include_str!("data/exports/VPNConfig.ovpn"),
+        include_str!("data/exports/downloaded-client-config.ovpn"),
+    ]
+    .map(|sample| {
+        sample
+            .replace("@ca@", &read("ca.crt"))
+            .replace("@cert@", &read("issued/alice.crt"))
+            .replace("@key@", &read("private/alice.key"))
+    });
+    let temp = tempfile::tempdir().unwrap();
+    let dir = temp.path();
+    fs::create_dir(dir.join("in")).unwrap();
+    for (name, text) in
+        [("x.ovpn", &alice), ("bob.ovpn", &bob), ("carol.ovpn", &carol), ("a.zip", &bob)]
+    {
+        fs::write(dir.join("in").join(name), text).unwrap();
+    }
+
+    let setup = format!("setup --dir . --public-url https://127.0.0.1:{port}");
+    assert!(said(dir, &format!("{setup} --openvpn in"), 1).contains("--profiles"));
+    assert!(
+        said(dir, &format!("{setup} --profiles in --dry-run"), 0).contains("alice gets x.ovpn")
+    );
+    said(dir, &format!("{setup} --profiles in"), 1);
+    assert_eq!(fs::read_dir(dir).unwrap().count(), 1);
+    assert!(said(dir, &format!("{setup} --profiles in --yes"), 0).contains("skipped 1 file"));
+    fs::write(dir.join("alice.ovpn"), &bob).unwrap();
+    assert!(
+        said(dir, &format!("{setup} --profiles alice.ovpn --yes"), 1).contains("on a terminal")
+    );
+
+    let config = fs::read_to_string(dir.join("jeton.toml")).unwrap();
+    fs::write(dir.join("jeton.toml"), config.replace("127.0.0.1:8444", "off")).unwrap();
+    let _node = Running::serve(dir);
+    assert!(fetch(dir, &mint(dir)).1.ends_with(&alice));
+    for (user, words) in
+        [("alice", "No password needed"), ("bob", "Name and password"), ("carol", "AWS VPN Client")]
+    {
+        let link = text(&run(dir, &["mint", "--user", user, "--format", "share"]).stdout);
+        let page = fetch(dir, link.trim()).1;
+        assert!(page.contains(words) && page.contains("openvpn://") == (user != "carol"), "{page}");
+    }
+    assert!(said(dir, "doctor", 0).contains("does not contact the VPN server"));
+
+    let block = "user block alice --format json";
+    assert!(said(dir, block, 1).contains("revoke each certificate of alice"));
+    said(dir, "user set alice --closed-elsewhere", 0);
+    assert!(said(dir, block, 0).contains("\"unchecked\""));
+    said(dir, "status", 0);
+}

@@ -118,6 +118,12 @@ pub(crate) fn passwords(global: &Global) -> Passwords {
     profiles.map_or_else(Passwords::default, ProfilesConfig::passwords)
 }
 
+/// Does the same, but returns `None` if each exported file decides for itself.
+pub(crate) fn passwords_of_all(global: &Global) -> Option<Passwords> {
+    let profiles = global.loaded().ok().and_then(|config| config.profiles.as_ref());
+    (!profiles.is_some_and(ProfilesConfig::is_exported)).then(|| passwords(global))
+}
+
 /// Says that a user has one device connected at a time, if that is so and a link has several uses.
 pub(crate) fn remark_on_devices(global: &Global, orders: &Orders<'_>) {
     if let Some(remark) = global.loaded().ok().and_then(one_device_remark)

@@ -76,6 +76,8 @@ pub(crate) enum Vpn {
     Demo,
     /// `--openvpn`
     Found(Box<FoundServer>),
+    /// `setup --profiles`, with the text of `[profiles]` and of the sections that follow it.
+    Exports(String),
 }
 
 #[derive(Debug)]
@@ -108,7 +110,7 @@ pub(crate) fn create_born_at(
             names.extend(found.files.iter().map(|(name, _)| *name));
             names.extend(found.authority.as_ref().map(|_| authority::files::DIR));
         }
-        Vpn::Unknown => {}
+        Vpn::Exports(_) | Vpn::Unknown => {}
     }
     // jeton.toml is last, so that a directory with it is complete.
     names.push("jeton.toml");
@@ -131,7 +133,7 @@ pub(crate) fn create_born_at(
                 authority::write(&staging, dir, authority::files::CERTIFICATE, new, None)?;
             }
         }
-        Vpn::Unknown => {}
+        Vpn::Exports(_) | Vpn::Unknown => {}
     }
 
     let minting_key = match plan.minting {
@@ -172,6 +174,7 @@ fn jeton_toml(layout: &Layout, plan: &Plan, key_id: impl Display) -> Result<Stri
     let profiles = match vpn {
         Vpn::Unknown => PROFILES,
         Vpn::Demo => DEMO_PROFILES,
+        Vpn::Exports(sections) => sections,
         Vpn::Found(server) => &server.section,
     };
     let off = if *minting == MintingKey::None { "#" } else { "" };
@@ -230,7 +233,7 @@ pub(crate) const PROFILES: &str = "\
 #tls_crypt = \"/etc/openvpn/server/tls-crypt.key\"
 #[profiles]
 #source = \"directory\"
-#root = \"/var/lib/jeton/profiles\"
+#root = \"/etc/jeton/profiles\"
 ";
 
 const DEMO_PROFILES: &str = "\
@@ -270,7 +273,7 @@ pub(crate) fn next_steps(layout: &Layout, plan: &Plan, variables: &Config) -> St
             steps.push(format!("set [profiles] in {}", layout.path("jeton.toml").display()));
         }
         Vpn::Found(server) => found = server.summary(&named),
-        Vpn::Unknown | Vpn::Demo => {}
+        Vpn::Exports(_) | Vpn::Unknown | Vpn::Demo => {}
     }
     if !matches!(plan.vpn, Vpn::Demo) {
         steps.push(format!("jeton config check{named}"));

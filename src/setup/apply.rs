@@ -11,15 +11,17 @@ use jeton_service::certificates::acme::AcmeSettings;
 use jeton_service::node::config::Config;
 
 use super::ca::former_ca;
-use super::observe::ports;
+use super::exports::ExportPlan;
+use super::observe::{needs_no_server, ports};
 use super::outcome::{Promise, SetupOutcome};
-use super::plan::{SOCKET_UNIT, SetupPlan, are_services_up};
+use super::plan::{SOCKET_UNIT, SetupPlan, are_services_up, services};
 use crate::client::health::{self, ProxyHeader};
 use crate::client::{AdminClient, confirmation};
 use crate::diagnose::check::collide;
 use crate::diagnose::doctor;
+use crate::grant;
 use crate::host::firewall::opened::OpenedPorts;
-use crate::host::systemd::{self, SERVICES};
+use crate::host::systemd;
 use crate::server_edit::ca_directory;
 use crate::server_edit::server_plan::ServerPlan;
 
@@ -29,6 +31,9 @@ const POLL: Duration = Duration::from_millis(200);
 
 /// How long `jeton-enforce` may take to report on the servers.
 const REPORTING: Duration = Duration::from_secs(15);
+
+const APPLIANCE: &str =
+    "jeton has not tested the profiles at your VPN server, and cannot revoke them there.";
 
 impl SetupPlan<'_> {
     /// Changes the files and the firewall, and restarts VPN servers if it `may_restart`. Returns the new
@@ -100,6 +105,10 @@ impl SetupPlan<'_> {
                 "Once the VPN server has released port {port}: systemctl restart jeton"
             ));
         } else if self.has_services {
+            if self.request.exports.is_some() && !is_changed && !is_finished {
+                // `jeton-grant` may not notice the new files before the checks below.
+                grant::grant(&config)?;
+            }
             start_services(&config, is_changed)?;
             self.wait_for_reports(&config);
         }
@@ -109,11 +118,7 @@ impl SetupPlan<'_> {
             !awaits_port && health::ask(&url, ProxyHeader::expected_by(&config.public)).is_ok();
         let option = self.request.layout.config_option();
         if !answers && !self.has_services {
-            left.push(format!(
-                "Start jeton, and keep it running: jeton serve{option}\n\
-                 It needs the right to write the VPN server's files, or `jeton enforce{option}` as root.\n\
-                 Then check it all: jeton doctor{option}"
-            ));
+            left.push(start_advice(&config, &option));
         }
         let has_old_settings = answers && is_changed && !self.has_services;
         if has_old_settings {
@@ -141,6 +146,8 @@ impl SetupPlan<'_> {
         let checks = checks.unwrap_or_default();
         later.extend(self.address_remedy(&checks));
         later.extend(self.unanswered_offers());
+        later.extend(self.request.exports.and_then(ExportPlan::reminder));
+        later.extend(config.has_appliance().then(|| APPLIANCE.to_owned()));
 
         Ok(SetupOutcome {
             checks,
@@ -151,6 +158,7 @@ impl SetupPlan<'_> {
             impossible: self.impossible_promises(&config),
             issues: self.node.needs.issues,
             is_passive: is_finished,
+            has_appliance: config.has_appliance(),
         })
     }
 
@@ -176,6 +184,17 @@ impl SetupPlan<'_> {
     }
 }
 
+/// Says how to start jeton without systemd. `option` names its configuration.
+fn start_advice(config: &Config, option: &str) -> String {
+    let mut text = format!("Start jeton, and keep it running: jeton serve{option}\n");
+    if !needs_no_server(config) {
+        text += &format!(
+            "It needs the right to write the VPN server's files, or `jeton enforce{option}` as root.\n"
+        );
+    }
+    format!("{text}Then check it all: jeton doctor{option}")
+}
+
 /// Starts the services. Restarts them if the configuration `is_changed`, or has an `[acme]` of which
 /// the node knows nothing. Has a node without a certificate try again.
 fn start_services(config: &Config, is_changed: bool) -> Result<(), Failure> {
@@ -183,14 +202,18 @@ fn start_services(config: &Config, is_changed: bool) -> Result<(), Failure> {
     let is_unknown = |acme: &AcmeSettings| !acme.certificate_file().exists();
     if !was_active {
         // A unit that has failed too often in a row would not be started.
-        let _ = systemd::run(&["reset-failed"], &SERVICES);
+        let _ = systemd::run(&["reset-failed"], services(config));
     }
     if is_changed || was_active && config.acme.as_ref().is_some_and(is_unknown) {
-        systemd::run(&["try-restart"], &SERVICES)?;
+        systemd::run(&["try-restart"], services(config))?;
     } else if was_active && config.acme.as_ref().is_some_and(has_failed) {
         systemd::run(&["reload"], &["jeton"])?;
     }
-    if are_services_up() { Ok(()) } else { systemd::run(&["enable", "--now"], &SERVICES) }
+    if are_services_up(config) {
+        Ok(())
+    } else {
+        systemd::run(&["enable", "--now"], services(config))
+    }
 }
 
 fn has_failed(acme: &AcmeSettings) -> bool {

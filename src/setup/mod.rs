@@ -10,6 +10,7 @@
 //! apply    makes these changes, and checks the result
 //! outcome  whether a run has proved that links and blocks work
 //! ca       replaces and retires jeton's CA; `certificate_choice` says if there is such a CA
+//! exports  copies the profiles of an appliance, for a machine without a VPN server
 //! undo     takes it all back, and says what stays
 //! ```
 
@@ -17,6 +18,7 @@ mod apply;
 mod ca;
 mod certificate_choice;
 mod decide;
+mod exports;
 pub(crate) mod observe;
 mod outcome;
 pub(crate) mod plan;
@@ -27,6 +29,7 @@ mod undo;
 
 pub(crate) use certificate_choice::CertificateChoice;
 pub(crate) use decide::{Consents, Offer};
+pub(crate) use exports::ExportPlan;
 pub(crate) use outcome::SetupOutcome;
 pub(crate) use plan::SetupPlan;
 pub(crate) use plan::advice::known_errors;

@@ -50,6 +50,8 @@ pub(crate) struct SetupOutcome {
     pub(super) issues: bool,
     /// Whether the run has changed nothing, and so has made no test device either.
     pub(super) is_passive: bool,
+    /// Whether jeton has only exported profiles, so that it is responsible only for the links.
+    pub(super) has_appliance: bool,
 }
 
 impl SetupOutcome {
@@ -57,6 +59,7 @@ impl SetupOutcome {
     const fn proof(&self, promise: Promise) -> Option<&'static str> {
         match promise {
             Promise::LinksAreTrusted => Some(LINKS),
+            Promise::ProfileConnects if self.has_appliance => None,
             Promise::ProfileConnects => Some(HANDSHAKE),
             Promise::BlockLocksOut if self.issues => Some(REVOCATION),
             Promise::BlockLocksOut | Promise::BlockDisconnects => None,
@@ -137,6 +140,7 @@ mod tests {
             (outcome(&[links, connects, (HANDSHAKE, NotTested), revokes]), &[ProfileConnects], 1),
             (outcome(&[links, connects]), &[BlockLocksOut], 0),
             (unrevoked(), &[BlockLocksOut], 1),
+            (SetupOutcome { has_appliance: true, issues: false, ..untested() }, &[], 0),
             (SetupOutcome { issues: false, ..unrevoked() }, &[], 0),
             (
                 SetupOutcome { impossible: vec![BlockDisconnects], ..passed() },

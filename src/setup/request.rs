@@ -10,6 +10,7 @@ use jeton_service::node::config::{Config, Environment};
 
 use super::certificate_choice::{self, CertificateChoice};
 use super::decide::Consents;
+use super::exports::ExportPlan;
 use crate::host::layout::Layout;
 use crate::init::authority::files::DIR;
 use crate::init::openvpn_server::{
@@ -28,6 +29,8 @@ pub(crate) struct SetupRequest<'a> {
     pub(crate) layout: Layout,
     /// Configurations of servers, or directories with some; empty for the usual place.
     pub(crate) openvpn: &'a [PathBuf],
+    /// The exported profiles to deliver, instead of those for a server on this machine.
+    pub(crate) exports: Option<&'a ExportPlan>,
     pub(crate) pki: Option<&'a Path>,
     /// `None` leaves the choice to jeton.
     pub(crate) certificates: Option<CertificateChoice>,
@@ -62,6 +65,12 @@ pub(crate) struct AcmeOptions<'a> {
     pub(crate) contact: Option<&'a str>,
 }
 
+/// Adds `--profiles` to the hint of a search that has found no VPN server.
+pub(super) fn suggest_exports(failure: &Failure) -> Failure {
+    let advice = "To deliver .ovpn files from another server or an appliance, use --profiles DIR";
+    Failure::say(failure.reason(), format!("{}. {advice}", failure.hint()))
+}
+
 impl SetupRequest<'_> {
     pub(crate) fn file(&self) -> PathBuf {
         self.layout.path("jeton.toml")
@@ -76,29 +85,41 @@ impl SetupRequest<'_> {
 
     /// Returns the address at which profiles reach the server, as that of the links.
     pub(crate) fn proposed_url(&self) -> Result<Option<PublicUrl>, Failure> {
+        if self.exports.is_some() {
+            // Exports lead to the appliance, which is another machine.
+            return Ok(None);
+        }
         let host = self.find("localhost", 0)?.remote_host;
         let host = host.map(|host| if host.contains(':') { format!("[{host}]") } else { host });
         Ok(host.and_then(|host| format!("https://{host}").parse().ok()))
     }
 
-    /// Returns `true` if the administrator has named a VPN server, or this machine has one.
+    /// Returns `true` if the administrator has named a VPN server, or this machine has one,
+    /// or delivers the exports of one.
     pub(crate) fn finds_server(&self) -> bool {
         !self.openvpn.is_empty()
+            || self.existing().ok().flatten().is_some_and(|config| config.has_appliance())
             || !matches!(self.search("localhost", 0), Err(SearchError::NoServer(_)))
     }
 
     /// Returns `true` if the server is in a container whose published port jeton cannot find.
     pub(crate) fn lacks_vpn_port(&self) -> bool {
-        matches!(self.search("localhost", 0), Err(SearchError::PortUnknown(_)))
+        self.exports.is_none()
+            && matches!(self.search("localhost", 0), Err(SearchError::PortUnknown(_)))
     }
 
     pub(crate) fn find(&self, host: &str, port: u16) -> Result<FoundServer, Failure> {
         self.search(host, port).map_err(|error| match error {
             SearchError::NoServer(failure) if self.openvpn.is_empty() => {
                 let hint = format!("{}, with --openvpn PATH", failure.hint());
-                openvpn_server::suggest_container(Failure::say(failure.reason(), hint))
+                suggest_exports(&openvpn_server::suggest_container(Failure::say(
+                    failure.reason(),
+                    hint,
+                )))
             }
-            SearchError::NoServer(failure) => openvpn_server::suggest_container(failure),
+            SearchError::NoServer(failure) => {
+                suggest_exports(&openvpn_server::suggest_container(failure))
+            }
             SearchError::PortUnknown(failure) | SearchError::Other(failure) => failure,
         })
     }

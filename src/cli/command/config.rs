@@ -145,6 +145,7 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
     if args.wanted == Use::Serve
         && !is_joining
         && config.openvpn.config.is_empty()
+        && !config.has_appliance()
         && faults.is_empty()
     {
         output::remark(&one_line(&format!("{file}: note: {}", check::vpn::NO_SERVER)));

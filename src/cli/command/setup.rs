@@ -1,6 +1,7 @@
 //! `jeton setup`: from a VPN server to a link that works.
 
 mod cluster;
+mod exports;
 mod questions;
 mod report;
 
@@ -37,6 +38,8 @@ Examples:
                                # later: corrects the public URL
   jeton setup --several-devices
                                # later: lets each user connect several devices at once
+  jeton setup --profiles ./exports
+                               # no server here: delivers the .ovpn files from an appliance
   jeton setup --join -         # makes this machine another node: see `jeton cluster --help`
   jeton setup --undo           # removes jeton's lines from server.conf, and stops the services
 
@@ -56,6 +59,13 @@ pub(crate) struct SetupArgs {
     /// Configuration of the server, or its directory; may be repeated [default: /etc/openvpn]
     #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
     openvpn: Vec<PathBuf>,
+
+    /// Exported .ovpn file, or a directory of them, to deliver when the VPN server is an appliance or
+    /// a managed service. Run this again to add or replace files
+    #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
+    #[arg(conflicts_with_all = ["openvpn", "pki", "certificates", "ca_key", "template", "vpn_port"])]
+    #[arg(conflicts_with_all = ["undo", "join", "trust_key", "several_devices", "one_device"])]
+    profiles: Option<PathBuf>,
 
     /// Public URL with which links begin [default: the host in the `remote` of the client template]
     #[arg(long, value_name = "URL", env = "JETON_PUBLIC_URL", value_hint = ValueHint::Url)]
@@ -185,6 +195,7 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
     let mut request = SetupRequest {
         layout: Layout::choose_as_root(args.dir.as_deref().or(beside_config.as_deref()))?,
         openvpn: &args.openvpn,
+        exports: None,
         pki: args.pki.as_deref(),
         certificates: args.certificates.map(|source| match source {
             CertificatesArg::Device => CertificateChoice::Device,
@@ -219,6 +230,12 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
     if args.undo {
         return args.undo(&request.layout);
     }
+    let exports = args
+        .profiles
+        .as_deref()
+        .map(|path| exports::plan(path, &request, args.may_ask()))
+        .transpose()?;
+    request.exports = exports.as_ref();
     let Some(cluster) = args.set_up_node(&request)? else { return Ok(()) };
 
     let existing = request.existing()?;
@@ -300,6 +317,10 @@ impl SetupArgs {
         &self,
         request: &SetupRequest<'_>,
     ) -> Result<Option<cluster::ClusterNotes>, Failure> {
+        if request.exports.is_some() {
+            let keeps_certificate = request.existing()?.as_ref().is_some_and(is_joined);
+            return Ok(Some(cluster::ClusterNotes { keeps_certificate, ..Default::default() }));
+        }
         let agree = |steps: &[String]| -> Result<bool, Failure> {
             if steps.is_empty() {
                 show_empty_plan(
@@ -348,7 +369,7 @@ impl SetupArgs {
         }
         let url = proposed.ok_or_else(|| {
             Failure::say(
-                "the links need this machine's public host name, and no client template has it",
+                "the links need this machine's public host name, and jeton cannot find it",
                 "name it: --public-url https://HOST",
             )
         })?;

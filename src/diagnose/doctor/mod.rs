@@ -92,7 +92,7 @@ fn examine(config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCh
     routes::wait(OTHER_RUN, || !lock.as_ref().is_some_and(is_held));
 
     let mut checks = configuration(config);
-    checks.extend(missing_program());
+    checks.extend(missing_program().filter(|_| !config.has_appliance()));
     let Some(profiles) = &config.profiles else {
         let detail =
             format!("{} has no [profiles], so jeton serves no profiles here", config.name());
@@ -122,6 +122,12 @@ fn examine(config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCh
     };
     let node = signing().and_then(|passphrase| AdminClient::open(config, None, passphrase));
     checks.extend(provider::check(config, node.as_ref().ok()));
+    if config.has_appliance() {
+        let detail = "jeton does not contact the VPN server of exported profiles";
+        let hint = "try a profile where OpenVPN is installed: jeton doctor FILE.ovpn";
+        checks.push(DoctorCheck::new(NotTested, "handshake", detail).hint(hint));
+        return checks;
+    }
     let servers: Vec<_> =
         inspections(config).into_iter().map(|inspection| inspection.server).collect();
     let mut run = DoctorRun { profiles, servers, node, checks };
@@ -249,7 +255,7 @@ fn missing_program() -> Option<DoctorCheck> {
 }
 
 fn unknown_servers(config: &Config) -> Option<DoctorCheck> {
-    if !config.openvpn.config.is_empty() {
+    if !config.openvpn.config.is_empty() || config.has_appliance() {
         return None;
     }
     let detail = "no server's configuration is known, so profiles are not compared with it";

@@ -11,13 +11,13 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::node::config::Config;
+use jeton_service::node::config::{Config, ProfilesConfig};
 
 use self::surroundings::Surroundings;
 use super::ca::former_ca::{self, RetirableCa};
 use super::ca::new_ca;
 use super::decide::{AcmeUse, HTTP, MachineFacts, spare_ports};
-use super::request::{SERVERS, SetupRequest};
+use super::request::{SERVERS, SetupRequest, suggest_exports};
 use crate::diagnose::check::is_self_signed;
 use crate::host::firewall::Firewalls;
 use crate::host::key_trust::is_joined;
@@ -28,8 +28,8 @@ use crate::server_edit::link_route::LinkRoute;
 
 /// What exists of jeton.
 pub(super) enum Installation {
-    /// Nothing exists, and a new node would serve these servers.
-    Missing(Box<FoundServer>),
+    /// Nothing exists, and a new node would serve these servers, or else exported profiles.
+    Missing(Option<Box<FoundServer>>),
     Present(Box<Config>),
 }
 
@@ -62,10 +62,11 @@ pub(super) fn observe(
             request.check_against(config)?;
             (Installation::Present(Box::new(config.clone())), server_files(request, config)?)
         }
+        None if request.exports.is_some() => (Installation::Missing(None), Vec::new()),
         None => {
             let found = request.find(url.host(), url.port())?;
             let files = found.servers.clone();
-            (Installation::Missing(Box::new(found)), files)
+            (Installation::Missing(Some(Box::new(found))), files)
         }
     };
     let servers: Vec<_> =
@@ -92,7 +93,8 @@ pub(super) fn observe(
     }
     let own_ca = match &installation {
         Installation::Present(config) => config.ca_cert(),
-        Installation::Missing(found) => found.is_installed_ca.then_some(found.pki.as_path()),
+        Installation::Missing(None) => None,
+        Installation::Missing(Some(found)) => found.is_installed_ca.then_some(found.pki.as_path()),
     };
     let mut former_cas = Vec::new();
     if request.revokes_in_pki && !config.is_some_and(is_joined) {
@@ -122,13 +124,20 @@ fn public_url(wanted: Option<&PublicUrl>, config: Option<&Config>) -> Result<Pub
 /// a reinstallation with another script, it searches as a first run does.
 fn server_files(request: &SetupRequest<'_>, config: &Config) -> Result<Vec<PathBuf>, Failure> {
     let mut files = config.openvpn.config.clone();
-    if files.is_empty() && settings_file::has_section(config, "[openvpn]")? {
+    let has_exports =
+        request.exports.is_some() || config.has_appliance() && request.openvpn.is_empty();
+    if files.is_empty() && (has_exports || settings_file::has_section(config, "[openvpn]")?) {
         return Ok(files);
     }
     if files.iter().all(|file| matches!(file.try_exists(), Ok(false))) {
         let usual = [PathBuf::from(SERVERS)];
         let paths = if request.openvpn.is_empty() { &usual } else { request.openvpn };
-        return Ok(servers_at(paths)?.into_iter().map(|server| server.file).collect());
+        return match servers_at(paths) {
+            Ok(servers) => Ok(servers.into_iter().map(|server| server.file).collect()),
+            Err(_) if needs_no_server(config) && !request.finds_server() => Ok(files),
+            Err(failure) if config.profiles.is_none() => Err(suggest_exports(&failure)),
+            Err(failure) => Err(failure),
+        };
     }
     for path in request.openvpn {
         if !files.iter().any(|file| real(file).starts_with(real(path))) {
@@ -140,7 +149,13 @@ fn server_files(request: &SetupRequest<'_>, config: &Config) -> Result<Vec<PathB
     Ok(files)
 }
 
-fn real(path: &Path) -> PathBuf {
+/// Returns `true` if `config` delivers finished files, and names no VPN server on this machine.
+pub(super) const fn needs_no_server(config: &Config) -> bool {
+    config.openvpn.config.is_empty()
+        && matches!(config.profiles, Some(ProfilesConfig::Directory { .. }))
+}
+
+pub(super) fn real(path: &Path) -> PathBuf {
     path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
 

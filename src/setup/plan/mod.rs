@@ -18,7 +18,7 @@ use self::node::NodePlan;
 use super::ca::former_ca::RetirableCa;
 use super::decide::{Offer, SetupAnswers, SetupDecision, decide};
 use super::observe::surroundings::{RealSurroundings, Surroundings};
-use super::observe::{MachineState, observe, ports};
+use super::observe::{MachineState, needs_no_server, observe, ports};
 use super::request::SetupRequest;
 use crate::diagnose::check::is_needed_by;
 use crate::diagnose::start_problems;
@@ -124,7 +124,7 @@ impl<'a> SetupPlan<'a> {
 
     /// Returns what will change, apart from restarts.
     pub(crate) fn steps(&self) -> Vec<PlanStep> {
-        let starts_services = self.has_services && !are_services_up();
+        let starts_services = self.has_services && !are_services_up(&self.node.config);
         let changes_settings = self.restarts_services;
         let mut steps = Vec::new();
         if starts_services || changes_settings {
@@ -158,7 +158,9 @@ impl<'a> SetupPlan<'a> {
 
         if self.has_services && (starts_services || changes_settings) {
             let verb = if starts_services { "enable and start" } else { "restart" };
-            let services = "the services jeton, jeton-enforce (as root) and jeton-grant (as root)";
+            let enforce =
+                if needs_no_server(&self.node.config) { "" } else { ", jeton-enforce (as root)" };
+            let services = format!("the services jeton{enforce} and jeton-grant (as root)");
             steps.push(PlanStep::detail(StepTopic::Links, format!("{verb} {services}")));
         }
         steps
@@ -270,6 +272,11 @@ fn listens_elsewhere(
         && !systemd::is_active(SOCKET_UNIT)
 }
 
-pub(super) fn are_services_up() -> bool {
-    SERVICES.iter().all(|unit| systemd::is_enabled(unit) && systemd::is_active(unit))
+/// Returns the units that `config` needs. `jeton-enforce` does not start without a VPN server.
+pub(super) const fn services(config: &Config) -> &'static [&'static str] {
+    if needs_no_server(config) { &["jeton"] } else { &SERVICES }
+}
+
+pub(super) fn are_services_up(config: &Config) -> bool {
+    services(config).iter().all(|unit| systemd::is_enabled(unit) && systemd::is_active(unit))
 }

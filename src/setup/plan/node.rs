@@ -54,13 +54,14 @@ impl NodePlan {
     ) -> Result<Self, Failure> {
         let mut changes = NodeChanges::default();
         let (found, old_config) = match installation {
-            Installation::Missing(found) => (Some(found), None),
+            Installation::Missing(found) => (found, None),
             Installation::Present(config) => (None, Some(*config)),
         };
         let listener = WantedListener::new(state, decision, old_config.as_ref())?;
-        let user = found.as_ref().map_or("alice", |found| &found.user).to_owned();
+        let user = example_user(request, found.as_deref())?;
         let first_ca = found.as_deref().and_then(DeviceCa::planned);
-        let creation = found.map(|found| plan_creation(request, found, &listener, &mut changes));
+        let creation =
+            old_config.is_none().then(|| plan_creation(request, found, &listener, &mut changes));
         let text = match &creation {
             Some(plan) => plan.draft_settings(&request.layout)?,
             None => settings_file::read(&request.file())?,
@@ -73,6 +74,9 @@ impl NodePlan {
             new_ca = follow_servers(request, &present, state, decision, &mut changes)?;
         } else if present.profiles.as_ref().is_some_and(|profiles| !profiles.has_plain_names()) {
             changes.steps.extend(option_settings::pivpn_step(&state.server_files));
+        }
+        if let Some(exports) = request.exports {
+            exports.add_to(&mut changes, &present, &request.layout)?;
         }
         option_settings::add_to(&mut changes, request, &present, creation.is_some())?;
         listener.add_certificate_source(&mut changes, &present, request, decision)?;
@@ -133,6 +137,7 @@ impl NodePlan {
         // The search has checked the files that do not exist yet.
         if let Some(profiles) = &config.profiles
             && changes.files.is_empty()
+            && request.exports.is_none()
             && self.new_ca.is_none()
         {
             let hint = "nothing was changed; `jeton config check` lists every problem";
@@ -179,8 +184,13 @@ impl NodePlan {
             if let Vpn::Found(found) = &mut plan.vpn {
                 found.section = settings_file::edited(&found.section, settings, &request.file())?;
                 found.create_authority(self.url.host(), layout, request.passphrase)?;
+            } else if let Vpn::Exports(sections) = &mut plan.vpn {
+                *sections = settings_file::edited(sections, settings, &request.file())?;
             }
             new_node::create(layout, &plan, &SystemClock)?;
+        }
+        if let Some(exports) = request.exports {
+            exports.write()?;
         }
         if let Some((parent, name)) = self.new_ca.take() {
             new_ca::create(parent, &name, &self.url, request)?;
@@ -197,6 +207,17 @@ impl NodePlan {
         }
         Ok(Config::load(Some(&request.file()))?)
     }
+}
+
+fn example_user(
+    request: &SetupRequest<'_>,
+    found: Option<&FoundServer>,
+) -> Result<String, Failure> {
+    let name = match request.exports {
+        Some(exports) => exports.first_user()?.as_str(),
+        None => found.map_or("alice", |found| &found.user),
+    };
+    Ok(name.to_owned())
 }
 
 /// Returns the configuration that the `changes` make of `text`. Rejects wrong options for ACME.
@@ -275,37 +296,40 @@ fn follow_servers(
     Ok(Some((parent, name)))
 }
 
-/// Returns the files of a new node for the servers that were `found`, and adds the steps for them.
+/// Returns the files of a new node for the servers that were `found`, or else for exported
+/// profiles, and adds the steps for them.
 fn plan_creation(
     request: &SetupRequest<'_>,
-    mut found: Box<FoundServer>,
+    mut found: Option<Box<FoundServer>>,
     listener: &WantedListener,
     changes: &mut NodeChanges,
 ) -> Plan {
-    changes.steps.extend(creation_steps(request, &found));
-    if request.revokes_in_pki {
-        changes.steps.extend(pki_offer::add_to(&mut found));
+    changes.steps.extend(creation_steps(request, found.as_deref()));
+    if let Some(found) = &mut found {
+        if request.revokes_in_pki {
+            changes.steps.extend(pki_offer::add_to(found));
+        }
+        changes.notes.append(&mut found.remarks);
     }
-    changes.notes.append(&mut found.remarks);
     Plan {
         public_url: listener.url.clone(),
         listen: listener.listen,
         admin: admin_beside(listener.listen),
         front: listener.front.clone().unwrap_or(Front::None),
-        minting: minting_key(request, &found),
-        vpn: Vpn::Found(found),
+        minting: minting_key(request, found.as_deref()),
+        vpn: found.map_or_else(|| Vpn::Exports("[profiles]\n".to_owned()), Vpn::Found),
     }
 }
 
 /// Returns the steps that create the files and the CA for `found`.
-fn creation_steps(request: &SetupRequest<'_>, found: &FoundServer) -> Vec<PlanStep> {
+fn creation_steps(request: &SetupRequest<'_>, found: Option<&FoundServer>) -> Vec<PlanStep> {
     let files = format!(
         "create {}, keys, and the database {}",
         request.file().display(),
         request.layout.path("ledger").display()
     );
     let brief = format!("create jeton's settings and keys in {}", request.layout.dir.display());
-    let certificates = match &found.ca_key {
+    let certificates = found.map(|found| match &found.ca_key {
         Some(_) if found.has_ca_in_place(&request.layout) => {
             format!("use the CA in {} for devices", found.pki.display())
         }
@@ -320,11 +344,9 @@ fn creation_steps(request: &SetupRequest<'_>, found: &FoundServer) -> Vec<PlanSt
         Some(_) | None => {
             format!("give each device its user's certificate from {}", found.pki.display())
         }
-    };
-    let mut steps = vec![
-        PlanStep::new(StepTopic::Keys, files).briefly(brief),
-        PlanStep::new(StepTopic::Keys, certificates),
-    ];
+    });
+    let mut steps = vec![PlanStep::new(StepTopic::Keys, files).briefly(brief)];
+    steps.extend(certificates.map(|text| PlanStep::new(StepTopic::Keys, text)));
     if minting_key(request, found) == MintingKey::Own {
         let text = "give the admin pages a minting key to create links (--no-minting declines)";
         steps.push(PlanStep::detail(StepTopic::Keys, text));
@@ -332,9 +354,10 @@ fn creation_steps(request: &SetupRequest<'_>, found: &FoundServer) -> Vec<PlanSt
     steps
 }
 
-/// Returns the key for a new service. A service with a CA's key can be any user already.
-const fn minting_key(request: &SetupRequest<'_>, found: &FoundServer) -> MintingKey {
-    if request.may_mint && found.issues && found.ca_key.is_some() {
+/// Returns the key for a new service. A service with a CA's key, or with all exported profiles, can
+/// be any user already.
+fn minting_key(request: &SetupRequest<'_>, found: Option<&FoundServer>) -> MintingKey {
+    if request.may_mint && found.is_none_or(|found| found.issues && found.ca_key.is_some()) {
         MintingKey::Own
     } else {
         MintingKey::None

@@ -2,6 +2,7 @@
 
 mod cas;
 mod convergence;
+mod exports;
 mod model;
 mod node;
 mod undo;

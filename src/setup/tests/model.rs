@@ -59,6 +59,7 @@ impl ModelMachine {
         SetupRequest {
             layout: Layout::in_one(&self.machine.path("node")),
             openvpn: &self.openvpn,
+            exports: None,
             pki: None,
             certificates: None,
             ca_key: None,

@@ -21,7 +21,7 @@ pub(super) struct Certificate {
     not_before: UnixSeconds,
     /// The first moment at which it is no longer valid.
     pub(super) not_after: UnixSeconds,
-    is_for_clients: bool,
+    pub(super) is_for_clients: bool,
     /// Whether it names no other CA as its issuer.
     pub(super) is_root: bool,
     /// As its algorithm encodes it.
@@ -93,8 +93,13 @@ impl Certificate {
 
     /// Returns `true` if it names `user` as Access Server does, too: `alice_AUTOLOGIN`.
     pub(super) fn names(&self, user: &UserName) -> bool {
-        let name = self.common_name.as_deref().unwrap_or_default();
-        name.strip_suffix("_AUTOLOGIN").unwrap_or(name) == user.as_str()
+        self.user_name() == Some(user.as_str())
+    }
+
+    /// Returns the common name without Access Server's suffix.
+    pub(super) fn user_name(&self) -> Option<&str> {
+        let name = self.common_name.as_deref()?;
+        Some(name.strip_suffix("_AUTOLOGIN").unwrap_or(name))
     }
 
     /// Validates `not_before <= now < not_after`.

@@ -9,6 +9,7 @@ use zeroize::Zeroizing;
 
 use super::certificate::Certificate;
 use super::document::OvpnDocument;
+use super::exported::ExportedProfile;
 use super::file::file_stems;
 use super::lint::{Subject, lint_document, linted_profile};
 use super::render::render;
@@ -29,6 +30,7 @@ pub struct Directory {
     passwords: Passwords,
     /// A CRL, or the index of an easy-rsa PKI.
     crl: Option<Arc<RevokedFile>>,
+    delivers_exports: bool,
 }
 
 impl Directory {
@@ -42,7 +44,7 @@ impl Directory {
         if !locate_entry(&root).is_dir() {
             return Err(ProfileError::NotADirectory { path: root });
         }
-        Ok(Self { root, passwords: Passwords::default(), crl: None })
+        Ok(Self { root, passwords: Passwords::default(), crl: None, delivers_exports: false })
     }
 
     /// Returns the source for a server that asks for passwords or does not.
@@ -56,6 +58,13 @@ impl Directory {
     #[must_use]
     pub fn with_crl(self, crl: Option<PathBuf>) -> Self {
         Self { crl: crl.map(|path| Arc::new(RevokedFile::new(path))), ..self }
+    }
+
+    /// Returns the source that delivers each file as it was exported, if `delivers_exports` is set.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_exports(self, delivers_exports: bool) -> Self {
+        Self { delivers_exports, ..self }
     }
 
     fn for_kind(&self, user: &UserName, kind: ProfileKind) -> PathBuf {
@@ -87,11 +96,7 @@ impl Directory {
         let Some(body) = document.block("cert") else { return Ok(None) };
         let certificate = Certificate::first_in(body, path)?;
         certificate.validate_time(user, now)?;
-        if let Some(crl) = &self.crl
-            && crl.has(&certificate.serial)?
-        {
-            return Err(ProfileError::CertificateRevoked { user: user.clone() });
-        }
+        self.check_revocation(&certificate, user)?;
         if !certificate.names(user) {
             return Err(ProfileError::WrongCertificate {
                 user: user.clone(),
@@ -103,6 +108,41 @@ impl Directory {
             return Err(ProfileError::WrongKey { user: user.clone(), path: path.to_owned() });
         }
         Ok(Some(certificate.not_after))
+    }
+
+    fn check_revocation(
+        &self,
+        certificate: &Certificate,
+        user: &UserName,
+    ) -> Result<(), ProfileError> {
+        if let Some(crl) = &self.crl
+            && crl.has(&certificate.serial)?
+        {
+            return Err(ProfileError::CertificateRevoked { user: user.clone() });
+        }
+        Ok(())
+    }
+
+    /// Loads an export. The default kind gets any file, and another kind only a file of that kind,
+    /// so that a server-locked link never delivers a private key.
+    fn load_export(
+        &self,
+        user: &UserName,
+        kind: ProfileKind,
+        now: UnixSeconds,
+    ) -> Result<Profile, ProfileError> {
+        let paths = [self.for_kind(user, kind), self.for_all_kinds(user)];
+        if let Some(path) = paths.iter().find(|path| exists(path)) {
+            let export = ExportedProfile::read(path)?;
+            let profile = export.check(user, now)?;
+            if let Some(certificate) = export.certificate() {
+                self.check_revocation(certificate, user)?;
+            }
+            if kind == ProfileKind::UserLocked || kind == profile.exported_kind() {
+                return Ok(profile);
+            }
+        }
+        Err(ProfileError::NotFound { user: user.clone(), kind })
     }
 
     /// Renders the file for all kinds as `kind`.
@@ -160,6 +200,9 @@ impl ProfileSource for Directory {
         kind: ProfileKind,
         now: UnixSeconds,
     ) -> Result<Profile, ProfileError> {
+        if self.delivers_exports {
+            return self.load_export(user, kind, now);
+        }
         self.passwords.check(user, kind)?;
         let own = self.for_kind(user, kind);
         if exists(&own) {
@@ -180,7 +223,12 @@ impl ProfileSource for Directory {
     }
 
     fn passwords(&self) -> Passwords {
-        self.passwords
+        // jeton adds no password prompt to an export, so the pages need not offer a choice of kinds.
+        if self.delivers_exports { Passwords::None } else { self.passwords }
+    }
+
+    fn delivers_exports(&self) -> bool {
+        self.delivers_exports
     }
 
     fn files(&self, user: &UserName, kind: ProfileKind) -> Vec<PathBuf> {

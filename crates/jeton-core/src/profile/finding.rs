@@ -185,6 +185,10 @@ pub enum Rule {
     Address,
     /// A typographic quote, dash or blank.
     Typography,
+    /// Advice: an exported profile has an option that only its vendor's client may know.
+    VendorOption,
+    /// An exported profile has no `dev` line.
+    NoDevice,
 }
 
 impl Rule {
@@ -264,6 +268,11 @@ impl Rule {
             }
             Self::Address => "no client can reach this: write `remote HOST PORT`, with a blank",
             Self::Typography => "retype this line: it has a curly quote or an invisible character",
+            Self::VendorOption => {
+                "jeton keeps this option, but OpenVPN's clients do not know it, so users need the \
+                 vendor's client"
+            }
+            Self::NoDevice => "the line `dev tun` is missing: choose the export for most clients",
             Self::Tap => "phones do not support `dev tap`",
             Self::NetworkManager => {
                 "NetworkManager cannot import a profile with this, so Linux users must run \

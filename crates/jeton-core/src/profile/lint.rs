@@ -368,12 +368,12 @@ fn references_a_file(directive: &Directive) -> bool {
     }
 }
 
-fn has_fingerprint(document: &OvpnDocument<'_>) -> bool {
+pub(super) fn has_fingerprint(document: &OvpnDocument<'_>) -> bool {
     document.block("peer-fingerprint").is_some()
         || document.directives().any(|(_, d)| d.name() == "peer-fingerprint")
 }
 
-fn is_encrypted_key(item: &Item<'_>) -> bool {
+pub(super) fn is_encrypted_key(item: &Item<'_>) -> bool {
     let ItemKind::Block { name: "key", body } = item.kind else { return false };
     pem::blocks(body).iter().any(Pem::is_encrypted)
 }

@@ -18,6 +18,7 @@ mod document;
 mod download;
 mod easy_rsa;
 mod error;
+mod exported;
 mod file;
 mod finding;
 #[doc(hidden)]
@@ -67,6 +68,8 @@ pub use download::{
 };
 pub use easy_rsa::{EasyRsa, EasyRsaFiles};
 pub use error::ProfileError;
+#[doc(hidden)]
+pub use exported::ExportedProfile;
 pub use file::Fingerprint;
 pub use finding::{Finding, Findings, Rule};
 pub use index::IndexFault;
@@ -151,6 +154,13 @@ pub trait ProfileSource: fmt::Debug + Send + Sync {
         Passwords::default()
     }
 
+    /// Returns `true` if files are delivered as they were exported, so that each file decides
+    /// whether it asks for a password.
+    #[doc(hidden)]
+    fn delivers_exports(&self) -> bool {
+        false
+    }
+
     /// Returns `true` if each download has a certificate or a TLS key of its own, so that a
     /// single device can be revoked.
     fn has_download_keys(&self) -> bool {
@@ -190,7 +200,10 @@ pub fn check_all(source: &dyn ProfileSource, now: UnixSeconds) -> Vec<ProfileErr
                 }
             }
         }
-        let is_new = !findings.0.is_empty() && known.insert(findings.to_string());
+        // `jeton setup` has shown the advice about an export, whose options are the vendor's choice.
+        let is_new = !source.delivers_exports()
+            && !findings.0.is_empty()
+            && known.insert(findings.to_string());
         is_new.then(|| ProfileError::Limited { user: user.clone(), findings })
     };
     match source.users() {

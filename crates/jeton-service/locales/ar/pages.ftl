@@ -200,6 +200,7 @@ sheet-install = ثبّت <b>OpenVPN Connect</b> على جهازك.
 sheet-scan = امسح الرمز بكاميرا الجهاز.
 sheet-step-password = اتصل باستخدام كلمة مرورك.
 sheet-step-none = اتصل. لا حاجة إلى كلمة مرور، لذا حافظ على أمان الجهاز.
+sheet-step-connect = اتصل.
 sheet-step-name = اتصل باستخدام اسم المستخدم وكلمة المرور.
 valid-until = صالح حتى
 valid-for = عدد الاستخدامات

@@ -180,6 +180,7 @@ sheet-install = Installieren Sie <b>OpenVPN Connect</b> auf Ihrem Gerät.
 sheet-scan = Scannen Sie den Code mit der Kamera des Geräts.
 sheet-step-password = Verbinden Sie sich mit Ihrem Passwort.
 sheet-step-none = Verbinden Sie sich. Es ist kein Passwort nötig, schützen Sie also das Gerät.
+sheet-step-connect = Verbinden Sie sich.
 sheet-step-name = Verbinden Sie sich mit Benutzername und Passwort.
 valid-until = Gültig bis
 valid-for = Gültig für

@@ -182,6 +182,7 @@ sheet-install = Install <b>OpenVPN Connect</b> on your device.
 sheet-scan = Scan the code with the camera of the device.
 sheet-step-password = Connect with your password.
 sheet-step-none = Connect. No password is needed, so keep the device safe.
+sheet-step-connect = Connect.
 sheet-step-name = Connect with your user name and password.
 valid-until = Valid until
 valid-for = Valid for

@@ -180,6 +180,7 @@ sheet-install = Instale <b>OpenVPN Connect</b> en su dispositivo.
 sheet-scan = Escanee el código con la cámara del dispositivo.
 sheet-step-password = Conéctese con su contraseña.
 sheet-step-none = Conéctese. No hace falta contraseña, así que proteja el dispositivo.
+sheet-step-connect = Conéctese.
 sheet-step-name = Conéctese con su nombre de usuario y su contraseña.
 valid-until = Válido hasta
 valid-for = Válido para

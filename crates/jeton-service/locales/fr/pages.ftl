@@ -184,6 +184,7 @@ sheet-install = Installez <b>OpenVPN Connect</b> sur votre appareil.
 sheet-scan = Scannez le code avec la caméra de l’appareil.
 sheet-step-password = Connectez-vous avec votre mot de passe.
 sheet-step-none = Connectez-vous. Aucun mot de passe n’est demandé : protégez bien l’appareil.
+sheet-step-connect = Connectez-vous.
 sheet-step-name = Connectez-vous avec votre nom d’utilisateur et votre mot de passe.
 valid-until = Valable jusqu’au
 valid-for = Valable pour

@@ -180,6 +180,7 @@ sheet-install = Installi <b>OpenVPN Connect</b> sul suo dispositivo.
 sheet-scan = Inquadri il codice con la fotocamera del dispositivo.
 sheet-step-password = Si connetta con la sua password.
 sheet-step-none = Si connetta. Non serve la password, quindi protegga il dispositivo.
+sheet-step-connect = Si connetta.
 sheet-step-name = Si connetta con nome utente e password.
 valid-until = Valido fino al
 valid-for = Valido per

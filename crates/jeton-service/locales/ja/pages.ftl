@@ -160,6 +160,7 @@ sheet-install = 端末に <b>OpenVPN Connect</b> をインストールします�
 sheet-scan = 端末のカメラでコードを読み取ります。
 sheet-step-password = パスワードを入力して接続します。
 sheet-step-none = 接続します。パスワードは不要なので、端末を安全に管理してください。
+sheet-step-connect = 接続します。
 sheet-step-name = ユーザー名とパスワードを入力して接続します。
 valid-until = 有効期限
 valid-for = 使用回数

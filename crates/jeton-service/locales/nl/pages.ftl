@@ -176,6 +176,7 @@ sheet-install = Installeer <b>OpenVPN Connect</b> op uw apparaat.
 sheet-scan = Scan de code met de camera van het apparaat.
 sheet-step-password = Maak verbinding met uw wachtwoord.
 sheet-step-none = Maak verbinding. Er is geen wachtwoord nodig, dus beveilig het apparaat goed.
+sheet-step-connect = Maak verbinding.
 sheet-step-name = Maak verbinding met uw gebruikersnaam en wachtwoord.
 valid-until = Geldig tot
 valid-for = Geldig voor

@@ -190,6 +190,7 @@ sheet-install = Zainstaluj <b>OpenVPN Connect</b> na swoim urządzeniu.
 sheet-scan = Zeskanuj kod aparatem urządzenia.
 sheet-step-password = Połącz się, podając hasło.
 sheet-step-none = Połącz się. Hasło nie jest potrzebne, więc chroń urządzenie.
+sheet-step-connect = Połącz się.
 sheet-step-name = Połącz się, podając nazwę użytkownika i hasło.
 valid-until = Ważny do
 valid-for = Ważny na

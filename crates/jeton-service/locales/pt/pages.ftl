@@ -180,6 +180,7 @@ sheet-install = Instale o <b>OpenVPN Connect</b> no seu dispositivo.
 sheet-scan = Leia o código com a câmera do dispositivo.
 sheet-step-password = Conecte-se com sua senha.
 sheet-step-none = Conecte-se. Não é preciso senha, então proteja o dispositivo.
+sheet-step-connect = Conecte-se.
 sheet-step-name = Conecte-se com seu nome de usuário e sua senha.
 valid-until = Válido até
 valid-for = Válido para

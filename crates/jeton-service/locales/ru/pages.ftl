@@ -190,6 +190,7 @@ sheet-install = Установите <b>OpenVPN Connect</b> на своё уст
 sheet-scan = Отсканируйте код камерой устройства.
 sheet-step-password = Подключитесь, введя пароль.
 sheet-step-none = Подключитесь. Пароль не нужен, поэтому берегите устройство.
+sheet-step-connect = Подключитесь.
 sheet-step-name = Подключитесь, введя имя пользователя и пароль.
 valid-until = Действует до
 valid-for = Действует на

@@ -160,6 +160,7 @@ sheet-install = Cihazınıza <b>OpenVPN Connect</b> uygulamasını yükleyin.
 sheet-scan = Kodu cihazın kamerasıyla tarayın.
 sheet-step-password = Parolanızla bağlanın.
 sheet-step-none = Bağlanın. Parola gerekmez; bu yüzden cihazı güvende tutun.
+sheet-step-connect = Bağlanın.
 sheet-step-name = Kullanıcı adınız ve parolanızla bağlanın.
 valid-until = Son geçerlilik
 valid-for = Kullanım hakkı

@@ -190,6 +190,7 @@ sheet-install = Установіть <b>OpenVPN Connect</b> на свій при
 sheet-scan = Відскануйте код камерою пристрою.
 sheet-step-password = Підключіться, ввівши пароль.
 sheet-step-none = Підключіться. Пароль не потрібен, тож бережіть пристрій.
+sheet-step-connect = Підключіться.
 sheet-step-name = Підключіться, ввівши ім’я користувача та пароль.
 valid-until = Діє до
 valid-for = Діє на

@@ -160,6 +160,7 @@ sheet-install = 在您的设备上安装 <b>OpenVPN Connect</b>。
 sheet-scan = 用设备的相机扫描二维码。
 sheet-step-password = 输入密码进行连接。
 sheet-step-none = 进行连接。无需密码，请妥善保管设备。
+sheet-step-connect = 进行连接。
 sheet-step-name = 输入用户名和密码进行连接。
 valid-until = 有效期至
 valid-for = 可用次数

@@ -34,7 +34,8 @@ pub struct SheetDesign {
     pub sender: Sender,
     /// The language of recipients who have none of their own.
     pub language: Language,
-    pub passwords: Passwords,
+    /// `None` if some profiles may ask for a password and others not.
+    pub passwords: Option<Passwords>,
 }
 
 #[derive(Template)]
@@ -185,7 +186,8 @@ fn site(links: &Links) -> String {
 }
 
 /// Returns the message of the last step of the instructions on a card.
-const fn last_step(kind: ProfileKind, passwords: Passwords) -> &'static str {
+const fn last_step(kind: ProfileKind, passwords: Option<Passwords>) -> &'static str {
+    let Some(passwords) = passwords else { return "sheet-step-connect" };
     match kind {
         ProfileKind::UserLocked if passwords.are_asked_by(kind) => "sheet-step-password",
         ProfileKind::UserLocked | ProfileKind::Autologin => "sheet-step-none",
@@ -206,8 +208,11 @@ mod tests {
         passwords: Passwords,
         bar: &ProgressBar,
     ) -> Result<(), Failure> {
-        let design =
-            SheetDesign { sender: Sender::default(), language: Language::english(), passwords };
+        let design = SheetDesign {
+            sender: Sender::default(),
+            language: Language::english(),
+            passwords: Some(passwords),
+        };
         super::write(path, minted, &[], &design, bar)
     }
 

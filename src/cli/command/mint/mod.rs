@@ -454,7 +454,7 @@ impl MintArgs {
             }
         };
         let language = self.language.unwrap_or_else(|| sender.languages.first());
-        Ok(SheetDesign { sender, language, passwords: minting::passwords(global) })
+        Ok(SheetDesign { sender, language, passwords: minting::passwords_of_all(global) })
     }
 
     /// Returns `true` if a person reads the links, and has not asked for details.

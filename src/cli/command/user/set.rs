@@ -48,7 +48,8 @@ pub(super) struct UserSetArgs {
     #[arg(long, value_name = "ADDRESS", group = "setting", value_parser = parse_email)]
     email: Option<Removable<MailAddress>>,
 
-    /// Confirm that a blocked user's password is disabled where the VPN server checks it
+    /// Confirm that a blocked user's password is disabled where the VPN server checks it. For
+    /// exported profiles, this also confirms that you have revoked the user's certificates
     #[arg(long, group = "setting")]
     closed_elsewhere: bool,
 
@@ -160,7 +161,9 @@ fn describe(asked: &NewUserSettings, changed: &ChangedUserSettings) -> String {
         });
     }
     if asked.closed_elsewhere.is_some() {
-        lines.push(format!("recorded that you have disabled the password of {user}"));
+        lines.push(format!(
+            "recorded that you have disabled the password or exported profile of {user}"
+        ));
     }
     if asked.account.is_some() {
         lines.push(match &changed.account {

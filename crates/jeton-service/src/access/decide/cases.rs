@@ -86,7 +86,12 @@ impl Case {
 
     pub(super) fn of_user(mut judged: JudgedUser, files: &FileEvidence<'_>) -> Self {
         let user = judged.name.clone();
-        let mut reasons = files.own_part(files.facts.judge(&files.holdings(&user)));
+        let holdings = files.holdings(&user);
+        let mut reasons = files.own_part(if files.facts.has_appliance {
+            files.facts.judge_at_appliance(&holdings, files.people.knows(&user))
+        } else {
+            files.facts.judge(&holdings)
+        });
         if !files.people.user(&user).is_some_and(|person| person.must_be_out()) {
             let remedy = format!("run `{}`", files.facts.commands.for_users("user block", [&user]));
             let way = WayIn::new(WayInKind::Device, format!("{user} is not blocked"), remedy);
@@ -228,6 +233,10 @@ impl Case {
             servers.judge_refusal(subject, &files.facts, reasons);
         }
         servers.judge_tunnels(subject, scopes, survey, reasons);
+        if files.facts.has_appliance && reasons.doubts.contains(&Doubt::NoServer) {
+            reasons.doubts.retain(|doubt| *doubt != Doubt::NoServer);
+            reasons.add_doubt(Doubt::Appliance);
+        }
         reasons.doubts.retain(|doubt| !doubt.is_ignored(&files.facts.ignore));
     }
 }

@@ -133,6 +133,8 @@ impl CommandLines {
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub(crate) enum Doubt {
     NoServer,
+    /// jeton has only the exported profiles of the VPN server.
+    Appliance,
     /// The finding about a server whose files jeton cannot read.
     ServerUnreadable(String),
     /// Why the index of a PKI cannot be read, or may be out of date.
@@ -283,6 +285,7 @@ impl Doubt {
     pub(crate) const fn source(&self) -> DoubtSource {
         match self {
             Self::NoServer
+            | Self::Appliance
             | Self::ServerUnreadable(_)
             | Self::PkiUnreadable(_)
             | Self::PkiNotListed { .. }
@@ -340,6 +343,7 @@ impl Doubt {
             Self::SocketUnusable { .. } => Limitation::SocketUnusable,
             Self::UnknownTunnels { .. } => Limitation::UnknownTunnelOwner,
             Self::NoServer
+            | Self::Appliance
             | Self::ServerUnreadable(_)
             | Self::NotRestarted { .. }
             | Self::OldRootLoaded { .. }

@@ -31,6 +31,8 @@ pub(crate) struct AccessFacts {
     pub(crate) index_bypasses: Vec<PathBuf>,
     /// Whether each download has a certificate or a TLS key that jeton can revoke.
     pub(crate) can_revoke_downloads: bool,
+    /// Whether jeton has only the exported profiles of the VPN server.
+    pub(crate) has_appliance: bool,
     /// The start of the oldest certificate of jeton's present CA.
     pub(crate) ca_since: Option<UnixSeconds>,
     /// The common name and the expiry of that CA.

@@ -179,6 +179,9 @@ impl AccessFacts {
     }
 
     fn unindexed_way(&self, holdings: &Holdings, serial: PkiSerial) -> Option<WayIn> {
+        if self.has_appliance {
+            return self.appliance_device_way(holdings, serial);
+        }
         let is_open = if self.servers.is_empty() {
             !self.can_revoke_downloads
         } else {

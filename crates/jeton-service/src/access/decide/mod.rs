@@ -15,6 +15,7 @@
 //!   doubt, wording what jeton could not check, and the sentences for it
 //!   reasons        why a subject is not out
 //!   judge, remedy  the reasons that follow from the files, and the commands that remove them
+//!   appliance      the same for a server from which jeton has only exported profiles
 //!   cases          all reasons that one node finds for a subject
 //! the results
 //!   verdict        `out`, `unchecked` or `open`
@@ -23,6 +24,7 @@
 //!   due            the last days, the PKI revocations and the checks that are due
 //! ```
 
+mod appliance;
 pub(crate) mod cases;
 pub(crate) mod doubt;
 pub(super) mod due;

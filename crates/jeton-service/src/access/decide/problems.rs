@@ -322,7 +322,8 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::OpaqueProfile { .. }
         | Doubt::UnknownCertificate { .. }
         | Doubt::UnknownTunnels { .. } => true,
-        Doubt::ServerUnreadable(_)
+        Doubt::Appliance
+        | Doubt::ServerUnreadable(_)
         | Doubt::PkiUnreadable(_)
         | Doubt::UnnamedServer { .. }
         | Doubt::NotRestarted { is_certain: true, .. }

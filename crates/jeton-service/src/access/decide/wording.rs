@@ -11,6 +11,9 @@ use super::doubt::{CommandLines, Doubt, NAME_IT, at_node, blocked_login, first, 
 const NO_SERVER: &str = "jeton knows no VPN server to check; name its configuration as `config` \
                          under [openvpn], or see `jeton enforce --help`";
 
+const APPLIANCE: &str = "jeton has only exported profiles, so it can neither revoke nor check access \
+                         at your VPN server; check there that the access has ended";
+
 /// The most tunnels of one server that a sentence names.
 const TUNNELS_MAX: usize = 3;
 
@@ -28,6 +31,7 @@ impl Doubt {
     fn statement(&self, commands: &CommandLines) -> String {
         match self {
             Self::NoServer => NO_SERVER.to_owned(),
+            Self::Appliance => APPLIANCE.to_owned(),
             Self::ServerUnreadable(text) | Self::PkiUnreadable(text) => text.clone(),
             Self::PkiNotListed { server } => {
                 format!("jeton cannot list the certificates in the PKI of {server}")

@@ -87,6 +87,8 @@ impl Access {
     ) -> Result<FileEvidence<'a>, ServiceError> {
         let mut facts = self.machine_facts().await?;
         facts.can_revoke_downloads = self.profiles.has_download_keys();
+        facts.has_appliance = !self.machine.has_named_server()
+            && self.profiles.with_source(|source| source.delivers_exports());
         facts.add_pkis(people);
         facts.add_servers_elsewhere(self.coordinator.servers_elsewhere(), covered);
 

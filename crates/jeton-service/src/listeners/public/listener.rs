@@ -191,6 +191,11 @@ impl PublicListener {
         self.redeemer.issuing.crl().await
     }
 
+    /// Returns `true` if files are delivered as they were exported.
+    pub(super) fn delivers_exports(&self) -> bool {
+        self.redeemer.profiles.with_source(|source| source.delivers_exports())
+    }
+
     /// Returns whether the VPN server asks for passwords.
     pub(super) fn passwords(&self) -> Passwords {
         self.redeemer.profiles.passwords()

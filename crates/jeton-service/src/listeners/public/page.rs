@@ -191,6 +191,11 @@ impl<'a> Site<'a> {
 }
 
 impl KindTexts {
+    /// Returns the messages for an exported file that behaves like a profile of `kind`.
+    pub(super) const fn for_export(kind: ProfileKind) -> Self {
+        Self { name: None, ..Self::for_kind(kind, Passwords::Asked) }
+    }
+
     /// Returns the messages for a kind of profile of a server that asks for passwords or does not.
     pub(super) const fn for_kind(kind: ProfileKind, passwords: Passwords) -> Self {
         let (name, asks, about) = match kind {

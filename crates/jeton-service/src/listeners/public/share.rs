@@ -204,7 +204,9 @@ fn render(
     let claims = delivery.token.claims();
     // OpenVPN Connect would spend a use on the import, and then fail to connect.
     let needs_tap = delivery.profile.needs_tap();
-    let unable = if needs_tap { Clients::CONNECT } else { Clients::NONE };
+    let vendor_client = delivery.profile.vendor_client();
+    let unable =
+        if needs_tap || vendor_client.is_some() { Clients::CONNECT } else { Clients::NONE };
     let clients = delivery.profile.clients().without(unable);
     let import = clients.contain(Clients::CONNECT).then_some(&*import);
     let address = format!("{}{REST_PATH}?token={token}", listener.public_url());
@@ -212,18 +214,21 @@ fn render(
     let site = Site::for_request(request, listener);
     let language = site.language;
     let uses = delivery.uses_left.unwrap_or_default().into();
-    let app = ClientApp::for_platform(client_platform(request), import.is_some());
+    let app = ClientApp::for_platform(client_platform(request), import.is_some())
+        .filter(|_| vendor_client.is_none());
     let page = SharePage {
         site,
         language,
         user: claims.user.as_str(),
-        kind: KindTexts::for_kind(delivery.kind, listener.passwords()),
+        kind: kind_texts(listener, delivery),
         uses_left: delivery.uses_left,
         uses_unit: language.message("uses-unit").count("count", uses).plain(),
         expires: language.end(claims.expires_at(), listener.now()),
         profile_end: delivery.valid_until.map(|until| language.end(until, listener.now())),
         network: claims.network.map(|network| language.isolated(&network.to_string())),
-        needs: (clients != Clients::ALL).then(|| names(clients, language)),
+        needs: vendor_client
+            .map(str::to_owned)
+            .or_else(|| (clients != Clients::ALL).then(|| names(clients, language))),
         warns_of_network_manager: delivery.profile.is_refused_by_network_manager()
             && matches!(client_platform(request), Platform::Linux | Platform::Unknown),
         needs_tap,
@@ -237,6 +242,14 @@ fn render(
         devices: listener.devices_path(request),
     };
     Ok(site.render(HttpResponse::Ok(), &page))
+}
+
+/// Returns the messages that say what the profile asks for when the user connects.
+fn kind_texts(listener: &PublicListener, delivery: &Delivery) -> KindTexts {
+    if listener.delivers_exports() {
+        return KindTexts::for_export(delivery.profile.exported_kind());
+    }
+    KindTexts::for_kind(delivery.kind, listener.passwords())
 }
 
 /// Returns the names of clients, such as `OpenVPN Connect or OpenVPN 2 on Windows`.

@@ -174,6 +174,7 @@ const fn key_setting(key: &ControlKey) -> &'static str {
 /// Returns the values in effect, so that a default equals the same value when it is written.
 fn profile_settings(profiles: &ProfilesConfig) -> SettingValues {
     let passwords = match profiles.passwords() {
+        _ if profiles.is_exported() => super::AS_EXPORTED,
         Passwords::Asked => "asked",
         Passwords::AskedWithCertificate => "with-certificate",
         Passwords::None => "none",

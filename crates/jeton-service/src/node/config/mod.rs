@@ -59,7 +59,7 @@ pub use limits::Limits;
 pub use local::LocalSettings;
 pub use log::{LogConfig, LogFormat, LogLevel};
 pub use openvpn::OpenVpnConfig;
-pub use profiles::{ControlKey, ProfilesConfig};
+pub use profiles::{AS_EXPORTED, ControlKey, ProfilesConfig};
 pub use signing_dir::{Keys, NODE_KEY_DIR};
 
 /// Every key with its default and a comment, as `jeton config example` prints it.
@@ -250,6 +250,13 @@ impl Config {
     pub fn ca_cert(&self) -> Option<&Path> {
         let Some(ProfilesConfig::Issue { ca_cert, .. }) = &self.profiles else { return None };
         Some(ca_cert)
+    }
+
+    /// Returns `true` if jeton has only the exported profiles of the VPN server, so that it can
+    /// neither test nor revoke anything there.
+    pub fn has_appliance(&self) -> bool {
+        self.openvpn.config.is_empty()
+            && self.profiles.as_ref().is_some_and(ProfilesConfig::is_exported)
     }
 
     /// Returns where the PKIs of the clients are.

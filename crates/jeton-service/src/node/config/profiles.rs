@@ -11,6 +11,9 @@ use super::error::Origin;
 /// The default of `profiles.certificate_days`, as easy-rsa has it.
 const CERTIFICATE_DAYS: NonZeroU32 = NonZeroU32::new(825).unwrap();
 
+/// The value of `profiles.passwords` that leaves the choice to each file.
+pub const AS_EXPORTED: &str = "as-exported";
+
 /// `[profiles]`: where profiles come from.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum ProfilesConfig {
@@ -55,6 +58,8 @@ pub enum ProfilesConfig {
         crl: Option<PathBuf>,
         /// Whether the server asks for passwords.
         passwords: Passwords,
+        /// Whether each file is delivered as it was exported.
+        is_exported: bool,
     },
 }
 
@@ -95,6 +100,12 @@ impl ProfilesConfig {
         }
     }
 
+    /// Returns `true` if each file is delivered as it was exported.
+    #[must_use]
+    pub const fn is_exported(&self) -> bool {
+        matches!(self, Self::Directory { is_exported: true, .. })
+    }
+
     /// Returns `true` if the common name in each certificate is the user's name.
     #[must_use]
     pub const fn has_plain_names(&self) -> bool {
@@ -107,7 +118,8 @@ impl ProfilesConfig {
     pub(super) fn read(settings: &mut Settings<'_>) -> Option<Self> {
         let origin = settings.origin("profiles.source");
         let source: Option<String> = settings.take("profiles.source");
-        let passwords = read_passwords(settings);
+        let passwords = read_passwords(settings, source.as_deref());
+        let (is_exported, passwords) = (passwords.is_none(), passwords.unwrap_or_default());
         let certificate_days = settings.take("profiles.certificate_days");
         let duplicate_cn = settings.take("profiles.duplicate_cn").unwrap_or_default();
         let plain_names = read_plain_names(settings).unwrap_or(duplicate_cn);
@@ -145,7 +157,7 @@ impl ProfilesConfig {
             Some("directory") => {
                 let crl = given.optional("profiles.crl");
                 let root = given.required("profiles.root");
-                root.map(|root| Self::Directory { root, crl, passwords })
+                root.map(|root| Self::Directory { root, crl, passwords, is_exported })
             }
             Some(other) => {
                 let what = "`profiles.source` must be \"easy-rsa\", \"issue\" or \"directory\"";
@@ -174,20 +186,29 @@ fn read_plain_names(settings: &mut Settings<'_>) -> Option<bool> {
     }
 }
 
-fn read_passwords(settings: &mut Settings<'_>) -> Passwords {
+/// Returns `None` for [`AS_EXPORTED`].
+fn read_passwords(settings: &mut Settings<'_>, source: Option<&str>) -> Option<Passwords> {
     let key = "profiles.passwords";
     let origin = settings.origin(key);
-    match settings.take::<String>(key).as_deref() {
+    Some(match settings.take::<String>(key).as_deref() {
         None | Some("asked") => Passwords::Asked,
         Some("with-certificate") => Passwords::AskedWithCertificate,
         Some("none") => Passwords::None,
+        Some(AS_EXPORTED) => {
+            if source != Some("directory") {
+                let what =
+                    format!("`{key}` can be \"{AS_EXPORTED}\" only with source \"directory\"");
+                settings.fault(key, origin, what);
+            }
+            return None;
+        }
         Some(other) => {
-            let words = "\"asked\", \"with-certificate\" or \"none\"";
+            let words = "\"asked\", \"with-certificate\", \"none\" or \"as-exported\"";
             let what = format!("`{key}` must be {words}, not \"{other}\"");
             settings.fault(key, origin, what);
             Passwords::Asked
         }
-    }
+    })
 }
 
 /// The paths that are set in `[profiles]`: key, origin, and the path if it is valid. Each source

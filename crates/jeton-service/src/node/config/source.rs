@@ -20,8 +20,8 @@ const DAY: u64 = 24 * 60 * 60;
 /// The first problem that affects every profile.
 pub fn open(profiles: &ProfilesConfig) -> Result<Box<dyn ProfileSource>, ProfileError> {
     match profiles {
-        ProfilesConfig::Directory { root, crl, passwords } => {
-            let source = Directory::open(root)?.with_crl(crl.clone());
+        ProfilesConfig::Directory { root, crl, passwords, is_exported } => {
+            let source = Directory::open(root)?.with_crl(crl.clone()).with_exports(*is_exported);
             Ok(Box::new(source.with_passwords(*passwords)))
         }
         ProfilesConfig::EasyRsa { pki, template, control_key, fingerprints, passwords } => {

@@ -1,12 +1,13 @@
 //! What a user holds besides devices from jeton, and what follows from that.
 
-use jeton_ledger::PkiDevice;
+use jeton_ledger::{PkiDevice, RegistryChange};
 use jeton_openvpn::pki::UnindexedCertificate;
 use jeton_openvpn::server::{Restart, TunnelNames};
 
 use super::scene::{Scene, assert_verdicts};
 use crate::access::decide::cases::Judged;
-use crate::access::decide::facts::HeldProfile;
+use crate::access::decide::doubt::Doubt;
+use crate::access::decide::facts::{AccessFacts, HeldProfile, Holdings};
 use crate::api::ways_in::Verdict::{Open, Out, Unchecked};
 use crate::api::ways_in::WayInKind;
 use crate::people::tests::{day, user};
@@ -119,4 +120,51 @@ fn nobody_is_out_while_the_ca_signs_without_its_index() {
     let mut scene = Scene::after(|it| it.office.index.bypassed_by = Some("ca.srl".into()));
     scene.facts.add_pkis(&scene.office.view());
     assert_eq!(scene.mira().verdict, Unchecked);
+}
+
+fn use_appliance(scene: &mut Scene) {
+    let blind_spots = vec![Doubt::NoServer];
+    scene.facts = AccessFacts { has_appliance: true, blind_spots, ..AccessFacts::default() };
+    (scene.reports, scene.runs, scene.lists) = Default::default();
+}
+
+#[test]
+fn a_block_at_an_appliance_is_open_until_it_is_confirmed_and_then_unchecked() {
+    let certificate =
+        HeldProfile::Certificate { serial: "0A".parse().unwrap(), fingerprint: String::new() };
+    for (name, profile, task) in [
+        ("noor", Some(certificate), "revoke each certificate of noor (serial 0A)"),
+        ("noor", Some(HeldProfile::Opaque), "disable the account"),
+        ("noor", Some(HeldProfile::Withdrawn), "disable the account"),
+        // Her file was deleted after a download.
+        ("olga", None, "disable the account"),
+    ] {
+        let mut scene = Scene::after(use_appliance);
+        scene.block(name);
+        assert_eq!(scene.verdict(Judged::User(user("noor"))).verdict == Unchecked, name == "noor");
+        scene.profiles.extend(profile.map(|profile| (user(name), profile)));
+        let open = scene.verdict(Judged::User(user(name)));
+        assert_eq!((open.verdict, open.open_ways.len()), (Open, 1));
+        assert!(open.open_ways[0].remedy.contains(task), "{open:?}");
+
+        for user in [name, "mira"].map(user) {
+            scene.office.register(RegistryChange::SetClosedElsewhere { user, is_closed: true });
+        }
+        assert_eq!(scene.verdict(Judged::User(user(name))).verdict, Unchecked);
+        assert_eq!(scene.case(name).reasons.doubts, [Doubt::Appliance]);
+        assert_eq!(scene.problems(), []);
+    }
+}
+
+#[test]
+fn a_revoked_device_at_an_appliance_is_open_while_links_deliver_its_certificate() {
+    let scene = Scene::after_all(&[use_appliance, add_profile]);
+    for (serial, is_password_closed, is_open) in
+        [("0A", false, true), ("0B", false, false), ("0A", true, false)]
+    {
+        let profile = scene.profiles.get(&user("mira")).cloned();
+        let holdings = Holdings { profile, is_password_closed, ..Holdings::new(user("mira")) };
+        let way = scene.facts.appliance_device_way(&holdings, serial.parse().unwrap());
+        assert_eq!(way.is_some(), is_open, "{serial}");
+    }
 }

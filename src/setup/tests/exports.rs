@@ -1,0 +1,267 @@
+//! `jeton setup --profiles`, from the exported files to what the configured source delivers.
+
+use std::fs;
+
+use jeton_core::failure::Failure;
+use jeton_core::profile::{Clients, Profile, ProfileError};
+use jeton_core::token::ProfileKind::{self, Autologin, ServerLocked, UserLocked};
+use jeton_core::token::UserName;
+use jeton_core::x509::params::{certificate_params, generate_key};
+use jeton_service::node::config::source;
+use rcgen::{IsCa, KeyPair};
+
+use super::model::ModelMachine;
+use crate::host::plan_step;
+use crate::setup::plan::services;
+use crate::setup::{AcmeOptions, ExportPlan, SetupRequest};
+use crate::test_machine::{DAY_S, NOW, assert_has};
+
+const URL: Option<&str> = Some("https://links.example.com");
+const PFSENSE: &str = "fw-UDP4-1194-pfsense-config.ovpn";
+const SYNOLOGY: &str = "VPNConfig.ovpn";
+
+fn data(name: &str) -> String {
+    fs::read_to_string(format!("{}/tests/data/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+}
+
+fn filled(sample: &str, certificate: &str, key: &str) -> String {
+    data(&format!("exports/{sample}"))
+        .replace("@ca@", &data("pki/ca.crt"))
+        .replace("@tls-auth@", &data("unsafe-test-tls-crypt.key"))
+        .replace("@cert@", certificate)
+        .replace("@key@", key)
+}
+
+fn certificate(name: &str, key: &KeyPair) -> String {
+    certificate_params(name, IsCa::NoCa, NOW..NOW.plus(DAY_S)).self_signed(key).unwrap().pem()
+}
+
+/// Returns `sample` with a new certificate for `name`.
+fn export(sample: &str, name: &str) -> String {
+    let key = generate_key().unwrap();
+    filled(sample, &certificate(name, &key), &key.serialize_pem())
+}
+
+impl ModelMachine {
+    fn read_exports(&self, source: &str, answer: bool) -> Result<ExportPlan, Failure> {
+        ExportPlan::new(&self.machine.path(source), &self.request(), NOW, &|_, _| Ok(answer))
+    }
+
+    /// Runs setup for `source`, and returns its notes and steps.
+    fn import(&self, source: &str, answer: bool) -> Result<String, Failure> {
+        let exports = self.read_exports(source, answer)?;
+        let mut said = exports.notes();
+        if exports.first_user().is_ok() {
+            let request = SetupRequest { exports: Some(&exports), openvpn: &[], ..self.request() };
+            let mut plan = self.plan(&request, URL)?;
+            said.extend(plan_step::items(&plan.steps(), false));
+            plan.apply(false)?;
+        }
+        Ok(said.join("\n"))
+    }
+
+    fn deliver(&self, user: &str, kind: ProfileKind) -> Result<Profile, ProfileError> {
+        let source = source::open(&self.config().unwrap().profiles.unwrap())?;
+        source.load(&UserName::new(user).unwrap(), kind, NOW)
+    }
+
+    fn delivers(&self, user: &str, text: &str) -> bool {
+        self.deliver(user, UserLocked).is_ok_and(|profile| profile.text() == text)
+    }
+}
+
+#[test]
+fn delivers_each_vendors_export_unchanged_in_any_encoding() {
+    let run = ModelMachine::new();
+    for (sample, user, own_kind) in [
+        (PFSENSE, "alice", UserLocked),
+        ("Staff_VPN_opnsense.ovpn", "Bob Smith", Autologin),
+        (SYNOLOGY, "VPNConfig", ServerLocked),
+        ("client1767225600.ovpn", "carol@router", UserLocked),
+        ("vpnconfig_cert.ovpn", "P2SChildCert", Autologin),
+        ("aws-mutual.ovpn", "client1.domain.tld", Autologin),
+        ("downloaded-client-config.ovpn", "downloaded-client-config", ServerLocked),
+    ] {
+        let (name, text) = (format!("in/{sample}"), export(sample, user));
+        let path = run.machine.write(&name, &text);
+        assert_has(&run.import("in", false).unwrap(), &format!("{user} gets {sample}, which"));
+        assert!(run.delivers(user, &text) && run.machine.read(&name) == text, "{sample}");
+        assert_eq!(run.machine.mode(&format!("node/profiles/{user}.ovpn")), 0o600);
+        for kind in [Autologin, ServerLocked] {
+            assert_eq!(run.deliver(user, kind).is_ok(), kind == own_kind, "{sample} {kind}");
+        }
+
+        let windows = format!("\u{feff}{}", text.trim_end().replace('\n', "\r\n"));
+        let [little, big] = [u16::to_le_bytes, u16::to_be_bytes]
+            .map(|unit| windows.encode_utf16().flat_map(unit).collect::<Vec<_>>());
+        for bytes in [little, big, windows.into_bytes()] {
+            fs::write(&path, bytes).unwrap();
+            assert_has(&run.read_exports(&name, false).unwrap().notes()[0], "Already copied");
+        }
+    }
+    let config = run.config().unwrap();
+    assert!(config.has_appliance() && config.admin.signing_key.is_some());
+    assert_eq!(services(&config), ["jeton"]);
+    assert!(source::check(&config.profiles.unwrap(), NOW).is_empty());
+    assert_eq!(run.machine.mode("node/profiles"), 0o700);
+}
+
+#[test]
+fn names_each_unusable_file_with_its_remedy_and_takes_the_others() {
+    let run = ModelMachine::new();
+    let (good, plain) = (export(PFSENSE, "bob"), export(SYNOLOGY, ""));
+    let key = generate_key().unwrap();
+    let expired = certificate_params("bob", IsCa::NoCa, NOW.minus(9)..NOW).self_signed(&key);
+    let mut server = certificate_params("bob", IsCa::NoCa, NOW..NOW.plus(9));
+    server.extended_key_usages.push(rcgen::ExtendedKeyUsagePurpose::ServerAuth);
+    let [expired, server, other] = [
+        expired.unwrap().pem(),
+        server.self_signed(&key).unwrap().pem(),
+        certificate("bob", &generate_key().unwrap()),
+    ]
+    .map(|certificate| filled(PFSENSE, &certificate, &key.serialize_pem()));
+    let files = [
+        ("a.ZIP", String::new(), "Unpack it"),
+        ("b.ovpn", "PK\x03\x04".to_owned(), "Unpack it"),
+        ("c.ovpn", plain.replace("127.0.0.1", "YOUR_SERVER_IP"), "placeholder"),
+        ("d.ovpn", good.replace("127.0.0.1", "0.0.0.0"), "placeholder"),
+        ("e.ovpn", format!("{plain}pkcs12 bob.p12\n"), "`pkcs12` line needs another file"),
+        ("f.ovpn", format!("{plain}<pkcs12>\nAAAA\n</pkcs12>\n"), "whose certificate"),
+        ("g.ovpn", filled(PFSENSE, "$CLIENTCERTIFICATE", "$PRIVATEKEY"), "paste them"),
+        ("h.ovpn", plain.replace("auth-user-pass", ""), "paste them"),
+        ("i.ovpn", format!("{plain}<key>\n{}</key>\n", key.serialize_pem()), "paste them"),
+        ("j.ovpn", format!("{good}<auth-user-pass>\na\nb\n</auth-user-pass>\n"), "stored password"),
+        ("k.ovpn", format!("{good}up /bin/true\n"), "starts a program"),
+        ("l.ovpn", plain.replace("ca>", "extra-certs>"), "<ca>"),
+        ("m.ovpn", String::new(), "not a profile"),
+        ("n.ovpn", "#".repeat((1 << 20) + 1), "cannot read"),
+        ("o.ovpn", expired, "expired"),
+        ("p.ovpn", server, "a server's certificate"),
+        ("q.ovpn", other, "does not belong"),
+        ("r .ovpn", plain.clone(), "Rename"),
+        ("README.txt", plain.clone(), "Ignored"),
+    ];
+    for (name, text, _) in &files {
+        run.machine.write(&format!("in/{name}"), text);
+    }
+    run.machine.write("in/.hidden.ovpn", &plain);
+    assert!(run.read_exports("in", true).unwrap().first_user().is_err());
+
+    run.machine.write("in/unpacked/OpenVPN/Alice.OVPN.txt", &plain.replace("dev tun", ""));
+    let said = run.import("in", true).unwrap();
+    for (name, _, reason) in files {
+        assert!(
+            said.lines().any(|line| line.contains(name) && line.contains(reason)),
+            "{name}: {said}"
+        );
+    }
+    assert_has(&said, "`dev tun` is missing");
+    assert_eq!(run.deliver("Alice", UserLocked).unwrap().clients(), Clients::CONNECT);
+    assert_eq!(fs::read_dir(run.machine.path("node/profiles")).unwrap().count(), 1);
+}
+
+#[test]
+fn never_guesses_between_two_files_in_one_run_or_across_runs() {
+    let key = generate_key().unwrap();
+    let [ann, renewed, eve, nameless] = ["ann", "ann", "eve", "a/b"]
+        .map(|name| filled(PFSENSE, &certificate(name, &key), &key.serialize_pem()));
+    let (plain, moved) = (export(SYNOLOGY, ""), ann.replace("127.0.0.1", "192.0.2.1"));
+    let (same_key, same_user) = ("contains the same certificate", "is also for the user");
+    let asks = "Unused links of ann would deliver";
+    // The last column says whether the second file replaces the first, after "no" and after "yes".
+    for (first, (name, second), together, later, replaces) in [
+        (&ann, ("eve", &moved), same_key, "replaces the earlier file", [true, true]),
+        (&ann, ("new", &renewed), same_key, asks, [false, true]),
+        (&ann, ("new", &export(PFSENSE, "ann")), same_user, asks, [false, true]),
+        (&ann, ("ann", &plain), same_user, asks, [false, true]),
+        (&plain, ("new", &ann), same_user, asks, [false, true]),
+        (&ann, ("new", &export(PFSENSE, "Ann")), same_user, "mistaken for", [false, false]),
+        (&ann, ("eve", &eve), same_key, "ann already has the same", [false, false]),
+        (&nameless, ("eve", &format!("{nameless}\n")), same_key, "ann already has", [false, false]),
+    ] {
+        let run = ModelMachine::new();
+        run.machine.write("in/1/ann.ovpn", first);
+        run.machine.write(&format!("in/2/{name}.ovpn"), second);
+        assert_eq!(run.import("in", true).unwrap().matches(together).count(), 2, "{later}");
+        assert!(run.config().is_none());
+
+        run.import("in/1", false).unwrap();
+        assert_has(&run.import("in/2", false).unwrap(), later);
+        assert!(run.delivers("ann", if replaces[0] { second } else { first }), "{later}");
+        let said = run.import("in/2", true).unwrap();
+        assert_eq!(said.contains("unused links of ann will deliver it"), later == asks);
+        assert!(run.delivers("ann", if replaces[1] { second } else { first }), "{later}");
+        assert!(["eve", "Ann"].iter().all(|user| run.deliver(user, UserLocked).is_err()));
+    }
+}
+
+#[test]
+fn checks_the_stored_files_again_before_writing_and_before_delivering() {
+    let run = ModelMachine::new();
+    let ann = export(PFSENSE, "ann");
+    run.machine.write("1.ovpn", &ann);
+    run.machine.write("2.ovpn", &export(PFSENSE, "ann"));
+    let outdated = run.read_exports("2.ovpn", false).unwrap();
+    run.import("1.ovpn", false).unwrap();
+    assert!(outdated.write().is_err() && run.delivers("ann", &ann));
+
+    run.machine.write("node/profiles/eve.ovpn", &ann);
+    assert!(matches!(run.deliver("eve", UserLocked), Err(ProfileError::WrongCertificate { .. })));
+    assert_eq!(run.deliver("ann", UserLocked).unwrap().not_after(), Some(NOW.plus(DAY_S)));
+    run.machine.write(
+        "node/profiles/ann.ovpn",
+        &filled(PFSENSE, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----", ""),
+    );
+    assert_has(&run.import("2.ovpn", false).unwrap(), "already has a profile");
+}
+
+#[test]
+fn keeps_its_copies_apart_from_the_originals() {
+    let run = ModelMachine::new();
+    let ann = export(PFSENSE, "ann");
+    run.machine.write("node/profiles/export.ovpn", &ann);
+    run.import("node/profiles", false).unwrap();
+    assert!(run.delivers("ann", &ann) && !run.machine.path("node/profiles/ann.ovpn").exists());
+    assert_has(&run.import("node", false).unwrap(), "Already copied");
+    assert_has(run.import("node/jeton-profiles", false).unwrap_err().reason(), "its own copies");
+}
+
+#[test]
+fn takes_over_a_directory_of_the_administrator_only_with_its_files() {
+    let run = ModelMachine::new();
+    let ann = export("aws-mutual.ovpn", "ann");
+    run.machine.write("old/ann.ovpn", &ann);
+    run.machine.write("bob.ovpn", &export(PFSENSE, "bob"));
+    run.import("bob.ovpn", false).unwrap();
+    let settings = run.machine.read("node/jeton.toml").replace("as-exported", "asked");
+    run.machine.write("node/jeton.toml", &settings.replace("\"profiles\"", "\"@/old\""));
+    assert_has(run.deliver("ann", UserLocked).unwrap().text(), "auth-user-pass");
+
+    assert_has(run.import("bob.ovpn", false).unwrap_err().hint(), "first let jeton copy");
+    assert_has(&run.import("old", false).unwrap(), "password prompt");
+    run.machine.remove("old");
+    assert!(run.delivers("ann", &ann));
+}
+
+#[test]
+fn refuses_an_installation_that_issues_certificates() {
+    let run = ModelMachine::new();
+    run.plan(&run.request(), URL).unwrap().apply(false).unwrap();
+    run.machine.write("ann.ovpn", &export(PFSENSE, "ann"));
+    assert_has(run.import("ann.ovpn", true).unwrap_err().reason(), "issues certificates");
+    assert_eq!(services(&run.config().unwrap()), ["jeton", "jeton-enforce"]);
+}
+
+#[test]
+fn a_later_plain_setup_gets_a_certificate_without_looking_for_a_server() {
+    let run = ModelMachine::new();
+    run.machine.write("ann.ovpn", &export(PFSENSE, "ann"));
+    run.import("ann.ovpn", false).unwrap();
+    let mut request = SetupRequest { openvpn: &[], ..run.request() };
+    assert!(run.plan(&request, None).unwrap().steps().is_empty());
+
+    let directory = Some("https://127.0.0.1:9/directory");
+    request.acme = Some(AcmeOptions { directory, ca_file: None, contact: None });
+    let (config, _) = run.plan(&request, None).unwrap().apply(false).unwrap();
+    assert!(config.acme.is_some() && config.has_appliance());
+}
