@@ -1,4 +1,4 @@
-"""Nodes are upgraded, replaced and restored as docs/guide/cluster.md describes. Stale copies
+"""Nodes are upgraded, replaced and restored as docs/guide/cluster-recovery.md describes. Stale copies
 are refused with a message that helps."""
 
 import itertools

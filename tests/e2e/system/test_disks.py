@@ -59,7 +59,7 @@ def use_up_inodes(disk):
 
 class Disks(Case):
     def move_ledger(self, world, disk):
-        """Moves a node's ledger to another disk, as docs/guide/cluster.md describes."""
+        """Moves a node's ledger to another disk, as docs/guide/cluster-recovery.md describes."""
         ledger = disk / "ledger"
         copy_directory(world.dir / "ledger", ledger)
         shutil.rmtree(world.dir / "ledger")

@@ -1,4 +1,4 @@
-"""docs/guide/cluster.md: from one machine to three voters behind HAProxy, with the package."""
+"""docs/guide/cluster.md and cluster-recovery.md: from one machine to three voters behind HAProxy, with the package."""
 
 import json
 import re
@@ -11,8 +11,9 @@ import console
 import installers
 import vpn
 from fixtures import Case
-from machine import NAME, Machine
+from machine import ENVIRONMENT, NAME, Machine
 from processes import must, run, wait_until
+from terminal import press_enter
 from test_guides import BLOCK, made_by, section
 from tiers import long_story
 from web import REST
@@ -24,15 +25,27 @@ LINKS = "links.example.com"
 LEAVERS = [f"leaver{letter}" for letter in "abcdefghijk"]
 BACKUP = "/root/vpn.tar.gz"
 TEMPLATE = "/etc/openvpn/server/client-template.txt"
+RECOVERY = "cluster-recovery.md"
+# Answers every question for an IPv4 address with that of node4.
+NAME_SERVER = """
+import socket
+server = socket.socket(type=socket.SOCK_DGRAM)
+server.bind(("127.0.0.1", 53))
+while True:
+    query, client = server.recvfrom(512)
+    question = query[12 : query.index(0, 12) + 5]
+    record = bytes.fromhex("c00c 0001 0001 00000005 0004") + socket.inet_aton("192.0.2.4")
+    server.sendto(query[:2] + bytes.fromhex("8180 0001 0001 0000 0000") + question + record, client)
+"""
 
 
-def block_of(heading):
-    return BLOCK.findall(section("cluster.md", heading))[0][2]
+def block_of(heading, page="cluster.md", number=0):
+    return BLOCK.findall(section(page, heading))[number][2]
 
 
-def commands_of(heading):
-    """Returns each command of a section's first block, with the node on which to run it."""
-    return [(step.host, step.command) for step in console.steps(block_of(heading))]
+def commands_of(*block):
+    """Returns each command of a block, with the node on which to run it."""
+    return [(step.host, step.command) for step in console.steps(block_of(*block))]
 
 
 def with_leavers(directory):
@@ -70,7 +83,7 @@ class ThreeMachines(Case):
 
     def follow_the_five_commands(self):
         """Returns what each command has printed."""
-        commands = commands_of("From one node to three")
+        commands = commands_of("Without a shared secret", "../reference/cluster.md")
         self.assertEqual(len(commands), 5)
         said = [""]
         for name, command in commands:
@@ -92,7 +105,8 @@ class ThreeMachines(Case):
 
     def start_haproxy(self):
         """Starts it on the third machine, beside the port of that node."""
-        settings = block_of("Ports and load balancers").replace("bind :443", "bind :8443")
+        settings = block_of("Put a load balancer in front").replace("bind :443", "bind :8443")
+        self.third.must("rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 > /etc/resolv.conf")
         self.third.must("cat >> /etc/haproxy/haproxy.cfg; systemctl start haproxy", input=settings)
         self.third.file("/root/links.pem").write_text(
             self.first.must("cat /etc/jeton/tls/cert.pem")
@@ -170,7 +184,8 @@ class ThreeMachines(Case):
         self.plug_in(4, fourth)
         fourth.file(BACKUP).write_bytes(backup)
         self.assertIn("jeton setup --join", fourth.run(f"jeton restore --yes {BACKUP}").stderr)
-        (_, invite), *restoring, (_, join), replace, remove = commands_of("Replace the first machine")
+        commands = commands_of("Replace the first machine", RECOVERY)
+        (_, invite), *restoring, (_, join), replace, remove = commands
         line = self.second.must(invite)
         for name, command in restoring:
             self.machines[name].must(command)
@@ -227,3 +242,70 @@ class ThreeMachines(Case):
         self.assertEqual(self.differences(fourth), [])
         api = "jeton admin-link --format header | curl -sf -H @- http://127.0.0.1:8444/api/v1/status"
         self.assertTrue(json.loads(fourth.must(api))["can_mint"])
+
+    def follow(self, *block, old=""):
+        """Runs a block, `jeton setup` on a terminal. Each command gets what the last one has printed."""
+        printed = ""
+        for name, text in commands_of(*block):
+            command = text.replace("--join -", f"--join {printed}").replace("key ID", f"key {printed}")
+            if command.startswith("jeton setup"):
+                code, screen = press_enter(self.machines[name].inside(command), ENVIRONMENT)
+                self.assertEqual((code, screen.count("Go ahead?")), (0, 1), screen)
+            else:
+                printed = self.machines[name].must(command.replace("OLD", old)).strip() or printed
+
+    def wait_for_voters(self, machine, count):
+        """Waits until `machine` is one of three voters among `count` members. Returns its ID."""
+
+        def own_id():
+            listed = machine.run("jeton cluster status --format json").stdout
+            members = json.loads(listed)["members"] if listed else []
+            voters = [one for one in members if one["role"] == "voter" and one["is_reachable"]]
+            own = [one["node_id"] for one in voters if one["is_this"]]
+            return (len(voters), len(members)) == (3, count) and own
+
+        return wait_until("three voters", own_id, 180)[0]
+
+    def add_a_download_node(self):
+        """Starts it on a fourth machine, and waits until HAProxy has found it."""
+        fourth = Machine(self)
+        self.plug_in(4, fourth)
+        fourth.must("cat > /srv/cluster.secret", input=self.first.must("cat /etc/jeton/cluster.secret"))
+        start = "cat > start.sh; systemd-run --unit download sh /root/start.sh"
+        fourth.must(start, input=block_of("Add download nodes"))
+        self.third.must("cat > names.py; systemd-run python3 /root/names.py", input=NAME_SERVER)
+        log = "journalctl --unit download"
+        wait_until("its audit log", lambda: self.download(self.many) and "delivered" in fourth.must(log))
+
+    @long_story
+    def test_voters_with_the_secret_survive_wipes_and_keep_a_block_when_the_majority_is_lost(self):
+        self.first.must("cat >> /etc/jeton/jeton.toml", input=block_of("Let nodes join by themselves"))
+        self.follow("Let nodes join by themselves", "cluster.md", 1)
+        self.follow("From one node to three")
+        first_id = self.wait_for_voters(self.first, 3)
+        self.assertNotIn("single-", self.first.run("jeton status").stdout)
+        self.follow("Use a new signing key")
+
+        self.start_haproxy()
+        once, self.many = self.mint("mira", 1), self.mint("load", 100000)
+        profile = wait_until("a profile", lambda: self.download(once))
+        self.first.must("systemctl stop jeton")
+        self.add_a_download_node()
+        self.first.must("systemctl start jeton")
+
+        wipe = "systemctl stop jeton; rm -r /var/lib/jeton"
+        for machine, members in (self.second, 4), (self.third, 4), (self.first, 5):
+            machine.must(f"{wipe}; systemctl restart jeton")
+            self.wait_for_voters(machine, members)
+        self.follow("If it hosts a VPN server", RECOVERY, old=first_id)
+        self.assertEqual({self.download(once) for _ in range(8)}, {""})
+        self.assertTrue(self.connects(profile, self.first))
+        self.assertIn("mira is out", self.third.must("jeton user block mira"))
+
+        for command in wipe, "systemctl start --no-block jeton":
+            for machine in self.second, self.third:
+                machine.must(command)
+        self.first.must("\n".join(command for _, command in commands_of("The majority is lost", RECOVERY)))
+        self.wait_for_voters(self.second, 4)
+        self.assertIn("blocked", self.second.run("jeton user show mira").stdout)
+        self.assertFalse(self.connects(profile, self.first))
