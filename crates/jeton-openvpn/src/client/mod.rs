@@ -4,6 +4,7 @@
 //! [`login`] compares a profile with a server, and returns a [`Mismatch`] with the line that fixes
 //! it. `findings` prints that line as a remedy, and `jeton setup` writes it into the template.
 
+mod address;
 pub mod data_channel;
 pub mod handshake;
 mod host;
@@ -12,6 +13,7 @@ mod mismatch;
 mod remote;
 pub mod routes;
 
+pub use address::VpnAddress;
 pub use host::HostKind;
 pub(crate) use mismatch::Mismatch;
 pub use mismatch::{ProfileEdit, ProfileFix};

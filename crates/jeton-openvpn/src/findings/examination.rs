@@ -20,7 +20,8 @@ use super::pair::{Calendar, ClientSide, IssuedLeaf, ServerSide};
 use super::published::ca_chains;
 use super::revocation::{self, RevocationMethod, check_revocation};
 use super::users::{self, UserProfiles};
-use super::{authority, gate, instance, login, lost_revocations, negotiation, stopping};
+use super::{authority, gate, instance, login, lost_revocations, negotiation, stopping, trust};
+use crate::client::VpnAddress;
 use crate::findings::Stops;
 use crate::server::{ControlChannelKind, key_digest};
 
@@ -83,6 +84,10 @@ pub struct Examination {
     /// The faults come first.
     pub findings: Vec<VpnFinding>,
     pub stops: Stops,
+    /// Where the profiles connect.
+    pub addresses: Vec<VpnAddress>,
+    /// The user and the kind of the first profile that could be loaded.
+    pub sample: Option<(UserName, ProfileKind)>,
     /// The curve for new keys that the servers accept.
     pub curve: KeyCurve,
     /// Whether all servers are known, and none accepts a `tls-auth` or `tls-crypt` key.
@@ -200,7 +205,7 @@ impl Examiner<'_> {
         let mut watched_users = 0;
         for name in names {
             let stamps = stamp_user_files(source, &name);
-            let compared = self.compare_user(source, name, baseline);
+            let compared = self.compare_user(source, name, baseline, result);
 
             let is_good = compared.as_ref().is_ok_and(|user| !user.has_fault());
             let limit = if is_good { WATCHED_USERS } else { WATCHED_USERS_MAX };
@@ -228,11 +233,19 @@ impl Examiner<'_> {
         source: &dyn ProfileSource,
         name: UserName,
         baseline: &Baseline<'a>,
+        result: &mut Examination,
     ) -> Result<UserProfiles<'a>, ProfileError> {
         let mut kinds = Vec::new();
         for kind in KINDS {
             match source.load(&name, kind, baseline.calendar.now) {
-                Ok(profile) => kinds.push((kind, self.compare_profile(&profile, baseline))),
+                Ok(profile) => {
+                    // All profiles from one template have the same addresses.
+                    if result.sample.is_none() || (self.template.is_none() && kinds.is_empty()) {
+                        VpnAddress::add_from(profile.text(), &mut result.addresses);
+                    }
+                    result.sample.get_or_insert_with(|| (name.clone(), kind));
+                    kinds.push((kind, self.compare_profile(&profile, baseline)));
+                }
                 // The user has no profile of this kind.
                 Err(error) if error.is_warning() => {}
                 Err(error) => return Err(error),
@@ -367,11 +380,11 @@ fn stamp_user_files(source: &dyn ProfileSource, user: &UserName) -> Vec<FileStam
 }
 
 fn unreadable_profiles(error: &ProfileError) -> VpnFinding {
-    let cause = format!("a profile cannot be delivered: {}", error_chain(error));
-    if matches!(error, ProfileError::AuthorityExpired { .. }) {
-        return VpnFinding::fault(FindingName::CertificateExpired, cause, "renew that CA");
+    if let ProfileError::AuthorityExpired { path, at } = error {
+        return trust::expired_ca(path, *at);
     }
 
+    let cause = format!("a profile cannot be delivered: {}", error_chain(error));
     let is_denied =
         matches!(error, ProfileError::Io { source, .. } if source.kind() == PermissionDenied);
     let remedy = if is_denied { GRANT } else { "`jeton config check` lists every problem" };

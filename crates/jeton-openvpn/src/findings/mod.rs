@@ -85,5 +85,6 @@ pub(crate) use stops::NameAdmission;
 pub use stops::Stops;
 pub use task_limit::{TASK_LIMIT_MIN, TASK_LIMIT_SETTING, is_task_limit_low};
 pub use transport::route_missing;
+pub use trust::expired_ca;
 pub use unnamed::UnnamedServer;
 pub use user_files::{PIVPN_TEMPLATE, UserFiles, is_of_pivpn, is_user_file};

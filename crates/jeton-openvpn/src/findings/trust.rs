@@ -4,10 +4,12 @@
 
 mod client;
 mod dates;
+mod expired_ca;
 mod rules;
 mod server;
 
 pub(super) use self::dates::own_dates;
+pub use self::expired_ca::expired_ca;
 use super::finding::{FindingName, VpnFinding};
 use super::pair::Pairing;
 use crate::pki::share_a_key;

@@ -11,6 +11,7 @@ use jeton_core::os::{durable, input};
 use jeton_core::profile::server::syntax::{ConfigOption, parse_options};
 use zeroize::Zeroizing;
 
+use super::handshake::HandshakeStage;
 use crate::client;
 use crate::server::{IpFamily, VpnProtocol};
 
@@ -77,9 +78,8 @@ pub struct Probe {
     pub asks_password: bool,
     /// Whether the client presents [`LOGIN`].
     logs_in: bool,
-    /// Whether only the gate is tested. The handshake has then passed once the server has shown its
-    /// certificate, and the server gets neither a certificate nor a login.
-    pub(super) is_for_gate: bool,
+    /// The stage at which the handshake has passed, and stops.
+    pub(super) goal: HandshakeStage,
 }
 
 /// A `remote` of a profile.
@@ -106,6 +106,13 @@ impl Probe {
         Self::new(parse(text, Path::new("download"))?, None)
     }
 
+    /// Reads the profile of a test device. If only the gate is tested, the handshake has passed once
+    /// the server has shown its certificate, and the server gets neither a certificate nor a login.
+    pub(super) fn from_test_device(text: &str, is_for_gate: bool) -> Result<Self, Failure> {
+        let goal = if is_for_gate { HandshakeStage::Verified } else { HandshakeStage::Done };
+        Ok(Self { goal, ..Self::from_download(text.as_bytes())? })
+    }
+
     /// Opens no file if `dir` is `None`.
     fn new(mut options: Vec<ConfigOption>, dir: Option<&Path>) -> Result<Self, Failure> {
         let last = |name| options.iter().rfind(|option| option.name() == name);
@@ -126,7 +133,7 @@ impl Probe {
             remotes: remotes(&options, dir)?,
             lacks_certificate,
             asks_password,
-            is_for_gate: false,
+            goal: HandshakeStage::Done,
         })
     }
 

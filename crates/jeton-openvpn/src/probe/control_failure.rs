@@ -11,11 +11,22 @@ pub struct ControlFailure {
     #[serde(deserialize_with = "plain")]
     pub address: String,
     pub stage: FailureStage,
+    /// Whether nothing came back, not even the error of a closed port.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_timed_out: bool,
     /// The server's `max-clients`, if it is set and known.
     pub max_clients: Option<u32>,
     /// Since when the server is as it is now, if that is known. A device that has connected since
     /// then shows that the server refuses only the test device.
     pub since: Option<UnixSeconds>,
+}
+
+impl ControlFailure {
+    /// Returns `true` if the server certainly does not run. A timeout is no proof, because a server
+    /// whose process is hidden may ignore only the test device.
+    pub fn proves_absence(&self) -> bool {
+        self.stage == FailureStage::Absent && !self.has_timed_out
+    }
 }
 
 /// Where a handshake ended.

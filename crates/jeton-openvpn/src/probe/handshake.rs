@@ -81,7 +81,7 @@ impl Handshake {
 
 /// How far a handshake has come.
 #[derive(Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd)]
-enum HandshakeStage {
+pub(super) enum HandshakeStage {
     #[default]
     Starting,
     Sent,
@@ -109,7 +109,7 @@ pub(super) fn shake(
         Err(error) => return Handshake::Unreachable(error.kind().to_string()),
     };
 
-    let goal = if probe.is_for_gate { HandshakeStage::Verified } else { HandshakeStage::Done };
+    let goal = probe.goal;
     let mut attempt = |login_file: Option<&Path>| -> io::Result<_> {
         let configuration = probe.configuration(remote, relay.port()?, login_file);
         let mut client = ProbeClient::start(Command::new(&program), &configuration)?;

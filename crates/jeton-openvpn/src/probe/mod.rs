@@ -3,11 +3,13 @@
 //! `configuration` makes a harmless client from the profile. That client does a `handshake` through
 //! a `relay`, which withholds the last packet, on each of the [`routes`] to the servers.
 //! A [`trial`] compares the handshakes of a revoked and of a valid profile. [`remotes`] finds
-//! the servers on other machines that accept the revoked one.
+//! the servers on other machines that accept the revoked one. A [`knock`] only asks whether a server
+//! answers.
 
 mod configuration;
 mod control_failure;
 mod handshake;
+pub mod knock;
 mod outcome;
 mod relay;
 pub mod remotes;

@@ -19,7 +19,7 @@ use crate::server::VpnProtocol;
 pub const ACCEPTING_MAX: usize = 4;
 
 /// How long an address may be silent. A client repeats a lost packet after two seconds.
-const SILENCE: Duration = Duration::from_millis(2_500);
+pub(super) const SILENCE: Duration = Duration::from_millis(2_500);
 
 /// How long a server may go on accepting a revoked device. `jeton crl follow` reports nothing, and
 /// fetches the CRL every two seconds.
@@ -53,11 +53,7 @@ pub fn accepting(
     profiles: &ProbeProfiles,
     have_accepted: &[RemoteAddress],
 ) -> Option<Vec<RemoteAddress>> {
-    let read = |text: &str| {
-        let mut probe = Probe::from_download(text.as_bytes()).ok()?;
-        probe.is_for_gate = profiles.is_for_gate;
-        Some(probe)
-    };
+    let read = |text: &str| Probe::from_test_device(text, profiles.is_for_gate).ok();
     let (control, revoked) = (read(&profiles.control)?, read(profiles.revoked.as_ref()?)?);
     let accepting = routes::at_once(&candidates(&control, have_accepted), |candidate| {
         candidate.accepts(&revoked, &control).then_some(candidate.remote)

@@ -61,11 +61,7 @@ impl<'a> Trial<'a> {
         location: &'a ServerLocation,
         server: Option<&'a VpnServer>,
     ) -> Result<Self, Failure> {
-        let read = |text: &str| {
-            let mut probe = Probe::from_download(text.as_bytes())?;
-            probe.is_for_gate = profiles.is_for_gate;
-            Ok::<_, Failure>(probe)
-        };
+        let read = |text: &str| Probe::from_test_device(text, profiles.is_for_gate);
         Ok(Self {
             control: read(&profiles.control)?,
             revoked: profiles.revoked.as_ref().map(|text| read(text)).transpose()?,
@@ -165,7 +161,14 @@ impl<'a> Trial<'a> {
             return outcome;
         };
         let max_clients = server.and_then(|server| Some(server.max_clients.as_ref()?.value));
-        let failure = ControlFailure { address: route.address(), stage, max_clients, since: None };
+        let has_timed_out = *control == Handshake::Silent;
+        let failure = ControlFailure {
+            address: route.address(),
+            stage,
+            has_timed_out,
+            max_clients,
+            since: None,
+        };
         ProbeOutcome::ControlFailed(reason.clone(), failure)
     }
 
@@ -253,7 +256,9 @@ const fn failure_stage(
         Handshake::Distrusted(_) => Some(FailureStage::Distrusted),
         Handshake::Dropped => Some(FailureStage::Dropped),
         Handshake::Silent if is_own_port && is_running => Some(FailureStage::Silent),
-        Handshake::Unreachable(_) if is_own_port && !is_running => Some(FailureStage::Absent),
+        Handshake::Silent | Handshake::Unreachable(_) if is_own_port && !is_running => {
+            Some(FailureStage::Absent)
+        }
         Handshake::Silent
         | Handshake::Unreachable(_)
         | Handshake::Passed(_)
@@ -344,6 +349,8 @@ mod tests {
             (Handshake::Dropped, [true, true, true], Some(Dropped)),
             (Handshake::Silent, [true, true, false], Some(Silent)),
             (Handshake::Silent, [false, true, false], None),
+            (Handshake::Silent, [true, false, false], Some(Absent)),
+            (Handshake::Silent, [false, false, false], None),
             (closed(), [true, false, false], Some(Absent)),
             (closed(), [true, true, false], None),
             (closed(), [false, false, false], None),
@@ -359,5 +366,25 @@ mod tests {
         let outcomes = [inconclusive("why"), ProbeOutcome::Refused, accepted.clone()];
         assert_eq!(strongest(outcomes[..2].to_vec()), Some(ProbeOutcome::Refused));
         assert_eq!(strongest(outcomes), Some(accepted));
+    }
+
+    #[test]
+    fn only_a_closed_port_proves_that_a_server_is_absent() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("server.conf");
+        std::fs::write(&file, "server 10.8.0.0 255.255.255.0\n").unwrap();
+        let server = VpnServer::read(&file).unwrap();
+        let location = ServerLocation { is_only_server: true, ..Default::default() };
+        let trial = Trial::new(&ProbeProfiles::default(), &location, Some(&server)).unwrap();
+        let route = routes::all(trial.servers, &trial.control).remove(0);
+        for (control, expected) in [
+            (Handshake::Unreachable(String::new()), true),
+            (Handshake::Silent, false),
+            (Handshake::Dropped, false),
+        ] {
+            let outcome = trial.with_control_failure(inconclusive(""), &control, &route);
+            let ProbeOutcome::ControlFailed(_, failure) = outcome else { panic!("{outcome:?}") };
+            assert_eq!(failure.proves_absence(), expected, "{control:?}");
+        }
     }
 }

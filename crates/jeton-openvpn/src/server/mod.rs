@@ -16,6 +16,7 @@ mod key_check;
 mod key_digest;
 mod known;
 mod loaded;
+mod local_address;
 mod management_settings;
 mod paths;
 mod pool;

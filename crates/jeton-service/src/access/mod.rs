@@ -25,5 +25,5 @@ pub(crate) use act::changes::revoke_device;
 pub(crate) use decide::cases::Judged;
 pub(crate) use decide::doubt::Limitation;
 pub(crate) use gather::machine::AccessSettings;
-pub(crate) use state::{Access, AccessParts};
+pub(crate) use state::{Access, AccessParts, NoteFile};
 pub(crate) use verdicts::DEFAULT_WAIT;

@@ -105,14 +105,14 @@ impl Access {
 
 /// A file in the ledger's directory, which others cannot read. It holds what this node has observed.
 /// Losing it makes a verdict more cautious, or ends an error early, so a failure to write is ignored.
-pub(super) struct NoteFile {
+pub(crate) struct NoteFile {
     path: PathBuf,
-    pub(super) saved: Vec<u8>,
+    pub(crate) saved: Vec<u8>,
 }
 
 impl NoteFile {
     /// Reads the file at `path`. If it is missing, it counts as having the bytes `empty`.
-    pub(super) fn open(path: PathBuf, empty: &[u8]) -> Self {
+    pub(crate) fn open(path: PathBuf, empty: &[u8]) -> Self {
         let saved = input::regular(&path, input::LIST_MAX).map(|bytes| bytes.to_vec());
         Self { path, saved: saved.unwrap_or_else(|_| empty.to_vec()) }
     }
@@ -126,7 +126,7 @@ impl NoteFile {
     }
 
     /// Writes `bytes`, unless the file has them.
-    pub(super) async fn save(&mut self, bytes: Vec<u8>) {
+    pub(crate) async fn save(&mut self, bytes: Vec<u8>) {
         if bytes != self.saved {
             self.saved.clone_from(&bytes);
             let path = self.path.clone();

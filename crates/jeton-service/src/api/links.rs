@@ -1,4 +1,4 @@
-//! Whether links work.
+//! Whether links work, and where their profiles connect.
 
 use jeton_core::text::plain_fields::plain;
 use serde::{Deserialize, Serialize};
@@ -14,6 +14,16 @@ pub struct LinkOverview {
     /// Why links are dead or unchecked, or a remark on the certificate.
     #[serde(deserialize_with = "plain")]
     pub detail: Option<String>,
+}
+
+/// Where profiles connect.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+pub struct ProfileOverview {
+    /// Up to eight addresses, such as `vpn.example.com, UDP 1194`.
+    #[serde(deserialize_with = "plain")]
+    pub addresses: Vec<String>,
+    /// Whether each address belongs to this machine, or the VPN server answers there.
+    pub is_confirmed: bool,
 }
 
 /// Whether links work, from best to worst. Behind NAT, they are often `unchecked`.

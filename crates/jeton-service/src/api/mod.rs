@@ -16,6 +16,7 @@ pub mod node;
 pub mod notice;
 pub mod people;
 pub mod probe;
+pub mod problem_names;
 pub mod renewals;
 pub mod revocations;
 pub(crate) mod schemas;

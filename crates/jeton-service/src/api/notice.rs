@@ -12,7 +12,8 @@ pub struct ServiceNotice {
     /// The public URL with which the service was started.
     #[serde(deserialize_with = "plain")]
     pub public_url: Option<String>,
-    /// The worst error, or else an expiry within 14 days; missing if there is neither.
+    /// The worst error, an address that has stopped answering, or an expiry within 14 days; missing if
+    /// there is none.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = ProblemInfo, required = false)]
     pub problem: Option<ProblemInfo>,

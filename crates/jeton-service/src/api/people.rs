@@ -9,7 +9,7 @@ use jeton_ledger::Note;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::links::LinkOverview;
+use super::links::{LinkOverview, ProfileOverview};
 use super::plain_note;
 use super::servers::ServerState;
 use super::sign_in::SignInOverview;
@@ -214,6 +214,10 @@ pub struct Overview {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = LinkOverview, required = false)]
     pub links: Option<LinkOverview>,
+    /// Where profiles connect; missing if there is no profile, and before jeton 0.7.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = ProfileOverview, required = false)]
+    pub profiles: Option<ProfileOverview>,
     /// The VPN servers.
     pub servers: Vec<ServerOverview>,
     /// The number of users.

@@ -2,6 +2,8 @@
 //! specifies it; it is no part of the admin API.
 
 use jeton_ledger::{RevocationPosition, ServerName};
+use jeton_openvpn::client::VpnAddress;
+use jeton_openvpn::probe::knock::KnockResult;
 use jeton_openvpn::probe::{
     ControlFailure, ProbeObstacle, ProbeOutcome, ProbeProfiles, RemoteAddress, ServerLocation,
 };
@@ -29,6 +31,9 @@ pub struct ProbeQuery {
     /// Whether the sender takes jobs with `remotes`. jeton 0.4.0 does not.
     #[serde(default)]
     pub tries_remotes: bool,
+    /// Whether the sender takes jobs with `knock_at`. jeton 0.6.0 does not.
+    #[serde(default)]
+    pub knocks: bool,
 }
 
 /// A probe of one server.
@@ -41,6 +46,9 @@ pub struct ProbeJob {
     /// Makes this a probe of the other addresses in the profiles, of which these have accepted before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remotes: Option<Vec<RemoteAddress>>,
+    /// If this is not empty, the job only asks whether a server answers at these addresses.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub knock_at: Vec<VpnAddress>,
 }
 
 /// The answer to the job with this server and id.
@@ -55,6 +63,9 @@ pub struct ProbeResult {
     /// Whether nothing listens on the server's port, and the profiles lead to no other machine.
     #[serde(default)]
     pub is_absent: bool,
+    /// For a job with `knock_at`: the result at each address that could be tried.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub knocked: Vec<KnockResult>,
 }
 
 /// What the node adds to the report of a server.

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_ledger::SERVERS_MAX;
-use jeton_openvpn::probe::{self, FailureStage, ProbeObstacle, ProbeOutcome, remotes, trial};
+use jeton_openvpn::probe::{self, ProbeObstacle, ProbeOutcome, knock, remotes, trial};
 use jeton_openvpn::server::VpnServer;
 
 use super::enforcer::instance_names;
@@ -44,7 +44,11 @@ impl<S: ProbeSource> Prober<'_, S> {
             let mut threads: Vec<thread::ScopedJoinHandle<'_, ()>> = Vec::new();
             while !waiter.is_stopped() {
                 // The enforcement loops report a node that does not answer.
-                let query = ProbeQuery { obstacle: self.current_obstacle(), tries_remotes: true };
+                let query = ProbeQuery {
+                    obstacle: self.current_obstacle(),
+                    tries_remotes: true,
+                    knocks: true,
+                };
                 let jobs = self.source.probe_jobs(query).unwrap_or_default();
 
                 threads.retain(|thread| !thread.is_finished());
@@ -64,19 +68,24 @@ impl<S: ProbeSource> Prober<'_, S> {
     }
 
     fn carry_out(&self, job: &ProbeJob) -> ProbeOutcome {
-        // The node repeats a probe whose result is lost.
-        let finish = |outcome: &ProbeOutcome, accepting, is_absent| {
-            let (server, outcome) = (job.server.clone(), outcome.clone());
-            let _ = self.source.finish_probe(ProbeResult {
-                server,
-                id: job.id,
-                outcome,
-                accepting,
-                is_absent,
-            });
+        let reached = ProbeResult {
+            server: job.server.clone(),
+            id: job.id,
+            outcome: ProbeOutcome::Reached,
+            accepting: None,
+            is_absent: false,
+            knocked: Vec::new(),
         };
+        if !job.knock_at.is_empty() {
+            let servers: Vec<_> =
+                self.servers.iter().flat_map(|file| VpnServer::read(file)).collect();
+            let knocked = knock::run(&job.profiles.control, &job.knock_at, &servers);
+            self.finish(ProbeResult { knocked, ..reached });
+            return ProbeOutcome::Reached;
+        }
         if let Some(have_accepted) = &job.remotes {
-            finish(&ProbeOutcome::Reached, remotes::accepting(&job.profiles, have_accepted), false);
+            let accepting = remotes::accepting(&job.profiles, have_accepted);
+            self.finish(ProbeResult { accepting, ..reached });
             return ProbeOutcome::Reached;
         }
 
@@ -85,15 +94,14 @@ impl<S: ProbeSource> Prober<'_, S> {
         let mut is_absent = false;
         if let ProbeOutcome::ControlFailed(_, failure) = &mut outcome {
             // The file may be a copy of a configuration on a machine that does not answer.
-            is_absent =
-                failure.stage == FailureStage::Absent && remotes::are_all_here(&job.profiles);
+            is_absent = failure.proves_absence() && remotes::are_all_here(&job.profiles);
             failure.since = server.as_ref().and_then(server_identity::changed_at);
         }
         if matches!(outcome, ProbeOutcome::Accepted(_)) {
             thread::sleep(ACCEPTANCE_DELAY);
         }
 
-        finish(&outcome, None, is_absent);
+        self.finish(ProbeResult { outcome: outcome.clone(), is_absent, ..reached });
 
         // Any other outcome is retried soon, and the server logs each visit to its socket.
         if let (ProbeOutcome::Refused, Some(server)) = (&outcome, &server) {
@@ -101,6 +109,11 @@ impl<S: ProbeSource> Prober<'_, S> {
             let _ = probe_leftovers::clear(server);
         }
         outcome
+    }
+
+    fn finish(&self, result: ProbeResult) {
+        // The node repeats a probe whose result is lost.
+        let _ = self.source.finish_probe(result);
     }
 
     fn read_server(&self, name: &str) -> Option<VpnServer> {

@@ -22,7 +22,7 @@
 //! | `comparing` | compares the profiles with the VPN servers | their files, a reload, an expiry | 1 min; 10 s for their processes, or after an error |
 //! | `surveying` | finds the problems for the metrics and the health check | a change of access, a list of tunnels, `comparing` | 1 min; 5 s for the disks |
 //! | `backing_up` | updates the day's backup of the ledger | any entry, at most hourly | |
-//! | `checking_links` | requests the public URL | a reload, a command | 1 h; 30 s while links are dead |
+//! | `checking_links` | checks the public URL and the profiles' address | a reload, a command | 1 h; 30 s after a failure |
 //! | `counting` | counts the certificates that expire soon | its timer | 1 h |
 //! | `wiping` | wipes the keys of past downloads, and ended invitations | its timer, which is 1 s while it has any | 1 min |
 //! | `watching_certificate` | reloads the HTTPS certificate | its two files | 10 s |
@@ -124,7 +124,7 @@ impl Runner {
             watching_people,
             comparing,
             surveying,
-            Box::pin(service.keep_checking_links()),
+            Box::pin(service.keep_checking_links(&config.ledger.dir)),
             counting,
             backing_up,
             wiping,

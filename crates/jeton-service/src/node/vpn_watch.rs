@@ -20,10 +20,12 @@ use tokio::sync::{Notify, watch};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::access::AccessSettings;
+use crate::access::{AccessSettings, Limitation};
+use crate::api::problem_names::VPN_ADDRESS_UNREACHABLE;
 use crate::node::config::{Config, ControlKey, ProfilesConfig, source};
 use crate::people::sources::PeopleSettings;
 use crate::service::Service;
+use crate::service::health::links::VpnTarget;
 use crate::wake::{self, FileEvents};
 
 const LOG_TARGET: &str = "jeton::node::vpn_watch";
@@ -203,6 +205,7 @@ impl VpnWatch {
         let is_settled = !result.findings.iter().any(VpnFinding::is_fault);
         service.redeemer.profiles.replace_stops(std::mem::take(&mut result.stops));
         service.redeemer.issuing.replace_curve(result.curve);
+        service.links.aim_at_vpn(vpn_target(&config, &result));
         let files = FileWatch::from_stamps(std::mem::take(&mut result.stamps));
         Compared { config, result, files, ended: Instant::now(), took: begun.elapsed(), is_settled }
     }
@@ -281,6 +284,17 @@ async fn next_process_change(mut processes: ProcessWatch) -> ProcessWatch {
         (has_changed, processes) = checking.await.unwrap_or_default();
     }
     processes
+}
+
+/// Returns the addresses in the profiles, and how far `config` allows checking them.
+fn vpn_target(config: &Config, result: &Examination) -> VpnTarget {
+    let openvpn = &config.openvpn;
+    let may_contact_others = !Limitation::ServerNotManaged.is_among(&openvpn.ignore);
+    VpnTarget {
+        addresses: result.addresses.clone(),
+        is_checked: !openvpn.config.is_empty() && !openvpn.ignores(VPN_ADDRESS_UNREACHABLE),
+        sample: result.sample.clone().filter(|_| may_contact_others),
+    }
 }
 
 /// Gives the view of users and the surveys what they need of `config` and of the last comparison.

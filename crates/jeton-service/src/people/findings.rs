@@ -27,7 +27,7 @@ fn expiring(people: &People) -> Option<VpnFinding> {
     let needs_warning = |device: &&Device| match device.source() {
         DeviceSource::Jeton => !device.details.is_self_service,
         // `certificate-expires` covers the certificates of the PKI that jeton delivers.
-        DeviceSource::Pki => people.serves_any_user && device.is_working(),
+        DeviceSource::Pki => people.serves_any_user,
     };
     let due: Vec<_> =
         people.devices().filter(|device| device.is_due).filter(needs_warning).collect();
@@ -157,11 +157,15 @@ mod tests {
 
     #[test]
     fn warns_from_30_days_before_an_expiry_until_30_days_after() {
-        let mut office = Office::new();
-        office.issue("alice", 100);
+        let mut offices = [Office::new(), Office::new()];
+        offices[0].issue("alice", 100);
+        offices[1].pki("otto", 100, None);
+        offices[1].pki("revoked", 90, Some(0));
         for (today, warns) in [(69, false), (70, true), (107, true), (131, false)] {
-            office.now = day(today);
-            assert_eq!(names(&office) == [DevicesExpire], warns, "{today}");
+            for office in &mut offices {
+                office.now = day(today);
+                assert_eq!(names(office) == [DevicesExpire], warns, "{today}");
+            }
         }
     }
 

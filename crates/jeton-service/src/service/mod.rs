@@ -44,5 +44,6 @@ mod user_certificates;
 mod voters;
 
 pub(crate) use crate::error::ServiceError;
-pub use health::CertificateState;
+pub use health::links::PublicEndpoint;
+pub use health::{CertificateState, server_not_running};
 pub use state::{ServedCertificate, Service};

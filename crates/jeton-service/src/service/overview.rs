@@ -23,6 +23,7 @@ impl Service {
                 .as_ref()
                 .is_some_and(|served| served.is_placeholder()),
             links: self.link_overview(),
+            profiles: self.profile_overview(),
             servers: self.server_overviews(),
             users: people.users().count(),
             blocked: people.users().filter(|person| person.is_blocked).count(),

@@ -8,6 +8,12 @@ use crate::findings::pair::{Calendar, ClientSide};
 /// How long before a CA expires to warn, in seconds. Each of its devices may need a new profile.
 const CA_AHEAD_S: u64 = 180 * 86_400;
 
+pub(super) const RENEW_ROOT: &str = "follow \"Renew the root CA\" in the manual: renew that CA with \
+    its present key, and then give the server and the profiles its new certificate";
+
+pub(super) const RENEW_OWN_CA: &str = "run `jeton ca renew`; if the parent CA expires too, follow \
+    \"Renew the root CA\" in the manual instead";
+
 /// Returns the findings of a profile's own certificates, which need no server.
 pub(in crate::findings) fn own_dates(
     client: &ClientSide<'_>,
@@ -33,8 +39,7 @@ pub(super) fn check_chain_start(
     calendar: &Calendar,
 ) -> Option<VpnFinding> {
     let Some(leaf) = &client.leaf else {
-        let remedy = "run `jeton ca renew`; if the parent CA expires too, renew the parent first";
-        return check_ca(&client.issued?.ca, remedy, calendar);
+        return check_ca(&client.issued?.ca, RENEW_OWN_CA, calendar);
     };
 
     let remedy = "renew it in the PKI, and send a new link";
@@ -48,9 +53,7 @@ pub(super) fn check_chain_start(
 
 /// Checks each certificate of `chain` but the first.
 pub(super) fn check_cas_above(chain: &[&Certificate], calendar: &Calendar) -> Vec<VpnFinding> {
-    let remedy = "renew that CA with its present key, because a new key locks out all existing \
-                  profiles, and then give the server and the profiles its new certificate";
-    chain.iter().skip(1).filter_map(|ca| check_ca(ca, remedy, calendar)).collect()
+    chain.iter().skip(1).filter_map(|ca| check_ca(ca, RENEW_ROOT, calendar)).collect()
 }
 
 fn check_ca(ca: &Certificate, remedy: &str, calendar: &Calendar) -> Option<VpnFinding> {

@@ -47,7 +47,10 @@ impl From<CaError> for Failure {
                  --dir"
             }
             CaError::OtherIssuer(_) => "name the PKI of that CA with --parent",
-            CaError::Expired { .. } => "renew it first: no certificate below it is valid any more",
+            CaError::Expired { .. } => {
+                "renew it first, because no certificate below it is valid any more: see \"Renew the \
+                 root CA\" in the manual"
+            }
             CaError::KeyAlgorithm(_) | CaError::OtherKey { .. } => {
                 "the right key prints the same with `openssl pkey -pubout -in KEY` as the certificate \
                  with `openssl x509 -noout -pubkey -in CERTIFICATE`; --ca-key FILE names the key of a \

@@ -72,7 +72,13 @@ mod tests {
 
     fn failed(stage: FailureStage, changed_at: u64) -> ProbeOutcome {
         let since = Some(UnixSeconds::new(changed_at));
-        let failure = ControlFailure { address: String::new(), stage, max_clients: None, since };
+        let failure = ControlFailure {
+            address: String::new(),
+            stage,
+            has_timed_out: false,
+            max_clients: None,
+            since,
+        };
         ProbeOutcome::ControlFailed(String::new(), failure)
     }
 

@@ -13,6 +13,7 @@
 //! reports        storing the reports of servers
 //! machines       the credentials of other machines, and removing servers
 //! probing        the jobs of the prober, and their results
+//! knocking       the job that checks the addresses in the profiles
 //! probe_profiles making and revoking the test devices
 //! probe_schedule when a server is probed
 //! remote_schedule when the other addresses in the profiles are probed
@@ -28,6 +29,7 @@ mod confirmation;
 mod control_history;
 mod desired;
 mod error;
+mod knocking;
 mod machines;
 mod probe_profiles;
 mod probe_records;

@@ -35,14 +35,31 @@ impl Coordinator {
     /// Returns a probe that has only the control, or why there is none.
     pub(super) fn control_profile(&self) -> Result<ProbeProfiles, String> {
         let base = self.base_profile()?;
-        // With a date in the future, no revocation by `jeton doctor` covers the TLS key.
-        let key_date = self.ledger.now().plus(UserName::DOCTOR_LIFETIME);
         let certificate = self.probe_certificate(&base)?;
         Ok(ProbeProfiles {
-            control: base.render(certificate.as_ref(), key_date),
+            control: base.render(certificate.as_ref(), self.valid_key_date()),
             revoked: None,
             is_for_gate: certificate.is_none(),
         })
+    }
+
+    /// Returns the profile of `user` without a certificate or a private key.
+    pub(super) fn keyless_profile(
+        &self,
+        user: &UserName,
+        kind: ProfileKind,
+    ) -> Option<ProbeProfiles> {
+        if self.ledger.status().clock_fault.is_some() {
+            return None;
+        }
+        let base = BaseProfile { profile: self.profiles.load(user, kind).ok()?, kind };
+        let control = base.render(None, self.valid_key_date());
+        Some(ProbeProfiles { control, revoked: None, is_for_gate: true })
+    }
+
+    /// Returns a date in the future, so that no revocation by `jeton doctor` covers the TLS key.
+    fn valid_key_date(&self) -> UnixSeconds {
+        self.ledger.now().plus(UserName::DOCTOR_LIFETIME)
     }
 
     /// Returns a whole probe once the ledger has its revocation, or why there is none. If it

@@ -82,6 +82,8 @@ pub(super) struct ProbeSchedule {
     recent_starts: Vec<Instant>,
     last: Option<FinishedProbe>,
     retry_pause: Duration,
+    /// Whether a probe was due or done before this node started.
+    pub(super) was_probed: bool,
     /// Whether the last probe got an answer.
     is_reachable: bool,
     /// The position of the last probe that the server refused.
@@ -204,8 +206,9 @@ impl ProbeSchedule {
     /// Returns the first position about which the last probe says nothing.
     fn pending_from(&self, subject: &ProbeSubject) -> Option<RevocationPosition> {
         let Some(last) = &self.last else {
-            // Without a process and without a revocation, there is no reason to contact anything.
-            let is_needed = subject.process().is_some() || subject.position.0 > 0;
+            // A server that has never run, and has nothing to refuse, need not be contacted.
+            let is_needed =
+                self.was_probed || subject.process().is_some() || subject.position.0 > 0;
             return is_needed.then_some(RevocationPosition(0));
         };
         if last.subject.identity != subject.identity {

@@ -61,16 +61,17 @@ impl Coordinator {
         let is_allowed = self.allows_probes.load(Ordering::Relaxed);
         records.obstacle =
             if is_allowed { query.obstacle } else { Some(ProbeObstacle::SwitchedOff) };
+        let knock = self.knocks.lock().take_job(query.knocks && records.obstacle.is_none());
+        let mut jobs = Vec::from_iter(knock);
         if records.servers.is_empty() || !self.profiles.has_download_keys() {
-            return Ok(Vec::new());
+            return Ok(jobs);
         }
 
         let state = self.ledger.copy().state;
         records.servers.retain(|name, _| state.servers().contains_key(name));
-        let mut jobs = Vec::new();
         if records.obstacle.is_none() {
             self.prepare_probes(&mut records, state.access().last_real_position()).await;
-            jobs = self.start_probes(&mut records, &state);
+            jobs.extend(self.start_probes(&mut records, &state));
             if query.tries_remotes {
                 jobs.extend(remotes_job(&mut records, &jobs));
             }
@@ -90,6 +91,9 @@ impl Coordinator {
 
     /// Takes the result of a job.
     pub(crate) async fn finish_probe(&self, result: ProbeResult) -> Result<(), EnforcementError> {
+        if self.knocks.lock().finish(result.id, result.knocked) {
+            return Ok(());
+        }
         let mut records = self.probes.lock().await;
         if records.remotes.finish(result.id, result.accepting, Instant::now()) {
             return self.publish_probes(&mut records).await;
@@ -202,6 +206,7 @@ impl Coordinator {
                     location,
                     profiles: probe.profiles,
                     remotes: None,
+                    knock_at: Vec::new(),
                 });
             }
         }

@@ -8,6 +8,7 @@ use jeton_ledger::{
     AccessChange, NodeId, REPORT_LEN_MAX, RevocationPosition, SERVERS_MAX, ServerName,
     ServerReport, State,
 };
+use jeton_openvpn::probe::ProbeOutcome;
 
 use super::confirmation::{SILENT_AFTER_S, parse_facts};
 use super::error::{EnforcementError, INSTANCES_MAX};
@@ -46,11 +47,17 @@ impl Coordinator {
             }
         }
 
+        let mut was_probed = false;
         if let Some(stored) = state.servers().get(&server).and_then(parse_facts) {
-            records.remotes.restore(stored.probe.unwrap_or_default().remotes);
+            let probe = stored.probe.unwrap_or_default();
+            was_probed = stored.identity.is_some_and(|identity| identity.process.is_some())
+                || probe.pending_from.is_some()
+                || matches!(probe.outcome, Some(ProbeOutcome::Inconclusive(_)));
+            records.remotes.restore(probe.remotes);
         }
         let (obstacle, remotes) = (records.obstacle, records.remotes.status(Instant::now()));
         let probed = records.servers.entry(server.clone()).or_default();
+        probed.schedule.was_probed |= was_probed;
         let last_report = probed.reported_at.replace(Instant::now());
         let was_reporting = last_report.is_some_and(|at| at.elapsed().as_secs() < SILENT_AFTER_S);
         probed.address = machine.map(|(_, address)| address);

@@ -9,6 +9,7 @@ use jeton_ledger::{DownloadRules, Ledger, Membership, RevocationPosition};
 use parking_lot::Mutex;
 use rustix::process::geteuid;
 
+use super::knocking::Knocks;
 use super::probe_records::ProbeRecords;
 use super::repeated_reports::RepeatedReports;
 use super::work_signal::WorkSignal;
@@ -38,6 +39,7 @@ pub(crate) struct Coordinator {
     pub(super) crl_digest: LastDigest<str>,
     /// Held while a report is stored, so that the result of a probe overwrites no newer report.
     pub(super) probes: tokio::sync::Mutex<ProbeRecords>,
+    pub(super) knocks: Mutex<Knocks>,
     /// The setting `openvpn.probe`.
     pub(super) allows_probes: AtomicBool,
     pub(super) repeated: Mutex<RepeatedReports>,
@@ -72,6 +74,7 @@ impl Coordinator {
             rules_digest: Mutex::default(),
             crl_digest: Mutex::default(),
             probes: tokio::sync::Mutex::default(),
+            knocks: Mutex::default(),
             allows_probes: AtomicBool::new(false),
             repeated: Mutex::default(),
             work: WorkSignal::default(),

@@ -8,7 +8,7 @@ use jeton_openvpn::server::{ManagementChoice, ManagementSettings};
 use super::document::Settings;
 use super::setting::{FromSetting, Raw, list};
 use crate::access::Limitation;
-use crate::service::health::links::UNREACHABLE;
+use crate::api::problem_names::IGNORABLE;
 
 /// The most instances of OpenVPN on one machine.
 const SERVERS_MAX: usize = 64;
@@ -31,6 +31,12 @@ pub struct OpenVpnConfig {
 }
 
 impl OpenVpnConfig {
+    /// Returns `true` if `openvpn.ignore` lists the problem with this name.
+    #[must_use]
+    pub fn ignores(&self, name: &str) -> bool {
+        self.ignore.iter().any(|ignored| ignored == name)
+    }
+
     pub(super) fn read(settings: &mut Settings<'_>) -> Self {
         let ServerFiles(files) = settings.take("openvpn.config").unwrap_or_default();
         let probe = settings.take("openvpn.probe").unwrap_or(true);
@@ -102,7 +108,7 @@ impl FromSetting for FindingNames {
         let names: Vec<String> = list(raw, "port-differs")?;
         let findings = FindingName::ALL.iter().map(|name| name.as_str());
         let known: Vec<_> =
-            findings.chain(Limitation::ALL.map(Limitation::as_str)).chain([UNREACHABLE]).collect();
+            findings.chain(Limitation::ALL.map(Limitation::as_str)).chain(IGNORABLE).collect();
         let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) else {
             return Ok(Self(names));
         };

@@ -17,9 +17,20 @@ pub(crate) fn without_consequences(
 ) -> Vec<Problem> {
     let is_explained = |effect: &Problem| {
         let mut causes = problems.iter().filter(|cause| cause.level <= effect.level);
-        causes.any(|cause| servers.iter().any(|server| explains(cause, effect, server)))
+        causes.any(|cause| {
+            is_expired_with(cause, effect)
+                || servers.iter().any(|server| explains(cause, effect, server))
+        })
     };
     problems.iter().filter(|problem| !is_explained(problem)).cloned().collect()
+}
+
+/// Returns `true` for an expired CA and its devices, which cannot be renewed before the CA is.
+fn is_expired_with(cause: &Problem, effect: &Problem) -> bool {
+    cause.name == Some(FindingName::CertificateExpired.as_str())
+        && cause.is_fault()
+        && cause.subject.is_none()
+        && effect.name == Some(FindingName::DevicesExpire.as_str())
 }
 
 fn explains(cause: &Problem, effect: &Problem, server: &ServerStanding) -> bool {
@@ -118,5 +129,13 @@ mod tests {
             let servers = [ServerStanding { is_proven, ..server(label) }];
             assert_eq!(is_settled(&finding, &servers), expected, "{label}");
         }
+    }
+
+    #[test]
+    fn an_expired_ca_explains_expired_devices_but_an_expired_server_does_not() {
+        let mut all = problems("certificate-expired@a ?devices-expire@a");
+        assert_eq!(without_consequences(&all, &[]), all);
+        all[0].subject = None;
+        assert_eq!(without_consequences(&all, &[]), all[..1]);
     }
 }

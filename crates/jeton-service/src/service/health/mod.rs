@@ -9,7 +9,7 @@
 //! stalls        members that answer, but make no progress
 //! differences   nodes that have other keys or files than the rest
 //! certificate   the certificate of the links
-//! links         whether the public URL leads to this service
+//! links         whether the public URL leads to this service, and the profiles to the VPN server
 //! notice        the one problem that everyday commands mention
 //! test_device   a server that does not accept the valid test device
 //! disks         full file systems
@@ -35,20 +35,21 @@ use jeton_openvpn::findings::{FindingName, VpnFinding};
 
 pub use self::certificate::CertificateState;
 use self::survey::Survey;
+pub use self::test_device::server_not_running;
 use super::Service;
 use crate::people::binding;
 
 impl Service {
     /// Returns all problems, the errors first. Each has a name and a remedy.
     pub(crate) fn problems(&self, members: &MemberList, survey: &Survey) -> Vec<Problem> {
-        self.problems_with(members, survey, self.link_problem())
+        self.problems_with(members, survey, self.link_problems())
     }
 
     fn problems_with(
         &self,
         members: &MemberList,
         survey: &Survey,
-        link_problem: Option<Problem>,
+        link_problems: Vec<Problem>,
     ) -> Vec<Problem> {
         let status = self.ledger.status();
         let state = self.ledger.copy().state;
@@ -79,7 +80,7 @@ impl Service {
         problems.extend(survey.user_problems.iter().cloned());
 
         problems.extend(self.certificate_state().problems());
-        problems.extend(link_problem);
+        problems.extend(link_problems);
         problems.extend(self.provider_problem(survey));
         if self.sign_in.settings().is_some() && state.holds_bindings() {
             problems.push(binding::hold_warning().named("bindings-lost"));
@@ -98,7 +99,7 @@ impl Service {
     /// Returns the texts of the problems for which `jeton cluster status --check` fails: the faults
     /// that need no survey and no link check, and a certificate that is not renewed.
     pub(crate) fn alarms(&self, members: &MemberList) -> Vec<String> {
-        let mut problems = self.problems_with(members, &Survey::default(), None);
+        let mut problems = self.problems_with(members, &Survey::default(), Vec::new());
         problems.retain(|problem| problem.is_fault() || problem.name == Some(certificate::OVERDUE));
 
         let text = |problem: &Problem| match problem.name.and_then(FindingName::parse) {

@@ -8,18 +8,19 @@ use super::causes::without_consequences;
 use super::certificate::OVERDUE;
 use super::links::LinkInquiry;
 use crate::api::notice::{ServiceNotice, is_about_links};
+use crate::api::problem_names::{LINKS_UNREACHABLE, VPN_ADDRESS_UNREACHABLE};
 use crate::service::Service;
 
 /// An expiry is urgent from this many seconds before it.
 const URGENT_WITHIN: u64 = 14 * 86_400;
 
 impl Service {
-    /// Returns the worst error or the most urgent expiry, by what the service already knows.
+    /// Returns the most urgent problem, by what the service already knows.
     pub(crate) fn urgent_problem(&self) -> Option<Problem> {
         let problems = without_consequences(&self.recent_problems(), &self.coordinator.standings());
         // The same warning also reports a failed renewal, which jeton repeats by itself for weeks.
-        let is_https_ending =
-            self.link_problem().is_some() || self.certificate_state().fault.is_some();
+        let is_https_ending = self.link_problems().iter().any(|it| it.name == Some(OVERDUE))
+            || self.certificate_state().fault.is_some();
         most_urgent(problems, &self.findings.load(), is_https_ending, self.now())
     }
 
@@ -36,27 +37,51 @@ impl Service {
     }
 }
 
-/// Prefers dead links, then profiles that cannot connect, then other errors, and then the expiries.
+/// Why a problem is worth a mention, the most urgent reason first.
+#[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
+enum Urgency {
+    DeadLinks,
+    StoppedDownloads,
+    OtherError,
+    SilentAddress,
+    LocksOutAt(UnixSeconds),
+    HttpsEnding,
+}
+
+/// Returns the most urgent of `problems`. `findings` has the details of those that are findings, and
+/// may have further findings, which another problem explains.
 fn most_urgent(
     problems: Vec<Problem>,
     findings: &[VpnFinding],
     is_https_ending: bool,
     now: UnixSeconds,
 ) -> Option<Problem> {
-    let ranked = problems.into_iter().filter_map(|problem| {
-        let finding = findings.iter().find(|finding| finding.to_problem() == problem);
-        let expiry = finding.and_then(|finding| finding.locks_out_at);
-        let rank = match problem.is_fault() {
-            true if problem.name.is_some_and(is_about_links) => 0,
-            true if finding.is_some_and(|finding| finding.stops_downloads) => 1,
-            true => 2,
-            false if expiry.is_some_and(|at| at <= now.plus(URGENT_WITHIN)) => 3,
-            false if is_https_ending && problem.name == Some(OVERDUE) => 4,
-            false => return None,
+    let mut ranked = Vec::new();
+    for finding in findings {
+        let urgency = match finding.locks_out_at {
+            _ if finding.stops_downloads && finding.is_fault() => Urgency::StoppedDownloads,
+            Some(at) if at <= now.plus(URGENT_WITHIN) => Urgency::LocksOutAt(at),
+            _ => continue,
         };
-        Some(((rank, expiry), problem))
-    });
-    ranked.min_by_key(|(rank, _)| *rank).map(|(_, problem)| problem)
+        let problem = finding.to_problem();
+        if problems
+            .iter()
+            .any(|shown| shown.name == problem.name && shown.subject == problem.subject)
+        {
+            ranked.push((urgency, problem));
+        }
+    }
+    for problem in problems {
+        let urgency = match (problem.is_fault(), problem.name) {
+            (true, Some(name)) if is_about_links(name) => Urgency::DeadLinks,
+            (true, _) => Urgency::OtherError,
+            (false, Some(LINKS_UNREACHABLE | VPN_ADDRESS_UNREACHABLE)) => Urgency::SilentAddress,
+            (false, Some(OVERDUE)) if is_https_ending => Urgency::HttpsEnding,
+            (false, _) => continue,
+        };
+        ranked.push((urgency, problem));
+    }
+    ranked.into_iter().min_by_key(|(urgency, _)| *urgency).map(|(_, problem)| problem)
 }
 
 #[cfg(test)]
@@ -81,20 +106,38 @@ mod tests {
         let mut all = vec![
             Problem::warning("self-signed").named("links-certificate-self-signed"),
             Problem::warning("overdue").named(OVERDUE),
+            Problem::warning("url").named(LINKS_UNREACHABLE),
+            Problem::warning("remote").named(VPN_ADDRESS_UNREACHABLE),
             Problem::fault("disk").named("disk-fault"),
         ];
         all.extend(findings.iter().map(VpnFinding::to_problem));
         all.push(Problem::fault("dead").named("links-unreachable"));
 
-        for (is_https_ending, expected) in
-            [(true, "dead stop disk 5d 14d overdue"), (false, "dead stop disk 5d 14d")]
-        {
-            let (mut left, mut chosen) = (all.clone(), Vec::new());
+        for (is_https_ending, expected) in [
+            (true, "dead stop disk url remote 5d 14d overdue"),
+            (false, "dead stop disk url remote 5d 14d"),
+        ] {
+            let (mut left, mut findings, mut chosen) = (all.clone(), findings.to_vec(), Vec::new());
             while let Some(next) = most_urgent(left.clone(), &findings, is_https_ending, NOW) {
                 left.retain(|problem| *problem != next);
+                findings.retain(|finding| finding.cause != next.cause);
                 chosen.push(next.cause);
             }
             assert_eq!(chosen.join(" "), expected);
+        }
+    }
+
+    #[test]
+    fn recognizes_a_listed_finding_by_its_name_and_server_but_not_its_text() {
+        let reworded = Problem::warning("other words").named("crl-expires");
+        let elsewhere = reworded.clone().about(jeton_core::problem::Topic::Server("b.conf".into()));
+        for (listed, is_mentioned) in
+            [(reworded, true), (elsewhere, false), (Problem::warning("5d"), false)]
+        {
+            assert_eq!(
+                most_urgent(vec![listed], &[expiring(5)], false, NOW).is_some(),
+                is_mentioned
+            );
         }
     }
 }

@@ -10,6 +10,7 @@ use jeton_openvpn::server::TunnelNames;
 
 use super::survey::DeviceConnections;
 use crate::api::connections::Tunnel;
+use crate::api::problem_names::SERVER_NOT_RUNNING;
 use crate::enforce::coordinator::FailingServer;
 use crate::people::{Device, People, Person};
 use crate::service::Service;
@@ -82,6 +83,14 @@ fn devices_named<'a>(people: &'a People, name: &str) -> Vec<&'a Device> {
     devices.filter(|device| device.name() == name).collect()
 }
 
+/// Returns the warning about a VPN server that has stopped or fails to start.
+#[must_use]
+pub fn server_not_running(cause: String) -> Problem {
+    let remedy =
+        "start the VPN server, and read its log if that fails; or remove it from `openvpn.config`";
+    Problem::warning(cause).named(SERVER_NOT_RUNNING).with_remedy(remedy)
+}
+
 fn judge(server: &str, failure: &ControlFailure, clients: RealClients) -> Option<Problem> {
     let address = &failure.address;
     let may_be_full = failure.max_clients.is_some_and(|max| {
@@ -91,10 +100,9 @@ fn judge(server: &str, failure: &ControlFailure, clients: RealClients) -> Option
     let (level, how) = match failure.stage {
         FailureStage::Absent => {
             let cause = format!(
-                "jeton finds no process of the VPN server {server}, and nothing listens at {address}"
+                "jeton finds no process of the VPN server {server}, and nothing answers at {address}"
             );
-            let remedy = "start the VPN server, or remove it from `openvpn.config`";
-            return Some(Problem::warning(cause).named("server-not-running").with_remedy(remedy));
+            return Some(server_not_running(cause));
         }
         FailureStage::Silent | FailureStage::Dropped if may_be_full => {
             (Level::Warning, "it may have reached `max-clients`")
@@ -175,7 +183,13 @@ mod tests {
             (Absent, None, Some(101), None, Some(Warning)),
         ] {
             let since = Some(UnixSeconds::new(100));
-            let failure = ControlFailure { address: String::new(), stage, max_clients, since };
+            let failure = ControlFailure {
+                address: String::new(),
+                stage,
+                has_timed_out: false,
+                max_clients,
+                since,
+            };
             let at = connected_at.map(UnixSeconds::new);
             let latest = DeviceConnections { certain: at, possible: at };
             let clients = RealClients { latest, count };
@@ -189,8 +203,13 @@ mod tests {
         let since = Some(UnixSeconds::new(100));
         let latest = DeviceConnections { certain: None, possible: Some(UnixSeconds::new(101)) };
         for (stage, expected) in [(Refused, Some(Fault)), (MaybeRefusedName, None)] {
-            let failure =
-                ControlFailure { address: String::new(), stage, max_clients: None, since };
+            let failure = ControlFailure {
+                address: String::new(),
+                stage,
+                has_timed_out: false,
+                max_clients: None,
+                since,
+            };
             let problem = judge("server.conf", &failure, RealClients { latest, count: Some(1) });
             assert_eq!(problem.map(|problem| problem.level), expected, "{stage:?}");
         }

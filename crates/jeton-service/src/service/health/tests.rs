@@ -19,7 +19,8 @@ use tokio::time::{sleep, timeout};
 use super::survey::Survey;
 use crate::access::tests::site::{NoMembers, Site};
 use crate::api::connections::{ConnectionReport, Tunnel};
-use crate::api::enforcement::ServerFacts;
+use crate::api::enforcement::{EnforcementReport, ServerFacts};
+use crate::api::probe::ServerIdentity;
 use crate::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 use crate::people::sources::PeopleSettings;
 use crate::people::tests::{day, user};
@@ -43,7 +44,7 @@ impl ServedCertificate for Overdue {
     }
 }
 
-fn service(site: &Site, certificate: Option<Arc<dyn ServedCertificate>>) -> Service {
+pub(super) fn service(site: &Site, certificate: Option<Arc<dyn ServedCertificate>>) -> Service {
     let (ledger, cluster) = (site.ledger.clone(), Arc::new(NoMembers));
     Service::new(site.redeemer(), ledger, cluster, Arc::default(), Arc::default(), certificate)
 }
@@ -112,7 +113,13 @@ async fn a_device_that_has_connected_outweighs_a_refused_test_device() {
     let service = service(&site, None);
     let device = site.issue("mira").await.common_name(&user("mira"));
     let (stage, since) = (FailureStage::Refused, Some(day(0)));
-    let failure = ControlFailure { address: String::new(), stage, max_clients: None, since };
+    let failure = ControlFailure {
+        address: String::new(),
+        stage,
+        has_timed_out: false,
+        max_clients: None,
+        since,
+    };
     let refuse =
         |facts: &mut ServerFacts| facts.probe.as_mut().unwrap().control_failure = Some(failure);
     site.report(NodeId(1), refuse).await;
@@ -297,7 +304,13 @@ async fn a_device_that_has_connected_also_ends_a_warning_about_the_test_device()
     let service = service(&site, None);
     let name = Some(site.issue("mira").await.common_name(&user("mira")));
     let (stage, since) = (FailureStage::MaybeRefusedName, Some(day(0)));
-    let failure = ControlFailure { address: String::new(), stage, max_clients: None, since };
+    let failure = ControlFailure {
+        address: String::new(),
+        stage,
+        has_timed_out: false,
+        max_clients: None,
+        since,
+    };
     site.report(NodeId(1), |it| it.probe.as_mut().unwrap().control_failure = Some(failure)).await;
     assert!(surveyed(&service).await.contains(&"test-device-refused"));
 
@@ -305,4 +318,27 @@ async fn a_device_that_has_connected_also_ends_a_warning_about_the_test_device()
     let report = ConnectionReport { server: "server.conf".into(), tunnels, ..Default::default() };
     service.people_sources.connections.store(report, day(0));
     assert!(!surveyed(&service).await.contains(&"test-device-refused"));
+}
+
+#[tokio::test]
+async fn a_server_that_ran_before_the_service_started_is_probed_without_a_process() {
+    for (process, is_probed) in [(Some("a".to_owned()), true), (None, false)] {
+        let site = Site::new();
+        let identity = Some(ServerIdentity { process, ..Default::default() });
+        site.report(NodeId(1), |facts| (facts.identity, facts.probe) = (identity, None)).await;
+
+        // The second start finds only what the first one has stored.
+        for _start in 0..2 {
+            let report = EnforcementReport {
+                server: "server.conf".into(),
+                position: Default::default(),
+                facts: ServerFacts::default(),
+            };
+            service(&site, None).coordinator.store_report(None, &report).await.unwrap();
+            let state = site.ledger.copy().state;
+            let stored: ServerFacts =
+                serde_json::from_str(&state.servers().values().next().unwrap().facts).unwrap();
+            assert_eq!(stored.probe.unwrap().pending_from.is_some(), is_probed);
+        }
+    }
 }

@@ -5,7 +5,6 @@ use actix_web::web::{Data, Json};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::api::links::LinkHealth;
 use crate::api::node::StatusReport;
 use crate::listeners::admin::{AdminError, AdminListener};
 use crate::service::health::links::LinkInquiry;
@@ -25,8 +24,8 @@ pub(super) async fn show(
 ) -> Result<Json<StatusReport>, AdminError> {
     listener.enter_to_look(&request)?;
     Fields::none(&request)?;
-    // Do not report an error that the administrator has just fixed.
-    if listener.service.links.health() == Some(LinkHealth::Dead) {
+    // Do not report a problem that the administrator has just fixed.
+    if !listener.service.links.problems().is_empty() {
         listener.service.links.refresh(LinkInquiry::InPassing).await;
     }
     Ok(Json(listener.service.status()))

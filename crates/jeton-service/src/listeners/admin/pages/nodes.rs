@@ -18,6 +18,7 @@ use super::link::NODES;
 use super::link_form::Minting;
 use super::response::html;
 use crate::api::cluster::{MemberInfo, Members};
+use crate::api::links::ProfileOverview;
 use crate::api::node::StatusReport;
 use crate::api::servers::{Proof, ServerInfo, ServerState};
 use crate::listeners::admin::AdminListener;
@@ -41,6 +42,7 @@ struct NodesPage {
     mints_with: Option<KeyId>,
     minting: Minting,
     public_url: Option<PublicUrl>,
+    profiles: Option<ProfileOverview>,
     backups: Option<LastBackups>,
 }
 
@@ -80,6 +82,7 @@ pub(super) async fn show(
         mints_with: listener.service.mints_with(),
         minting: Minting::new(&listener),
         public_url: listener.service.links.url().cloned(),
+        profiles: listener.service.profile_overview(),
         backups: LastBackups::read(listener.service.backups.get().cloned(), frame.now).await,
         frame,
     };

@@ -1,7 +1,8 @@
 //! Decides from the answers at the public URL whether links work. Pure.
 //!
 //! Links count as dead only on evidence. Many routers cannot loop a connection back, or answer it
-//! themselves, so a failure at another machine's address proves nothing.
+//! themselves, so a failure at another machine's address proves nothing. It is a warning if the URL
+//! has answered before.
 
 use core::net::{IpAddr, Ipv4Addr, SocketAddr};
 
@@ -10,12 +11,10 @@ use jeton_core::token::url::PublicUrl;
 
 use super::checks::LinkOutcome;
 use crate::api::links::LinkHealth;
+use crate::api::problem_names::LINKS_UNREACHABLE;
 use crate::net::tls::CertificateFault;
 use crate::net::visit::VisitError;
 use crate::service::health::certificate::{CertificateState, OVERDUE};
-
-/// The name of the error about a public URL that does not lead to a working node.
-pub(crate) const UNREACHABLE: &str = "links-unreachable";
 
 /// Debian's `/etc/hosts` gives this address to the machine's own name, whatever DNS says.
 const OWN_NAME_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 1);
@@ -31,6 +30,8 @@ pub(super) struct Deployment {
     pub(super) has_other_nodes: bool,
     /// Whether a node may answer that is too old to identify its ledger.
     pub(super) may_have_old_nodes: bool,
+    /// Whether an earlier check has found this ledger at the URL.
+    pub(super) has_answered: bool,
 }
 
 /// What happened at one address of the public URL.
@@ -65,12 +66,12 @@ pub(super) fn decide(deployment: &Deployment, results: &[AddressResult]) -> Link
     let decisive = usable.filter(|result| result.is_from_own_ledger() || !has_reached);
     let best = decisive.map(|result| deployment.judge(result)).min_by_key(|one| one.health);
     best.unwrap_or_else(|| {
-        LinkOutcome::unchecked(format!("{} has no usable address", deployment.url.host()))
+        deployment.unanswered(format!("{} has no usable address", deployment.url.host()))
     })
 }
 
 impl AddressResult {
-    const fn is_from_own_ledger(&self) -> bool {
+    pub(super) const fn is_from_own_ledger(&self) -> bool {
         matches!(self.answer, UrlAnswer::OwnLedger { .. })
     }
 }
@@ -83,7 +84,7 @@ impl Deployment {
             UrlAnswer::OwnLedger { lacks_client: true, .. } if !self.has_tls => {
                 let why = format!("the proxy at {url} does not send the client's address");
                 let remedy = "make it set X-Forwarded-For; see \"HTTPS\" in the manual";
-                return LinkOutcome::dead(UNREACHABLE, why, remedy);
+                return LinkOutcome::dead(LINKS_UNREACHABLE, why, remedy);
             }
             UrlAnswer::OwnLedger { fault, is_trusted, .. } => {
                 return self.judge_certificate(*fault, *is_trusted);
@@ -91,7 +92,7 @@ impl Deployment {
             UrlAnswer::OtherLedger => {
                 let why = format!("{url} leads to a jeton with another ledger, at {address}");
                 let remedy = "point DNS and any proxy to this service, or correct `public_url`";
-                return LinkOutcome::dead(UNREACHABLE, why, remedy);
+                return LinkOutcome::dead(LINKS_UNREACHABLE, why, remedy);
             }
             UrlAnswer::Stranger(..500) if self.may_have_old_nodes => {
                 return LinkOutcome::unchecked("a node may still run an older release");
@@ -105,10 +106,22 @@ impl Deployment {
         };
 
         if !is_failure || !result.is_own || self.may_differ_for_recipients(address.ip()) {
-            return LinkOutcome::unchecked(format!("{what} at {address}"));
+            return self.unanswered(format!("{what} at {address}"));
         }
         let why = format!("{url} leads to this machine, where {what}");
-        LinkOutcome::dead(UNREACHABLE, why, &self.remedy())
+        LinkOutcome::dead(LINKS_UNREACHABLE, why, &with_way_out(&self.remedy()))
+    }
+
+    /// Returns the outcome of a failure that recipients may not meet.
+    fn unanswered(&self, why: String) -> LinkOutcome {
+        let problem = self.has_answered.then(|| {
+            let cause =
+                format!("links may not work, because {} no longer answers: {why}", self.url);
+            let remedy = "check DNS, your router and any proxy. If this machine has a new address, \
+                          run `jeton setup --public-url https://HOST`";
+            Problem::warning(cause).named(LINKS_UNREACHABLE).with_remedy(with_way_out(remedy))
+        });
+        LinkOutcome { problem, ..LinkOutcome::unchecked(why) }
     }
 
     fn judge_certificate(&self, fault: Option<CertificateFault>, is_trusted: bool) -> LinkOutcome {
@@ -150,12 +163,21 @@ impl Deployment {
     fn remedy(&self) -> String {
         let listen = self.listen;
         if self.has_tls {
-            format!("make `public_url` lead to {listen}, where jeton listens, or run `jeton setup`")
+            format!(
+                "make that URL lead to {listen}, where jeton listens, or run `jeton setup \
+                 --public-url https://HOST`"
+            )
         } else {
             format!(
-                "start your proxy, and make it forward that URL to http://{listen}. If you have no \
-                 proxy, run `jeton setup`"
+                "start your proxy, and make it forward that URL to http://{listen}; for a proxy \
+                 in a container, see \"HTTPS\" in the manual. If you have no proxy, run `jeton setup`"
             )
         }
     }
+}
+
+/// Adds to `remedy` how to turn the check off, because a proxy or a firewall may admit only the
+/// recipients.
+fn with_way_out(remedy: &str) -> String {
+    format!("{remedy}. If links work from outside, add \"{LINKS_UNREACHABLE}\" to `openvpn.ignore`")
 }

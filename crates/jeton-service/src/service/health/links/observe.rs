@@ -9,7 +9,7 @@ use jeton_core::token::url::PublicUrl;
 use jeton_core::x509::Certificate;
 use jeton_openvpn::probe::routes;
 
-use super::decide::{AddressResult, Deployment, UrlAnswer};
+use super::decide::{AddressResult, UrlAnswer};
 use crate::net::tls::{self, CertificateFault};
 use crate::net::visit::{ADDRESSES_MAX, Visit};
 
@@ -26,21 +26,20 @@ pub(crate) const NO_CLIENT_HEADER: &str = "jeton-no-client";
 const RESERVED: [&str; 6] =
     ["example", "example.com", "example.net", "example.org", "invalid", "test"];
 
-/// Visits each address of the public URL. The nodes of this ledger answer with `ledger_mark`.
+/// Requests `path` at each address of `url`. The nodes of this ledger answer with `ledger_mark`. If
+/// that is unknown, any jeton counts.
 pub(super) fn observe(
-    deployment: &Deployment,
-    ledger_mark: &str,
+    url: &PublicUrl,
+    path: &str,
+    ledger_mark: Option<&str>,
     now: UnixSeconds,
 ) -> Vec<AddressResult> {
-    let url = &deployment.url;
-    // jeton 0.5.0 would count the check as a refused link.
-    let path = if deployment.may_have_old_nodes { "/healthz" } else { CHECK_PATH };
-    routes::at_once(&addresses(url), |&address| {
+    routes::at_once(&resolve(url.host(), url.port()), |&address| {
         let answer = match Visit::make(url, path, address) {
             Err(error) => UrlAnswer::Missing(error),
             Ok(visit) => match visit.headers.get(LEDGER_HEADER) {
                 None => UrlAnswer::Stranger(visit.status),
-                Some(mark) if mark != ledger_mark => UrlAnswer::OtherLedger,
+                Some(mark) if ledger_mark.is_some_and(|own| mark != own) => UrlAnswer::OtherLedger,
                 Some(_) => UrlAnswer::OwnLedger {
                     fault: certificate_fault(&visit, url.host(), now),
                     is_trusted: visit.rejection.is_none(),
@@ -59,14 +58,14 @@ fn certificate_fault(visit: &Visit, host: &str, now: UnixSeconds) -> Option<Cert
     tls::fault_of_pem(leaf.to_pem().as_bytes(), (!is_homemade).then_some(host), now)
 }
 
-/// Resolves the host of `url`. Looks up a reserved name only in `/etc/hosts`, so that an example
+/// Resolves `host`. Looks up a reserved name only in `/etc/hosts`, so that an example
 /// configuration causes no traffic.
-fn addresses(url: &PublicUrl) -> Vec<SocketAddr> {
-    let mut addresses = if is_reserved(url.host()) {
+pub(super) fn resolve(host: &str, port: u16) -> Vec<SocketAddr> {
+    let mut addresses = if is_reserved(host) {
         let hosts = input::text(Path::new("/etc/hosts"), input::LIST_MAX).unwrap_or_default();
-        listed(&hosts, url.host()).map(|ip| SocketAddr::new(ip, url.port())).collect()
+        listed(&hosts, host).map(|ip| SocketAddr::new(ip, port)).collect()
     } else {
-        routes::resolve(url.host(), url.port())
+        routes::resolve(host, port)
     };
     addresses.dedup();
     addresses.truncate(ADDRESSES_MAX);
@@ -76,6 +75,13 @@ fn addresses(url: &PublicUrl) -> Vec<SocketAddr> {
 pub(super) fn hostname() -> String {
     let name = input::text(Path::new("/proc/sys/kernel/hostname"), input::KEY_MAX);
     name.unwrap_or_default().trim().to_ascii_lowercase()
+}
+
+/// Returns `true` if jeton is the first process, as in its container.
+pub(super) fn is_container() -> bool {
+    std::process::id() == 1
+        || input::text(Path::new("/proc/1/comm"), input::KEY_MAX)
+            .is_ok_and(|name| name == "jeton\n")
 }
 
 fn is_reserved(host: &str) -> bool {
@@ -94,7 +100,7 @@ fn listed(hosts: &str, host: &str) -> impl Iterator<Item = IpAddr> {
 
 /// Returns `true` if the route to `address` starts at that address. Sends no packet. Binding to the
 /// address would prove nothing, because load balancers often set `ip_nonlocal_bind`.
-fn is_own(address: SocketAddr) -> bool {
+pub(super) fn is_own(address: SocketAddr) -> bool {
     let any: IpAddr =
         if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
     let source = UdpSocket::bind((any, 0))

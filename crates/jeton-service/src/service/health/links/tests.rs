@@ -1,17 +1,12 @@
 //! Broken and healthy layouts, as the check sees them.
 
-use std::net::SocketAddr;
-
-use jeton_core::token::UnixSeconds;
-
-use super::checks::LinkChecks;
+use super::checks::RepeatedCheck;
 use super::decide::UrlAnswer::{Missing, OtherLedger, OwnLedger, Stranger};
-use super::decide::{AddressResult, UrlAnswer, decide};
+use super::decide::{UrlAnswer, decide};
 use super::*;
 use crate::api::links::LinkHealth::{Dead, Unchecked, Working};
 use crate::net::tls::CertificateFault::{self, Expired, ExpiresSoon, OtherHost};
 use crate::net::visit::VisitError::{Broken, NotTried, Refused, TimedOut};
-use crate::service::CertificateState;
 
 const DATE: UnixSeconds = UnixSeconds::new(1_800_000_000);
 const OWN: &str = "192.0.2.1";
@@ -32,6 +27,7 @@ fn listening(listen: &str) -> Deployment {
         hostname: "gateway".to_owned(),
         has_other_nodes: false,
         may_have_old_nodes: false,
+        has_answered: false,
     }
 }
 
@@ -83,7 +79,11 @@ fn a_url_that_evidently_does_not_lead_to_jeton_is_an_error() {
         ("the same on loopback", localhost(false), "127.0.0.1", Missing(Refused)),
         ("DNS names the old server", direct(), OTHER, OtherLedger),
     ] {
-        assert_eq!(outcome(&deployment, &[(address, answer)]), (Dead, UNREACHABLE), "{layout}");
+        assert_eq!(
+            outcome(&deployment, &[(address, answer)]),
+            (Dead, LINKS_UNREACHABLE),
+            "{layout}"
+        );
     }
 }
 
@@ -125,6 +125,22 @@ fn a_healthy_layout_has_no_problem() {
 }
 
 #[test]
+fn a_url_that_has_answered_before_and_has_stopped_is_a_warning() {
+    let stopped = (Unchecked, LINKS_UNREACHABLE);
+    for (deployment, answers, expected) in [
+        (proxied(), vec![(OTHER, Missing(Refused))], stopped),
+        (proxied(), vec![(OTHER, Stranger(502))], stopped),
+        (direct(), vec![(OTHER, Missing(TimedOut))], stopped),
+        (direct(), vec![], stopped),
+        (direct(), vec![(OTHER, Missing(TimedOut)), (OWN, jeton(None))], (Working, "")),
+        (proxied(), vec![(OWN, Missing(Refused))], (Dead, LINKS_UNREACHABLE)),
+        (upgrading(), vec![(OTHER, Stranger(200))], (Unchecked, "")),
+    ] {
+        assert_eq!(outcome(&Deployment { has_answered: true, ..deployment }, &answers), expected);
+    }
+}
+
+#[test]
 fn several_addresses_count_as_they_would_for_a_client() {
     for (answers, expected) in [
         ([("::1", Missing(Refused)), (OWN, jeton(None))], Working),
@@ -139,10 +155,9 @@ fn several_addresses_count_as_they_would_for_a_client() {
 #[tokio::test(start_paused = true)]
 async fn a_hung_check_delays_a_command_briefly_and_behind_nat_not_at_all() {
     for (health, age_s, waited_ms) in [(Working, 0, 0), (Working, 2, 250), (Unchecked, 999, 0)] {
-        let checks = LinkChecks::default();
-        checks.aim_at(direct().url, direct().listen, [1; 16]);
+        let checks = RepeatedCheck::default();
         let outcome = LinkOutcome { health, detail: None, problem: None };
-        checks.latest.send_replace(Some((Instant::now(), outcome)));
+        checks.publish(Instant::now(), outcome);
         tokio::time::advance(Duration::from_secs(age_s)).await;
 
         let began = Instant::now();

@@ -1,0 +1,18 @@
+//! The permanent names of the problems that both the service and the commands act on. The findings
+//! have their own type.
+
+/// The public URL does not lead to a working node, or has stopped answering.
+pub const LINKS_UNREACHABLE: &str = "links-unreachable";
+
+/// This machine's firewall closes the port of the links.
+pub const LINKS_PORT_CLOSED: &str = "links-port-closed";
+
+/// An address in the profiles no longer leads to the VPN server.
+pub const VPN_ADDRESS_UNREACHABLE: &str = "vpn-address-unreachable";
+
+/// A VPN server has no process.
+pub const SERVER_NOT_RUNNING: &str = "server-not-running";
+
+/// The names in this module that `openvpn.ignore` accepts.
+pub(crate) const IGNORABLE: [&str; 3] =
+    [LINKS_UNREACHABLE, LINKS_PORT_CLOSED, VPN_ADDRESS_UNREACHABLE];
