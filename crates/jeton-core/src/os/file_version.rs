@@ -12,20 +12,15 @@ use std::cell::RefCell;
 #[cfg(feature = "program")]
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
-#[cfg(feature = "program")]
-use std::path::PathBuf;
-#[cfg(feature = "program")]
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 #[cfg(feature = "program")]
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-#[cfg(feature = "program")]
 use super::clock::{Clock as _, SystemClock};
 use super::{copies, platform};
-#[cfg(feature = "program")]
 use crate::token::UnixSeconds;
 
 /// Changes when a file is written, replaced, or given other permissions.
@@ -95,14 +90,12 @@ fn note(path: &Path, version: Option<FileVersion>) {
 }
 
 /// A path, and the version that its file had.
-#[cfg(feature = "program")]
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct FileStamp {
     pub path: PathBuf,
     version: Option<FileVersion>,
 }
 
-#[cfg(feature = "program")]
 impl FileStamp {
     /// Records the present version of `path`, which may be missing.
     pub fn new(path: &Path) -> Self {
@@ -115,6 +108,7 @@ impl FileStamp {
     }
 
     /// Does what [`Self::is_current`] does for a stamp of root, who reads no [`copies`].
+    #[cfg(feature = "program")]
     pub fn is_original_current(&self) -> bool {
         FileVersion::read_original(&self.path) == self.version
     }
@@ -123,6 +117,11 @@ impl FileStamp {
     pub fn changed_at(&self) -> Option<UnixSeconds> {
         let FileVersion(_, _, second, _) = self.version?;
         Some(UnixSeconds::new(second.try_into().ok()?))
+    }
+
+    /// Returns `true` if any change after `now` will give the file another version.
+    pub(crate) fn is_settled_at(&self, now: UnixSeconds) -> bool {
+        self.changed_at().is_some_and(|at| at.plus(SETTLED_AFTER_S) <= now)
     }
 }
 
@@ -158,15 +157,14 @@ impl FileWatch {
 }
 
 /// After how many seconds a file's time shows each further change. File systems round that time.
-#[cfg(feature = "program")]
 const SETTLED_AFTER_S: u64 = 2;
 
-/// What was made from one large file, kept until that file changes or another file is asked for.
-#[cfg(feature = "program")]
+/// A value that was made from files, kept until one of them changes or other files are asked for.
 #[derive(Debug)]
-pub struct FileMemo<T>(Mutex<Option<(FileStamp, Arc<T>)>>);
+pub struct FileMemo<T>(Mutex<Option<StampedValue<T>>>);
 
-#[cfg(feature = "program")]
+type StampedValue<T> = (Vec<FileStamp>, Arc<T>);
+
 impl<T> FileMemo<T> {
     /// Returns a memo of no file.
     pub const fn empty() -> Self {
@@ -175,27 +173,36 @@ impl<T> FileMemo<T> {
 
     /// Returns what `read` makes from the file or directory at `path` as it is now.
     pub fn get(&self, path: &Path, read: impl FnOnce() -> Option<T>) -> Option<Arc<T>> {
-        self.get_at(path, SystemClock.now(), read)
+        self.try_get(&[path], || read().ok_or(())).ok()
     }
 
-    fn get_at(
+    /// Returns what `read` makes from the files at `paths` as they are now. Errors are not kept.
+    pub(crate) fn try_get<E>(
         &self,
-        path: &Path,
+        paths: &[impl AsRef<Path>],
+        read: impl FnOnce() -> Result<T, E>,
+    ) -> Result<Arc<T>, E> {
+        self.get_at(paths, SystemClock.now(), read)
+    }
+
+    fn get_at<E>(
+        &self,
+        paths: &[impl AsRef<Path>],
         now: UnixSeconds,
-        read: impl FnOnce() -> Option<T>,
-    ) -> Option<Arc<T>> {
+        read: impl FnOnce() -> Result<T, E>,
+    ) -> Result<Arc<T>, E> {
         let kept = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let stamp = FileStamp::new(path);
+        let stamps: Vec<_> = paths.iter().map(|path| FileStamp::new(path.as_ref())).collect();
         if let Some((known, value)) = &*kept()
-            && *known == stamp
+            && *known == stamps
         {
-            return Some(Arc::clone(value));
+            return Ok(Arc::clone(value));
         }
 
         let value = Arc::new(read()?);
-        let is_settled = stamp.changed_at().is_some_and(|at| at.plus(SETTLED_AFTER_S) <= now);
-        *kept() = is_settled.then(|| (stamp, Arc::clone(&value)));
-        Some(value)
+        let is_settled = stamps.iter().all(|stamp| stamp.is_settled_at(now));
+        *kept() = is_settled.then(|| (stamps, Arc::clone(&value)));
+        Ok(value)
     }
 }
 
@@ -229,13 +236,27 @@ mod tests {
         let memo = FileMemo::empty();
         let get = |age, read: Option<u8>| {
             let now = FileStamp::new(file.path()).changed_at().unwrap().plus(age);
-            memo.get_at(file.path(), now, || read).map(|value| *value)
+            memo.get_at(&[file.path()], now, || read.ok_or(())).ok().map(|value| *value)
         };
         let seen = [get(1, Some(1)), get(2, None), get(2, Some(2)), get(2, Some(3))];
         assert_eq!(seen, [Some(1), None, Some(2), Some(2)]);
 
         fs::write(file.path(), "changed").unwrap();
         assert_eq!(get(2, Some(4)), Some(4));
+    }
+
+    #[test]
+    fn a_memo_keeps_nothing_if_a_file_is_missing_or_changes_while_it_is_read() {
+        let dir = tempfile::tempdir().unwrap();
+        let paths = ["one", "other"].map(|name| dir.path().join(name));
+        fs::write(&paths[0], "").unwrap();
+        let (memo, later) = (FileMemo::empty(), SystemClock.now().plus(3_600));
+        let get = |value: u8| *memo.get_at(&paths, later, || Ok::<_, ()>(value)).unwrap();
+        assert_eq!([get(1), get(2)], [1, 2]);
+
+        fs::write(&paths[1], "").unwrap();
+        memo.get_at(&paths, later, || fs::write(&paths[1], "changed").map(|()| 3)).unwrap();
+        assert_eq!([get(4), get(5)], [4, 4]);
     }
 
     #[test]

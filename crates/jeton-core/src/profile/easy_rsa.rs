@@ -7,12 +7,14 @@ use zeroize::Zeroizing;
 
 use super::certificate::Certificate;
 use super::index::{CertificateStatus, Index};
+use super::layout::IdentityPem;
 use super::pem::{self, Pem};
 use super::render::Material;
 use super::server::FingerprintServer;
-use super::shared_files::SharedFiles;
+use super::shared_files::{SharedFiles, SharedParts};
 use super::{Fingerprint, Passwords, Profile, ProfileError, ProfileSource, file, kind, revoked};
 use crate::os::copies::locate_entry;
+use crate::os::file_version::FileMemo;
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// The paths of an easy-rsa PKI, and of what its profiles have in common.
@@ -160,14 +162,16 @@ impl ClientList {
     }
 }
 
-/// Profiles rendered from an easy-rsa PKI and a client template. Each load reads all files again,
-/// so a revocation takes effect at once.
+/// Profiles rendered from an easy-rsa PKI and a client template. Each load checks all files for
+/// changes, so a revocation takes effect at once.
 #[derive(Clone, Debug)]
 pub struct EasyRsa {
     files: EasyRsaFiles,
     passwords: Passwords,
     /// The list of valid certificates, while its file is unchanged.
     clients: Arc<Mutex<Option<KnownClients>>>,
+    /// The result of [`Self::read_parts`], while the files are unchanged.
+    parts: Arc<FileMemo<(SharedParts, Option<UnixSeconds>)>>,
 }
 
 /// A list of valid certificates, and the fingerprint of its file.
@@ -180,6 +184,13 @@ struct ClientIdentity {
     not_after: UnixSeconds,
 }
 
+impl ClientIdentity {
+    /// Returns the certificate and the key if the profile contains them.
+    fn pem(&self) -> Option<IdentityPem<'_>> {
+        Some(IdentityPem { certificate: &self.certificate, key: self.key.as_ref()?.as_str() })
+    }
+}
+
 impl EasyRsa {
     /// Opens a PKI.
     ///
@@ -189,14 +200,19 @@ impl EasyRsa {
     pub fn open(files: EasyRsaFiles) -> Result<Self, ProfileError> {
         match files.check().into_iter().next() {
             Some(problem) => Err(problem),
-            None => Ok(Self { files, passwords: Passwords::default(), clients: Arc::default() }),
+            None => Ok(Self {
+                files,
+                passwords: Passwords::default(),
+                clients: Arc::default(),
+                parts: Arc::new(FileMemo::empty()),
+            }),
         }
     }
 
     /// Returns the source for a server that asks for passwords or does not.
     #[must_use]
     pub fn with_passwords(self, passwords: Passwords) -> Self {
-        Self { passwords, ..self }
+        Self { passwords, parts: Arc::new(FileMemo::empty()), ..self }
     }
 
     /// Returns the list of valid certificates. It may have 100,000 lines, so it is parsed once for
@@ -212,6 +228,24 @@ impl EasyRsa {
         let clients = Arc::new(self.files.read_clients()?);
         *known = Some((fingerprint, Arc::clone(&clients)));
         Ok(clients)
+    }
+
+    /// Returns the files that [`Self::read_parts`] depends on. The index is not among them.
+    fn shared_paths(&self) -> Vec<PathBuf> {
+        let files = &self.files;
+        let clients = files.fingerprints.as_ref().and_then(|_| self.clients().ok());
+        let mut paths: Vec<_> = files.fingerprints.iter().cloned().collect();
+        paths.extend(clients.iter().flat_map(|clients| clients.included()).cloned());
+        paths.push(clients.map_or_else(|| files.ca(), |clients| files.server(&clients)));
+        paths.extend(files.shared.paths());
+        paths
+    }
+
+    /// Reads the files that all profiles share. Also returns when the CA expires, if there is one.
+    fn read_parts(&self) -> Result<(SharedParts, Option<UnixSeconds>), ProfileError> {
+        let server = self.files.read_server(&*self.clients()?)?;
+        let block = Material { name: server.name, body: &server.body };
+        Ok((self.files.shared.read(self.passwords, block, "")?, server.not_after))
     }
 
     /// Returns the certificate of `user` if it is listed as valid. An older one of the same name
@@ -332,18 +366,13 @@ impl ProfileSource for EasyRsa {
         self.passwords.check(user, kind)?;
         let clients = self.clients()?;
         let identity = self.identity(user, kind, &clients, now)?;
-        let server = self.files.read_server(&clients)?;
-        if let Some(at) = server.not_after.filter(|at| now >= *at) {
+        let current = self.parts.try_get(&self.shared_paths(), || self.read_parts())?;
+        let (ref parts, ca_until) = *current;
+        if let Some(at) = ca_until.filter(|at| now >= *at) {
             return Err(ProfileError::AuthorityExpired { path: self.files.ca(), at });
         }
-        let mut materials = vec![Material { name: server.name, body: &server.body }];
-        if let Some(ClientIdentity { certificate, key: Some(key), .. }) = &identity {
-            materials.push(Material { name: "cert", body: certificate });
-            materials.push(Material { name: "key", body: key });
-        }
-        let ends = identity.iter().map(|identity| identity.not_after).chain(server.not_after);
-        let not_after = ends.min();
-        self.files.shared.profile(user, kind, self.passwords, &materials, not_after)
+        let ends = identity.iter().map(|identity| identity.not_after).chain(ca_until);
+        parts.profile(user, kind, identity.as_ref().and_then(ClientIdentity::pem), ends.min())
     }
 
     fn passwords(&self) -> Passwords {
@@ -356,11 +385,9 @@ impl ProfileSource for EasyRsa {
 
     fn files(&self, user: &UserName, _kind: ProfileKind) -> Vec<PathBuf> {
         let files = &self.files;
-        let mut paths = vec![files.clients(), files.certificate(user), files.key(user)];
-        let clients = files.fingerprints.as_ref().and_then(|_| self.clients().ok());
-        paths.extend(clients.iter().flat_map(|clients| clients.included()).cloned());
-        paths.push(clients.map_or_else(|| files.ca(), |clients| files.server(&clients)));
-        paths.extend(files.shared.paths());
+        let list = files.clients();
+        let mut paths = vec![list.clone(), files.certificate(user), files.key(user)];
+        paths.extend(self.shared_paths().into_iter().filter(|path| *path != list));
         paths
     }
 }

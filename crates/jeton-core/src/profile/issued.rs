@@ -2,14 +2,14 @@
 //! user can have a profile.
 
 use std::path::PathBuf;
-
-use pkcs8::der::pem::{LineEnding, encode_string};
+use std::sync::Arc;
 
 use super::certificate::Certificate;
 use super::download::{AuthorityId, CertificateTerms};
 use super::render::Material;
-use super::shared_files::SharedFiles;
+use super::shared_files::{SharedFiles, SharedParts};
 use super::{Passwords, Profile, ProfileError, ProfileSource, file, kind, pem};
+use crate::os::file_version::FileMemo;
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// The most bytes of a user's name. A common name has at most 64 (`TLS_USERNAME_LEN` of OpenVPN),
@@ -25,6 +25,8 @@ pub struct IssuedProfiles {
     id: AuthorityId,
     lifetime: u64,
     passwords: Passwords,
+    /// The result of [`Self::read_parts`], while the files are unchanged.
+    parts: Arc<FileMemo<(SharedParts, UnixSeconds)>>,
 }
 
 /// The certificates of the CAs, in PEM.
@@ -52,12 +54,20 @@ impl IssuedProfiles {
     ) -> Result<Self, ProfileError> {
         let own = Certificate::first_in(&file::read_text(&authority)?, &authority)?;
         let id = AuthorityId::of(&own.public_key);
-        let source = Self { shared, authority, id, lifetime, passwords };
+        let parts = Arc::new(FileMemo::empty());
+        let source = Self { shared, authority, id, lifetime, passwords, parts };
         source.check().into_iter().next().map_or(Ok(source), Err)
     }
 
     fn check(&self) -> Vec<ProfileError> {
         self.authorities().err().into_iter().chain(self.shared.check()).collect()
+    }
+
+    /// Reads all files. Also returns when the first of the CAs expires.
+    fn read_parts(&self) -> Result<(SharedParts, UnixSeconds), ProfileError> {
+        let Authorities { roots, intermediates, until } = self.authorities()?;
+        let ca = Material { name: "ca", body: &roots };
+        Ok((self.shared.read(self.passwords, ca, &intermediates)?, until))
     }
 
     fn authorities(&self) -> Result<Authorities, ProfileError> {
@@ -100,31 +110,23 @@ impl ProfileSource for IssuedProfiles {
         now: UnixSeconds,
     ) -> Result<Profile, ProfileError> {
         self.passwords.check(user, kind)?;
-        let Authorities { roots, intermediates, until } = self.authorities()?;
+        let current = self.parts.try_get(&self.files(user, kind), || self.read_parts())?;
+        let (ref parts, until) = *current;
         if now >= until {
             return Err(ProfileError::AuthorityExpired { path: self.authority.clone(), at: until });
         }
-        let ca = Material { name: "ca", body: &roots };
         if !kind::has_certificate(kind) {
-            return self.shared.profile(user, kind, self.passwords, &[ca], Some(until));
+            return parts.profile(user, kind, None, Some(until));
         }
         if user.as_str().len() > USER_LEN_MAX {
             return Err(ProfileError::NameTooLong { user: user.clone(), len_max: USER_LEN_MAX });
         }
-        // The profile is linted with blocks as long as the ones that it will have.
-        let [cert, key] = ["CERTIFICATE", "PRIVATE KEY"].map(stand_in);
-        let mut materials =
-            vec![ca, Material { name: "cert", body: &cert }, Material { name: "key", body: &key }];
-        if !intermediates.is_empty() {
-            materials.push(Material { name: "extra-certs", body: &intermediates });
-        }
-        let profile = self.shared.profile(user, kind, self.passwords, &materials, None)?;
         let terms = CertificateTerms {
             authority: self.id,
             lifetime: self.lifetime,
             authority_until: until,
         };
-        Ok(profile.without(&[("cert", &cert), ("key", &key)]).with_certificates(terms))
+        Ok(parts.profile(user, kind, None, None)?.with_certificates(terms))
     }
 
     fn passwords(&self) -> Passwords {
@@ -138,10 +140,4 @@ impl ProfileSource for IssuedProfiles {
     fn files(&self, _user: &UserName, _kind: ProfileKind) -> Vec<PathBuf> {
         [self.authority.clone()].into_iter().chain(self.shared.paths()).collect()
     }
-}
-
-/// Returns a block in PEM that is longer than any certificate or key that is issued.
-#[expect(clippy::expect_used, reason = "the labels are those of RFC 7468")]
-fn stand_in(label: &str) -> String {
-    encode_string(label, LineEnding::LF, &[0; 1_920]).expect("a valid label encodes")
 }

@@ -93,6 +93,24 @@ pub(super) fn lint_document(
     Findings(lint.findings)
 }
 
+/// Applies the rules about single lines and blocks to a part of the profile of `user`.
+///
+/// Every rule that looks at the user's name, certificate or key must be among them, because
+/// `layout.rs` shares the results of all other rules between users.
+pub(super) fn lint_part(
+    text: &str,
+    kind: ProfileKind,
+    passwords: Passwords,
+    user: &UserName,
+) -> Findings {
+    let document = OvpnDocument::parse(text);
+    let mut lint = Lint { findings: Vec::new(), ignorable: HashSet::new() };
+    lint.characters(text);
+    lint.items(&document);
+    lint.kind(&document, kind, passwords, user);
+    Findings(lint.findings)
+}
+
 /// Lints the final text of a profile and returns it as a [`Profile`].
 ///
 /// # Errors

@@ -8,6 +8,7 @@
 //! [`EasyRsa`] and [`Directory`] are the two sources. `document.rs` parses a text once, `kind.rs`
 //! defines what each kind requires and forbids, `render.rs` writes a profile of a kind, and
 //! [`lint()`] finds what clients would reject. A source lints both its input and its output.
+//! `layout.rs` does that work once for all users of a template.
 
 mod certificate;
 mod client;
@@ -31,6 +32,7 @@ mod index_queries;
 mod issued;
 mod key_metadata;
 mod kind;
+mod layout;
 mod lint;
 mod network_manager;
 mod options;
@@ -47,6 +49,7 @@ mod values;
 
 use std::collections::HashSet;
 use std::fmt::{self, Write as _};
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -250,6 +253,17 @@ pub struct Profile {
     certificates: Option<CertificateTerms>,
     /// Why some clients refuse it, and advice.
     findings: Findings,
+    /// Set if it was rendered from files that all users share.
+    origin: Option<SharedOrigin>,
+}
+
+/// Separates the part of a profile that all users share from the user's own.
+#[derive(Clone, Eq, PartialEq)]
+struct SharedOrigin {
+    /// The SHA-256 of the shared files' content.
+    digest: [u8; 32],
+    /// The position of the blocks `<cert>` and `<key>`. Empty if the text has none.
+    identity: Range<usize>,
 }
 
 /// The text of a profile, which is wiped from memory when it is dropped.
@@ -274,6 +288,7 @@ impl Profile {
             server_key: None,
             certificates: None,
             findings: Findings::default(),
+            origin: None,
         }
     }
 
@@ -281,27 +296,16 @@ impl Profile {
         Self { findings, ..self }
     }
 
-    fn with_server_key(self, key: Arc<ServerKey>) -> Self {
-        Self { server_key: Some(key), ..self }
-    }
-
     fn with_certificates(self, terms: CertificateTerms) -> Self {
         Self { certificates: Some(terms), ..self }
     }
 
-    /// Returns the profile without these blocks, which follow each other in it.
-    fn without(self, blocks: &[(&str, &str)]) -> Self {
-        // The capacity suffices, so no reallocation leaves an unwiped copy.
-        let mut text = Zeroizing::new(String::with_capacity(self.text().len()));
-        let mut rest = self.text();
-        for (name, body) in blocks {
-            let block = format!("<{name}>\n{body}</{name}>\n");
-            let (before, after) = rest.split_once(&block).unwrap_or((rest, ""));
-            text.push_str(before);
-            rest = after;
-        }
-        text.push_str(rest);
-        Self { text: Arc::new(ProfileText(text)), ..self }
+    /// Returns a digest of the template, the CAs and the TLS key, and the blocks with the user's own
+    /// certificate and key. Returns `None` unless the profile was rendered from [`SharedFiles`].
+    #[doc(hidden)]
+    pub fn shared_and_own(&self) -> Option<([u8; 32], &str)> {
+        let origin = self.origin.as_ref()?;
+        Some((origin.digest, self.text().get(origin.identity.clone())?))
     }
 
     /// Returns `true` if no certificate in it, nor of a CA that signs for it, has expired
@@ -382,6 +386,7 @@ impl Profile {
             server_key: None,
             certificates: None,
             findings: self.findings.clone(),
+            origin: None,
         }
     }
 

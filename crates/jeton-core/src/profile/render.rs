@@ -32,6 +32,17 @@ pub(super) fn render(
     materials: &[Material<'_>],
 ) -> Zeroizing<String> {
     let header = kind::header(kind, passwords, user, host, base);
+    render_below(&header, kind, passwords, base, materials)
+}
+
+/// Writes a profile as [`render`] does, with the lines `header` in the place of the kind's header.
+pub(super) fn render_below(
+    header: &[String],
+    kind: ProfileKind,
+    passwords: Passwords,
+    base: &OvpnDocument<'_>,
+    materials: &[Material<'_>],
+) -> Zeroizing<String> {
     let kept = || base.items.iter().filter(|item| is_kept(kind, passwords, item, materials));
     let added = || materials.iter().filter(|material| is_added(kind, base, material));
 
@@ -40,7 +51,7 @@ pub(super) fn render(
         + kept().map(|item| item.text.len() + 1).sum::<usize>()
         + added().map(Material::len_max).sum::<usize>();
     let mut text = Zeroizing::new(String::with_capacity(len));
-    for line in &header {
+    for line in header {
         push_line(&mut text, line);
     }
     for item in kept() {
@@ -112,6 +123,7 @@ fn is_unused(item: &Item<'_>) -> bool {
 fn is_added(kind: ProfileKind, base: &OvpnDocument<'_>, material: &Material<'_>) -> bool {
     match material.name {
         "cert" | "key" => kind::has_certificate(kind),
+        "extra-certs" if !kind::has_certificate(kind) => false,
         name if TLS_KEYS.contains(&name) => TLS_KEYS.iter().all(|name| base.block(name).is_none()),
         name => base.block(name).is_none(),
     }

@@ -1,16 +1,19 @@
-//! What all profiles of a server have in common: the client template and the TLS key.
+//! What all profiles of a server have in common: the client template, the CAs and the TLS key.
 
+use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
 
 use super::document::OvpnDocument;
-use super::lint::{Subject, lint, linted_profile};
-use super::render::{Material, TLS_KEYS, render};
+use super::layout::{FilledLayout, IdentityPem, ProfileLayout};
+use super::lint::{Subject, lint};
+use super::render::{Material, TLS_KEYS};
 use super::tls_crypt_v2::{self, ServerKey};
 use super::tls_key::{TlsKeyFile, TlsKeyKind};
-use super::{Findings, Passwords, Profile, ProfileError, file};
+use super::{Findings, Passwords, Profile, ProfileError, SharedOrigin, file};
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// The files from which all profiles of a server are rendered.
@@ -47,33 +50,49 @@ impl SharedFiles {
             && !self.read_template().is_ok_and(|text| has_tls_key(&OvpnDocument::parse(&text)))
     }
 
-    /// Renders and lints the profile of `kind` for `user`, with the blocks `own`.
+    /// Reads the files, and renders the shared text of each kind of profile. Clients recognize their
+    /// server by the block `server`, and send `intermediates` with their certificate.
     ///
     /// # Errors
     ///
-    /// [`ProfileError`] if a file cannot be read, or if clients would reject the profile.
-    pub(super) fn profile(
+    /// [`ProfileError`] if a file cannot be read, or if clients would reject the template.
+    pub(super) fn read(
         &self,
-        user: &UserName,
-        kind: ProfileKind,
         passwords: Passwords,
-        own: &[Material<'_>],
-        not_after: Option<UnixSeconds>,
-    ) -> Result<Profile, ProfileError> {
-        let template = self.read_template()?;
-        let tls_key = self.read_tls_key()?;
-        let document = OvpnDocument::parse(&template);
-        let host = document.first_remote();
-        let shared = match &tls_key {
-            Some(TlsKey::Shared(kind, key)) => Some(Material { name: kind.block(), body: key }),
-            Some(TlsKey::OfServer(_)) | None => None,
-        };
-        let materials: Vec<_> = own.iter().copied().chain(shared).collect();
-        let text = render(kind, passwords, user, host.as_deref(), &document, &materials);
-        let profile = linted_profile(text, user, kind, passwords, &self.template, not_after)?;
-        Ok(match tls_key {
-            Some(TlsKey::OfServer(key)) if !has_tls_key(&document) => profile.with_server_key(key),
-            _ => profile,
+        server: Material<'_>,
+        intermediates: &str,
+    ) -> Result<SharedParts, ProfileError> {
+        let text = self.read_template()?;
+        let template = OvpnDocument::parse(&text);
+        let tls_key = self.read_tls_key()?.filter(|_| !has_tls_key(&template));
+        let mut trailing = Vec::new();
+        if !intermediates.is_empty() {
+            trailing.push(Material { name: "extra-certs", body: intermediates });
+        }
+        let mut server_key = None;
+        match &tls_key {
+            Some(TlsKey::Shared(kind, key)) => {
+                trailing.push(Material { name: kind.block(), body: key });
+            }
+            Some(TlsKey::OfServer(key)) => server_key = Some(Arc::clone(key)),
+            None => {}
+        }
+
+        let mut digest = Sha256::new_with_prefix(text.as_bytes());
+        for material in trailing.iter().chain([&server]) {
+            digest.update(material.name);
+            digest.update(material.body);
+        }
+        digest.update(server_key.as_ref().map(|key| key.id()).unwrap_or_default());
+
+        let layout = |kind| ProfileLayout::new(kind, passwords, &template, server, &trailing);
+        Ok(SharedParts {
+            template: self.template.clone(),
+            user_locked: layout(ProfileKind::UserLocked),
+            autologin: layout(ProfileKind::Autologin),
+            server_locked: layout(ProfileKind::ServerLocked),
+            server_key,
+            digest: digest.finalize().into(),
         })
     }
 
@@ -103,6 +122,54 @@ impl SharedFiles {
     }
 }
 
+/// One version of the shared files, ready for any user. It contains keys, which `Debug` omits.
+pub(super) struct SharedParts {
+    /// The path that errors name.
+    template: PathBuf,
+    user_locked: ProfileLayout,
+    autologin: ProfileLayout,
+    server_locked: ProfileLayout,
+    server_key: Option<Arc<ServerKey>>,
+    digest: [u8; 32],
+}
+
+impl SharedParts {
+    /// Returns the profile of `kind` for `user`.
+    ///
+    /// # Errors
+    ///
+    /// [`ProfileError::Rejected`] if clients would reject the profile.
+    pub(super) fn profile(
+        &self,
+        user: &UserName,
+        kind: ProfileKind,
+        identity: Option<IdentityPem<'_>>,
+        not_after: Option<UnixSeconds>,
+    ) -> Result<Profile, ProfileError> {
+        let layout = match kind {
+            ProfileKind::UserLocked => &self.user_locked,
+            ProfileKind::Autologin => &self.autologin,
+            ProfileKind::ServerLocked => &self.server_locked,
+        };
+        let FilledLayout { text, identity, findings } = layout.fill(user, identity);
+        let findings = findings
+            .deny_fatal()
+            .map_err(|findings| ProfileError::rejected(user, kind, &self.template, findings))?;
+        Ok(Profile {
+            findings,
+            server_key: self.server_key.clone(),
+            origin: Some(SharedOrigin { digest: self.digest, identity }),
+            ..Profile::new(text, not_after)
+        })
+    }
+}
+
+impl fmt::Debug for SharedParts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SharedParts").field("template", &self.template).finish_non_exhaustive()
+    }
+}
+
 /// Reads and normalizes the text of a template.
 #[doc(hidden)]
 pub fn read_unchecked_template(path: &Path) -> Result<Zeroizing<String>, ProfileError> {
@@ -121,21 +188,4 @@ fn has_tls_key(template: &OvpnDocument<'_>) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The template's TLS key is in every profile, so the gate cannot refuse a single device.
-    #[test]
-    fn downloads_have_no_keys_of_their_own_if_the_template_has_one() {
-        let template = tempfile::NamedTempFile::new().unwrap();
-        let path = "../../tests/data/unsafe-test-tls-crypt-v2-server.key".into();
-        let tls_key = Some(TlsKeyFile { kind: TlsKeyKind::CryptV2Server, path });
-        let files = SharedFiles { template: template.path().to_owned(), tls_key };
-        let key = std::fs::read_to_string("../../tests/data/unsafe-test-tls-crypt.key").unwrap();
-        for (block, has_own) in [("", true), (&format!("<tls-crypt>\n{key}</tls-crypt>\n"), false)]
-        {
-            std::fs::write(&template, format!("client\nremote h 1\ndev tun\n{block}")).unwrap();
-            assert_eq!(files.has_download_keys(), has_own);
-        }
-    }
-}
+mod tests;

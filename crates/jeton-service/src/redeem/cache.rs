@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use arc_swap::ArcSwapOption;
 use jeton_core::keyring::Keyring;
 use jeton_core::profile::{Fingerprint, Profile, ProfileError, ProfileSource};
 use jeton_core::token::{
@@ -19,7 +18,7 @@ use jeton_core::token::{
 use parking_lot::Mutex;
 use zeroize::Zeroizing;
 
-use super::profile_facts::{ProfileFacts, profile_facts};
+use super::profile_facts::{ProfileFacts, SharedBasis};
 use crate::digest_cache::{DigestCache, KeyDigest};
 use crate::texts::qr::QrDrawing;
 
@@ -135,8 +134,7 @@ impl Verified {
 pub(crate) struct RenderedProfiles {
     pub(crate) source: Box<dyn ProfileSource>,
     rendered: DigestCache<Rendered>,
-    /// A recent profile without a certificate. All users share its files, and so its facts.
-    shared: ArcSwapOption<Rendered>,
+    shared: SharedBasis,
 }
 
 /// A rendered profile, and the files that it was rendered from.
@@ -151,20 +149,12 @@ pub(crate) struct Rendered {
 
 impl RenderedProfiles {
     pub(crate) fn new(source: Box<dyn ProfileSource>, sizes: CacheSizes) -> Self {
-        Self { source, rendered: DigestCache::new(sizes.profiles), shared: ArcSwapOption::empty() }
+        Self { source, rendered: DigestCache::new(sizes.profiles), shared: SharedBasis::default() }
     }
 
     /// Returns the facts of a loaded profile, which are read once.
-    pub(crate) fn facts(&self, rendered: &Arc<Rendered>) -> ProfileFacts {
-        let facts =
-            |from: &Rendered| from.facts.get_or_init(|| profile_facts(&from.profile)).clone();
-        if rendered.profile.authority().is_some() {
-            match self.shared.load().as_ref() {
-                Some(shared) if shared.files == rendered.files => return facts(shared),
-                Some(_) | None => self.shared.store(Some(Arc::clone(rendered))),
-            }
-        }
-        facts(rendered)
+    pub(crate) fn facts(&self, rendered: &Rendered) -> ProfileFacts {
+        rendered.facts.get_or_init(|| self.shared.facts(&rendered.profile)).clone()
     }
 
     /// Loads a profile, as [`ProfileSource::load`] does. An entry is valid while the files are
@@ -230,8 +220,44 @@ impl QrCodes {
 mod tests {
     use std::path::PathBuf;
 
+    use jeton_core::profile::{EasyRsa, EasyRsaFiles, SharedFiles};
+
     use super::*;
     use crate::redeem::fake_profiles::FakeProfiles;
+    use crate::redeem::profile_facts::profile_facts;
+
+    #[test]
+    fn users_of_a_pki_share_a_basis_until_the_template_changes_but_never_a_certificate() {
+        let dir = tempfile::tempdir().unwrap();
+        let (pki, template) = (dir.path().to_owned(), dir.path().join("template"));
+        for name in ["ca.crt", "index.txt", "issued"] {
+            let fixture = format!("{}/../../tests/data/pki/{name}", env!("CARGO_MANIFEST_DIR"));
+            std::os::unix::fs::symlink(fixture, pki.join(name)).unwrap();
+        }
+        std::fs::create_dir(pki.join("private")).unwrap();
+        for name in ["private/alice.key", "private/bob.key"] {
+            let key = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
+            std::fs::write(pki.join(name), key).unwrap();
+        }
+        std::fs::write(&template, "client\nremote one 1\n").unwrap();
+        let shared = SharedFiles { template: template.clone(), tls_key: None };
+        let source = EasyRsa::open(EasyRsaFiles { pki, shared, fingerprints: None }).unwrap();
+        let profiles = RenderedProfiles::new(Box::new(source), CacheSizes::default());
+        let basis = |name: &str| {
+            let (user, now) = (UserName::new(name).unwrap(), UnixSeconds::new(1_798_761_600));
+            let loaded =
+                profiles.load(&user, ProfileKind::UserLocked, now, Duration::ZERO).unwrap();
+            let (facts, expected) = (profiles.facts(&loaded), profile_facts(&loaded.profile));
+            assert_eq!(facts.certificate.unwrap(), expected.certificate.unwrap());
+            assert_eq!(facts.basis, expected.basis);
+            facts.basis
+        };
+
+        let first = basis("alice");
+        assert!(Arc::ptr_eq(&first, &basis("bob")));
+        std::fs::write(&template, "client\nremote another 1\n").unwrap();
+        assert_ne!(basis("bob"), first);
+    }
 
     #[test]
     fn looks_at_the_files_again_unless_it_just_did() {

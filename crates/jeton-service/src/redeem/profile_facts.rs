@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use arc_swap::ArcSwapOption;
 use jeton_core::profile::{ClientOptions, Profile, TlsKeyKind};
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Certificate;
@@ -23,19 +24,37 @@ pub(crate) struct ProfileFacts {
 /// Returns what `profile` depends on, and which certificate it contains.
 pub(crate) fn profile_facts(profile: &Profile) -> ProfileFacts {
     let options = ClientOptions::parse(profile.text());
-    let certificates =
-        |name| Certificate::parse_pem(options.block(name).unwrap_or_default().as_bytes());
-
     let basis = ProfileBasis {
         remotes: all_or_none(remotes(options.as_slice()).iter().map(remote_digest)),
         tls_key: tls_key(profile, &options),
         roots: all_or_none(trust_digests(&options).into_iter()),
     };
+    ProfileFacts { basis: basis.into(), certificate: serial_and_expiry(&options) }
+}
 
-    let certificate = certificates("cert").next().and_then(Result::ok).and_then(|certificate| {
-        Some((PkiSerial::from_bytes(certificate.serial())?, certificate.not_after()))
-    });
-    ProfileFacts { basis: basis.into(), certificate }
+fn serial_and_expiry(options: &ClientOptions) -> Option<(PkiSerial, UnixSeconds)> {
+    let certificate = Certificate::parse_pem(options.block("cert")?.as_bytes()).next()?.ok()?;
+    Some((PkiSerial::from_bytes(certificate.serial())?, certificate.not_after()))
+}
+
+/// The basis of the latest version of the files that all users share, with their digest.
+#[derive(Debug, Default)]
+pub(super) struct SharedBasis(ArcSwapOption<([u8; 32], Arc<ProfileBasis>)>);
+
+impl SharedBasis {
+    /// Returns the [`profile_facts`] of `profile`, and parses its shared text only if that is new.
+    pub(super) fn facts(&self, profile: &Profile) -> ProfileFacts {
+        let Some((digest, own)) = profile.shared_and_own() else { return profile_facts(profile) };
+        if let Some((known, basis)) = self.0.load().as_deref()
+            && *known == digest
+        {
+            let certificate = serial_and_expiry(&ClientOptions::parse(own));
+            return ProfileFacts { basis: Arc::clone(basis), certificate };
+        }
+        let facts = profile_facts(profile);
+        self.0.store(Some(Arc::new((digest, Arc::clone(&facts.basis)))));
+        facts
+    }
 }
 
 /// Returns the digests of what a profile verifies the server with: its CAs, or else the server's
