@@ -40,6 +40,7 @@ mod query;
 pub mod raft;
 mod readiness;
 mod registry_change;
+mod requester;
 mod size;
 pub mod snapshot;
 mod state;
@@ -59,6 +60,7 @@ use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use jeton_core::os::disk_fault::DiskFault;
 use jeton_core::token::{UnixSeconds, UserName, VerifiedToken};
@@ -91,6 +93,7 @@ pub use query::{
 };
 pub use readiness::{Staleness, Unready};
 pub use registry_change::{LinkDetails, RecoveredDevice, RegistryChange, SignInLimits};
+pub use requester::{DownloadSpend, Requester};
 pub use state::State;
 pub use state::access_state::{AccessState, CrlDate, Loss, RevokedDates};
 pub use state::accounts::BindingRefusal;
@@ -111,6 +114,10 @@ pub use token_record::{TokenRecord, TokenUse};
 pub use topic::Topic;
 pub use user_settings::{AccountHash, LastDay, LastDayState, UserSettings};
 
+/// How long a download may take once it has asked the ledger for a use. A use is never given back, so
+/// giving up earlier would only waste it.
+pub const SPEND_TIME_MAX: Duration = Duration::from_secs(20);
+
 /// A result of the ledger, in the future.
 pub type LedgerFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, LedgerError>> + Send + 'a>>;
 
@@ -130,6 +137,19 @@ pub trait Ledger: fmt::Debug + Send + Sync {
     /// Spends one use as [`Ledger::spend`] or [`Ledger::issue`] does. Also records the device, unless
     /// a member lacks [`StateVersion::REGISTRY`].
     fn spend_on_device(&self, spend: DeviceSpend) -> LedgerFuture<'_, Result<Grant, SpendRefusal>>;
+
+    /// Spends one use, unless `requester` leaves while the command is still queued. That fails with
+    /// [`LedgerError::Unavailable`]. The default is for an implementation without a queue.
+    fn spend_for(
+        &self,
+        spend: DownloadSpend,
+        _requester: Arc<dyn Requester>,
+    ) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
+        match spend {
+            DownloadSpend::Plain(spend) => self.spend(spend),
+            DownloadSpend::OnDevice(spend) => self.spend_on_device(spend),
+        }
+    }
 
     /// Returns the download with this id, if it got a certificate and this node has applied that.
     fn download(&self, id: DownloadId) -> Option<DownloadRecord>;

@@ -18,6 +18,8 @@ use super::{
 };
 #[cfg(feature = "raft")]
 use crate::topic::{Topic, Topics};
+#[cfg(feature = "raft")]
+use crate::{DownloadSpend, Requester};
 
 /// The state machine behind the [`Ledger`] trait, without durability.
 #[derive(Debug)]
@@ -30,6 +32,9 @@ pub struct VolatileLedger {
     pub cut_off: Mutex<Duration>,
     /// How often a download was looked up.
     pub lookups: Mutex<u32>,
+    /// While this is `true`, the spends of downloads stay queued. Each of them holds a receiver.
+    #[cfg(feature = "raft")]
+    pub is_stalled: tokio::sync::watch::Sender<bool>,
     changes: AtomicU64,
     #[cfg(feature = "raft")]
     topics: Topics,
@@ -54,6 +59,8 @@ impl VolatileLedger {
             fault: Mutex::new(None),
             cut_off: Mutex::default(),
             lookups: Mutex::default(),
+            #[cfg(feature = "raft")]
+            is_stalled: tokio::sync::watch::Sender::new(false),
             changes: AtomicU64::default(),
             #[cfg(feature = "raft")]
             topics: Topics::default(),
@@ -123,6 +130,24 @@ impl Ledger for VolatileLedger {
 
     fn spend_on_device(&self, spend: DeviceSpend) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
         self.grant(spend.uses(), Command::SpendOnDevice(spend))
+    }
+
+    #[cfg(feature = "raft")]
+    fn spend_for(
+        &self,
+        spend: DownloadSpend,
+        requester: Arc<dyn Requester>,
+    ) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
+        Box::pin(async move {
+            drop(self.is_stalled.subscribe().wait_for(|is_stalled| !is_stalled).await);
+            if requester.has_left() {
+                return Err(LedgerError::Unavailable(Unavailable::Busy));
+            }
+            match spend {
+                DownloadSpend::Plain(spend) => self.spend(spend).await,
+                DownloadSpend::OnDevice(spend) => self.spend_on_device(spend).await,
+            }
+        })
     }
 
     fn download(&self, id: DownloadId) -> Option<DownloadRecord> {

@@ -38,10 +38,10 @@ use crate::raft::spend::{Batcher, Forwarder};
 use crate::raft::store::{Applied, Compactor, Identity, LogStore, Raft};
 use crate::{
     AccessChange, ClockFault, Command, DeviceSpend, DownloadId, DownloadPage, DownloadQuery,
-    DownloadRecord, DownloadRule, DownloadRules, Grant, Issuance, Ledger, LedgerError,
-    LedgerFuture, LedgerStatus, Note, Outcome, OutcomeUnknown, RegistryChange, RequestId,
-    Revocation, Spend, SpendRefusal, Standing, State, StateAt, StateVersion, TimeRange, TokenPage,
-    TokenQuery, TokenRecord, Topic, Unavailable, Unready,
+    DownloadRecord, DownloadRule, DownloadRules, DownloadSpend, Grant, Issuance, Ledger,
+    LedgerError, LedgerFuture, LedgerStatus, Note, Outcome, OutcomeUnknown, RegistryChange,
+    RequestId, Requester, Revocation, Spend, SpendRefusal, Standing, State, StateAt, StateVersion,
+    TimeRange, TokenPage, TokenQuery, TokenRecord, Topic, Unavailable, Unready,
 };
 
 pub(crate) use announcement::Announcement;
@@ -137,12 +137,17 @@ impl RaftLedger {
     }
 
     async fn submit(&self, command: Command) -> Result<Outcome, LedgerError> {
+        self.check_accepts(&command)?;
+        self.batcher.submit(command).await
+    }
+
+    /// Fails if this node cannot take `command` now.
+    fn check_accepts(&self, command: &Command) -> Result<(), LedgerError> {
         if !self.view.runs() {
             return Err(LedgerError::Unavailable(Unavailable::Stopped));
         }
         self.vouch()?;
-        self.check_room(&command)?;
-        self.batcher.submit(command).await
+        self.check_room(command)
     }
 
     /// Fails if the disk has little room left, and `command` is not worth it: revocations and
@@ -255,14 +260,32 @@ impl RaftLedger {
         RequestId((u128::from(self.incarnation) << 64 | u128::from(number)).to_be_bytes())
     }
 
+    /// Returns the command for `spend` that all members know, and the limit of its token.
+    fn spend_command(&self, spend: DownloadSpend) -> (UseLimit, Command) {
+        match spend {
+            DownloadSpend::OnDevice(spend) if self.applied.version() >= StateVersion::REGISTRY => {
+                (spend.uses(), Command::SpendOnDevice(spend))
+            }
+            DownloadSpend::OnDevice(DeviceSpend::Issued { issuance, .. }) => {
+                (issuance.token.uses, Command::Issue(issuance))
+            }
+            DownloadSpend::OnDevice(DeviceSpend::Pki { spend, .. })
+            | DownloadSpend::Plain(spend) => (UseLimit::Limited(spend.max), Command::Spend(spend)),
+        }
+    }
+
     /// Carries out a command that spends one use of `uses`.
     fn grant(
         &self,
-        uses: UseLimit,
-        command: Command,
+        (uses, command): (UseLimit, Command),
+        requester: Option<Arc<dyn Requester>>,
     ) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
         Box::pin(async move {
-            match self.submit(command).await? {
+            if matches!(command, Command::Issue(_)) {
+                self.require(StateVersion::CERTIFICATES).map_err(LedgerError::Unavailable)?;
+            }
+            self.check_accepts(&command)?;
+            match self.batcher.submit_spend(command, requester).await? {
                 Outcome::Granted { used } => Ok(Grant::of(uses, used)),
                 Outcome::Refused(refusal) => Ok(Err(refusal)),
                 Outcome::Done => Err(LedgerError::OutcomeUnknown(OutcomeUnknown::Missing)),
@@ -285,24 +308,23 @@ const fn unready(unready: Unready) -> LedgerError {
 
 impl Ledger for RaftLedger {
     fn spend(&self, spend: Spend) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
-        self.grant(UseLimit::Limited(spend.max), Command::Spend(spend))
+        self.grant(self.spend_command(DownloadSpend::Plain(spend)), None)
     }
 
     fn issue(&self, issuance: Issuance) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
-        if let Err(error) = self.require(StateVersion::CERTIFICATES) {
-            return Box::pin(ready(Err(LedgerError::Unavailable(error))));
-        }
-        self.grant(issuance.token.uses, Command::Issue(issuance))
+        self.grant((issuance.token.uses, Command::Issue(issuance)), None)
     }
 
     fn spend_on_device(&self, spend: DeviceSpend) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
-        if self.applied.version() >= StateVersion::REGISTRY {
-            return self.grant(spend.uses(), Command::SpendOnDevice(spend));
-        }
-        match spend {
-            DeviceSpend::Issued { issuance, .. } => self.issue(issuance),
-            DeviceSpend::Pki { spend, .. } => self.spend(spend),
-        }
+        self.grant(self.spend_command(DownloadSpend::OnDevice(spend)), None)
+    }
+
+    fn spend_for(
+        &self,
+        spend: DownloadSpend,
+        requester: Arc<dyn Requester>,
+    ) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
+        self.grant(self.spend_command(spend), Some(requester))
     }
 
     fn download(&self, id: DownloadId) -> Option<DownloadRecord> {

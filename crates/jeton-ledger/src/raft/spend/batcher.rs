@@ -3,7 +3,11 @@
 //!
 //! A command without an outcome is tried again with the same request id. The state machine
 //! remembers its verdict by that id, so a lost answer costs no second use.
+//!
+//! A caller gives up after [`DEADLINE`]. Only a spend that may have been counted by then goes on,
+//! because its use would otherwise be wasted.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -11,12 +15,14 @@ use std::time::Duration;
 use jeton_core::token::UnixSeconds;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
-use super::forward::{BatchResult, Forwarder};
+use super::forward::{BatchResult, Forwarder, REPEAT_WITHIN};
 use super::group_commit::{Concurrency, GroupCommit};
 use crate::raft::peers::View;
 use crate::raft::runtime::{Instant, Panics, sleep, spawn, timeout_at};
 use crate::raft::store::{CommandDigest, Compactor, Step, report};
-use crate::{Command, LedgerError, Outcome, OutcomeUnknown, Unavailable};
+use crate::{
+    Command, LedgerError, Outcome, OutcomeUnknown, Requester, SPEND_TIME_MAX, Unavailable,
+};
 
 /// How many commands may wait before more are rejected.
 const QUEUE_MAX: usize = 16_384;
@@ -46,13 +52,41 @@ pub(crate) struct Batcher {
     concurrency: Arc<Concurrency>,
 }
 
+/// When the work on a command ends.
+#[derive(Clone, Copy, Debug)]
+struct CommandDeadlines {
+    /// The last attempt, if no earlier one can have carried the command out.
+    offer: Instant,
+    /// The last attempt, if an earlier one may have.
+    resend: Instant,
+    /// The end of the wait for an attempt that is under way.
+    outcome: Instant,
+}
+
+impl CommandDeadlines {
+    fn after(time: Duration) -> Self {
+        let end = Instant::now() + time;
+        Self { offer: end, resend: end, outcome: end }
+    }
+
+    fn for_spend() -> Self {
+        let now = Instant::now();
+        Self {
+            offer: now + DEADLINE,
+            resend: now + Duration::from_secs(REPEAT_WITHIN),
+            outcome: now + SPEND_TIME_MAX,
+        }
+    }
+}
+
 /// A command whose caller waits for the outcome.
 #[derive(Debug)]
 struct PendingCommand {
     command: Command,
     /// Another node forwarded it to this one; it is not forwarded again.
     is_forwarded: bool,
-    give_up: Instant,
+    deadlines: CommandDeadlines,
+    requester: Option<Arc<dyn Requester>>,
     /// Set by the task that takes it from the queue or by a caller that gives up, whichever is
     /// first.
     is_taken: Arc<AtomicBool>,
@@ -84,7 +118,16 @@ impl Batcher {
 
     /// Carries out `command` and returns its outcome once that is durable.
     pub(crate) async fn submit(&self, command: Command) -> Result<Outcome, LedgerError> {
-        self.enqueue(command, None, Instant::now() + DEADLINE).await
+        self.enqueue(command, None, CommandDeadlines::after(DEADLINE), None).await
+    }
+
+    /// Carries out a command that spends a use, unless `requester` leaves before it is offered.
+    pub(crate) async fn submit_spend(
+        &self,
+        command: Command,
+        requester: Option<Arc<dyn Requester>>,
+    ) -> Result<Outcome, LedgerError> {
+        self.enqueue(command, None, CommandDeadlines::for_spend(), requester).await
     }
 
     /// Carries out another node's commands, if this node leads. The other node first offered them at
@@ -94,8 +137,9 @@ impl Batcher {
         commands: Vec<Command>,
         since: UnixSeconds,
     ) -> Vec<Result<Outcome, LedgerError>> {
-        let give_up = Instant::now() + FORWARDED_DEADLINE;
-        let queued = commands.into_iter().map(|one| self.enqueue(one, Some(since), give_up));
+        let deadlines = CommandDeadlines::after(FORWARDED_DEADLINE);
+        let queued =
+            commands.into_iter().map(|one| self.enqueue(one, Some(since), deadlines, None));
         let mut outcomes = Vec::with_capacity(queued.len());
         // Their outcomes arrive together, so only the first one needs a timer.
         for outcome in queued.collect::<Vec<_>>() {
@@ -109,14 +153,16 @@ impl Batcher {
         &self,
         command: Command,
         forwarded_since: Option<UnixSeconds>,
-        give_up: Instant,
+        deadlines: CommandDeadlines,
+        requester: Option<Arc<dyn Requester>>,
     ) -> impl Future<Output = Result<Outcome, LedgerError>> {
-        let (reply, outcome) = oneshot::channel();
+        let (reply, mut outcome) = oneshot::channel();
         let is_taken = Arc::<AtomicBool>::default();
         let pending = PendingCommand {
             command,
             is_forwarded: forwarded_since.is_some(),
-            give_up,
+            deadlines,
+            requester,
             is_taken: Arc::clone(&is_taken),
             since: forwarded_since.unwrap_or_default(),
             unknown: None,
@@ -129,12 +175,16 @@ impl Batcher {
         });
         async move {
             let _guard = queued?;
-            match timeout_at(give_up, outcome).await {
+            let mut answer = timeout_at(deadlines.offer, &mut outcome).await;
+            if answer.is_err() {
+                if !is_taken.swap(true, Ordering::Relaxed) {
+                    return Err(LedgerError::Unavailable(Unavailable::Busy));
+                }
+                answer = timeout_at(deadlines.outcome, outcome).await;
+            }
+            match answer {
                 Ok(Ok(answer)) => answer,
                 Ok(Err(_)) => Err(LedgerError::OutcomeUnknown(OutcomeUnknown::Stopped)),
-                Err(_) if !is_taken.swap(true, Ordering::Relaxed) => {
-                    Err(LedgerError::Unavailable(Unavailable::Busy))
-                }
                 Err(_) => Err(LedgerError::OutcomeUnknown(OutcomeUnknown::TimedOut)),
             }
         }
@@ -154,6 +204,19 @@ impl PendingCommand {
     /// Returns `true` if an earlier attempt may have carried it out.
     const fn may_be_done(&self) -> bool {
         self.is_forwarded || self.unknown.is_some()
+    }
+
+    /// Returns `true` if an attempt at this time is still of use to the caller.
+    fn is_wanted_at(&self, time: Instant) -> bool {
+        if self.reply.is_closed() {
+            return false;
+        }
+        // Even without a client, the audit log needs to know whether a use was counted.
+        if self.may_be_done() {
+            return time < self.deadlines.resend;
+        }
+        let has_left = self.requester.as_ref().is_some_and(|requester| requester.has_left());
+        time < self.deadlines.offer && !has_left
     }
 
     /// Gives up for `reason`, unless an earlier attempt may have been carried out.
@@ -188,10 +251,17 @@ async fn write_entries(
         let view = view.clone();
         let (forwarder, compactor) = (Arc::clone(&forwarder), Arc::clone(&compactor));
         spawn(async move {
-            for entry in split_by_length(batch, record_len_max - ENTRY_OVERHEAD) {
-                carry_out(&view, &forwarder, entry).await;
-            }
+            let mut work = pin!(async {
+                for entry in split_by_length(batch, record_len_max - ENTRY_OVERHEAD) {
+                    carry_out(&view, &forwarder, entry).await;
+                }
+            });
+            // Spends that go on after the deadline must not hold up later commands.
+            let is_done = timeout_at(Instant::now() + DEADLINE, &mut work).await.is_ok();
             drop(permit);
+            if !is_done {
+                work.await;
+            }
             compactor.make_snapshot_if_due().await;
         });
     }
@@ -230,10 +300,10 @@ async fn carry_out(view: &View, forwarder: &Forwarder, mut batch: Vec<PendingCom
             // The clocks may have leapt while it waited.
             let is_forgotten = || view.is_leader() && forwarder.is_forgotten(one.since);
             let is_stale = one.may_be_done() && is_forgotten();
-            one.give_up <= soon || one.reply.is_closed() || is_stale
+            !one.is_wanted_at(soon) || is_stale
         });
         over.into_iter().for_each(|one| one.give_up(reason.clone()));
-        let Some(give_up) = left.iter().map(|one| one.give_up).max() else { return };
+        let Some(give_up) = left.iter().map(|one| one.deadlines.outcome).max() else { return };
         let (forwarded, mut own): (Vec<_>, Vec<_>) = if view.is_leader() {
             (Vec::new(), left)
         } else {

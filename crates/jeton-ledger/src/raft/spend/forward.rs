@@ -31,7 +31,7 @@ pub(crate) const FORWARD_WITHIN: Duration = Duration::from_secs(2);
 /// For how long a command may be repeated, in seconds of the log's time. Its verdict is remembered
 /// for [`VERDICT_MEMORY`](crate::VERDICT_MEMORY), which is longer, so a repetition is never
 /// counted.
-const REPEAT_WITHIN: u64 = 15;
+pub(super) const REPEAT_WITHIN: u64 = 15;
 
 /// For how long a lone node writes nothing while a last day of access is pending, in seconds.
 const IDLE_MAX: Size = Size { shipped: 60 * 60, in_tests: 20 };

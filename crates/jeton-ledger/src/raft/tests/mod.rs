@@ -5,6 +5,7 @@ mod churn;
 mod clocks;
 mod copies;
 mod damage;
+mod deadlines;
 mod disks;
 mod divergence;
 mod faults;
