@@ -8,6 +8,9 @@
 //!    that the count is durable.
 //! 4. **Deliver** the profile, with the name and keys of this download.
 //!
+//! A download that counts a use first waits for a place in the `window`, so that an overloaded node
+//! refuses it before anything is spent.
+//!
 //! The checks run in the order of `docs/reference/token.md`, section *Redemption*. This module does
 //! not know HTTP: a request is an [`Attempt`]. [`KeyStore`] holds the trusted keys and
 //! [`ProfileStore`] the profiles, and both save work with a [`cache`].
@@ -23,6 +26,7 @@ mod profiles;
 mod refusal;
 mod spending;
 mod stages;
+pub(crate) mod window;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -41,8 +45,10 @@ pub use self::keys::KeyStore;
 pub use self::profiles::ProfileStore;
 pub use self::refusal::Refusal;
 use self::stages::{CheckedAttempt, PlannedCertificate, PreparedProfile, Spent};
+use self::window::{DownloadPermit, DownloadWindow};
 use crate::certificates::ca::ClientPublicKey;
 use crate::certificates::issuing::{Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
+use crate::net::presence::Presence;
 
 /// How often the files of a cached profile are checked for changes if its token is unlimited. A check
 /// takes one system call per file.
@@ -58,6 +64,7 @@ pub struct Redeemer {
     /// Issues the certificates of downloads.
     pub issuing: Arc<Issuing>,
     ledger: Arc<dyn Ledger>,
+    window: DownloadWindow,
 }
 
 /// One attempt to redeem a token.
@@ -144,6 +151,7 @@ impl Redeemer {
             profiles: Arc::new(ProfileStore::new(profiles, Arc::clone(&ledger), sizes)),
             issuing: Arc::new(Issuing::new(Arc::clone(&ledger), Arc::new(NoPeers))),
             ledger,
+            window: DownloadWindow::default(),
         }
     }
 
@@ -161,6 +169,15 @@ impl Redeemer {
     /// [`RefusedAttempt`] with the first check that fails. A refusal spends no use, except that
     /// [`Refusal::OutcomeUnknown`] may have spent one.
     pub async fn redeem(&self, attempt: Attempt<'_>) -> Result<Delivery, RefusedAttempt> {
+        self.redeem_for(attempt, &Arc::default()).await
+    }
+
+    /// Does what [`Self::redeem`] does, but spends nothing once the client has gone.
+    pub(crate) async fn redeem_for(
+        &self,
+        attempt: Attempt<'_>,
+        presence: &Arc<Presence>,
+    ) -> Result<Delivery, RefusedAttempt> {
         let keys = self.keys.keyring.load();
         // Most links are good for one use, and would only crowd the cache after it.
         let comes_again =
@@ -169,7 +186,7 @@ impl Redeemer {
             self.keys.tokens.verify(attempt.token, &keys, comes_again).map_err(|error| {
                 RefusedAttempt { refusal: self.keys.refusal(error), token: None }
             })?;
-        let decision = self.decide(attempt, &token).await;
+        let decision = self.decide(attempt, presence, &token).await;
         if let Err(Refusal::Revoked | Refusal::UsedUp) = decision {
             self.keys.tokens.mark_dead(attempt.token, &keys, &token);
         }
@@ -180,12 +197,41 @@ impl Redeemer {
     async fn decide(
         &self,
         attempt: Attempt<'_>,
+        presence: &Arc<Presence>,
         token: &Arc<VerifiedToken>,
     ) -> Result<Delivery, Refusal> {
-        let checked = self.check(attempt, token)?;
+        let checked = self.check(attempt, presence, token)?;
+        // A look counts nothing, and neither does an unlimited link without a new certificate.
+        let is_look = attempt.intent == Intent::Look;
+        if is_look || checked.uses_left().is_none() {
+            let prepared = self.prepare(&checked).await?;
+            if is_look || prepared.certificate.is_none() {
+                let spent = self.spend(&checked, &prepared).await?;
+                return self.deliver(&checked, &prepared, &spent);
+            }
+        }
+
+        let permit = self.admit(presence).await?;
+        // Check again, because the link may have been revoked, or the node cut off, during the wait.
+        let checked = self.check(attempt, presence, token)?;
         let prepared = self.prepare(&checked).await?;
         let spent = self.spend(&checked, &prepared).await?;
+        permit.finish();
         self.deliver(&checked, &prepared, &spent)
+    }
+
+    /// Waits until this node can expect to finish another counted download.
+    async fn admit(&self, presence: &Presence) -> Result<DownloadPermit, Refusal> {
+        if !presence.is_waiting().await {
+            return Err(Refusal::ClientGone);
+        }
+        tokio::select! {
+            biased;
+            permit = self.window.admit(presence.queue_deadline()) => {
+                permit.ok_or(Refusal::LedgerOverloaded)
+            }
+            () = presence.left() => Err(Refusal::ClientGone),
+        }
     }
 
     /// Checks the token against the clock and this node's copy of the ledger, without any I/O.
@@ -194,6 +240,7 @@ impl Redeemer {
     fn check<'a>(
         &self,
         attempt: Attempt<'a>,
+        presence: &'a Arc<Presence>,
         token: &'a Arc<VerifiedToken>,
     ) -> Result<CheckedAttempt<'a>, Refusal> {
         let claims = token.claims();
@@ -213,7 +260,7 @@ impl Redeemer {
         if kind == ProfileKind::Autologin && !standing.autologin_permitted {
             return Err(Refusal::AutologinDenied);
         }
-        Ok(CheckedAttempt { attempt, token, kind, standing, now: time.latest })
+        Ok(CheckedAttempt { attempt, presence, token, kind, standing, now: time.latest })
     }
 
     /// Loads the profile and plans the device's keys. Rejects a profile that could not connect.

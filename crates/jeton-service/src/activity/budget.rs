@@ -31,6 +31,13 @@ const TOTAL_BURST: NonZeroU32 = NonZeroU32::MIN.saturating_add(9_999);
 /// How often one more event of all clients is written after that.
 const TOTAL_INTERVAL: Duration = Duration::from_secs(1);
 
+/// How many refusals of each kind an overload can cause at once. They have a different link and client
+/// each, and writing them all would add to the load.
+const OVERLOAD_BURST: NonZeroU32 = NonZeroU32::MIN.saturating_add(9);
+
+/// How often one more of those is written after that.
+const OVERLOAD_INTERVAL: Duration = Duration::from_secs(6);
+
 /// What clients can repeat.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 struct BudgetTopic {
@@ -44,6 +51,7 @@ struct BudgetTopic {
 pub(super) struct Budget {
     by_client: RateLimiter,
     total: RateLimiter,
+    overload: RateLimiter,
     left_out: AtomicU64,
     opened: Instant,
 }
@@ -53,6 +61,7 @@ impl Default for Budget {
         Self {
             by_client: RateLimiter::every(CLIENT_INTERVAL, CLIENT_BURST, 10_000),
             total: RateLimiter::every(TOTAL_INTERVAL, TOTAL_BURST, 10_000),
+            overload: RateLimiter::every(OVERLOAD_INTERVAL, OVERLOAD_BURST, 1_000),
             left_out: AtomicU64::new(0),
             opened: Instant::now(),
         }
@@ -65,6 +74,9 @@ impl Budget {
     pub(super) fn admit(&self, event: &Event) -> Option<u64> {
         let now = self.opened.elapsed();
         let is_admitted = BudgetTopic::for_event(&event.kind).is_none_or(|topic| {
+            if matches!(topic.reason, Some(Reason::LedgerOverloaded | Reason::ClientGone)) {
+                return self.overload.admit(topic.reason, now).is_ok();
+            }
             let client = event.client.map(Subnet::containing);
             self.by_client.admit((topic, client), now).is_ok()
                 && self.total.admit(topic, now).is_ok()
@@ -121,6 +133,16 @@ mod tests {
             delivered("192.0.2.2", 1),
         ] {
             assert!(budget.admit(&other).is_some(), "{other:?}");
+        }
+    }
+
+    #[test]
+    fn an_overload_writes_few_events_however_many_clients_it_affects() {
+        for reason in [Reason::LedgerOverloaded, Reason::ClientGone] {
+            let budget = Budget::default();
+            let events = (0..200).map(|client| refused(&format!("10.0.{client}.1"), reason));
+            assert_eq!(events.filter_map(|event| budget.admit(&event)).count(), 10);
+            assert_eq!(budget.admit(&delivered("10.0.0.1", 1)), Some(190));
         }
     }
 

@@ -45,6 +45,8 @@ reasons! {
     CertificateRequest = "certificate-request",
     /// The ledger knows a token with this identity and other claims.
     ClaimsMismatch = "contradiction",
+    /// The client left before a use was counted.
+    ClientGone = "client-gone",
     /// The clock of the node may be wrong, and the answer depends on the time.
     ClockUncertain = "clock-uncertain",
     /// The request came from a page of another site.
@@ -57,7 +59,7 @@ reasons! {
     Expired = "expired",
     /// Most voters trust the key of the token, but this node does not.
     KeyMissing = "key-missing",
-    /// Too many requests are waiting for the ledger.
+    /// The node, the ledger or the signer has more requests than it can finish.
     LedgerOverloaded = "ledger-overloaded",
     /// The ledger is unavailable.
     LedgerUnavailable = "ledger-unavailable",

@@ -62,6 +62,9 @@ pub enum Refusal {
     /// No certificate can be issued now; nothing was spent.
     #[error("no certificate can be issued")]
     NoIssuer(#[source] IssuingError),
+    /// The client no longer waits for the profile; nothing was spent.
+    #[error("the client has gone")]
+    ClientGone,
     /// All its uses are spent.
     #[error("used up")]
     UsedUp,
@@ -74,7 +77,7 @@ pub enum Refusal {
     /// The ledger cannot decide now; nothing was spent.
     #[error("the ledger cannot decide")]
     LedgerUnavailable(#[source] LedgerError),
-    /// Too many requests wait for the ledger; nothing was spent.
+    /// The node has more requests than it can finish; nothing was spent.
     #[error("the ledger is overloaded")]
     LedgerOverloaded,
     /// The ledger did not answer in time; a use may have been spent.
@@ -105,6 +108,7 @@ impl Refusal {
             Self::CannotConnect(_) => Reason::CannotConnect,
             Self::NotSigned => Reason::NotSigned,
             Self::NoIssuer(_) => Reason::NoIssuer,
+            Self::ClientGone => Reason::ClientGone,
             Self::UsedUp => Reason::UsedUp,
             Self::DeviceLimit => Reason::DeviceLimit,
             Self::ClaimsMismatch => Reason::ClaimsMismatch,

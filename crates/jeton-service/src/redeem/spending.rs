@@ -1,12 +1,39 @@
 //! The two ways to spend a use: with and without a new certificate.
 
+use std::sync::Arc;
+
 use jeton_core::profile::UseNumber;
-use jeton_ledger::{DeviceSpend, DownloadId, Issuance, RequestId, Spend, TokenRecord};
+use jeton_ledger::{
+    DeviceSpend, DownloadId, DownloadSpend, Grant, Issuance, LedgerError, RequestId,
+    Requester as _, SPEND_TIME_MAX, Spend, SpendRefusal, TokenRecord,
+};
+use tokio::task::yield_now;
+use tokio::time::Instant;
 
 use super::stages::{CheckedAttempt, PlannedCertificate, PreparedProfile, Spent};
 use super::{Redeemer, Refusal};
+use crate::certificates::issuing::CountedDownload;
 
 impl Redeemer {
+    /// Has the ledger count a use, unless the client has gone.
+    async fn count(
+        &self,
+        checked: &CheckedAttempt<'_>,
+        spend: DownloadSpend,
+    ) -> Result<Result<Grant, SpendRefusal>, Refusal> {
+        let presence = checked.presence;
+        // Let the connection see what has arrived while the profile was prepared.
+        yield_now().await;
+        if !presence.is_waiting().await {
+            return Err(Refusal::ClientGone);
+        }
+        presence.set_spending(true);
+        match self.ledger.spend_for(spend, Arc::clone(presence) as _).await {
+            Err(LedgerError::Unavailable(_)) if presence.has_left() => Err(Refusal::ClientGone),
+            outcome => Ok(outcome?),
+        }
+    }
+
     /// Spends a use on a profile that needs no new certificate. An unlimited token is not counted.
     pub(super) async fn spend_without_issuing(
         &self,
@@ -25,15 +52,15 @@ impl Redeemer {
             return Ok(Spent { uses_left: None, number, begun_at, issued: None });
         };
 
-        let outcome = match prepared.facts.certificate {
+        let spend = match prepared.facts.certificate {
             Some((serial, not_after)) => {
                 let origin = prepared.origin(checked);
-                self.ledger.spend_on_device(DeviceSpend::Pki { spend, serial, not_after, origin })
+                DownloadSpend::OnDevice(DeviceSpend::Pki { spend, serial, not_after, origin })
             }
-            None => self.ledger.spend(spend),
+            None => DownloadSpend::Plain(spend),
         };
-        let grant =
-            outcome.await?.map_err(|refusal| Refusal::from_spend(refusal, token.claims()))?;
+        let outcome = self.count(checked, spend).await?;
+        let grant = outcome.map_err(|refusal| Refusal::from_spend(refusal, token.claims()))?;
         let number = UseNumber::Counted(grant.used());
         Ok(Spent { uses_left: grant.left(), number, begun_at, issued: None })
     }
@@ -63,7 +90,8 @@ impl Redeemer {
             node: self.ledger.status().node_id,
         };
         let spend = DeviceSpend::Issued { issuance, origin: prepared.origin(checked) };
-        let grant = match self.ledger.spend_on_device(spend).await? {
+        let deadline = Instant::now() + SPEND_TIME_MAX;
+        let grant = match self.count(checked, DownloadSpend::OnDevice(spend)).await? {
             Ok(grant) => grant,
             Err(refusal) => {
                 self.issuing.drop_key(token.id(), request_id);
@@ -71,11 +99,15 @@ impl Redeemer {
             }
         };
 
-        let issued = self
-            .issuing
-            .certify((attempt.token, token), request_id, grant.used(), key, authority)
-            .await
-            .map_err(Refusal::from_issuer)?;
+        let download = CountedDownload {
+            text: attempt.token,
+            token,
+            request_id,
+            number: grant.used(),
+            authority: Some(authority),
+        };
+        let issued =
+            self.issuing.certify(download, key, deadline).await.map_err(Refusal::from_issuer)?;
         // A TLS key contains a date. Take it from the ledger, so that a retry gets the same key.
         let begun_at = if attempt.is_repeatable() && prepared.rendered.profile.has_tls_keys() {
             let download = DownloadId { token: token.id(), number: grant.used() };

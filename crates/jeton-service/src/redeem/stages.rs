@@ -12,10 +12,12 @@ use super::checks::profile_end;
 use super::key_dates::KeyDates;
 use super::profile_facts::ProfileFacts;
 use crate::certificates::issuing::IssuedKey;
+use crate::net::presence::Presence;
 
 /// An attempt whose token may be used, according to this node's copy of the ledger.
 pub(super) struct CheckedAttempt<'a> {
     pub(super) attempt: Attempt<'a>,
+    pub(super) presence: &'a Arc<Presence>,
     pub(super) token: &'a Arc<VerifiedToken>,
     pub(super) kind: ProfileKind,
     pub(super) standing: Standing,

@@ -50,6 +50,7 @@ pub struct Metrics {
     commits: Histogram,
     failed_commits: Counter,
     handshakes: Family<Label, Counter>,
+    shed_connections: Counter,
     expiring_users: Gauge,
     started_at: UnixSeconds,
 }
@@ -148,6 +149,9 @@ impl Default for Metrics {
         registry.register("ledger_commit_failures", help, failed_commits.clone());
         let help = "TLS handshakes completed at the public listener";
         registry.register("tls_handshakes", help, handshakes.clone());
+        let shed_connections = Counter::default();
+        let help = "Connections closed before their handshake because the node was overloaded";
+        registry.register("connections_shed", help, shed_connections.clone());
         let help = "Users whose certificate has expired or expires within 21 days";
         registry.register("user_certificates_expiring", help, expiring_users.clone());
         let build = Info::new([("version", env!("CARGO_PKG_VERSION"))]);
@@ -159,6 +163,7 @@ impl Default for Metrics {
             commits,
             failed_commits,
             handshakes,
+            shed_connections,
             expiring_users,
             started_at: SystemClock.now(),
         }
@@ -179,6 +184,11 @@ impl Metrics {
     /// Counts a completed handshake.
     pub fn handshake_completed(&self, version: TlsVersion) {
         self.handshakes.get_or_create(&[("version", version.as_str())]).inc();
+    }
+
+    /// Counts a connection for whose handshake there was no time.
+    pub fn connection_shed(&self) {
+        self.shed_connections.inc();
     }
 
     /// Sets the number of users whose certificate expires soon.

@@ -7,9 +7,9 @@ use std::time::Instant;
 use jeton_core::token::{UnixSeconds, UserName, VerifiedToken};
 use jeton_ledger::{
     AccessChange, DeviceSpend, DownloadId, DownloadPage, DownloadQuery, DownloadRecord,
-    DownloadRule, DownloadRules, Grant, Issuance, Ledger, LedgerError, LedgerFuture, LedgerStatus,
-    Note, RegistryChange, Revocation, Spend, SpendRefusal, Standing, StateAt, TimeRange, TokenPage,
-    TokenQuery, TokenRecord, Topic,
+    DownloadRule, DownloadRules, DownloadSpend, Grant, Issuance, Ledger, LedgerError, LedgerFuture,
+    LedgerStatus, Note, RegistryChange, Requester, Revocation, Spend, SpendRefusal, Standing,
+    StateAt, TimeRange, TokenPage, TokenQuery, TokenRecord, Topic,
 };
 use tokio::sync::watch;
 
@@ -52,6 +52,22 @@ impl Ledger for TimedLedger {
 
     fn spend_on_device(&self, spend: DeviceSpend) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
         self.timed(self.ledger.spend_on_device(spend))
+    }
+
+    fn spend_for(
+        &self,
+        spend: DownloadSpend,
+        requester: Arc<dyn Requester>,
+    ) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
+        let begun = Instant::now();
+        Box::pin(async move {
+            let answer = self.ledger.spend_for(spend, Arc::clone(&requester)).await;
+            // A client that leaves is no failure of the ledger.
+            if !(matches!(answer, Err(LedgerError::Unavailable(_))) && requester.has_left()) {
+                self.metrics.committed(answer.is_ok().then(|| begun.elapsed()));
+            }
+            answer
+        })
     }
 
     fn download(&self, id: DownloadId) -> Option<DownloadRecord> {

@@ -42,6 +42,9 @@ pub enum IssuingError {
     /// Another node could not answer.
     #[error("another node: {0}")]
     Peer(String),
+    /// The time of a download ran out while it waited for a signer.
+    #[error("no signer answered in time")]
+    TimedOut,
     /// The node that made the key of a download no longer has it.
     #[error("the key of this device is no longer kept")]
     KeyGone,

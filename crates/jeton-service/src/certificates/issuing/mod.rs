@@ -10,9 +10,11 @@
 //!
 //! `key` is the key of a download, and `peers` what the nodes ask each other. `crl` makes the
 //! CRL, `dating` its date, and `adoption` takes over what the ledger has lost.
-//! `probe` signs the certificates of test devices, which spend no use.
+//! `certifying` waits for a signer, and `probe` signs the certificates of test devices, which spend
+//! no use.
 
 mod adoption;
+mod certifying;
 mod crl;
 mod dating;
 mod error;
@@ -25,7 +27,7 @@ mod tests;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use jeton_core::keyring::Keyring;
@@ -35,9 +37,11 @@ use jeton_core::token::{
 };
 use jeton_core::x509::KeyCurve;
 use jeton_ledger::{
-    AccessChange, CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, Ledger, NodeId, RequestId,
+    AccessChange, CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, Ledger, RequestId, Topic,
 };
-use tokio::time::sleep;
+use tokio::sync::Mutex;
+use tokio::task::yield_now;
+use tokio::time::{Instant, timeout_at};
 
 use self::crl::CrlCache;
 use crate::certificates::ca::{CaError, ClientKey, ClientPublicKey};
@@ -45,6 +49,7 @@ use crate::digest_cache::{DigestCache, KeyDigest};
 
 pub use adoption::adopt_rules;
 pub use adoption::{adoption_of_list, adoption_of_rules};
+pub(crate) use certifying::CountedDownload;
 pub use error::IssuingError;
 pub use issuer::Issuer;
 pub use key::IssuedKey;
@@ -63,13 +68,6 @@ const SIGNED_WITHIN: u64 = 300;
 /// How long to wait until this node has applied a spend that another one has confirmed.
 const APPLIED_WITHIN: Duration = Duration::from_secs(3);
 
-/// How long to wait for the certificate of a request that another node repeats. That node waits
-/// for 3 s.
-const CERTIFIED_WITHIN: Duration = Duration::from_millis(2_500);
-
-/// How often to look whether either has happened.
-const APPLIED_CHECK: Duration = Duration::from_millis(5);
-
 /// The certificates of this node's downloads.
 #[derive(Debug)]
 pub struct Issuing {
@@ -82,6 +80,8 @@ pub struct Issuing {
     /// Recent certificates, so that a repeated request gets the same certificate.
     signed: DigestCache<Arc<str>>,
     crls: CrlCache,
+    /// Queues the signatures that other nodes ask for.
+    signing_turn: Mutex<()>,
     /// Whether the last [`Self::check_signer`] has failed.
     lacks_signer: AtomicBool,
 }
@@ -97,6 +97,7 @@ impl Issuing {
             curve: ArcSwap::default(),
             lacks_signer: AtomicBool::new(false),
             peers,
+            signing_turn: Mutex::default(),
             keys: DigestCache::with_lifetime(KEPT_MAX, KEPT),
             signed: DigestCache::with_lifetime(KEPT_MAX, KEPT),
         }
@@ -196,86 +197,6 @@ impl Issuing {
         self.keys.remove(KeyDigest::from_key((request_id, token)));
     }
 
-    /// Gets the certificate of a download whose use was spent for `key`. If an earlier request with
-    /// the same id had another key, returns that key.
-    ///
-    /// # Errors
-    ///
-    /// [`IssuingError`].
-    pub async fn certify(
-        &self,
-        (text, token): (&str, &VerifiedToken),
-        request_id: RequestId,
-        number: u32,
-        key: Arc<IssuedKey>,
-        authority: AuthorityId,
-    ) -> Result<Arc<IssuedKey>, IssuingError> {
-        if key.certificate().is_some() {
-            return Ok(key);
-        }
-
-        let authority = Some(authority);
-        let signed = if self.issuer.load().is_some() {
-            self.sign(token, number, key.public(), authority).await
-        } else {
-            let token = text.to_owned().into();
-            let public_key = key.public().der().to_vec();
-            let question = IssuingQuestion::Sign { token, number, public_key, authority };
-            self.peers.ask(None, question).await?.signed().map(Arc::from)
-        };
-
-        match signed {
-            Ok(certificate) => {
-                key.set_certificate(certificate);
-                Ok(key)
-            }
-            Err(IssuingError::OtherKey(node)) if !key.is_client_held() => {
-                let delivered =
-                    self.delivered_by(node, text, request_id).await.map_err(|error| {
-                        self.drop_key(token.id(), request_id);
-                        // This node made the key, before it was restarted.
-                        if node == self.ledger.status().node_id {
-                            IssuingError::KeyGone
-                        } else {
-                            error
-                        }
-                    })?;
-                self.keys
-                    .insert(KeyDigest::from_key((request_id, token.id())), Arc::clone(&delivered));
-                Ok(delivered)
-            }
-            Err(error) => Err(error),
-        }
-    }
-
-    /// Gets the key and certificate that another node delivered for the same request.
-    async fn delivered_by(
-        &self,
-        node: NodeId,
-        text: &str,
-        request_id: RequestId,
-    ) -> Result<Arc<IssuedKey>, IssuingError> {
-        let question = IssuingQuestion::Repeat { token: text.to_owned().into(), request_id };
-        let answer = self.peers.ask(Some(node), question).await?;
-        let IssuingAnswer::Delivered { key, certificate } = answer else {
-            return Err(answer.into());
-        };
-        Ok(Arc::new(IssuedKey::delivered(key, certificate)))
-    }
-
-    /// Returns what this node has delivered for a request. If it is just doing so, waits for the
-    /// certificate.
-    async fn delivered(&self, request: KeyDigest) -> Result<IssuingAnswer, IssuingError> {
-        let began = Instant::now();
-        while began.elapsed() < CERTIFIED_WITHIN {
-            if let Some(answer) = self.keys.get(request).ok_or(IssuingError::KeyGone)?.to_answer() {
-                return Ok(answer);
-            }
-            sleep(APPLIED_CHECK).await;
-        }
-        Err(IssuingError::NotSpent)
-    }
-
     /// Signs the certificate of a download, if this node has a CA's key and its own ledger
     /// has the download with that public key.
     async fn sign(
@@ -328,13 +249,13 @@ impl Issuing {
 
     /// Returns a download once this node has applied it; `None` if that takes more than 3 s.
     pub async fn applied(&self, id: DownloadId) -> Option<DownloadRecord> {
-        let began = Instant::now();
+        let deadline = Instant::now() + APPLIED_WITHIN;
+        let mut entries = self.ledger.watch(Topic::All);
         loop {
-            let download = self.ledger.download(id);
-            if download.is_some() || began.elapsed() > APPLIED_WITHIN {
-                return download;
+            if let Some(download) = self.ledger.download(id) {
+                return Some(download);
             }
-            sleep(APPLIED_CHECK).await;
+            timeout_at(deadline, entries.changed()).await.ok()?.ok()?;
         }
     }
 
@@ -383,6 +304,11 @@ impl Issuing {
     /// Answers another member of the ledger. The token in its question is verified with `keys`.
     /// Any member can write a download, so its record counts only if it agrees with the claims.
     pub async fn answer(&self, question: IssuingQuestion, keys: &Keyring) -> IssuingAnswer {
+        if matches!(question, IssuingQuestion::Sign { .. }) {
+            // Raft runs on the same threads, so let its messages pass between two signatures.
+            let _turn = self.signing_turn.lock().await;
+            yield_now().await;
+        }
         let token = question.token().and_then(|text| token::verify(text, keys).ok());
         let answer = match (question, token.as_ref()) {
             (
@@ -412,8 +338,16 @@ impl Issuing {
                 let signed = self.sign(token, number, &public_key, authority).await;
                 signed.map(|pem| IssuingAnswer::Signed(pem.as_ref().to_owned()))
             }
-            (IssuingQuestion::Repeat { request_id, .. }, Some(token)) => {
-                self.delivered(KeyDigest::from_key((request_id, token.id()))).await
+            (
+                IssuingQuestion::Repeat { token: text, request_id, number, authority },
+                Some(token),
+            ) => {
+                // Older nodes send no number. Try the latest use: a signer rejects a wrong one.
+                let standing = self.ledger.last_known_standing(token);
+                let number = number.unwrap_or_else(|| standing.map_or(1, |it| it.used.max(1)));
+                let download =
+                    CountedDownload { text: &text, token, request_id, number, authority };
+                self.deliver_again(download).await
             }
             (IssuingQuestion::Sign { .. } | IssuingQuestion::Repeat { .. }, None) => {
                 Err(IssuingError::NotSpent)

@@ -36,6 +36,12 @@ pub enum IssuingQuestion {
         token: Zeroizing<String>,
         /// The idempotency key.
         request_id: RequestId,
+        /// The number of the use, in case the key has no certificate yet.
+        #[serde(deserialize_with = "if_sent")]
+        number: Option<u32>,
+        /// The CA that must sign then.
+        #[serde(deserialize_with = "if_sent")]
+        authority: Option<AuthorityId>,
     },
     /// For the CRL.
     Crl,
@@ -177,6 +183,7 @@ impl From<IssuingError> for IssuingAnswer {
             | IssuingError::Authority(_)
             | IssuingError::OtherAuthority
             | IssuingError::Stale
+            | IssuingError::TimedOut
             | IssuingError::Peer(_) => Self::Failed(error_chain(&error)),
         }
     }

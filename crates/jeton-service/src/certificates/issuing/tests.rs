@@ -2,6 +2,7 @@
 
 mod last_day;
 mod lists;
+mod overload;
 mod replica;
 mod simulation;
 
@@ -20,10 +21,13 @@ use jeton_core::token::{
     UseLimit, UserName, sign,
 };
 use jeton_ledger::volatile::VolatileLedger;
-use jeton_ledger::{DownloadQuery, DownloadRule, Issuance, Platform, Revocation, TokenRecord};
+use jeton_ledger::{
+    DownloadQuery, DownloadRule, Issuance, NodeId, Platform, Revocation, TokenRecord,
+};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use tokio::sync::Mutex;
+use tokio::time::sleep;
 use x509_cert::Certificate;
 use x509_cert::crl::CertificateList;
 use x509_cert::der::{Decode as _, DecodePem as _};
@@ -256,7 +260,12 @@ async fn an_issuer_signs_only_what_was_spent_for_that_key() {
     assert!(redeem(issuer, &token, request(1)).await.is_ok());
     assert!(matches!(sign(1, own).await, IssuingAnswer::OtherKey(NodeId(1))));
     let forged = Zeroizing::new(token.replace(|c: char| c.is_ascii_digit(), "A"));
-    let question = IssuingQuestion::Repeat { token: forged, request_id: request(1) };
+    let question = IssuingQuestion::Repeat {
+        token: forged,
+        request_id: request(1),
+        number: Some(1),
+        authority: None,
+    };
     let answer = issuer.ask(None, question).await.unwrap();
     assert!(matches!(answer, IssuingAnswer::Failed(_)));
 }

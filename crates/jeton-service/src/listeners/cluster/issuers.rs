@@ -10,6 +10,7 @@ use futures_util::stream::{self, FuturesUnordered};
 use jeton_ledger::raft::PeerAddress;
 use jeton_ledger::{Membership, NodeId};
 use parking_lot::Mutex;
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
@@ -32,8 +33,13 @@ const READY_FOR: Duration = Duration::from_millis(100);
 /// How long the last issuer may take to confirm that it can sign before all other nodes are asked, too.
 const HEAD_START: Duration = Duration::from_millis(100);
 
-/// How often another node is asked to sign, if the first one does not answer.
-const ATTEMPTS: usize = 2;
+/// How long to wait for each attempt. The first is short, because another node may be able to sign.
+/// The second goes to a node that has just answered, and asking again would only add to its queue.
+const ATTEMPTS: [Duration; 2] = [ANSWERED_WITHIN, Duration::from_secs(12)];
+
+/// How many signatures this node asks for at a time, however fast the signer is. Each call takes a
+/// connection.
+const SIGNING_CALLS_MAX: usize = 256;
 
 /// The nodes of a ledger that may have the key of a certificate authority.
 pub struct Issuers {
@@ -41,6 +47,7 @@ pub struct Issuers {
     own: NodeId,
     membership: Arc<dyn Membership>,
     last: Mutex<Option<ReadyIssuer>>,
+    signing_calls: Semaphore,
 }
 
 /// A node that has said that it can sign.
@@ -56,7 +63,13 @@ impl Issuers {
     /// Returns the other members of the ledger, for the node `own`.
     #[must_use]
     pub fn new(network: Arc<PeerNetwork>, own: NodeId, membership: Arc<dyn Membership>) -> Self {
-        Self { network, own, membership, last: Mutex::default() }
+        Self {
+            network,
+            own,
+            membership,
+            last: Mutex::default(),
+            signing_calls: Semaphore::new(SIGNING_CALLS_MAX),
+        }
     }
 
     fn others(&self) -> Vec<PeerAddress> {
@@ -69,10 +82,11 @@ impl Issuers {
         &self,
         to: &PeerAddress,
         question: &IssuingQuestion,
+        within: Duration,
     ) -> Result<IssuingAnswer, IssuingError> {
         let failed = |error: &dyn fmt::Display| IssuingError::Peer(error.to_string());
         let has_list = matches!(question, IssuingQuestion::Crl | IssuingQuestion::TakeBack { .. });
-        let within = if has_list { CRL_WITHIN } else { ANSWERED_WITHIN };
+        let within = if has_list { CRL_WITHIN } else { within };
         let question = postcard::to_stdvec(question).map_err(|error| failed(&error))?;
         let answer = self.network.ask(to, ISSUING_PATH, question, within).await;
         let answer = Zeroizing::new(answer.map_err(|error| failed(&error))?);
@@ -89,7 +103,7 @@ impl Issuers {
         let (first, rest): (Vec<_>, Vec<_>) =
             others.iter().partition(|to| Some(to.node_id) == last);
         let ready = &IssuingQuestion::Ready(needs);
-        let ask = |to| async move { (to, self.ask_one(to, ready).await) };
+        let ask = |to| async move { (to, self.ask_one(to, ready, ANSWERED_WITHIN).await) };
         let mut pending: FuturesUnordered<_> = first.into_iter().map(ask).collect();
         let early = timeout(HEAD_START, pending.next()).await.ok().flatten();
         // These questions are sent only if the loop gets past the early answer.
@@ -131,13 +145,13 @@ impl Issuers {
     }
 
     async fn ask_issuer(&self, question: &IssuingQuestion) -> Result<IssuingAnswer, IssuingError> {
+        let is_signing = matches!(question, IssuingQuestion::Sign { .. });
+        let _call = if is_signing { self.signing_calls.acquire().await.ok() } else { None };
         let mut result = Err(IssuingError::NoIssuer);
-        for _ in 0..ATTEMPTS {
+        for within in ATTEMPTS {
             let issuer = self.issuer(question, ANSWERED_WITHIN).await?;
-            result = self.ask_one(&issuer, question).await;
-            if matches!(question, IssuingQuestion::Sign { .. })
-                && matches!(result, Ok(IssuingAnswer::Signed(_)))
-            {
+            result = self.ask_one(&issuer, question, within).await;
+            if is_signing && matches!(result, Ok(IssuingAnswer::Signed(_))) {
                 // A certificate proves that its issuer is ready, so the next download need not ask.
                 self.remember(issuer, question.needs());
             }
@@ -161,7 +175,7 @@ impl IssuingPeers for Issuers {
             };
             let others = self.others();
             let to = others.iter().find(|other| other.node_id == to);
-            self.ask_one(to.ok_or(IssuingError::NotSpent)?, &question).await
+            self.ask_one(to.ok_or(IssuingError::NotSpent)?, &question, ANSWERED_WITHIN).await
         })
     }
 }

@@ -35,7 +35,7 @@ const CRL_LEN_MAX: usize = 256 << 20;
 
 /// How many idle connections to one node are kept. Each concurrent download needs one to the node
 /// that signs its certificate, and a handshake costs that node more than the signature.
-const IDLE_MAX: usize = 32;
+const IDLE_MAX: usize = 128;
 
 /// How long an idle connection is kept. The listener keeps it longer.
 const IDLE_TIME: Duration = Duration::from_secs(20);

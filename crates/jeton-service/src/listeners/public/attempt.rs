@@ -2,6 +2,7 @@
 //! is logged once.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use actix_web::HttpRequest;
 use jeton_ledger::RequestId;
@@ -12,8 +13,9 @@ use super::platform::client_platform;
 use super::redemption_log::RequestContext;
 use super::refusal::Denial;
 use crate::certificates::ca::ClientPublicKey;
-use crate::net::http_server::UnknownClient;
-use crate::redeem::{Delivery, Intent};
+use crate::net::http_server::{UnknownClient, wait_for_worker};
+use crate::net::presence::Presence;
+use crate::redeem::{Delivery, Intent, Refusal, RefusedAttempt};
 
 /// Redeems the token that a route found in its request. A missing token is refused here as well.
 pub(super) async fn redeem(
@@ -39,14 +41,14 @@ pub(super) async fn redeem_for_key<'a>(
 ) -> Result<Delivery, Denial> {
     let client = listener.client(request);
     let mut context = RequestContext { client: client.ok(), request_id, intent };
-    let admitted = admit(request, listener, client, context);
+    let admitted = admit(request, listener, client, context).await;
     match admitted.and_then(|client| Ok((asked()?, client))) {
-        Ok(((token, key), client)) => {
+        Ok(((token, key), (client, presence))) => {
             if let Some(key) = &key {
                 let id = key.hash().0.first_chunk().copied().unwrap_or_default();
                 context.intent = Intent::Spend(RequestId(id));
             }
-            listener.redeem(token, client, key, client_platform(request), context).await
+            listener.redeem(token, client, presence, key, client_platform(request), context).await
         }
         Err(denial) => {
             listener.log.refused(&denial, context, listener.now());
@@ -55,13 +57,13 @@ pub(super) async fn redeem_for_key<'a>(
     }
 }
 
-/// Returns the client's address if its request may be redeemed now.
-fn admit(
+/// Returns the client's address and presence once its request may be redeemed.
+async fn admit(
     request: &HttpRequest,
     listener: &PublicListener,
     client: Result<IpAddr, UnknownClient>,
     RequestContext { intent, request_id, .. }: RequestContext,
-) -> Result<IpAddr, Denial> {
+) -> Result<(IpAddr, Arc<Presence>), Denial> {
     let client = client.map_err(Denial::UnknownClient)?;
     listener.admit(client).map_err(Denial::TooManyRequests)?;
     if intent != Intent::Look {
@@ -72,5 +74,9 @@ fn admit(
             checked => checked?,
         }
     }
-    Ok(client)
+    let Some(presence) = wait_for_worker(request, intent != Intent::Look).await else {
+        let refusal = Refusal::LedgerOverloaded;
+        return Err(Denial::Redemption(RefusedAttempt { refusal, token: None }));
+    };
+    Ok((client, presence))
 }

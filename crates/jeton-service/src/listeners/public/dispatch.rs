@@ -50,8 +50,8 @@ fn add_all(app: &mut ServiceConfig, listener: &WorkerListener, base: &str) {
         _ => connect::show(request, listener),
     });
     app.add(Route::Crl, async |request, _, listener, _| crl::get(request, listener).await);
-    app.add(Route::Alive, async |_, _, _, _| health::alive());
-    app.add(Route::Ready, async |_, _, listener, _| health::ready(listener));
+    app.add(Route::Alive, async |request, _, _, _| health::alive(request));
+    app.add(Route::Ready, async |request, _, listener, _| health::ready(request, listener));
     add_sign_in(app);
 }
 

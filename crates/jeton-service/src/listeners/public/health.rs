@@ -7,14 +7,16 @@ use actix_web::http::StatusCode;
 use actix_web::{HttpRequest, HttpResponse};
 
 use super::listener::PublicListener;
-use crate::net::http_server::UnknownClient;
+use crate::net::http_server::{UnknownClient, note_health_check};
 use crate::service::health::links::{LEDGER_HEADER, NO_CLIENT_HEADER};
 
-pub(super) fn alive() -> HttpResponse {
+pub(super) fn alive(request: &HttpRequest) -> HttpResponse {
+    note_health_check(request);
     line(StatusCode::OK, "ok\n")
 }
 
-pub(super) fn ready(listener: &PublicListener) -> HttpResponse {
+pub(super) fn ready(request: &HttpRequest, listener: &PublicListener) -> HttpResponse {
+    note_health_check(request);
     match listener.readiness() {
         Ok(()) => line(StatusCode::OK, "ok\n"),
         Err(why) => line(StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {why}\n")),

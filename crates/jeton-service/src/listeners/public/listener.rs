@@ -24,6 +24,7 @@ use crate::api::ways_in::Verdict;
 use crate::certificates::ca::ClientPublicKey;
 use crate::certificates::issuing::IssuingError;
 use crate::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
+use crate::net::presence::Presence;
 use crate::net::rate_limit::{Subnet, SubnetRates};
 use crate::redeem::cache::QrCodes;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt};
@@ -150,6 +151,9 @@ impl PublicListener {
 
     /// Logs why a request from `peer` reaches no route.
     pub(super) fn log_unserved(&self, why: Unserved, peer: IpAddr) {
+        if why == Unserved::Overloaded {
+            self.log.metrics.connection_shed();
+        }
         self.unserved.record(why, peer, self.proxies.is_trusted(peer));
     }
 
@@ -215,6 +219,7 @@ impl PublicListener {
         self: &WorkerListener,
         token: &str,
         client: IpAddr,
+        presence: Arc<Presence>,
         public_key: Option<ClientPublicKey>,
         platform: Platform,
         context: RequestContext,
@@ -225,7 +230,8 @@ impl PublicListener {
             let intent = context.intent;
             let public_key = public_key.as_ref();
             let attempt = Attempt { token: &token, client, intent, public_key, platform };
-            let decision = listener.redeemer.redeem(attempt).await.map_err(Denial::Redemption);
+            let decision =
+                listener.redeemer.redeem_for(attempt, &presence).await.map_err(Denial::Redemption);
             match &decision {
                 Ok(delivery) => listener.log.delivered(delivery, context),
                 Err(denial) => listener.log.refused(denial, context, listener.now()),

@@ -96,10 +96,21 @@ pub async fn run(
     #[cfg(target_os = "linux")]
     socket2::SockRef::from(&socket).set_tcp_user_timeout(Some(limits.unread_time))?;
     let workers = workers.or_else(|| available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN);
-    let admitting = Arc::clone(&listener);
+    let server = http_server(tls, &listener, &limits, workers);
+    server.run(socket, move |app| configure(app, &listener), shutdown).await
+}
+
+/// Returns a server that applies the limits of `listener`, and reports to it.
+fn http_server(
+    tls: Option<ServerConfig>,
+    listener: &Arc<PublicListener>,
+    limits: &PublicLimits,
+    workers: NonZeroUsize,
+) -> HttpServer {
+    let admitting = Arc::clone(listener);
     let metrics = Arc::clone(&listener.log.metrics);
-    let logging = Arc::clone(&listener);
-    let server = HttpServer {
+    let logging = Arc::clone(listener);
+    HttpServer {
         tls: tls.map(Arc::new),
         workers,
         connections: limits.connections,
@@ -116,6 +127,5 @@ pub async fn run(
         head_time: limits.head_time,
         keep_alive: limits.keep_alive,
         stop_time: limits.stop_time,
-    };
-    server.run(socket, move |app| configure(app, &listener), shutdown).await
+    }
 }

@@ -126,6 +126,7 @@ fn refusal_notice(refusal: &Refusal, language: Language, now: UnixSeconds) -> No
         Refusal::ClaimsMismatch => notice("invalid", "ask-for-new"),
         Refusal::LedgerUnavailable(_)
         | Refusal::LedgerOverloaded
+        | Refusal::ClientGone
         | Refusal::CannotConnect(_)
         | Refusal::KeyMissing(_)
         | Refusal::NoIssuer(_)

@@ -90,7 +90,7 @@ const LEDGER_RETRY_S: u64 = 5;
 /// When to retry if the clock may be wrong. It takes a person or NTP to correct it.
 const CLOCK_RETRY_S: u64 = 60;
 
-/// When to retry if the ledger is overloaded.
+/// When to retry if the node is overloaded.
 const OVERLOAD_RETRY_S: u64 = 1;
 
 impl Denial {
@@ -254,6 +254,7 @@ fn redemption_row(refusal: &Refusal) -> RefusalRow {
             let text = "this link is no longer valid; ask your administrator for a new one";
             row(StatusCode::GONE, text, Severity::Error, reason)
         }
+        Refusal::ClientGone => try_again(Severity::Info, reason, OVERLOAD_RETRY_S),
         Refusal::LedgerOverloaded => try_again(Severity::Warn, reason, OVERLOAD_RETRY_S),
         Refusal::OutcomeUnknown(_) | Refusal::NotIssued(_) => unfinished(reason),
     }
@@ -326,6 +327,7 @@ mod tests {
             (Refusal::DeviceLimit, 409, "limit of devices"),
             (Refusal::ClaimsMismatch, 410, "no longer valid"),
             (Refusal::LedgerUnavailable(down), 503, "try again shortly; nothing was used up"),
+            (Refusal::ClientGone, 503, "try again shortly; nothing was used up"),
             (Refusal::LedgerOverloaded, 503, "try again shortly; nothing was used up"),
             (Refusal::OutcomeUnknown(late), 503, "may have been used up"),
             (Refusal::NotIssued(IssuingError::NoIssuer), 503, "may have been used up"),

@@ -10,6 +10,7 @@ use std::io;
 use std::mem::MaybeUninit;
 use std::pin::Pin;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
@@ -21,9 +22,12 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, sleep};
 
 use super::byte_stream::ByteStream;
+use super::early_bytes::EarlyBytes;
+use super::shedding::Shedder;
 use super::unread_body::UnreadBody;
 use super::unserved::Unserved;
 use crate::net::connection_limit::Slot;
+use crate::net::presence::{ClientEnd, Presence};
 
 /// How much input is read at a time, in bytes. What follows a request is held back.
 const PIECE: usize = 4 * 1024;
@@ -54,6 +58,7 @@ pub(super) struct Connection {
     /// What is still to be sent of the response to a head that is too long.
     refusal: Option<Vec<u8>>,
     is_corked: bool,
+    early: EarlyBytes,
 }
 
 /// How much of the current line of a head was read.
@@ -77,6 +82,10 @@ impl Line {
 /// What the requests of a connection share.
 pub(super) struct Progress {
     pub(super) slot: Slot,
+    pub(super) shedder: Shedder,
+    pub(super) client: Arc<Presence>,
+    /// The current request needs to know whether its client still waits.
+    is_watched: Cell<bool>,
     /// The peer is a listed proxy that keeps connections for many clients.
     pub(super) is_pooled: Cell<bool>,
     /// Why a request that has begun is not served, if the connection ends now.
@@ -101,9 +110,12 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    pub(super) fn new(slot: Slot) -> Self {
+    pub(super) fn new(slot: Slot, shedder: Shedder) -> Self {
         Self {
             slot,
+            shedder,
+            client: Arc::default(),
+            is_watched: Cell::default(),
             is_pooled: Cell::default(),
             unserved: Cell::default(),
             is_used: Cell::default(),
@@ -132,6 +144,12 @@ impl Progress {
         }
     }
 
+    /// Keeps [`Self::client`] up to date until the current request is answered.
+    pub(super) fn watch_client(&self) {
+        self.is_watched.set(true);
+        self.wake();
+    }
+
     /// Records that `input` belongs to a head.
     fn head_began(&self, input: &[u8]) {
         if self.unserved.get().is_none() {
@@ -147,6 +165,8 @@ impl Progress {
     pub(super) fn ended(&self) {
         self.is_busy.set(false);
         self.has_head.set(false);
+        self.is_watched.set(false);
+        self.client.set_spending(false);
         self.progressed();
     }
 
@@ -195,6 +215,7 @@ impl Connection {
             held_error: None,
             refusal: None,
             is_corked: false,
+            early: EarlyBytes::default(),
         }
     }
 
@@ -215,6 +236,21 @@ impl Connection {
             (self.held, self.held_error) = (piece.filled().to_vec(), read.err());
         }
         Poll::Ready(())
+    }
+
+    /// Finds out whether a client whose input has ended still waits for its response.
+    fn check_client(&mut self, context: &mut Context<'_>) {
+        let Progress { client, is_watched, is_blocked, .. } = &*self.progress;
+        client.advance(ClientEnd::InputEnded);
+        if !is_watched.get() || client.end() != ClientEnd::InputEnded {
+            return;
+        }
+        if is_blocked.get() {
+            // An earlier response is partly written, and will meet any reset itself.
+            client.advance(ClientEnd::HalfClosed);
+        } else if let Poll::Ready(end) = self.early.poll_probe(&mut self.transport, context) {
+            client.advance(end);
+        }
     }
 
     /// Returns how much of the next `len_max` bytes belongs to the current request.
@@ -278,6 +314,12 @@ fn len_of(head: &RequestHead) -> usize {
     head.method.as_str().len() + target + "  HTTP/1.1\r\n\r\n".len() + headers.sum::<usize>()
 }
 
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.progress.client.advance(ClientEnd::Gone);
+    }
+}
+
 impl AsyncRead for Connection {
     fn poll_read(
         mut self: Pin<&mut Self>,
@@ -296,7 +338,14 @@ impl AsyncRead for Connection {
         if progress.is_blocked.get() || is_waiting {
             // The end of the input waits for the response, too. The next read finds it again.
             progress.reader.set(Some(context.waker().clone()));
+            if self.held.is_empty() {
+                self.check_client(context);
+            }
             return Poll::Pending;
+        }
+        if self.held.is_empty() {
+            // actix reads no more after the end of the input, so the client cannot be checked.
+            progress.client.advance(ClientEnd::HalfClosed);
         }
         self.held_error.take().map_or(Ok(()), Err)?;
         let len_max = self.held.len().min(buffer.remaining()).min(head_len_max - self.head_len);
@@ -316,6 +365,9 @@ impl AsyncWrite for Connection {
         if self.refusal.is_some() {
             // The request has had its response.
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
+        }
+        if let sent_ahead @ 1.. = self.early.take(bytes.len()) {
+            return Poll::Ready(Ok(sent_ahead));
         }
         if self.progress.is_last_response.get() {
             self.cork();
@@ -343,8 +395,6 @@ impl AsyncWrite for Connection {
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
-    use std::sync::Arc;
-
     use socket2::SockRef;
     use tokio::io::AsyncWriteExt as _;
     use tokio::net::{TcpListener, TcpStream};
@@ -360,7 +410,8 @@ mod tests {
         let stream = TcpStream::connect(address).await.unwrap();
         let socket = SockRef::from(&stream).try_clone().unwrap();
         let (slot, _) = Arc::new(ConnectionLimit::new(1)).admit(address.ip(), false);
-        let mut connection = Connection::new(stream, None, Rc::new(Progress::new(slot)));
+        let mut connection =
+            Connection::new(stream, None, Rc::new(Progress::new(slot, Shedder::default())));
         for (asked, is_corked) in
             [(ConnectionType::KeepAlive, false), (ConnectionType::Close, true)]
         {

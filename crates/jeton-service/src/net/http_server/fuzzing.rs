@@ -15,6 +15,7 @@ use tokio::task::LocalSet;
 use tokio_util::codec::Decoder as _;
 
 use super::connection::{Connection, HEAD_LEN_MAX, Progress};
+use super::shedding::Shedder;
 use crate::net::connection_limit::ConnectionLimit;
 
 /// A request as actix finds it in the whole input.
@@ -37,7 +38,7 @@ pub fn framing(input: &[u8]) {
     let requests = decode(input);
     for (piece, is_body_read) in [(1, true), (3, false), (5_000, true), (5_000, false)] {
         let (slot, _) = Arc::new(ConnectionLimit::new(8)).admit(Ipv4Addr::LOCALHOST.into(), false);
-        let progress = Rc::new(Progress::new(slot));
+        let progress = Rc::new(Progress::new(slot, Shedder::default()));
         let mut connection = Connection::new(Cursor::new(input.to_vec()), None, progress.clone());
         let mut passed = Vec::new();
         let mut expect = |len| {

@@ -1,26 +1,31 @@
 //! The HTTP server of the public and the admin listener: worker threads, TLS, time limits.
 //!
 //! A connection needs a slot of the [`ConnectionLimit`] before its TLS handshake begins, and is
-//! closed when it loses that slot. actix-web's own server has no place for such a step.
+//! closed when it loses that slot. actix-web's own server has no place for such a step. Under overload,
+//! `shedding` and `pacer` hold back new handshakes and requests.
 
 pub(crate) mod body;
 mod byte_stream;
 mod client_address;
 mod connection;
+mod early_bytes;
 pub mod fuzzing;
 mod on_demand;
+mod pacer;
 mod proxy_header;
 mod shared_port;
+mod shedding;
 mod unread_body;
 mod unserved;
 
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::io;
 use std::net::{IpAddr, SocketAddr, TcpListener};
 use std::num::NonZeroUsize;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use actix_http::error::{DispatchError, ParseError};
@@ -43,8 +48,10 @@ pub use self::client_address::TrustedProxies;
 pub(crate) use self::client_address::UnknownClient;
 use self::connection::{Connection, HEAD_LEN_MAX, Progress};
 use self::on_demand::OnDemand;
+use self::shedding::{HealthCheckers, Shedder};
 pub(crate) use self::unserved::{Unserved, UnservedLog};
-use crate::net::connection_limit::ConnectionLimit;
+use crate::net::connection_limit::{ConnectionLimit, Eviction};
+use crate::net::presence::Presence;
 use crate::net::tls::TLS_ALPN_PROTOCOL;
 use crate::net::web_security::security_headers;
 
@@ -108,6 +115,27 @@ pub(crate) fn exempt_connection(request: &HttpRequest) {
     }
 }
 
+/// Waits until this worker has time for `request`, and returns its client; `None` if the worker
+/// stays busy for too long. If the request `may_spend` a use, its connection watches the client.
+pub(crate) async fn wait_for_worker(
+    request: &HttpRequest,
+    may_spend: bool,
+) -> Option<Arc<Presence>> {
+    let Some(progress) = request.conn_data::<Rc<Progress>>() else { return Some(Arc::default()) };
+    progress.client.asked();
+    if may_spend {
+        progress.watch_client();
+    }
+    progress.shedder.request_turn(&progress.client).await.then(|| Arc::clone(&progress.client))
+}
+
+/// Lets later handshakes from the peer of `request` go before others, because it checks our health.
+pub(crate) fn note_health_check(request: &HttpRequest) {
+    if let Some((progress, peer)) = request.conn_data::<Rc<Progress>>().zip(request.peer_addr()) {
+        progress.shedder.health_checkers.remember(peer.ip());
+    }
+}
+
 /// Runs a server until `shutdown` completes and the requests under way are finished.
 pub(crate) async fn run_until(
     server: Server,
@@ -147,7 +175,10 @@ impl HttpServer {
         let stopping = server.graceful_shutdown_signal();
         let this = Arc::new(self);
         let limit = Arc::new(ConnectionLimit::new(slots));
+        let health_checkers = Arc::<HealthCheckers>::default();
         let service = move || {
+            let shedder =
+                Shedder { pacer: Rc::default(), health_checkers: Arc::clone(&health_checkers) };
             let this = Arc::clone(&this);
             let limit = Arc::clone(&limit);
             let (server, configure, stopping) =
@@ -160,21 +191,33 @@ impl HttpServer {
                     let is_spared = this.accepted(peer.ip())?;
                     Some((peer, limit.admit(peer.ip(), is_spared)))
                 });
-                let (this, http) = (Arc::clone(&this), Rc::clone(&http));
+                let (this, http, shedder) = (Arc::clone(&this), Rc::clone(&http), shedder.clone());
                 async move {
                     let Some((peer, (slot, eviction))) = admitted else { return Ok(()) };
                     let Some(http) = http.get::<Accepted, _>().await else { return Ok(()) };
-                    let progress = Rc::new(Progress::new(slot));
+                    let progress = Rc::new(Progress::new(slot, shedder));
                     // Pin this future here. It takes kilobytes, and each move would add a copy to the task.
                     let served = pin!(http.call((stream, peer, Rc::clone(&progress))));
                     tokio::select! {
+                        biased;
                         served = this.watch(served, peer.ip(), &progress) => served,
-                        () = eviction.wait() => Ok(()),
+                        () = this.evicted(eviction, peer.ip(), &progress) => Ok(()),
                     }
                 }
             })
         };
         run_until(server.listen("http", listener, service)?.run(), shutdown).await
+    }
+
+    /// Waits until a connection has lost its slot, and closing it wastes no use. Poll this after
+    /// the connection in the same task, because nothing else wakes it when the response is sent.
+    async fn evicted(&self, eviction: Eviction, peer: IpAddr, progress: &Progress) {
+        eviction.wait().await;
+        poll_fn(|_| if progress.client.is_spending() { Poll::Pending } else { Poll::Ready(()) })
+            .await;
+        if progress.unserved.get() == Some(Unserved::Overloaded) {
+            (self.on_unserved)(Unserved::Overloaded, peer);
+        }
     }
 
     /// Returns whether a new connection is spared; `None` if it is closed at once.
@@ -322,6 +365,9 @@ impl HttpServer {
         if self.tls.is_some() {
             let checked = timeout(self.handshake_time, expect_tls(&mut stream, &progress)).await;
             checked.map_err(io::Error::from)??;
+            progress.unserved.set(Some(Unserved::Overloaded));
+            progress.shedder.handshake_turn(&stream, address.ip()).await?;
+            progress.unserved.set(None);
         } else if self.is_pooling(address.ip()) {
             // Proxies open connections ahead of need. The time for the head begins with it.
             let mut first = [0];
@@ -369,4 +415,19 @@ async fn expect_tls(stream: &mut TcpStream, progress: &Progress) -> io::Result<(
         stream.write_all(&why.response()).await?;
     }
     Err(io::ErrorKind::InvalidData.into())
+}
+
+/// Lets the listeners' tests see and set the state of the worker that handles a request.
+#[cfg(test)]
+pub(crate) mod test_support {
+    use super::*;
+
+    pub(crate) async fn saturate_worker(request: &HttpRequest) {
+        request.conn_data::<Rc<Progress>>().unwrap().shedder.pacer.saturate().await;
+    }
+
+    pub(crate) fn is_from_health_checker(request: &HttpRequest) -> bool {
+        let checkers = &request.conn_data::<Rc<Progress>>().unwrap().shedder.health_checkers;
+        checkers.lane(request.peer_addr().unwrap().ip(), None) == pacer::Lane::HealthCheck
+    }
 }

@@ -17,6 +17,7 @@ const PERIOD: Duration = Duration::from_secs(60);
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum Unserved {
     TooManyConnections,
+    Overloaded,
     NoProxyHeader,
     SharedPortUnread,
     UnexpectedProxyHeader,
@@ -48,6 +49,9 @@ impl Unserved {
                 "this address connects too often; if it is a proxy, list it in \
                  public.trusted_proxies",
             ),
+            Self::Overloaded => {
+                ("overloaded", "jeton had no CPU time for its handshake; nothing was used up")
+            }
             Self::NoProxyHeader => (
                 "no-proxy-header",
                 "public.proxy_protocol is on, but the proxy sent no PROXY header",
@@ -119,14 +123,25 @@ impl UnservedLog {
     pub(crate) fn record(&self, why: Unserved, peer: IpAddr, is_proxy: bool) {
         let Some(left_out) = self.admit((why, is_proxy), Instant::now()) else { return };
         let (reason, cause) = why.words();
-        tracing::info!(
-            target: "jeton::unserved",
-            reason,
-            cause,
-            peer = %peer.to_canonical(),
-            left_out = (left_out > 0).then_some(left_out),
-            "a request was not served",
-        );
+        // The level of a tracing event must be a constant.
+        macro_rules! log_at {
+            ($level:ident) => {
+                tracing::event!(
+                    target: "jeton::unserved",
+                    tracing::Level::$level,
+                    reason,
+                    cause,
+                    peer = %peer.to_canonical(),
+                    left_out = (left_out > 0).then_some(left_out),
+                    "a request was not served",
+                )
+            };
+        }
+        if why == Unserved::Overloaded {
+            log_at!(WARN);
+        } else {
+            log_at!(INFO);
+        }
     }
 
     fn admit(&self, kind: (Unserved, bool), now: Instant) -> Option<u64> {

@@ -199,6 +199,7 @@ fn unusable(refusal: Refusal) -> AdminError {
         | Refusal::AccessEnded
         | Refusal::UsedUp
         | Refusal::DeviceLimit
+        | Refusal::ClientGone
         | Refusal::CannotConnect(_)
         | Refusal::NotSigned
         | Refusal::NoIssuer(_)

@@ -201,6 +201,7 @@ const fn refused(reason: Reason) -> &'static str {
         Reason::AdminToken => "An admin token was used as a link",
         Reason::NotYet => "The link is not valid yet: compare the clocks",
         Reason::Expired => "The link had expired",
+        Reason::ClientGone => "The client left before a use was counted",
         Reason::ClockUncertain => "The clock of this machine may be wrong: see Overview",
         Reason::OutsideNetwork => "The request came from outside the link's network",
         Reason::Revoked => "The link was revoked",
@@ -215,7 +216,7 @@ const fn refused(reason: Reason) -> &'static str {
             "Another link has the same ID: someone may be misusing a signing key"
         }
         Reason::LedgerUnavailable => "The ledger was unavailable: see the log",
-        Reason::LedgerOverloaded => "Too many requests were waiting for the ledger",
+        Reason::LedgerOverloaded => "jeton was too busy, and counted no use",
         Reason::OutcomeUnknown => "The ledger did not answer in time; a use may have been spent",
         Reason::PageInClient => "The share link was pasted into a VPN client",
         Reason::Prefetch => "A browser prefetched the link",

@@ -239,25 +239,3 @@ fn shutdown_answers_a_client_that_has_just_connected() {
     assert!(get());
     server.join().unwrap();
 }
-
-/// A client that disconnects can burn a use; it never gains a profile.
-#[test]
-fn a_redemption_completes_after_its_client_disconnects() {
-    let fixture = Fixture::new();
-    let (gate, loads) = fixture.gate();
-    let server = fixture.open();
-    let token = fixture.mint(1);
-    let shut = gate.shut.lock().unwrap();
-    let mut stream = server.connect();
-    let head = format!("GET {R}?token={} HTTP/1.1\r\nHost: x\r\n\r\n", token.as_str());
-    stream.write_all(head.as_bytes()).unwrap();
-    loads.recv_timeout(Duration::from_secs(10)).unwrap();
-    drop(stream);
-    drop(shut);
-    let begun = Instant::now();
-    while fixture.used(&token) == 0 {
-        assert!(begun.elapsed() < Duration::from_secs(10), "the redemption never completed");
-        thread::sleep(Duration::from_millis(10));
-    }
-    assert_eq!(server.get(&link(&token)).status, 410);
-}

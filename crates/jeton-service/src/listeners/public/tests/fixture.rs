@@ -24,7 +24,7 @@ use tokio::sync::oneshot;
 use zeroize::Zeroizing;
 
 use crate::activity::Activity;
-use crate::activity::metrics::Metrics;
+use crate::activity::metrics::{Metrics, TimedLedger};
 use crate::listeners::public::{
     PublicLimits, PublicListener, Rate, RedemptionLog, RequestIds, TrustedProxies, run,
 };
@@ -112,16 +112,16 @@ impl Fixture {
         let trusted = [(KeyPurpose::Profile, &profile_key), (KeyPurpose::Admin, &admin_key)]
             .map(|(purpose, key)| ("k".into(), TrustedKey { purpose, key: *key.verifying_key() }));
         let gate = Arc::<Gate>::default();
+        let metrics = Arc::new(Metrics::default());
         let redeemer = Redeemer::new(
             Keyring::new(trusted).unwrap(),
             Box::new(Profiles(Arc::clone(&gate))),
-            Arc::clone(&ledger) as _,
+            Arc::new(TimedLedger::new(Arc::clone(&ledger) as _, Arc::clone(&metrics))),
             CacheSizes::default(),
         );
         let redeemer = Arc::new(redeemer);
         let minted = AtomicU64::new(0);
         let activity = Arc::default();
-        let metrics = Arc::new(Metrics::default());
         let public_url = PUBLIC_URL.parse().unwrap();
         Self {
             clock,
@@ -230,17 +230,11 @@ impl Fixture {
         tls: Option<ServerConfig>,
         proxies: TrustedProxies,
     ) -> Server {
-        let socket = TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = socket.local_addr().unwrap();
         let listener = self.listener(&limits, proxies);
-        let (stop, stopped) = oneshot::channel::<()>();
-        let thread = std::thread::spawn(move || {
+        Server::start(async move |socket, stopped| {
             let shutdown = async move { drop(stopped.await) };
-            let workers = NonZeroUsize::new(2);
-            let server = run(socket, tls, listener, limits, workers, shutdown);
-            tokio::runtime::Runtime::new().unwrap().block_on(server)
-        });
-        Server { address, stop: Some(stop), thread: Some(thread) }
+            run(socket, tls, listener, limits, NonZeroUsize::new(2), shutdown).await
+        })
     }
 }
 
@@ -258,6 +252,19 @@ pub(super) struct Server {
 }
 
 impl Server {
+    /// Runs `serve` on a thread, with a new socket and the signal to stop.
+    pub(super) fn start(
+        serve: impl AsyncFnOnce(TcpListener, oneshot::Receiver<()>) -> io::Result<()> + Send + 'static,
+    ) -> Self {
+        let socket = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = socket.local_addr().unwrap();
+        let (stop, stopped) = oneshot::channel();
+        let thread = std::thread::spawn(move || {
+            tokio::runtime::Runtime::new().unwrap().block_on(serve(socket, stopped))
+        });
+        Self { address, stop: Some(stop), thread: Some(thread) }
+    }
+
     pub(super) fn connect(&self) -> TcpStream {
         let stream = TcpStream::connect(self.address).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();

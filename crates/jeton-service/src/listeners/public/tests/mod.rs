@@ -4,6 +4,7 @@ mod connect;
 mod connection;
 mod fixture;
 mod log;
+mod overload;
 mod profile;
 mod raw;
 mod refusal;

@@ -103,7 +103,16 @@ const DAY: u64 = 24 * 60 * 60;
 
 type Connection = StreamOwned<ClientConnection, TcpStream>;
 
-fn handshake(config: &Arc<ClientConfig>, stream: TcpStream) -> std::io::Result<Connection> {
+/// Returns the settings of a server, and of a client that trusts it.
+pub(super) fn configs() -> (rustls::ServerConfig, Arc<ClientConfig>) {
+    let made = make(1);
+    (loaded(&made).1.server_config().unwrap(), client(&[&made]))
+}
+
+pub(super) fn handshake(
+    config: &Arc<ClientConfig>,
+    stream: TcpStream,
+) -> std::io::Result<Connection> {
     let name = "vpn.test".try_into().unwrap();
     let mut client = ClientConnection::new(Arc::clone(config), name).unwrap();
     let mut stream = stream;
