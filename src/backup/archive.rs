@@ -8,7 +8,7 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead as _, BufReader, ErrorKind, Read, Write};
 use std::path::{Component, Path, PathBuf};
 
 use flate2::Compression;
@@ -23,12 +23,19 @@ use tar::{EntryType, Header};
 use thiserror::Error;
 use zeroize::Zeroizing;
 
+use super::memory;
 use super::owners::NamedId;
 
 const FIRST_LINE: &str = "jeton backup 1\n";
 const MANIFEST: &str = "/jeton-backup/manifest";
 const LEDGER: &str = "/jeton-backup/ledger";
 const SERVICE_FILES: &str = "/jeton-backup/service";
+
+/// The first bytes of a gzip file. Source: RFC 1952, section 2.3.1.
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+
+/// The size in bytes of a block in a tar file.
+const BLOCK_LEN: usize = 512;
 
 /// Maximum size in bytes of an unpacked archive, which both commands hold in memory.
 pub(super) const UNPACKED_LEN_MAX: u64 = 2 << 30;
@@ -85,6 +92,12 @@ pub(super) struct BackupArchive {
 pub(super) enum ArchiveError {
     #[error("the file was not made by `jeton backup`")]
     Foreign,
+    #[error(
+        "the backup was unpacked and repacked by another program, which can lose owners and modes"
+    )]
+    Repacked,
+    #[error("the unpacked backup does not fit in this machine's memory")]
+    OutOfMemory,
     #[error("cannot read the backup")]
     Newer(#[from] NewerFormat),
     /// The library's message is left out, because it can quote the content.
@@ -97,19 +110,27 @@ pub(super) enum ArchiveError {
 }
 
 impl From<io::Error> for ArchiveError {
-    fn from(_: io::Error) -> Self {
-        Self::Damaged
+    fn from(error: io::Error) -> Self {
+        if error.kind() == ErrorKind::OutOfMemory { Self::OutOfMemory } else { Self::Damaged }
     }
 }
 
 impl From<ArchiveError> for Failure {
     fn from(error: ArchiveError) -> Self {
-        let hint = if matches!(error, ArchiveError::Foreign) {
-            "nothing was changed. For a file from `jeton ledger backup`, use `jeton ledger restore`"
-        } else {
-            "nothing was changed. Copy the file again, or use another backup"
+        let remedy = match error {
+            ArchiveError::Foreign => {
+                "Use the original .tar.gz, not a repacked one. For a file from `jeton ledger backup`, \
+                 use `jeton ledger restore`"
+            }
+            ArchiveError::Repacked | ArchiveError::Unexpected(_) => {
+                "Use the original file from `jeton backup`, with or without its gzip compression"
+            }
+            ArchiveError::OutOfMemory => "Add memory or swap space, and run this again",
+            ArchiveError::Newer(_) | ArchiveError::Damaged | ArchiveError::TooLarge => {
+                "Copy the file again, or use another backup"
+            }
         };
-        Self::new(&error, hint)
+        Self::new(&error, format!("nothing was changed. {remedy}"))
     }
 }
 
@@ -164,34 +185,56 @@ impl BackupArchive {
         tar.append_data(&mut header, path, bytes)
     }
 
-    /// Reads and checks a whole archive.
-    pub(super) fn read(input: impl Read) -> Result<Self, ArchiveError> {
-        let gzip = GzDecoder::new(input);
-        gzip.header().ok_or(ArchiveError::Foreign)?;
-        let mut unpacked = gzip.take(UNPACKED_LEN_MAX);
-        let archive = Self::read_tar(&mut unpacked);
-        // gzip's checksum is at the very end.
-        io::copy(&mut unpacked, &mut io::sink())?;
-        if unpacked.limit() == 0 { Err(ArchiveError::TooLarge) } else { archive }
+    /// Reads and checks a whole archive, even if a browser has removed its compression.
+    pub(super) fn read(mut input: impl Read) -> Result<Self, ArchiveError> {
+        let mut magic = [0; GZIP_MAGIC.len()];
+        input.read_exact(&mut magic)?;
+        let input = magic.as_slice().chain(input);
+        if magic == GZIP_MAGIC {
+            Self::read_unpacked(GzDecoder::new(input))
+        } else {
+            Self::read_unpacked(input)
+        }
+    }
+
+    fn read_unpacked(input: impl Read) -> Result<Self, ArchiveError> {
+        let mut input = input.take(UNPACKED_LEN_MAX);
+        let archive = Self::read_tar(&mut input);
+        if let Err(error @ (ArchiveError::OutOfMemory | ArchiveError::TooLarge)) = archive {
+            return Err(error);
+        }
+        // gzip's checksum is at the very end, and damage can be the cause of any other error.
+        let is_complete = has_only_end_marker(&mut input)?;
+        match archive {
+            Ok(_) | Err(ArchiveError::Damaged) if input.limit() == 0 => Err(ArchiveError::TooLarge),
+            Ok(_) if !is_complete => Err(ArchiveError::Damaged),
+            result => result,
+        }
     }
 
     fn read_tar(input: impl Read) -> Result<Self, ArchiveError> {
         let mut tar = tar::Archive::new(input);
-        let mut entries = tar.entries()?.map(|entry| read_item(entry?));
-        let first =
-            entries.next().and_then(Result::ok).filter(|(path, _)| path == Path::new(MANIFEST));
-        let text =
-            first.as_ref().and_then(|(_, item)| item.bytes()).ok_or(ArchiveError::Foreign)?;
+        let mut entries = tar.entries()?;
+        let first = entries.next().and_then(Result::ok).ok_or(ArchiveError::Foreign)?;
+        let name = relative(Path::new(MANIFEST));
+        if first.path()? != name {
+            let mut all = std::iter::once(first).chain(entries.map_while(Result::ok));
+            let is_repacked = all.any(|entry| entry.path().is_ok_and(|path| path.ends_with(name)));
+            return Err(if is_repacked { ArchiveError::Repacked } else { ArchiveError::Foreign });
+        }
+        let (_, first) = read_item(first)?;
+        let text = first.bytes().ok_or(ArchiveError::Foreign)?;
         NewerFormat::check(FIRST_LINE, text)?;
         let json = text.strip_prefix(FIRST_LINE.as_bytes()).ok_or(ArchiveError::Foreign)?;
         let manifest = serde_json::from_slice(json).map_err(|_| ArchiveError::Damaged)?;
 
         let mut archive = Self { manifest, ..Self::default() };
         for entry in entries {
-            let (path, item) = entry?;
-            let is_expected = if path == Path::new(LEDGER) {
-                std::mem::replace(&mut archive.ledger, item.bytes().unwrap_or_default().to_vec())
-                    .is_empty()
+            let (path, mut item) = read_item(entry?)?;
+            let is_expected = if path == Path::new(LEDGER)
+                && let ItemContent::File(bytes) = &mut item.content
+            {
+                std::mem::replace(&mut archive.ledger, std::mem::take(&mut **bytes)).is_empty()
             } else if let Ok(rest) = path.strip_prefix(SERVICE_FILES) {
                 item.bytes().is_some()
                     && archive.service_files.insert(Path::new("/").join(rest), item).is_none()
@@ -214,6 +257,23 @@ impl BackupArchive {
     }
 }
 
+/// Reads the `rest` of a tar file, and returns `true` if it is at least one block of zeros. The
+/// library stops at the first of the two final blocks, but also at a zeroed header or a cut.
+fn has_only_end_marker(rest: impl Read) -> io::Result<bool> {
+    let mut rest = BufReader::new(rest);
+    let (mut total, mut is_zero) = (0, true);
+    loop {
+        let part = rest.fill_buf()?;
+        let len = part.len();
+        if len == 0 {
+            return Ok(is_zero && total >= BLOCK_LEN);
+        }
+        is_zero = is_zero && part.iter().all(|byte| *byte == 0);
+        total += len;
+        rest.consume(len);
+    }
+}
+
 /// Removes the leading slash.
 pub(super) fn relative(path: &Path) -> &Path {
     path.strip_prefix("/").unwrap_or(path)
@@ -228,8 +288,12 @@ fn read_item(mut entry: tar::Entry<'_, impl Read>) -> Result<(PathBuf, ArchiveIt
     let content = if !path.components().all(|part| matches!(part, Component::Normal(_))) {
         None
     } else if kind.is_file() {
-        let len = usize::try_from(entry.size().min(UNPACKED_LEN_MAX)).unwrap_or(usize::MAX);
-        Some(ItemContent::File(input::stream(&mut entry, len)?))
+        let len = usize::try_from(entry.size()).ok().filter(|_| entry.size() <= UNPACKED_LEN_MAX);
+        let len = len.ok_or(ArchiveError::TooLarge)?;
+        memory::check(entry.size())?;
+        let mut bytes = input::buffer(len)?;
+        entry.read_exact(&mut bytes)?;
+        Some(ItemContent::File(bytes))
     } else if kind.is_symlink() {
         entry.link_name()?.map(|target| ItemContent::Link(target.into_owned()))
     } else {

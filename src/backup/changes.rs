@@ -10,6 +10,8 @@ use jeton_core::text::counted;
 use zeroize::Zeroizing;
 
 use super::archive::{ArchiveItem, ArchiveItems, BackupManifest, ItemContent};
+use super::certbot::Lineage;
+use super::impact::RestoreImpact;
 use super::merging::{self, IndexRelation};
 use super::network::{self, RULE_FILES, SubnetChange};
 use super::placing::HostFiles;
@@ -39,6 +41,7 @@ impl RestoredFiles {
     pub(super) fn plan(
         host: &HostFiles,
         manifest: &BackupManifest,
+        impact: &RestoreImpact,
         saved: ArchiveItems,
     ) -> Result<Self, Failure> {
         let mut plan = Self { written: saved, ..Self::default() };
@@ -50,13 +53,21 @@ impl RestoredFiles {
             if server.exists() {
                 host.open_trusted(server).map_err(Failure::cannot("restore", server, UNCHANGED))?;
             }
-            plan.fit_server(host, manifest, server);
+            plan.fit_server(host, manifest, impact, server);
+        }
+        for lineage in Lineage::all_in(&plan.written) {
+            if lineage.is_renewed_here() {
+                plan.written.retain(|path, _| !lineage.contains(path));
+            } else {
+                plan.warnings.extend(lineage.warning(&plan.written));
+            }
         }
         for (path, item) in std::mem::take(&mut plan.written) {
             let is_in_tree = manifest.trees.iter().any(|tree| path.starts_with(tree));
             plan.compare(host, &path, item, is_in_tree)
                 .map_err(Failure::cannot("restore", &path, UNCHANGED))?;
         }
+        plan.written.values().try_for_each(|item| host.owner(item).map(drop))?;
         Ok(plan)
     }
 
@@ -130,13 +141,26 @@ impl RestoredFiles {
         }
     }
 
-    fn fit_server(&mut self, host: &HostFiles, manifest: &BackupManifest, file: &Path) {
+    fn fit_server(
+        &mut self,
+        host: &HostFiles,
+        manifest: &BackupManifest,
+        impact: &RestoreImpact,
+        file: &Path,
+    ) {
         let Some(saved) = self.written.get(file).and_then(text_of) else { return };
         let name = file.display();
-        let Some(present) = present_text(host, file) else {
+        let present =
+            present_text(host, file).or_else(|| present_text(host, impact.counterparts.get(file)?));
+        let Some(present) = present else {
+            let remedy = if impact.has_server {
+                format!("Open {} and set up NAT for its subnet", network::port(saved))
+            } else {
+                "Run your OpenVPN install script first".to_owned()
+            };
             return self.warnings.push(format!(
-                "this machine has no {name}. Run your OpenVPN install script first, because a backup \
-                 does not contain forwarding, NAT or firewall rules"
+                "this machine has no {name}. {remedy}, because a backup does not contain \
+                 forwarding, NAT or firewall rules"
             ));
         };
         let (present_port, port) = (network::port(&present), network::port(saved));
@@ -217,8 +241,10 @@ impl RestoredFiles {
     /// Makes the changes. The firewall and the removals come before the files, because a repeated
     /// run finds them only while the machine still has its own server and CA.
     pub(super) fn carry_out(&self, host: &HostFiles, kept: &Path) -> Result<(), Failure> {
-        let (dirs, files): (Vec<_>, Vec<_>) =
+        let (mut dirs, files): (Vec<_>, Vec<_>) =
             self.written.iter().partition(|(_, item)| item.content == ItemContent::Directory);
+        // Create the missing directories first, because `kept` may be in one of them.
+        dirs.sort_by_cached_key(|(path, _)| path.exists());
         for (path, item) in dirs {
             host.replace(path, Some(item), kept)?;
         }

@@ -9,6 +9,7 @@ use jeton_core::os::file_access::LINKS_MAX;
 use jeton_core::os::{durable, input};
 
 use super::archive::{ArchiveItem, BackupArchive, ItemContent, UNPACKED_LEN_MAX};
+use super::memory;
 use super::placing::HostFiles;
 use crate::recovery::unprivileged::{as_controller_of, first_foreign};
 
@@ -53,6 +54,8 @@ pub(super) struct FileCollector<'a> {
     host: &'a HostFiles,
     /// Paths that are left out with everything below them.
     excluded: Vec<PathBuf>,
+    /// The logs and status files of the VPN servers.
+    logs: Vec<PathBuf>,
     listed: BTreeSet<PathBuf>,
     len: u64,
     pub(super) archive: BackupArchive,
@@ -72,10 +75,19 @@ impl<'a> FileCollector<'a> {
         host: &'a HostFiles,
         archive: BackupArchive,
         mut excluded: Vec<PathBuf>,
+        logs: Vec<PathBuf>,
     ) -> Self {
         excluded.extend(SYSTEM.map(PathBuf::from));
         let len = archive.ledger.len() as u64;
-        Self { host, excluded, listed: BTreeSet::new(), len, archive, omitted: BTreeMap::new() }
+        Self {
+            host,
+            excluded,
+            logs,
+            listed: BTreeSet::new(),
+            len,
+            archive,
+            omitted: BTreeMap::new(),
+        }
     }
 
     /// Adds the file or the whole directory at `path`, if there is one.
@@ -119,8 +131,10 @@ impl<'a> FileCollector<'a> {
         }
         for entry in opened.path().read_dir()? {
             let name = entry?.file_name();
-            if !is_transient(&name.to_string_lossy()) && self.len <= UNPACKED_LEN_MAX {
-                self.add_tree(&dir.join(name), false);
+            let path = dir.join(&name);
+            let is_log = self.logs.iter().any(|log| is_version_of(log, &path)) && !path.is_dir();
+            if !is_log && !is_transient(&name.to_string_lossy()) && self.len <= UNPACKED_LEN_MAX {
+                self.add_tree(&path, false);
             }
         }
         Ok(())
@@ -195,7 +209,9 @@ impl<'a> FileCollector<'a> {
         }
         let read = as_controller_of(&path, || {
             let file = input::open_regular(&path)?;
-            io::Result::Ok((file.metadata()?, input::opened(&file, SERVICE_FILE_LEN_MAX)?))
+            let data = file.metadata()?;
+            memory::check(data.len())?;
+            io::Result::Ok((data, input::opened(&file, SERVICE_FILE_LEN_MAX)?))
         });
         let (data, bytes) =
             match read.map_err(|failure| io::Error::other(failure.reason().to_owned()))? {
@@ -220,6 +236,19 @@ impl<'a> FileCollector<'a> {
             )));
         }
         Ok(())
+    }
+}
+
+/// Returns `true` if `path` is the file `log`, or a rotated version such as `server.log.1.gz`.
+pub(super) fn is_version_of(log: &Path, path: &Path) -> bool {
+    match path.as_os_str().as_encoded_bytes().strip_prefix(log.as_os_str().as_encoded_bytes()) {
+        Some([]) => true,
+        // Beside a log named `server`, `server.key` and `server-2.conf` are not logs.
+        Some([b'.' | b'-', rest @ ..]) if log.parent() == path.parent() => {
+            let number = rest.strip_suffix(b".gz").unwrap_or(rest);
+            log.extension().is_some() || number.iter().all(u8::is_ascii_digit)
+        }
+        Some(_) | None => false,
     }
 }
 

@@ -5,6 +5,11 @@
 //! saving      which files belong in a backup, and where it is written
 //! collecting  reads those files, and follows their links
 //! plan        what a restore will change, and doing it; `changes` has the part about files
+//! impact      what it will break; `preview` reads the machine as it will be afterwards
+//! conflict    a server of the machine that has the port or the subnet of a restored one
+//! summary     counts what was restored
+//! certbot     keeps certbot's certificates renewable
+//! memory      checks that a file fits in memory
 //! merging     keeps the revocations that the machine already has
 //! network     fits the restored servers to the machine's NAT rules and address
 //! placing     writes one file, and keeps the file that it replaces
@@ -15,15 +20,21 @@
 //! read and written. Inside the service's directories, they work as the service's user.
 
 mod archive;
+mod certbot;
 mod changes;
 mod collecting;
+mod conflict;
+mod impact;
+mod memory;
 mod merging;
 mod network;
 mod owners;
 mod placing;
 mod plan;
+mod preview;
 mod saving;
 pub(crate) mod services;
+mod summary;
 #[cfg(test)]
 mod tests;
 

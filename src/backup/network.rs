@@ -77,7 +77,7 @@ fn argument(text: &str, name: &str, index: usize) -> Option<String> {
         .map(str::to_owned)
 }
 
-fn subnet(text: &str) -> Option<String> {
+pub(super) fn subnet(text: &str) -> Option<String> {
     let address: Ipv4Addr = argument(text, "server", 0)?.parse().ok()?;
     let mask: Ipv4Addr = argument(text, "server", 1)?.parse().ok()?;
     Some(format!("{address}/{}", mask.to_bits().leading_ones()))

@@ -112,18 +112,34 @@ impl HostFiles {
     ) -> Result<(), Failure> {
         let failed = Failure::cannot("restore", path, "fix that, and run this again");
         if let Some(old) = self.read(path).map_err(&failed)? {
-            keep(&old.content, kept.join(relative(path))).map_err(&failed)?;
+            self.keep(path, &old, kept).map_err(&failed)?;
         }
         let dir = self.open_trusted(durable::parent(path)).map_err(&failed)?;
         let inner = dir.path().join(path.file_name().unwrap_or_default());
         let changed = match item {
-            Some(item) => {
-                let owner = (self.users.local_id(&item.user)?, self.groups.local_id(&item.group)?);
-                self.put(path, &inner, item, owner)
-            }
+            Some(item) => self.put(path, &inner, item, self.owner(item)?),
             None => fs::remove_file(&inner),
         };
         changed.and_then(|()| durable::sync_name(&inner)).map_err(failed)
+    }
+
+    /// Returns the ids that the user and the group of `item` have on this machine.
+    pub(super) fn owner(&self, item: &ArchiveItem) -> Result<(u32, u32), Failure> {
+        Ok((self.users.local_id(&item.user)?, self.groups.local_id(&item.group)?))
+    }
+
+    /// Copies `old`, which is at `path`, into the private directory `kept`. The directories on the
+    /// way get their owners and modes too, because copying them back applies these to the originals.
+    fn keep(&self, path: &Path, old: &ArchiveItem, kept: &Path) -> io::Result<()> {
+        durable::create_dirs(kept, 0o700)?;
+        let parent = durable::parent(path).canonicalize()?;
+        let mut dir = PathBuf::from("/");
+        for name in relative(&parent) {
+            dir.push(name);
+            let item = self.read(&dir)?.ok_or(ErrorKind::NotFound)?;
+            write_kept(kept.join(relative(&dir)), &item)?;
+        }
+        write_kept(kept.join(relative(&parent)).join(path.file_name().unwrap_or_default()), old)
     }
 
     /// Writes `item` to `inner`, which names `path` through the descriptor of its directory.
@@ -150,12 +166,7 @@ impl HostFiles {
                 set_access(&File::open(created.path().join("."))?, item.mode, owner)?;
             }
             ItemContent::Link(target) => symlink(target, &unfinished)?,
-            ItemContent::File(bytes) => {
-                let mut file =
-                    File::options().write(true).create_new(true).mode(0o600).open(&unfinished)?;
-                file.write_all(bytes)?;
-                set_access(&file, item.mode, owner)?;
-            }
+            ItemContent::File(bytes) => write_new(&unfinished, bytes, item.mode, owner)?,
         }
         fs::rename(unfinished, inner)
     }
@@ -181,21 +192,35 @@ fn set_access(file: &File, mode: u32, (user, group): (u32, u32)) -> io::Result<(
     file.sync_all()
 }
 
-/// Saves `content` at `path`, or under a longer name if an earlier version is there.
-fn keep(content: &ItemContent, mut path: PathBuf) -> io::Result<()> {
-    while path.symlink_metadata().is_ok() {
+fn write_new(path: &Path, bytes: &[u8], mode: u32, owner: (u32, u32)) -> io::Result<()> {
+    let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
+    file.write_all(bytes)?;
+    set_access(&file, mode, owner)
+}
+
+/// Saves an `item` of this machine at `path`, or under a longer name if an earlier version is there.
+fn write_kept(mut path: PathBuf, item: &ArchiveItem) -> io::Result<()> {
+    let owner = (item.user.id, item.group.id);
+    while item.content != ItemContent::Directory && path.symlink_metadata().is_ok() {
         path = durable::with_suffix(&path, "~");
     }
-    match content {
-        ItemContent::Directory => Ok(()),
+    match &item.content {
+        // A kept link must not pass for a directory, or it would redirect the files below it.
+        ItemContent::Directory if path.is_dir() && !path.is_symlink() => return Ok(()),
+        ItemContent::Directory => {
+            DirBuilder::new().mode(0o700).create(&path)?;
+            // Only root can fill a read-only directory.
+            let mode = if geteuid().is_root() { item.mode } else { item.mode | 0o700 };
+            set_access(&File::open(&path)?, mode, owner)?;
+        }
         ItemContent::File(bytes) => {
-            durable::create_dirs(durable::parent(&path), 0o700)?;
-            durable::write_new(&path, 0o600, bytes)
+            // A partial copy must never be put back.
+            let unfinished = path.with_file_name(UNFINISHED);
+            let _ = fs::remove_file(&unfinished);
+            write_new(&unfinished, bytes, item.mode, owner)?;
+            fs::rename(unfinished, &path)?;
         }
-        // A real link could redirect the files that are kept later.
-        ItemContent::Link(target) => {
-            let text = target.as_os_str().as_encoded_bytes().to_vec();
-            keep(&ItemContent::File(text.into()), durable::with_suffix(&path, ".link"))
-        }
+        ItemContent::Link(target) => symlink(target, &path)?,
     }
+    durable::sync_name(&path)
 }

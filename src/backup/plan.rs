@@ -14,7 +14,7 @@ use jeton_core::os::{durable, input};
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::raft::{Identity, LedgerCopy};
-use jeton_ledger::{AccessChange, Revocation};
+use jeton_ledger::{AccessChange, Revocation, State};
 use jeton_service::node::config::Config;
 use jeton_service::node::opening::explain_ledger;
 use rustix::process::geteuid;
@@ -22,9 +22,11 @@ use rustix::process::geteuid;
 use super::archive::{ArchiveItem, BackupArchive, BackupManifest};
 use super::changes::RestoredFiles;
 use super::collecting::{KEPT_PREFIX, RESTORE_MARK};
+use super::impact::{RestoreImpact, is_own_address};
 use super::owners::IdTable;
 use super::placing::HostFiles;
-use super::services;
+use super::preview::RestorePreview;
+use super::{services, summary};
 use crate::cluster::automatic::check_no_other_ledger;
 use crate::host::layout::Layout;
 use crate::recovery::damaged_ledger;
@@ -45,7 +47,10 @@ pub(crate) struct RestorePlan {
     options: RestoreOptions,
     /// `None` if an interrupted run has already restored the files and the ledger.
     ledger: Option<LedgerCopy>,
+    /// The content of that ledger.
+    state: State,
     changes: RestoredFiles,
+    impact: RestoreImpact,
     /// The directory for the files that are replaced.
     kept: PathBuf,
 }
@@ -63,34 +68,71 @@ impl RestorePlan {
             .manifest
             .config
             .with_file_name(KEPT_PREFIX.to_owned() + &damaged_ledger::time_in_name(now));
-        if has_restored_ledger(&archive.manifest)? {
-            return Ok(Self {
-                archive,
-                host,
-                options,
-                ledger: None,
-                changes: RestoredFiles::default(),
-                kept,
-            });
+        let is_resumed = has_restored_ledger(&archive.manifest)?;
+        let mut saved = std::mem::take(&mut archive.files);
+        if is_resumed {
+            saved.clear();
+        }
+        let preview = RestorePreview { host: &host, saved: &saved };
+        let impact = RestoreImpact::new(&archive.manifest, preview, now);
+        let (state, changes) = (copy.state().clone(), RestoredFiles::default());
+        let mut plan = Self { archive, host, options, ledger: None, state, changes, impact, kept };
+        if is_resumed {
+            return Ok(plan);
         }
 
-        let copy = match damaged_ledger::remains(&archive.manifest.ledger)? {
+        let manifest = &plan.archive.manifest;
+        let copy = match damaged_ledger::remains(&manifest.ledger)? {
             Some(remains) => combine(copy, remains, now),
             None => copy,
         };
         if !copy.others().is_empty() && !options.others_are_gone {
-            return Err(member_of_cluster(path, copy.others()));
+            return Err(plan.member_of_cluster(path, copy.others()));
         }
         if restore::is_ahead(&copy, now) && !options.trust_clock {
             return Err(restore::ahead(&copy, now, false));
         }
-        for item in archive.files.values().chain(archive.service_files.values()) {
-            host.users.local_id(&item.user)?;
-            host.groups.local_id(&item.group)?;
+        for (path, item) in &plan.archive.service_files {
+            // A file in a directory of the service gets the owner of that directory.
+            if path.symlink_metadata().is_err() && first_foreign(path).is_none() {
+                plan.host.owner(item)?;
+            }
         }
-        let changes =
-            RestoredFiles::plan(&host, &archive.manifest, std::mem::take(&mut archive.files))?;
-        Ok(Self { archive, host, options, ledger: Some(copy), changes, kept })
+        plan.changes = RestoredFiles::plan(&plan.host, manifest, &plan.impact, saved)?;
+        plan.ledger = Some(copy);
+        Ok(plan)
+    }
+
+    /// Returns the refusal to start a second ledger from the backup at `path`. Its hint overwrites
+    /// no file, because the machine's CRL and index may be newer than those in the backup.
+    fn member_of_cluster(&self, path: &Path, others: &[String]) -> Failure {
+        let manifest = &self.archive.manifest;
+        let mut steps = Vec::new();
+        if manifest.ledger.exists() {
+            steps.push(format!("move {} away", manifest.ledger.display()));
+        }
+        if !manifest.config.exists() {
+            if self.impact.replaces_ca {
+                steps
+                    .push("move away the files of this machine's VPN, which has another CA".into());
+            }
+            steps.push(format!(
+                "add the missing files with `tar -xf {} -C / --skip-old-files --exclude jeton-backup`",
+                if path.as_os_str() == "-" { "FILE".to_owned() } else { shell::path(path) }
+            ));
+            steps.push("restart OpenVPN".into());
+        }
+        steps.push(
+            "run `jeton cluster invite` on another node and `jeton setup --join -` here".into(),
+        );
+        Failure::say(
+            format!("this backup is from a member of a cluster with {}", others.join(", ")),
+            format!(
+                "nothing was changed. Join the cluster again: {}. Only if all other nodes are lost \
+                 for good, add --others-are-gone",
+                steps.join("; ")
+            ),
+        )
     }
 
     /// Returns the path of the restored `jeton.toml`.
@@ -98,8 +140,61 @@ impl RestorePlan {
         &self.archive.manifest.config
     }
 
-    pub(crate) fn warnings(&self) -> &[String] {
-        &self.changes.warnings
+    /// Says what the restore will break, and what it cannot bring back.
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = &String> {
+        self.impact.warnings.iter().chain(&self.changes.warnings)
+    }
+
+    /// Says where the restored profiles connect.
+    pub(crate) fn destination(&self) -> Option<String> {
+        let addresses = &self.impact.addresses;
+        let advice = match addresses.first()?.host.parse() {
+            _ if self.archive.manifest.servers.is_empty() => "",
+            Ok(address) if is_own_address(address) => "",
+            Ok(_) => {
+                " This machine does not have that address. Unless you move or forward it here, every \
+                 user needs a new profile, after `jeton setup --vpn-host HOST`."
+            }
+            Err(_) => " Point that name, or your router, at this machine.",
+        };
+        let all: Vec<_> = addresses.iter().map(ToString::to_string).collect();
+        Some(format!("Profiles connect to {}.{advice}", all.join(" or ")))
+    }
+
+    /// Offers to disable each server that is in the way; `ask` gets the question and the
+    /// recommended answer. Fails if a restored server could not start. Changes nothing.
+    pub(crate) fn settle_conflicts(
+        &mut self,
+        ask: impl Fn(&str, bool) -> Result<bool, Failure>,
+    ) -> Result<(), Failure> {
+        let starts_servers = services::are_managed(self.config_file());
+        self.impact.conflicts.iter_mut().try_for_each(|one| one.settle(starts_servers, &ask))
+    }
+
+    /// Says how to disable the servers that are in the way, unless jeton does that.
+    pub(crate) fn open_conflicts(&self) -> Vec<String> {
+        let open = self.impact.conflicts.iter().filter(|conflict| !conflict.may_disable);
+        open.map(|one| format!("To free {}, {}.", one.contested, one.remedy())).collect()
+    }
+
+    /// Returns the result of a restore that has led to `config`, and what the backup cannot know.
+    pub(crate) fn summary(&self, config: &Config) -> String {
+        let counts = summary::counts(&self.state, &config.pki_places(), SystemClock.now());
+        let then = if self.state.access().loss().gap.is_some() || self.state.holds_bindings() {
+            " Then run `jeton ledger acknowledge-loss`."
+        } else {
+            ""
+        };
+        let mut text = format!(
+            "Restored the backup of {}: {counts}.\n\
+             Repeat later blocks and other changes, and replace older links and admin tokens.{then}\n",
+            self.archive.manifest.made_at
+        );
+        if !self.impact.counterparts.is_empty() {
+            text += "Add and revoke users only with jeton: your install script may manage the \
+                     machine's other server.\n";
+        }
+        text
     }
 
     /// Describes the plan. With `details`, it names each file.
@@ -126,6 +221,9 @@ impl RestorePlan {
         if services::are_managed(&manifest.config) {
             services::stop()?;
         }
+        for conflict in self.impact.conflicts.iter().filter(|conflict| conflict.may_disable) {
+            conflict.unit.as_deref().map_or(Ok(()), services::disable_server)?;
+        }
         self.changes.carry_out(&self.host, &self.kept)?;
         let config = Config::load(Some(&manifest.config))?;
         let mut restored = None;
@@ -136,6 +234,7 @@ impl RestorePlan {
             durable::replace(&mark, 0o600, text.as_bytes())
                 .map_err(Failure::cannot("write", &mark, SUDO))?;
             let kept = damaged_ledger::replace(&manifest.ledger, new.born_at, &new.copy)?;
+            self.state = new.copy.state().clone();
             restored = Some(Restored { kept, ..new });
         }
         for (path, item) in &self.archive.service_files {
@@ -194,7 +293,7 @@ fn read_archive(path: &Path) -> Result<BackupArchive, Failure> {
     Ok(BackupArchive::read(file.map_err(Failure::cannot(
         "read",
         path,
-        "name a file from `jeton backup`",
+        "name the original file from `jeton backup`, without unpacking it",
     ))?)?)
 }
 
@@ -260,16 +359,4 @@ fn combine(mut saved: LedgerCopy, remains: LedgerCopy, now: UnixSeconds) -> Ledg
             .map(|user| AccessChange::Block { user: user.clone(), at: now }),
     );
     saved
-}
-
-fn member_of_cluster(path: &Path, others: &[String]) -> Failure {
-    Failure::say(
-        format!("this backup is from a member of a cluster with {}", others.join(", ")),
-        format!(
-            "nothing was changed. Unpack the files with `tar -xzf {} -C / --exclude jeton-backup`, \
-             restart OpenVPN, and run `jeton setup --join -`. Only if all other nodes are lost for \
-             good, add --others-are-gone",
-            shell::path(path)
-        ),
-    )
 }

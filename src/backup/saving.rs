@@ -19,7 +19,9 @@ use jeton_service::node::opening::explain_ledger_of;
 use rustix::process::geteuid;
 
 use super::archive::{BackupArchive, BackupManifest};
+use super::certbot::Lineage;
 use super::collecting::FileCollector;
+use super::impact::servers_around;
 use super::placing::HostFiles;
 use crate::client::AdminClient;
 use crate::grant;
@@ -32,6 +34,9 @@ use crate::recovery::unprivileged::{as_controller_of, first_foreign};
 pub(super) const PIVPN: &str = "/etc/pivpn/openvpn";
 
 const OPENVPN: &str = "/etc/openvpn";
+
+/// The options that name a file to which OpenVPN only writes.
+const LOG_OPTIONS: [&str; 3] = ["log", "log-append", "status"];
 
 /// A backup that is ready to be written.
 pub(crate) struct MachineBackup {
@@ -94,12 +99,20 @@ impl MachineBackup {
         excluded.extend(config.log.audit.iter().chain(&config.gate_status).map(|path| whole(path)));
         excluded.extend(std::env::current_exe());
 
+        let logs = logs(&host, &manifest.servers);
         let archive = BackupArchive { manifest, ledger, ..BackupArchive::default() };
-        let mut files = FileCollector::new(&host, archive, excluded);
+        let mut files = FileCollector::new(&host, archive, excluded, logs);
         for server in &config.openvpn.config {
             add_server(&mut files, &host, config, server)?;
         }
         own_files(config, file).iter().for_each(|path| files.add(path));
+        for lineage in Lineage::all_in(&files.archive.files) {
+            // Only their owner can read certbot's accounts.
+            let owner = lineage.root.metadata().map(|data| data.uid());
+            if geteuid().is_root() || owner.is_ok_and(|owner| owner == geteuid().as_raw()) {
+                files.add(&lineage.root);
+            }
+        }
         service_files.iter().for_each(|path| files.add_service_file(path));
         Ok(Self { archive: files.archive, service, omitted: files.omitted })
     }
@@ -109,7 +122,8 @@ impl MachineBackup {
     }
 
     /// Writes the new file `path` with mode 600. It gets that name only after it has been read back.
-    pub(crate) fn save(&self, path: &Path) -> Result<(), Failure> {
+    /// The content is dropped before that, so that it is never in memory twice.
+    pub(crate) fn save(&mut self, path: &Path) -> Result<(), Failure> {
         let dir = durable::parent(path);
         if self.service != geteuid().as_raw()
             && first_foreign(dir).is_some_and(|data| data.uid() == self.service)
@@ -128,8 +142,11 @@ impl MachineBackup {
             .and_then(|()| file.as_file().sync_all())
             .and_then(|()| file.rewind())
             .map_err(&failed)?;
-        BackupArchive::read(&mut file)
-            .map_err(|error| Failure::new(&error, "check the disk, and try again"))?;
+        let manifest = std::mem::take(&mut self.archive.manifest);
+        self.archive = BackupArchive { manifest, ..BackupArchive::default() };
+        BackupArchive::read(&mut file).map_err(|error| {
+            Failure::new(&error, "check the disk and the free memory, and try again")
+        })?;
         file.persist_noclobber(path).map_err(|error| failed(error.error))?;
         durable::sync_name(path).map_err(failed)
     }
@@ -210,6 +227,23 @@ fn own_files(config: &Config, file: &Path) -> Vec<PathBuf> {
     paths
 }
 
+/// Returns the logs and status files of `servers`, and of the other servers in their directories.
+fn logs(host: &HostFiles, servers: &[PathBuf]) -> Vec<PathBuf> {
+    let mut paths = Vec::new();
+    for server in servers_around(servers) {
+        if server.files.iter().all(|file| host.open_trusted(file).is_ok())
+            && let Ok(options) = OptionList::read(&server.file, |_| {})
+        {
+            for log in options.all(&LOG_OPTIONS) {
+                let path = server.directory.join(log.value());
+                let dir = durable::parent(&path).canonicalize().ok();
+                paths.extend(dir.zip(path.file_name()).map(|(dir, name)| dir.join(name)));
+            }
+        }
+    }
+    paths
+}
+
 fn add_server(
     files: &mut FileCollector<'_>,
     host: &HostFiles,
@@ -250,7 +284,7 @@ fn add_server(
     for dir in [&server.chroot, &server.tmp_dir].into_iter().flatten() {
         files.add_empty(&dir.value);
     }
-    for log in options.all(&["log", "log-append", "status"]) {
+    for log in options.all(&LOG_OPTIONS) {
         files.add_empty(durable::parent(&server.directory.join(log.value())));
     }
     Ok(())

@@ -6,6 +6,7 @@ use jeton_core::failure::Failure;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::node::config::Config;
 
+use super::conflict;
 use crate::host::layout::Layout;
 use crate::host::systemd::{self, SERVICES, ServerStart};
 
@@ -26,6 +27,11 @@ pub(super) fn stop() -> Result<(), Failure> {
     // A unit that has failed too often would not start. This fails for one that was never loaded.
     let _ = systemd::run(&["reset-failed"], &SERVICES);
     Ok(())
+}
+
+/// Stops the `unit` of a VPN server, and keeps it from starting at boot.
+pub(super) fn disable_server(unit: &str) -> Result<(), Failure> {
+    conflict::disabling(unit).into_iter().try_for_each(|words| systemd::run(words, &[unit]))
 }
 
 /// Restarts those of jeton's services that are enabled. Returns `false` if there are none.

@@ -1,17 +1,19 @@
 use std::fs;
-use std::io::Write as _;
+use std::io::{Read as _, Write as _};
 use std::path::Path;
 
+use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use jeton_core::os::acl::{Acl, READ};
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_ledger::raft::LedgerCopy;
+use jeton_ledger::raft::{LedgerCopy, encode_backup};
 use jeton_ledger::{DownloadSerial, RevokedDates};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 use tar::EntryType;
 
 use super::archive::{ArchiveError, BackupArchive, BackupManifest, ItemContent, relative};
+use super::collecting::is_version_of;
 use super::merging::{IndexRelation, compare_indexes, with_present_revocations};
 use super::network::{SubnetChange, with_present_address};
 use super::owners::{IdTable, NamedId};
@@ -36,7 +38,7 @@ fn installed() -> Machine {
 
 fn back_up(machine: &Machine) {
     let config = Config::load(Some(&machine.path("node/jeton.toml"))).unwrap();
-    let backup = MachineBackup::collect(&config, &PassphraseArgs::default()).unwrap();
+    let mut backup = MachineBackup::collect(&config, &PassphraseArgs::default()).unwrap();
     assert!(backup.omitted.is_empty(), "{:?}", backup.omitted);
     backup.save(&machine.path("saved")).unwrap();
 }
@@ -238,4 +240,183 @@ fn changes_only_the_subnet_of_the_server_in_firewall_rules() {
 #[test]
 fn keeps_a_local_address_that_this_machine_has() {
     assert_eq!(with_present_address("local 192.0.2.7\n", "local 127.0.0.1\n"), None);
+}
+
+fn gunzipped() -> Vec<u8> {
+    let mut tar = Vec::new();
+    GzDecoder::new(VERSION_1).read_to_end(&mut tar).unwrap();
+    tar
+}
+
+#[test]
+fn reads_a_gunzipped_archive_unless_it_has_lost_entries() {
+    let tar = gunzipped();
+    assert!(BackupArchive::read(&*tar).unwrap() == BackupArchive::read(VERSION_1).unwrap());
+    for end in (0..tar.len()).step_by(512) {
+        assert!(BackupArchive::read(&tar[..end]).is_err(), "cut at {end}");
+    }
+    let mut reader = tar::Archive::new(&*tar);
+    let header = reader.entries().unwrap().nth(5).unwrap().unwrap().raw_header_position();
+    let mut zeroed = tar.clone();
+    zeroed[usize::try_from(header).unwrap()..][..1024].fill(0);
+    assert!(matches!(BackupArchive::read(&*zeroed), Err(ArchiveError::Damaged)));
+}
+
+#[test]
+fn tells_a_repacked_archive_from_a_foreign_one() {
+    for (second, cause) in [("vpn/jeton-backup/manifest", "repacked"), ("manifest", "not made by")]
+    {
+        let mut tar = tar::Builder::new(Vec::new());
+        for name in ["first", second] {
+            let mut header = tar::Header::new_gnu();
+            header.set_size(0);
+            tar.append_data(&mut header, name, std::io::empty()).unwrap();
+        }
+        let error = BackupArchive::read(&*tar.into_inner().unwrap()).err().unwrap();
+        assert_has(&error.to_string(), cause);
+    }
+}
+
+#[test]
+fn takes_only_rotated_versions_for_a_log() {
+    for (log, path, expected) in [
+        ("/a/vpn.log", "/a/vpn.log", true),
+        ("/a/vpn.log", "/a/vpn.log.old", true),
+        ("/a/vpn.log", "/a/vpn.login", false),
+        ("/a/vpn.log", "/a/vpn.log.d/key", false),
+        ("/a/server", "/a/server-20270101.gz", true),
+        ("/a/server", "/a/server.key", false),
+        ("/a/server", "/a/server-2.conf", false),
+    ] {
+        assert_eq!(is_version_of(Path::new(log), Path::new(path)), expected, "{log} {path}");
+    }
+}
+
+fn edit_backup(machine: &Machine, edit: impl FnOnce(&mut BackupArchive)) {
+    let mut archive = BackupArchive::read(&*fs::read(machine.path("saved")).unwrap()).unwrap();
+    edit(&mut archive);
+    archive.write(fs::File::create(machine.path("saved")).unwrap()).unwrap();
+}
+
+fn warnings(machine: &Machine) -> String {
+    plan(machine).unwrap().warnings().cloned().collect()
+}
+
+#[test]
+fn needs_only_the_groups_of_what_it_writes() {
+    let machine = installed();
+    back_up(&machine);
+    machine.remove("node");
+    edit_backup(&machine, |archive| {
+        archive.files.get_mut(&machine.path("src")).unwrap().group.name = "no-such-group".into();
+    });
+    assert!(plan(&machine).is_ok());
+    machine.remove("src");
+    assert_has(plan(&machine).err().unwrap().reason(), "the group no-such-group");
+}
+
+#[test]
+fn the_hint_for_a_cluster_member_overwrites_no_file() {
+    let machine = installed();
+    back_up(&machine);
+    edit_backup(&machine, |archive| {
+        archive.ledger = encode_backup(LedgerCopy::empty().state(), &["other:7443".to_owned()]);
+    });
+    for (lost, unpacks) in [("node/ledger", false), ("node", true)] {
+        machine.remove(lost);
+        let failure = plan(&machine).err().unwrap();
+        let found =
+            ["`tar ", "--skip-old-files", "--join", "move"].map(|it| failure.hint().contains(it));
+        assert_eq!(found, [unpacks, unpacks, true, false], "{}", failure.hint());
+    }
+    machine.root_ca("vpn/pki", 10);
+    assert_has(plan(&machine).err().unwrap().hint(), "which has another CA");
+}
+
+#[test]
+fn restores_the_settings_of_certbot_but_keeps_a_certificate_that_it_renews_here() {
+    let machine = installed();
+    let (key, renewal) = ("bot/live/vpn/privkey.pem", "bot/renewal/vpn.conf");
+    machine.create_dir("bot/live/vpn");
+    machine.link(key, "../../archive/vpn/privkey1.pem");
+    let names = ["bot/archive/vpn/privkey1.pem", renewal, "bot/accounts/key.json"];
+    for name in names {
+        machine.write(name, "saved");
+    }
+    machine
+        .append("node/jeton.toml", &format!("[public]\ntls_cert = '@/{key}'\ntls_key = '@/{key}'"));
+    back_up(&machine);
+    machine.remove("bot");
+    for expected in ["saved", "newer"] {
+        machine.remove("node");
+        assert!(!warnings(&machine).contains("certbot"));
+        plan(&machine).unwrap().carry_out().unwrap();
+        assert_eq!(names.map(|name| machine.read(name)), [expected, expected, "saved"]);
+        machine.write(key, "newer");
+        machine.write(renewal, "newer");
+    }
+
+    machine.remove("node");
+    machine.remove("bot");
+    edit_backup(&machine, |archive| drop(archive.files.remove(&machine.path(renewal))));
+    assert_has(&warnings(&machine), "nothing will renew");
+}
+
+#[test]
+fn warns_if_the_same_ca_gets_another_tls_key() {
+    let machine = installed();
+    back_up(&machine);
+    machine.remove("node");
+    assert!(!warnings(&machine).contains("stop working"));
+    machine.write("vpn/tls-crypt.key", &Machine::with_server().read("vpn/tls-crypt.key"));
+    assert_has(&warnings(&machine), "replaces the TLS key");
+}
+
+#[test]
+fn says_where_the_saved_profiles_connect_and_what_that_needs() {
+    for (host, end) in [
+        ("127.0.0.1", "TCP 443."),
+        ("203.0.113.9", "`jeton setup --vpn-host HOST`."),
+        ("vpn.example.com", "at this machine."),
+    ] {
+        let machine = installed();
+        machine.write("src/template", &format!("remote {host} 443 tcp\n"));
+        machine.remove("vpn/client-template.txt");
+        machine.link("vpn/client-template.txt", "../opt/template");
+        back_up(&machine);
+        machine.remove("node");
+        machine.write("src/template", "remote other.example.com\n");
+        let line = plan(&machine).unwrap().destination().unwrap();
+        assert!(line.contains(host) && line.ends_with(end), "{line}");
+    }
+}
+
+/// Release 0.6.0 writes this version. The test moves its paths into a temporary directory.
+#[test]
+fn restores_version_1() {
+    let machine = Machine::new();
+    let me = NamedId { name: String::new(), id: rustix::process::geteuid().as_raw() };
+    fs::write(machine.path("saved"), VERSION_1).unwrap();
+    edit_backup(&machine, |BackupArchive { manifest, files, service_files, ledger }| {
+        // The stored ledger, which `reads_version_1` checks, could be ahead of this clock.
+        *ledger = encode_backup(LedgerCopy::empty().state(), &[]);
+        let (root, directory) = (machine.path(""), files[Path::new("/srv")].clone());
+        (manifest.made_by, manifest.service) = (me.clone(), me);
+        for path in [&mut manifest.config, &mut manifest.ledger] {
+            *path = root.join(relative(path));
+        }
+        for items in [&mut *files, service_files] {
+            *items = items
+                .iter()
+                .map(|(path, item)| (root.join(relative(path)), item.clone()))
+                .collect();
+        }
+        let above = root.ancestors().filter(|dir| dir.parent().is_some());
+        files.extend(above.map(|dir| (dir.to_owned(), directory.clone())));
+    });
+    let mut plan = plan(&machine).unwrap();
+    let (config, _) = plan.carry_out().unwrap();
+    assert_has(&plan.summary(&config), "2027-01-01T10:39:37Z");
+    assert_has(&machine.read("srv/jeton/audit.jsonl"), "mira");
+    assert!(machine.path("srv/jeton/profiles").is_dir() && config.ledger.dir.is_dir());
 }

@@ -127,12 +127,13 @@ fn check_no_member(
 /// Reads the ledger in `from`. If it is damaged, also returns the damage, and uses the daily backups
 /// of the ledger in `own`.
 fn read_directory(from: &Path, own: &Path) -> Result<(LedgerCopy, Option<OpenError>), Failure> {
-    let damage = match LedgerCopy::read(from) {
+    let backups = DailyBackups::beside(own);
+    let damage = match LedgerCopy::read_directory(from, &backups) {
         Ok(copy) => return Ok((copy, None)),
         Err(error) if error.is_damage() => error,
         Err(error) => return Err(unreadable(&error)),
     };
-    let mut daily = as_controller_of(own, || DailyCopy::newest(&DailyBackups::beside(own)))?;
+    let mut daily = as_controller_of(own, || DailyCopy::newest(&backups))?;
     let copy = salvage(from, &mut daily).map_err(|error| unreadable(&error))?;
     Ok((copy.ok_or_else(|| unreadable(&damage))?, Some(damage)))
 }

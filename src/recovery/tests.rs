@@ -2,8 +2,8 @@
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::raft::LedgerCopy;
-use jeton_ledger::{AccessChange, DownloadSerial, RevokedDates};
+use jeton_ledger::raft::{DailyBackups, Identity, LedgerCopy};
+use jeton_ledger::{AccessChange, DownloadSerial, RevokedDates, StateAt};
 use jeton_service::node::config::Config;
 
 use super::restore::{check_alone, prepare, restore_at, restore_in_place};
@@ -184,4 +184,35 @@ fn a_damaged_member_is_told_to_join_again() {
     let kept = restore_in_place(&config, true, false).unwrap().kept.unwrap();
     assert_eq!(std::fs::read(kept.join("runs")).unwrap(), b"damaged");
     assert_has(restore_in_place(&config, true, false).err().unwrap().reason(), "working ledger");
+}
+
+#[test]
+fn a_ledger_that_is_behind_its_backup_is_restored_from_that_backup_even_after_a_rename() {
+    for is_renamed in [false, true] {
+        let (machine, end) = with_copy();
+        let (config, aside) = (machine.config(""), machine.path("copy"));
+        let dir = &config.ledger.dir;
+        let mut newer = LedgerCopy::read(&aside).unwrap();
+        newer.change_access([AccessChange::Block { user: "mira".parse().unwrap(), at: end }]);
+        let state = StateAt { applied: 99, state: newer.state().clone() };
+        drop(newer);
+        let node = Identity::read(&aside).unwrap().node_id;
+        DailyBackups::beside(dir).save(node, state, &[], end).unwrap();
+
+        let restored = if is_renamed {
+            restore_at(&config, &aside, false, false, end)
+        } else {
+            std::fs::rename(&aside, dir).unwrap();
+            assert_has(
+                damaged_ledger::diagnose(&config).unwrap().hint(),
+                "run `jeton ledger restore`",
+            );
+            restore_in_place(&config, false, false)
+        };
+        assert_eq!(restored.unwrap().copy.state().access().blocked().len(), 1);
+        assert!(damaged_ledger::diagnose(&config).is_none());
+
+        machine.remove("node/ledger/snapshot");
+        assert_has(damaged_ledger::diagnose(&config).unwrap().hint(), "run `jeton ledger restore`");
+    }
 }

@@ -16,7 +16,7 @@ const EXAMPLES: &str = "\
 Examples:
   jeton backup vpn.tar.gz
   jeton backup /var/backups                  # picks a new dated name, and prints it
-  ssh root@vpn jeton backup - > vpn.tar.gz   # from another machine
+  (umask 077; ssh root@vpn jeton backup - > vpn.tar.gz)   # from another machine
 
 Exit codes: 0 the backup is complete; 1 there is no backup, or files are missing from it.";
 
@@ -42,7 +42,7 @@ pub(crate) fn run(args: &MachineBackupArgs, global: &Global) -> Result<(), Failu
         let hint = "redirect it to a file, and run `ssh` without -t";
         return Err(Failure::say("stdout is a terminal, which would damage the backup", hint));
     }
-    let backup = MachineBackup::collect(global.loaded()?, &args.passphrase)?;
+    let mut backup = MachineBackup::collect(global.loaded()?, &args.passphrase)?;
     match file {
         Some(file) => {
             backup.save(&file)?;

@@ -15,7 +15,7 @@ use jeton_core::token::{CLOCK_ALLOWANCE, UnixSeconds};
 use jeton_ledger::CLOCK_OFFSET_MAX;
 use jeton_service::node::config::Config;
 
-use super::ledger::report_restored;
+use super::ledger::report_exceptions;
 use super::setup::{self, SetupArgs};
 use crate::backup::{RestoreOptions, RestorePlan, services};
 use crate::cli::global::Global;
@@ -29,19 +29,23 @@ Examples:
 Exit codes: 0 the machine is restored, except for any steps that were printed for you; 1 a step
 has failed, you declined the plan, or `jeton doctor` has found an error.";
 
-/// Restore jeton and the VPN servers from a file of `jeton backup`
+/// Restore jeton and the VPN servers from a backup
 ///
 /// On a new machine, first run your OpenVPN install script, which provides the accounts, units and
 /// NAT. This command checks the whole file, shows a plan, and puts each file back at its old path.
 /// It keeps the files that it replaces, and the revocations that the machine already has. Then it
 /// restarts OpenVPN and runs `jeton setup`. If it is interrupted, run it again.
 ///
-/// Existing profiles keep working, but all older links stop working. A working ledger is never
+/// The plan says where profiles connect, and which of this machine's own profiles stop working. If
+/// another server holds a port that a restored one needs, jeton offers to disable it. With --yes, it
+/// only prints that command.
+///
+/// The backup's profiles keep working, but all older links stop working. A working ledger is never
 /// replaced.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct MachineRestoreArgs {
-    /// File of `jeton backup`, or - for stdin
+    /// File that `jeton backup` wrote, or - for stdin
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
     file: PathBuf,
 
@@ -70,35 +74,57 @@ pub(crate) fn run(args: &MachineRestoreArgs) -> Result<(), Failure> {
     let options =
         RestoreOptions { others_are_gone: args.others_are_gone, trust_clock: args.trust_clock };
     let mut plan = RestorePlan::new(&args.file, options)?;
-    plan.warnings().iter().for_each(output::warn);
-    let steps: Vec<_> =
-        plan.steps(args.dry_run).iter().map(|step| format!("- {}\n", one_line(step))).collect();
-    output::show(&format!("The plan:\n{}", steps.concat()))?;
+    show_plan(&plan, args.dry_run)?;
     if args.dry_run {
+        plan.open_conflicts().iter().for_each(|step| output::remark(&one_line(step)));
         return Ok(());
     }
+    let may_ask = !args.yes && question::is_possible();
+    plan.settle_conflicts(|text, default| Ok(may_ask && question::yes_or_no(text, default)?))?;
     if !args.yes {
         confirm()?;
     }
 
     let (config, restored) = plan.carry_out()?;
-    restored.iter().for_each(report_restored);
+    restored.iter().for_each(report_exceptions);
+    let mut left = plan.open_conflicts();
+    left.extend(restart_servers(&plan, &config)?);
     let file = plan.config_file();
-    let is_managed = services::are_managed(file);
+    let summary = plan.summary(&config);
+    let has_vpn = !config.openvpn.config.is_empty() || config.has_appliance();
+    if has_vpn && file.ends_with("jeton.toml") {
+        setup::run(&setup_args(&config, file, args.yes)?, &Global::default())?;
+    } else if !services::restart(&config)? {
+        left.push("Now start the service.".to_owned());
+    }
+    output::show(&summary)?;
+    left.iter().for_each(|step| output::remark(&one_line(step)));
+    plan.finish()
+}
+
+/// Shows the warnings last, so that they are next to the question.
+fn show_plan(plan: &RestorePlan, details: bool) -> Result<(), Failure> {
+    let mut lines = vec!["The plan:".to_owned()];
+    lines.extend(plan.steps(details).iter().map(|step| format!("- {step}")));
+    lines.extend(plan.destination());
+    lines.iter().try_for_each(|line| output::show(&format!("{}\n", one_line(line))))?;
+    plan.warnings().for_each(output::warn);
+    Ok(())
+}
+
+/// Restarts the restored VPN servers. Returns the step for those that jeton cannot restart.
+fn restart_servers(plan: &RestorePlan, config: &Config) -> Result<Option<String>, Failure> {
+    let is_managed = services::are_managed(plan.config_file());
     if is_managed {
         wait_until(plan.start_time()?);
     }
+    let mut left = Vec::new();
     for server in &config.openvpn.config {
         if !(is_managed && services::restart_server(server)?) {
-            output::remark(&format!("Restart the VPN server of {}.", server.display()));
+            left.push(server.display().to_string());
         }
     }
-    if !config.openvpn.config.is_empty() && file.ends_with("jeton.toml") {
-        setup::run(&setup_args(&config, file, args.yes)?, &Global::default())?;
-    } else if !services::restart(&config)? {
-        output::remark("Now start the service.");
-    }
-    plan.finish()
+    Ok((!left.is_empty()).then(|| format!("Restart the VPN server of {}.", left.join(" and "))))
 }
 
 fn confirm() -> Result<(), Failure> {
@@ -119,7 +145,7 @@ fn confirm() -> Result<(), Failure> {
 fn wait_until(start: UnixSeconds) {
     let seconds = start.get().saturating_sub(SystemClock.now().get());
     if seconds > 0 {
-        output::remark(&format!("Waiting until {start}..."));
+        output::remark(&format!("Waiting {seconds} s until the ledger accepts new links..."));
         sleep(Duration::from_secs(seconds.min(u64::from(CLOCK_ALLOWANCE) + CLOCK_OFFSET_MAX)));
     }
 }

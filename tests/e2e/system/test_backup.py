@@ -7,14 +7,17 @@ import tarfile
 import tempfile
 from pathlib import Path
 
+import console
 from cluster import ClusterCase
 from faults import require_strace
 from fixtures import Case, World
 from installed_server import ADDRESS, InstalledServer
-from machine import NAME
+from machine import ENVIRONMENT, NAME
 from operators import Operator
 from processes import JETON, file_contents, must, require, run, wait_until
+from terminal import converse
 from test_disks import small_disk
+from test_guides import section
 from tiers import long_story
 
 SERVICE = 64_123
@@ -191,3 +194,59 @@ class NewMachine(InstalledServer):
         for profile in "olga", "mira", "noor":
             self.assert_connects(profile)
         self.assert_is_refused("tom")
+
+
+@long_story
+class OtherServer(InstalledServer):
+    """The machine already has a VPN of its own, with the user ute."""
+
+    def back_up_and_replace(self, old_layout):
+        self.layout = old_layout
+        self.start_machine()
+        self.script("install", NAME, ADDRESS)
+        self.script("add", "olga")
+        self.machine.install_jeton()
+        self.must("jeton setup --yes --no-acme --restart-openvpn")
+        self.move = console.steps_of_page(section("backup.md", "Move to a new machine"))
+        for step in self.move[:2]:
+            self.must(step.command)
+        old, self.layout = self.machine, "angristan"
+        self.start_machine()
+        for name in "vpn.tar.gz", "olga.ovpn":
+            shutil.copy(old.file(f"/root/{name}"), self.machine.file("/root"))
+        self.must("useradd --system openvpn")
+        self.script("install", NAME, ADDRESS)
+        self.script("add", "ute")
+        self.machine.install_jeton()
+
+    def test_a_server_on_the_same_port_is_disabled_only_with_consent(self):
+        self.back_up_and_replace("pivpn")
+        disable, restore = console.steps_of_page(section("backup.md", "If the install script has changed"))
+        self.assertIn(disable.command, self.machine.run(restore.command).stderr)
+        asking = self.machine.inside("jeton restore vpn.tar.gz")
+        code, _ = converse(asking, ENVIRONMENT, [("Nobody is connected. [Y/n] ", "\n"), ("[y/N] ", "\n")])
+        self.assertEqual(code, 1)
+        with self.connect("ute") as device:
+            code, _ = converse(asking, ENVIRONMENT, [("1 connected user. [y/N] ", "\n")])
+            self.assertEqual((code, device.has_traffic()), (1, True))
+        self.assertFalse(self.machine.file("/etc/jeton/jeton.toml").exists())
+
+        self.must("printf 'y\\ny\\ny\\ny\\n' | script --quiet --return --command 'jeton restore vpn.tar.gz' /dev/null", timeout=300)
+        self.must(f"! systemctl is-enabled {self.unit}")
+        self.assert_connects("olga")
+
+    def test_a_move_to_the_wrong_machine_can_be_undone(self):
+        self.back_up_and_replace("nyr")
+        self.must("chown nobody /etc/openvpn/server/crl.pem")
+        access = "stat --format '%a %U' / /etc /etc/openvpn/server/{,crl.pem,easy-rsa/pki}"
+        before = self.must(access)
+        restore, acknowledge, _ = self.move[2:]
+        self.assertIn("will stop working (ute)", self.must(f"{restore.command} --yes 2>&1"))
+        self.assert_connects("olga")
+        self.assertIn("the known devices of olga are revoked", self.machine.run("jeton user block olga").stdout)
+        self.must(f"{acknowledge.command}; jeton user block olga")
+
+        for step in console.steps_of_page(section("backup.md", "Undo a restore on the wrong machine")):
+            self.must(step.command.replace("DATE", "*"))
+        self.assertEqual(self.must(access), before)
+        self.assert_connects("ute")

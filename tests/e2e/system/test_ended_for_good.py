@@ -142,6 +142,7 @@ class Ledgers(Running):
         self.end(unlisted)
         self.stop(self.world)
         shutil.rmtree(ledger)
+        shutil.rmtree(self.world.dir / "ledger.backups", ignore_errors=True)
         copy_directory(self.dir / "old", ledger)
         self.must("ledger", "moved", "--is-newest")
         self.serve()

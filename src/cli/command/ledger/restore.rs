@@ -90,28 +90,35 @@ pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
 }
 
 /// Says what a restore has recovered, what may be lost, and what to do about it.
-pub(crate) fn report_restored(restored: &Restored) {
-    let Restored { copy, born_at, is_set_back, holds_bindings, takeover, .. } = restored;
+fn report_restored(restored: &Restored) {
+    let Restored { copy, born_at, holds_bindings, takeover, .. } = restored;
     if let Some(damage) = &restored.damage {
         output::warn(error_chain(damage));
         output::remark(&one_line(&format!("Recovered from {}.", copy.path().display())));
     }
-    if let Some(kept) = &restored.kept {
-        output::remark(&format!("The old directory is now {}.", kept.display()));
-    }
     output::remark(&summary(copy, *born_at));
     report_audit_and_keys(restored);
-    if !copy.others().is_empty() {
-        output::remark(
-            "This is now a single node. The other nodes must join again with new directories.",
-        );
-    }
     if takeover.applies {
         output::remark(&downloads(copy, takeover));
     }
     if *holds_bindings {
         output::remark("Also repeat each later `jeton user set --unbind` and `--adopt`.");
         output::report(&binding::hold_warning());
+    }
+    report_exceptions(restored);
+}
+
+/// Reports the results that most restores do not have, and that need the administrator's attention.
+pub(crate) fn report_exceptions(restored: &Restored) {
+    let Restored { copy, is_set_back, takeover, audit, kept, .. } = restored;
+    audit.errors.iter().chain(&takeover.errors).for_each(output::warn);
+    if let Some(kept) = kept {
+        output::remark(&format!("The old directory is now {}.", kept.display()));
+    }
+    if !copy.others().is_empty() {
+        output::remark(
+            "This is now a single node. The other nodes must join again with new directories.",
+        );
     }
     for (machine, credential) in copy.state().credentials() {
         output::remark(&restored_credential(machine.as_str(), credential.added_at).to_remark());
@@ -125,7 +132,6 @@ pub(crate) fn report_restored(restored: &Restored) {
 }
 
 fn report_audit_and_keys(Restored { audit, trusted_keys, .. }: &Restored) {
-    audit.errors.iter().for_each(output::warn);
     if audit.revocations > 0 {
         output::remark(&format!(
             "Blocks and revocations repeated from the audit log: {}.",
@@ -183,7 +189,7 @@ fn known_until(copy: &LedgerCopy) -> Option<UnixSeconds> {
 
 /// Describes which downloads stay ended, and which cannot be ended.
 fn downloads(copy: &LedgerCopy, takeover: &Takeover) -> String {
-    let Takeover { adopted, files, errors, gap, .. } = takeover;
+    let Takeover { adopted, files, gap, .. } = takeover;
     let state = copy.state();
     let rules = state.download_rules().len();
     let blocked = state.access().blocked().len();
@@ -193,7 +199,6 @@ fn downloads(copy: &LedgerCopy, takeover: &Takeover) -> String {
         "Revoked certificates: {certificates}. Rules that revoke devices: {rules}. Blocked users: \
          {blocked}."
     )];
-    lines.extend(errors.iter().map(|error| Problem::warning(error).to_remark()));
     let files: Vec<_> = files.iter().map(|path| path.display().to_string()).collect();
     lines.push(if files.is_empty() {
         let cause = "no file of a VPN server on this machine says what is revoked. Devices that \

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jeton_core::profile::ProfileError;
-use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_core::token::{ProfileKind, UserName};
 use jeton_core::x509::Certificate;
-use jeton_ledger::{IndexGap, NodeId, PkiSerial, RevocationPosition, StateFilter, TokenQuery};
+use jeton_ledger::{NodeId, PkiSerial, RevocationPosition, StateFilter, TokenQuery};
 use tokio::task::{spawn_blocking, yield_now};
 
 use crate::access::decide::doubt::Limitation;
@@ -19,6 +19,7 @@ use crate::access::decide::servers::{ServerEvidence, asked_lists};
 use crate::access::state::Access;
 use crate::api::revocations::{NewRevocation, RevokeBatch, RevokeToken, RevokeUser};
 use crate::api::servers::ServerConfirmation;
+use crate::api::ways_in::unlisted_certificates;
 use crate::error::ServiceError;
 use crate::people::connections::ServerTunnels;
 use crate::people::{People, ViewOf, ViewScope};
@@ -147,8 +148,7 @@ impl Access {
     pub(crate) async fn unendable(&self, new: &NewRevocation) -> Option<String> {
         let now = self.ledger.now();
         let gap = self.state().access().loss().gap;
-        let IndexGap { from, until, .. } =
-            gap.filter(|gap| new.ends_downloads() && now < gap.expires_at)?;
+        let gap = gap.filter(|gap| new.ends_downloads() && now < gap.expires_at)?;
         let batch = match new {
             NewRevocation::Download(_) => return None,
             NewRevocation::User(RevokeUser { user, .. }) if user.is_doctor() => return None,
@@ -169,14 +169,7 @@ impl Access {
             query.after = Some(next);
             yield_now().await;
         }
-        let when = if from == UnixSeconds::default() {
-            format!("before the ledger was created at {until}")
-        } else {
-            format!("between {from} and the restore at {until}")
-        };
-        Some(format!(
-            "certificates that were issued {when} are not listed, so they are not revoked"
-        ))
+        Some(format!("{}, so they are not revoked", unlisted_certificates(gap)))
     }
 }
 

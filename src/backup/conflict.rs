@@ -1,0 +1,208 @@
+//! Decides what to do about a VPN server of this machine that is in the way of a restored one. Pure.
+
+use std::fmt;
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+use jeton_core::failure::Failure;
+use jeton_core::text::{counted, shell};
+use jeton_openvpn::server::{VpnListener, VpnProtocol, VpnServer};
+
+/// Something that only one server of a machine can use.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(super) enum Contested {
+    Port(VpnProtocol, u16),
+    Subnet(String),
+}
+
+impl Contested {
+    /// Returns a port that both servers need. `is_own` recognizes the addresses of this machine.
+    pub(super) fn port(
+        present: &VpnServer,
+        restored: &VpnServer,
+        is_own: impl Fn(IpAddr) -> bool,
+    ) -> Option<Self> {
+        for held in &present.listeners {
+            let port = if present.has_own_network { held.published_port } else { Some(held.port) };
+            for needed in &restored.listeners {
+                // An address of the old machine will be replaced by one of this machine.
+                let are_apart = single_address(held)
+                    .zip(single_address(needed))
+                    .is_some_and(|(held, needed)| held != needed && is_own(needed));
+                if held.protocol == needed.protocol && port == Some(needed.port) && !are_apart {
+                    return Some(Self::Port(needed.protocol, needed.port));
+                }
+            }
+        }
+        None
+    }
+}
+
+fn single_address(listener: &VpnListener) -> Option<IpAddr> {
+    listener.local_address().filter(|address| !address.is_unspecified())
+}
+
+impl fmt::Display for Contested {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Port(protocol, port) => {
+                write!(f, "{} port {port}", protocol.to_string().to_uppercase())
+            }
+            Self::Subnet(subnet) => write!(f, "the subnet {subnet}"),
+        }
+    }
+}
+
+/// A server of this machine that runs, or may be started, with the port or subnet of a restored one.
+#[derive(Clone, Debug)]
+pub(super) struct ServerConflict {
+    pub(super) file: PathBuf,
+    pub(super) unit: Option<String>,
+    pub(super) contested: Contested,
+    pub(super) is_running: bool,
+    /// The number of its connected users, if jeton can tell.
+    pub(super) connected: Option<usize>,
+    /// Whether the administrator has agreed to disable it.
+    pub(super) may_disable: bool,
+}
+
+impl ServerConflict {
+    pub(super) fn cause(&self) -> String {
+        let verb = if self.is_running { "holds" } else { "is configured for" };
+        let (file, contested) = (self.file.display(), &self.contested);
+        format!("this machine's server {file} {verb} {contested}, which a restored server needs")
+    }
+
+    pub(super) fn remedy(&self) -> String {
+        let Some(unit) = &self.unit else {
+            return format!("stop the server of {} for good", self.file.display());
+        };
+        let commands: Vec<_> = disabling(unit)
+            .iter()
+            .map(|words| format!("systemctl {} {}", words.join(" "), shell::word(unit)))
+            .collect();
+        format!("run `{}`", commands.join(" && "))
+    }
+
+    /// Offers to disable the server; `ask` gets the question and the recommended answer. Fails if
+    /// the restore `starts_servers`, and one of them could not start.
+    pub(super) fn settle(
+        &mut self,
+        starts_servers: bool,
+        ask: impl FnOnce(&str, bool) -> Result<bool, Failure>,
+    ) -> Result<(), Failure> {
+        if let Some(unit) = &self.unit {
+            let question = format!("Disable {unit}? {}", connected_users(self.connected));
+            self.may_disable = ask(&question, self.connected == Some(0))?;
+        }
+        let holds_port = self.is_running && matches!(self.contested, Contested::Port(..));
+        if starts_servers && holds_port && !self.may_disable {
+            let hint = format!(
+                "nothing was changed. If nobody needs that server, {}, and run this again",
+                self.remedy()
+            );
+            return Err(Failure::say(self.cause(), hint));
+        }
+        Ok(())
+    }
+}
+
+/// Returns the `systemctl` commands that stop `unit` for good.
+pub(super) fn disabling(unit: &str) -> Vec<&'static [&'static str]> {
+    let mut commands: Vec<&[&str]> = vec![&["disable", "--now"]];
+    // At boot, Debian starts this unit for each `/etc/openvpn/*.conf`, even if it is disabled.
+    if unit.starts_with("openvpn@") {
+        commands.push(&["mask"]);
+    }
+    commands
+}
+
+/// Says how many users are connected to a server.
+pub(super) fn connected_users(count: Option<usize>) -> String {
+    match count {
+        None => "jeton cannot tell whether anyone is connected.".to_owned(),
+        Some(0) => "Nobody is connected.".to_owned(),
+        Some(count) => format!("It has {}.", counted(count, "connected user")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use jeton_core::profile::server::option_list::OptionList;
+
+    use super::*;
+
+    const PORT: Contested = Contested::Port(VpnProtocol::Udp, 1194);
+
+    fn server(lines: &str) -> VpnServer {
+        let text = format!("server 10.8.0.0 255.255.255.0\n{lines}\n").into_bytes();
+        let list = OptionList::read_with(Path::new("/a.conf"), &mut |_| Ok(text.clone().into()));
+        VpnServer::from_options(list.unwrap()).unwrap()
+    }
+
+    fn conflict(unit: Option<&str>) -> ServerConflict {
+        ServerConflict {
+            file: "/a.conf".into(),
+            unit: unit.map(str::to_owned),
+            contested: PORT,
+            is_running: true,
+            connected: None,
+            may_disable: false,
+        }
+    }
+
+    #[test]
+    fn servers_share_a_port_unless_each_has_its_own_address_of_this_machine() {
+        for (present, restored, is_shared) in [
+            ("", "lport 1194\nproto udp6", true),
+            ("port 1195", "", false),
+            ("proto tcp", "", false),
+            ("local 0.0.0.0", "local 127.0.0.1", true),
+            ("local 127.0.0.1", "local 127.0.0.1", true),
+            ("local 127.0.0.1", "local 127.0.0.2", false),
+            ("local 127.0.0.1", "local 192.0.2.1", true),
+        ] {
+            let found = Contested::port(&server(present), &server(restored), |ip| ip.is_loopback());
+            assert_eq!(found, is_shared.then_some(PORT), "{present} | {restored}");
+        }
+        let contained = VpnServer { has_own_network: true, ..server("") };
+        assert_eq!(Contested::port(&contained, &server(""), |_| true), None);
+    }
+
+    #[test]
+    fn enter_disables_only_a_server_to_which_nobody_is_connected() {
+        for (connected, expected) in [(Some(0), true), (Some(1), false), (None, false)] {
+            let mut conflict = ServerConflict { connected, ..conflict(Some("unit")) };
+            let settled = conflict.settle(true, |_, default| Ok(default));
+            assert_eq!((settled.is_ok(), conflict.may_disable), (expected, expected));
+        }
+    }
+
+    #[test]
+    fn a_server_that_stays_stops_the_restore_only_if_a_restored_one_could_not_start() {
+        for (starts_servers, is_running, contested, goes_on) in [
+            (true, true, PORT, false),
+            (false, true, PORT, true),
+            (true, false, PORT, true),
+            (true, true, Contested::Subnet(String::new()), true),
+        ] {
+            let mut conflict = ServerConflict { contested, is_running, ..conflict(Some("unit")) };
+            assert_eq!(conflict.settle(starts_servers, |_, _| Ok(false)).is_ok(), goes_on);
+            assert!(!conflict.may_disable);
+        }
+    }
+
+    #[test]
+    fn the_hint_stops_the_server_for_good() {
+        for (unit, words) in [
+            (Some("openvpn-server@a"), "`systemctl disable --now openvpn-server@a`"),
+            (Some("openvpn@a"), "`systemctl disable --now openvpn@a && systemctl mask openvpn@a`"),
+            (None, "stop the server of /a.conf"),
+        ] {
+            let failure = conflict(unit).settle(true, |_, _| Ok(false)).unwrap_err();
+            assert!(failure.hint().contains(words), "{}", failure.hint());
+        }
+    }
+}
