@@ -167,9 +167,9 @@ fn downloads_have_no_keys_of_their_own_if_the_template_has_one() {
     let path = "../../tests/data/unsafe-test-tls-crypt-v2-server.key".into();
     let tls_key = Some(TlsKeyFile { kind: TlsKeyKind::CryptV2Server, path });
     let files = SharedFiles { template: template.path().to_owned(), tls_key };
-    let key = std::fs::read_to_string("../../tests/data/unsafe-test-tls-crypt.key").unwrap();
+    let key = fs::read_to_string("../../tests/data/unsafe-test-tls-crypt.key").unwrap();
     for (block, has_own) in [("", true), (&format!("<tls-crypt>\n{key}</tls-crypt>\n"), false)] {
-        std::fs::write(&template, format!("client\nremote h 1\ndev tun\n{block}")).unwrap();
+        fs::write(&template, format!("client\nremote h 1\ndev tun\n{block}")).unwrap();
         assert_eq!(files.has_download_keys(), has_own);
     }
 }
