@@ -1,17 +1,17 @@
 //! The nodes that share one ledger, as the rest of the program sees them.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::time::Duration;
+use std::{fmt, io};
 
 use jeton_core::problem::{Level, Problem};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::voter_count::VoterCount;
-use super::{NodeId, OutcomeUnknown};
+use super::{NodeId, OutcomeUnknown, State};
 
 /// A change of the members, or why it was not made.
 pub type MembershipFuture<'a, T> =
@@ -87,6 +87,16 @@ pub trait Membership: fmt::Debug + Send + Sync {
     /// Returns the number of voters that this node maintains while it leads.
     fn wanted_voters(&self) -> Option<VoterCount> {
         None
+    }
+
+    /// Returns the state after all entries of this node's log, whether or not a majority has confirmed
+    /// them. Only a new ledger may begin with this state, after the other members were lost.
+    ///
+    /// # Errors
+    ///
+    /// [`io::Error`] if the log or the state cannot be read.
+    fn surviving_state(&self) -> io::Result<State> {
+        Err(io::ErrorKind::Unsupported.into())
     }
 
     /// Changes the address at which the other nodes reach a member.

@@ -1,6 +1,7 @@
 //! [`Membership`] for [`RaftLedger`]: lists the members, and forwards changes to the leader.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::pin::Pin;
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use crate::raft::peers::{CallError, MemberChange, Request, Response, RoleChange}
 use crate::raft::runtime::{Instant, sleep, timeout};
 use crate::{
     ChangeUnavailable, MemberList, MemberStatus, MemberTraits, MembershipError, NodeId,
-    OutcomeUnknown, StalledMember, StateVersion, Unavailable,
+    OutcomeUnknown, StalledMember, State, StateVersion, Unavailable,
 };
 
 /// How long a node that stops tries to leave, beyond the time that an election may take.
@@ -27,6 +28,12 @@ const RETRY: Duration = Duration::from_millis(100);
 const LIST_WITHIN: Duration = Duration::from_secs(1);
 
 impl RaftLedger {
+    /// Notes that this node is ephemeral. The log records that too, but a node that the leader cannot
+    /// reach has no log.
+    pub fn mark_ephemeral(&self) {
+        self.reachability.mark_ephemeral();
+    }
+
     /// Removes this ephemeral node from the cluster. Call this after its last download.
     ///
     /// # Errors
@@ -206,6 +213,10 @@ impl Membership for RaftLedger {
             }
         }
         problems
+    }
+
+    fn surviving_state(&self) -> io::Result<State> {
+        self.state_after_whole_log()
     }
 
     fn stalled_members(&self) -> Vec<StalledMember> {

@@ -1,6 +1,7 @@
 //! Whether the other nodes reach this one.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use jeton_core::problem::Problem;
@@ -17,11 +18,16 @@ pub(crate) struct Reachability {
     peers: Arc<Peers>,
     /// Where the other nodes should reach this one.
     address: Option<String>,
+    is_ephemeral: Arc<AtomicBool>,
 }
 
 impl Reachability {
-    pub(crate) const fn new(view: View, peers: Arc<Peers>, address: Option<String>) -> Self {
-        Self { view, peers, address }
+    pub(crate) fn new(view: View, peers: Arc<Peers>, address: Option<String>) -> Self {
+        Self { view, peers, address, is_ephemeral: Arc::default() }
+    }
+
+    pub(super) fn mark_ephemeral(&self) {
+        self.is_ephemeral.store(true, Ordering::Relaxed);
     }
 
     /// Describes the problem if no other node has reached this one although one should have: its
@@ -34,7 +40,11 @@ impl Reachability {
         if self.view.is_leader() || members == 1 || self.peers.refusal().is_some() {
             return None;
         }
-        let correction = if members == 0 {
+        let correction = if self.is_ephemeral.load(Ordering::Relaxed) {
+            "set `cluster.address` (JETON_CLUSTER_ADDRESS) to the HOST:PORT at which the voters can \
+             reach this node"
+                .to_owned()
+        } else if members == 0 {
             // It knows no member to which it could report another address.
             format!(
                 "run `jeton cluster remove {}` on a member, and join again in a fresh directory \
