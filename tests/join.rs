@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
 use std::fs;
+use std::io::Write as _;
 use std::path::PathBuf;
 
 use jeton_core::keyring::encode_public;
@@ -14,7 +15,7 @@ use tempfile::TempDir;
 #[path = "support/process.rs"]
 #[expect(dead_code, reason = "these tests fetch no link themselves")]
 mod process;
-use process::{Running, free_port, run, text};
+use process::{Running, free_port, jeton, run, text};
 
 const SETUP: &str = "setup --dir . --yes";
 
@@ -81,6 +82,20 @@ impl Node {
 
     fn join_command(&self, line: &str) -> String {
         format!("{SETUP} --join {line} --address {}", self.address)
+    }
+
+    /// Runs `command` without `--yes` on a terminal, and agrees to its plan. Returns its stdout.
+    #[track_caller]
+    fn succeeds_on_terminal(&self, command: &str) -> String {
+        let mut terminal = fs::File::options().read(true).write(true).open("/dev/ptmx").unwrap();
+        // The terminal echoes this answer, so the command can read it from the same side.
+        terminal.write_all(b"y\n").unwrap();
+        let words: Vec<_> = command.split_whitespace().filter(|word| *word != "--yes").collect();
+        let mut command = jeton(self.dir.path(), &words);
+        let output =
+            command.stdin(terminal.try_clone().unwrap()).stderr(terminal).output().unwrap();
+        assert!(output.status.success(), "{}", text(&output.stdout));
+        text(&output.stdout)
     }
 
     fn member_count(&self) -> usize {
@@ -187,4 +202,95 @@ fn a_restored_member_joins_as_a_new_node_at_its_new_address() {
     assert!(second.read("jeton.toml").contains(&second.address));
     assert!(second.path("unfinished-join").exists() && second.path("ledger").exists());
     assert_eq!(first.member_count(), 3);
+}
+
+#[test]
+fn only_a_join_on_a_terminal_takes_the_secret_with_which_a_wiped_node_returns() {
+    let (first, secret) = (Node::single(), "5".repeat(32));
+    fs::write(first.path("secret"), &secret).unwrap();
+    first.set("cluster.listen", Some(&first.address));
+    first.set("cluster.secret_file", Some("secret"));
+    let _running = first.serve();
+    let join = |node: &Node| node.join_command(&first.succeeds("cluster invite"));
+
+    let scripted = Node::empty();
+    let output = run(scripted.dir.path(), &join(&scripted).split_whitespace().collect::<Vec<_>>());
+    assert!(text(&output.stderr).contains(&format!("peers = [\"{}\"]", first.address)));
+    assert!(
+        !scripted.path("cluster.secret").exists() && !scripted.read("jeton.toml").contains("peers")
+    );
+    fs::remove_dir_all(scripted.path("ledger")).unwrap();
+
+    for node in [Node::empty(), scripted] {
+        let plan = node.succeeds_on_terminal(&join(&node));
+        assert!(plan.contains("the shared secret") && !plan.contains(&secret), "{plan}");
+        assert_eq!(node.read("cluster.secret"), secret);
+
+        node.set("public.listen", Some(&free_address()));
+        node.set("admin.listen", Some("off"));
+        // This is what a crash leaves just before a new ledger moves into place.
+        fs::rename(node.path("ledger"), node.path(".jeton-init-1")).unwrap();
+        let _running = node.serve();
+        assert!(!node.path(".jeton-init-1").exists());
+    }
+}
+
+#[test]
+fn a_join_that_was_killed_while_its_files_moved_needs_no_new_invitation() {
+    let ((first, _running), node) = (inviter(), Node::empty());
+    let line = first.succeeds("cluster invite");
+    let join = format!("cluster join {line} --dir . --listen {}", node.address);
+    let id = node.succeeds(&join);
+    let names = ["keys", "node-key", "tls", "jeton.toml"];
+    for moved in 0..names.len() {
+        fs::create_dir(node.path(".jeton-init-1")).unwrap();
+        for name in names.iter().skip(moved) {
+            fs::rename(node.path(name), node.path(".jeton-init-1").join(name)).unwrap();
+        }
+        assert_eq!(node.succeeds(&join), id);
+    }
+    assert_eq!(first.member_count(), 2);
+
+    first.succeeds(&format!("cluster remove {id}"));
+    node.succeeds(&node.join_command(&first.succeeds("cluster invite")));
+    assert!(node.path("ledger.removed").exists());
+    assert_eq!(first.member_count(), 2);
+}
+
+#[test]
+fn setup_finishes_a_join_and_fails_while_a_new_key_is_not_confirmed() {
+    let (first, running) = inviter();
+    let second = joined(&first.succeeds("cluster invite"));
+    fs::write(second.path("unfinished-join"), "").unwrap();
+    let _running = second.serve();
+    second.succeeds(&format!("{SETUP} --dry-run"));
+    assert!(second.path("unfinished-join").exists());
+    let said = second.succeeds(SETUP);
+    assert!(said.contains("Ready.") && said.matches("The plan").count() == 1, "{said}");
+    assert!(!second.path("unfinished-join").exists());
+    second.exits_with(1, &format!("{SETUP} --public-url https://other.example.com"));
+
+    let key = first.succeeds("key new");
+    drop(running);
+    second.exits_with(1, SETUP);
+    let _running = first.serve();
+    let trust = format!("{SETUP} --trust-key {key}");
+    second.succeeds(&format!("{trust} --dry-run"));
+    second.exits_with(1, SETUP);
+    second.succeeds(&trust);
+    assert!(!second.succeeds(SETUP).contains("The plan"));
+}
+
+#[test]
+fn a_member_with_a_vpn_server_follows_and_plans_for_that_server_in_one_run() {
+    let (first, _running) = inviter();
+    let second = joined(&first.succeeds("cluster invite"));
+    let retired = second.path("keys/trusted/profile/retired.pem");
+    fs::write(&retired, encode_public(SigningKey::from_seed(&[7; 32]).verifying_key())).unwrap();
+    let _running = second.serve();
+    second.set("openvpn.config", first.path("demo/openvpn/server.conf").to_str());
+
+    let plans = second.succeeds(&format!("{SETUP} --dry-run"));
+    let (_, after_following) = plans.split_once("refuse the links of the key").unwrap();
+    assert!(after_following.contains("server.conf") && retired.exists(), "{plans}");
 }

@@ -10,7 +10,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::raft::Identity;
+use jeton_ledger::raft::{Identity, LedgerCopy};
 use jeton_service::node::config::without_setting;
 use rustix::process::Signal;
 use serde_json::Value;
@@ -164,6 +164,10 @@ impl Node {
         fetch(self.dir.path(), &format!("https://{}/{path}", at.get("PUBLIC_LISTEN")))
     }
 
+    fn reports(&self, problem: &str) -> bool {
+        text(&self.command("status").output().unwrap().stdout).contains(problem)
+    }
+
     fn member_count(&self) -> usize {
         let status: Value = self.succeeds("cluster status --format json").parse().unwrap();
         status.get("members").and_then(Value::as_array).unwrap().len()
@@ -221,6 +225,8 @@ fn a_download_node_follows_the_voters_and_is_unready_without_a_signer() {
     fs::remove_file(first.path("ca/ca.key")).unwrap();
     voter.signal(Signal::HUP);
     node.eventually(|| first.fetch_at(&node, "https://127.0.0.1/readyz").1.contains("sign"));
+    node.await_log("no node can sign");
+    assert!(first.reports("no-signer"));
 }
 
 #[test]
@@ -319,4 +325,52 @@ fn one_init_starts_a_waiting_cluster_whose_mounted_keys_may_have_older_links() {
     let born_at = |node: &Node| -> UnixSeconds { node.identity().unwrap().born_at };
     assert!(born_at(&one) >= born_at(&mounted).plus(60));
     assert_eq!([one.member_count(), two.member_count()], [2, 2]);
+}
+
+#[test]
+fn a_download_node_that_nobody_reaches_is_only_told_to_set_its_address() {
+    let first = Node::issuing();
+    let node = Node::ephemeral(&first)
+        .with("CLUSTER_LISTEN", &free_address())
+        .with("CLUSTER_ADDRESS", &free_address());
+    let _running = [first.serve(), node.start()];
+    node.await_log("set `cluster.address`");
+    let log = node.read("log");
+    assert!(!log.contains("ca_key") && !log.contains("cluster remove"), "{log}");
+}
+
+#[test]
+fn voters_report_their_only_signer_and_the_last_one_saves_its_blocks_even_after_a_crash() {
+    let first = Node::issuing().with("CLUSTER_ELECTION_TIMEOUT_MS", "1000");
+    let signer = first.serve();
+    let [second, third] = [(); 2].map(|()| {
+        let mut node = Node::persistent();
+        node.variables.remove("CLUSTER_SECRET_FILE");
+        let (line, address) = (first.succeeds("cluster invite"), node.get("CLUSTER_LISTEN"));
+        node.succeeds(&format!("setup --dir . --yes --join {line} --address {address}"));
+        node
+    });
+    let others = [second.serve(), third.serve()];
+    first.eventually(|| first.works("cluster promote --all"));
+    second.eventually(|| second.reports("single-signer") && second.reports("single-admitter"));
+
+    drop(signer);
+    second.eventually(|| second.reports("no-signer"));
+    second.eventually(|| first.fetch_at(&second, "https://127.0.0.1/readyz").0 == 200);
+    // The command fails, because no VPN server confirms the block.
+    second.eventually(|| {
+        second.works("user block alice --wait 0");
+        text(&second.command("user list").output().unwrap().stdout).contains("alice")
+    });
+
+    // After a crash, the block is in the log, but not in the state that the node has applied.
+    drop(others);
+    let _running = second.start();
+    second.eventually(|| second.works("ledger backup --others-are-gone saved"));
+    let saved = LedgerCopy::read(&second.path("saved")).unwrap();
+    assert_eq!((saved.state().access().blocked().len(), saved.others().len()), (1, 2));
+    assert!(!second.works("ledger backup --others-are-gone saved"));
+    let refused = second.command("ledger backup other").output().unwrap();
+    assert!(text(&refused.stderr).contains("--others-are-gone") && !second.path("other").exists());
+    assert!(!second.reports("no-signer"));
 }

@@ -274,12 +274,11 @@ impl AdminClient {
 
     /// Returns everything that the node has counted, as `jeton ledger restore` reads it.
     pub(crate) fn backup(&self) -> Result<Vec<u8>, ClientError> {
-        let request = self
-            .agent
-            .get(self.url("backup"))
-            .config()
-            .timeout_global(Some(BACKUP_TIMEOUT))
-            .build();
+        self.backup_from(&self.url("backup"))
+    }
+
+    fn backup_from(&self, url: &str) -> Result<Vec<u8>, ClientError> {
+        let request = self.agent.get(url).config().timeout_global(Some(BACKUP_TIMEOUT)).build();
         self.read_bytes(request.header("Authorization", &*self.bearer(AdminRole::Admin)?).call())
     }
 

@@ -9,7 +9,7 @@ use jeton_service::api::enforcement::LOCAL_CREDENTIAL;
 use jeton_service::api::node::{KEYS_PATH, LoadedKeys};
 use jeton_service::node::config::Config;
 use jeton_service::peers::node_files::{
-    COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH,
+    COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH, SURVIVOR_BACKUP_PATH,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -76,6 +76,17 @@ pub(crate) fn loaded_keys(config: &Config) -> Result<Option<LoadedKeys>, Failure
             Err(Failure::say("the running service is an older jeton", RESTART_HINT))
         }
         answer => Ok(Some(answer?)),
+    }
+}
+
+/// Returns a backup of everything that the service of `config` has stored, even without a majority.
+pub(crate) fn survivor_backup(config: &Config) -> Result<Vec<u8>, Failure> {
+    let client = local_client(config)?;
+    match client.backup_from(&format!("{}{SURVIVOR_BACKUP_PATH}", client.endpoint.origin())) {
+        Err(error) if error.is_unknown_route() => {
+            Err(Failure::say("the running service is an older jeton", RESTART_HINT))
+        }
+        answer => Ok(answer?),
     }
 }
 

@@ -1,7 +1,8 @@
 //! Invites a node from this machine.
 //!
-//! This command, and not the service, reads the key of the CA and signs the link for the test. So an
-//! admin token gets neither: its holder can enclose only what the holder has already.
+//! This command, and not the service, reads the key of the CA and the shared secret, and signs the
+//! link for the test. So an admin token gets none of them:
+//! its holder can enclose only what the holder has already.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -13,7 +14,7 @@ use jeton_core::os::input;
 use jeton_openvpn::probe::routes::wait;
 use jeton_service::api::cluster::Invite;
 use jeton_service::certificates::ca::CertificateAuthority;
-use jeton_service::listeners::cluster::NodeAddress;
+use jeton_service::listeners::cluster::{NodeAddress, SharedSecrets};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{ClusterAddresses, Config, ProfilesConfig};
 use jeton_service::peers::node_files::Enclosures;
@@ -44,8 +45,9 @@ pub(crate) fn invite(
 ) -> Result<Invite, Failure> {
     let address = address.map(|text| own_address(config, text)).transpose()?;
     let ca_key = if signer { ca_key(config, passphrase, &report)? } else { None };
+    let test_link = doctor::link_for_new_node(config, passphrase);
     let enclosures =
-        Enclosures { ca_key, test_link: doctor::link_for_new_node(config, passphrase) };
+        Enclosures { ca_key, test_link, shared_secret: shared_secret(config, &report) };
 
     let invitation = match node.invite_with(&enclosures) {
         Ok(invitation) => invitation,
@@ -125,6 +127,17 @@ pub(super) fn ca_key(
         );
     }
     Ok(Some(text))
+}
+
+/// Returns the text of `cluster.secret_file`. An invitation also works without it.
+pub(super) fn shared_secret(config: &Config, report: &impl Fn(&str)) -> Option<Zeroizing<String>> {
+    let file = config.cluster.secret_file.as_deref()?;
+    // No other file may leave the machine under the name of the secret.
+    if let Err(failure) = SharedSecrets::read(file) {
+        report(&format!("The invitation lacks the shared secret: {}.", failure.reason()));
+        return None;
+    }
+    input::secret(file, input::KEY_MAX).ok()
 }
 
 /// Writes `[cluster]` if the configuration lacks it, and restarts the service.

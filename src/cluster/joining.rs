@@ -3,28 +3,25 @@
 use std::net::SocketAddr;
 
 use jeton_core::failure::Failure;
-use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::url::PublicUrl;
 use jeton_core::x509::Certificate;
-use jeton_ledger::NodeId;
 use jeton_ledger::raft::Identity;
-use jeton_service::listeners::cluster::{
-    self, Authority, JoinLine, JoiningMachine, NodeAddress, NodeSupplies, Welcome,
-};
+use jeton_service::listeners::cluster::{Authority, JoinLine, NodeAddress, NodeSupplies};
 use jeton_service::node::config::{ClusterAddresses, Config, Environment};
-use jeton_service::node::startup::runtime;
-use jeton_service::peers::node_files::{InvitationTerms, LINKS_KEY, PUBLIC_URL};
+use jeton_service::peers::node_files::{InvitationTerms, LINKS_KEY};
 
 use super::inviting::{check_free, listener_for};
-use super::join::{self, Applicant};
+use super::join::addresses::choose_addresses;
+use super::join::applicant::{Applicant, bad_answer, public_url, terms};
+use super::join::contents::{AdminKeyPlace, NodeContents};
+use super::join::{JoinTarget, join};
 use super::local_servers::LocalServers;
 use super::node_settings::{CA_KEY, NodeSettings};
+use super::secret_choice::{SECRET_FILE, SecretChoice};
 use super::starting::{NodeStart, TEST_LINK, UNFINISHED};
 use crate::host::firewall;
 use crate::host::layout::Layout;
 use crate::host::settings_file::listener_changes;
-use crate::init::certificate;
-use crate::init::staging::Staging;
 use crate::setup::SetupRequest;
 use crate::setup::observe::proxy;
 
@@ -36,6 +33,7 @@ pub(crate) struct JoinPlan<'a> {
     url: PublicUrl,
     terms: InvitationTerms,
     servers: LocalServers,
+    secret: SecretChoice,
     settings: NodeSettings,
     /// The configuration as it will be.
     config: Config,
@@ -54,7 +52,8 @@ impl<'a> JoinPlan<'a> {
         let cas: Vec<_> =
             Certificate::parse_pem(terms.ca_certificates.as_bytes()).flatten().collect();
         let servers = LocalServers::find(request, &cas)?;
-        Self::with_terms(&request.layout, line, terms, listener, servers)
+        let secret = SecretChoice::new(&terms, &line.address, request.is_interactive);
+        Self::with_terms(&request.layout, line, terms, listener, servers, secret)
     }
 
     pub(super) fn with_terms(
@@ -63,9 +62,11 @@ impl<'a> JoinPlan<'a> {
         terms: InvitationTerms,
         listener: ClusterAddresses,
         servers: LocalServers,
+        secret: SecretChoice,
     ) -> Result<Self, Failure> {
         let url = public_url(&terms)?;
-        let own = listener_changes(&listener).into_iter().chain(servers.settings()).collect();
+        let own =
+            [listener_changes(&listener).to_vec(), servers.settings(), secret.settings()].concat();
         let settings = NodeSettings::new(&terms, &url, own, proxy::is_taken);
         let environment = Environment::from_variables(std::env::vars_os());
         let (config, faults) =
@@ -76,7 +77,17 @@ impl<'a> JoinPlan<'a> {
                 "run `jeton config check` there, and the same version of jeton on both nodes",
             ));
         }
-        Ok(Self { layout, line, address: listener.address, url, terms, servers, settings, config })
+        Ok(Self {
+            layout,
+            line,
+            address: listener.address,
+            url,
+            terms,
+            servers,
+            secret,
+            settings,
+            config,
+        })
     }
 
     pub(crate) const fn url(&self) -> &PublicUrl {
@@ -126,6 +137,7 @@ impl<'a> JoinPlan<'a> {
             "create an admin key that only this node trusts".to_owned(),
             format!("serve the links of {} on {}", self.url, self.config.public.listen),
         ];
+        steps.extend(self.secret.step(self.layout));
         if let Some(acme) = &self.config.acme {
             let server = &acme.directory;
             steps.push(format!("share the certificate from {server}, and accept its terms"));
@@ -138,17 +150,11 @@ impl<'a> JoinPlan<'a> {
     }
 
     /// Joins the cluster and creates the node. Returns what starts it.
-    pub(crate) fn carry_out(self) -> Result<NodeStart<'a>, Failure> {
-        let machine = JoiningMachine::Persistent { hosts_vpn: !self.servers.is_empty() };
-        let machine = self.terms.records_traits().then_some(machine);
-        let applicant =
-            Applicant { line: self.line, address: &self.address, wants_files: true, machine };
-        let write = |staging: &Staging, welcome: &Welcome| {
-            self.write_files(staging, welcome.supplies.as_ref().ok_or_else(join::bad_answer)?)?;
-            join::write_admin_key(&staging.path("keys"))?;
-            staging.write("jeton.toml", 0o644, &self.settings.to_toml(self.layout))
-        };
-        join::add_member(&applicant, self.layout, &self.names(), write, retry_hint)?;
+    pub(crate) fn carry_out(self, report: impl Fn(&str)) -> Result<NodeStart<'a>, Failure> {
+        let applicant = Applicant::persistent(self.line, &self.address, &self.terms, &self.config);
+        let target = JoinTarget::New { layout: self.layout, names: &self.names() };
+        join(&applicant, target, |admitted| self.contents(admitted.supplies()?))?;
+        self.secret.advice(self.layout).iter().for_each(|advice| report(advice));
 
         let config = Config::load(Some(&self.layout.path("jeton.toml")))?;
         Ok(NodeStart::new(self.layout, config).with_origins(self.terms.to_copy))
@@ -162,6 +168,10 @@ impl<'a> JoinPlan<'a> {
         places.extend(self.terms.has_ca_key.then_some(CA_KEY));
         places.extend(self.terms.has_test_link.then_some(TEST_LINK));
         places.extend((!self.servers.is_empty()).then_some(UNFINISHED));
+        // The administrator may have copied the secret beforehand.
+        if self.secret.is_taken() && !self.layout.path(SECRET_FILE).exists() {
+            places.push(SECRET_FILE);
+        }
 
         let mut names: Vec<_> = places.iter().filter_map(|place| place.split('/').next()).collect();
         names.sort_unstable();
@@ -169,22 +179,21 @@ impl<'a> JoinPlan<'a> {
         ["ledger", "keys"].into_iter().chain(names).chain(["jeton.toml"]).collect()
     }
 
-    /// Writes what the plan has named, and nothing else that was sent.
-    pub(super) fn write_files(
-        &self,
-        staging: &Staging,
-        supplies: &NodeSupplies,
-    ) -> Result<(), Failure> {
+    /// Returns the files that the plan has named, and nothing else that was sent.
+    pub(super) fn contents(&self, supplies: &NodeSupplies) -> Result<NodeContents, Failure> {
+        let mut contents = NodeContents {
+            admin_key: Some(AdminKeyPlace::WithOtherKeys),
+            settings: Some(self.settings.to_toml(self.layout)),
+            ..NodeContents::default()
+        };
         for file in &self.settings.files {
-            let content = supplies.files.get(file.setting).and_then(|content| content.bytes());
-            staging.write_bytes(file.place, 0o600, &content.ok_or_else(join::bad_answer)?)?;
+            contents.add_sent(file, &supplies.files)?;
         }
         if self.settings.has_tls() && !self.settings.files.contains(&&LINKS_KEY) {
-            certificate::write(staging, &self.url, SystemClock.now())?;
+            contents.add_self_signed(&self.url)?;
         }
-
         if !self.servers.is_empty() {
-            staging.write(UNFINISHED, 0o644, "")?;
+            contents.add(UNFINISHED, "");
         }
 
         let enclosed = [
@@ -192,21 +201,11 @@ impl<'a> JoinPlan<'a> {
             (self.terms.has_test_link, TEST_LINK, &supplies.enclosures.test_link),
         ];
         for (_, place, text) in enclosed.into_iter().filter(|(is_named, ..)| *is_named) {
-            staging.write(place, 0o600, text.as_ref().ok_or_else(join::bad_answer)?)?;
+            contents.add(place, text.as_ref().ok_or_else(bad_answer)?);
         }
-        Ok(())
+        self.secret.add_to(&mut contents, &supplies.enclosures)?;
+        Ok(contents)
     }
-}
-
-/// Asks the inviting node what an invitation gives. The invitation stays valid.
-pub(crate) fn terms(line: &JoinLine) -> Result<InvitationTerms, Failure> {
-    let terms = runtime()?.block_on(cluster::invitation_terms(line));
-    terms.map_err(|error| join::explain(&error, NodeId::default()))
-}
-
-pub(crate) fn public_url(terms: &InvitationTerms) -> Result<PublicUrl, Failure> {
-    let url = terms.settings.get(PUBLIC_URL).and_then(|url| url.as_str()?.trim().parse().ok());
-    url.ok_or_else(join::bad_answer)
 }
 
 /// Returns the addresses of a new node for the options `--listen` and `--address`.
@@ -218,13 +217,8 @@ pub(super) fn addresses(
     let port = listen.map_or_else(|| line.address.port(), |listen| listen.port());
     let address = address.map(|text| NodeAddress::with_default_port(text, port)).transpose();
     let address = address.map_err(|error| Failure::new(&error, "correct --address"))?;
-    let (_, address) = join::addresses(line, listen, address)?;
+    let (_, address) = choose_addresses(line, listen, address)?;
     Ok(ClusterAddresses { listen: listen.unwrap_or_else(|| listener_for(&address)), address })
-}
-
-/// The next run removes the learner that a failed one has left.
-pub(super) fn retry_hint(_: NodeId) -> String {
-    "nothing was created here. Fix that, and run this again with a new invitation".to_owned()
 }
 
 /// Rejects an existing node that is not the result of an earlier run with an invitation of the same

@@ -3,9 +3,13 @@
 //!
 //! ```text
 //! inviting          opens the cluster listener, and reads the secrets of an invitation
-//! join              creates the ledger of a new node; `automatic` joins without any command
-//! joining           creates a node from an invitation; `node_settings` writes its jeton.toml
-//! rejoining         joins a machine whose jeton.toml and keys are from a backup
+//! sequence          the stages of `jeton setup` on a node; `dialog` asks the administrator
+//! join              the one way in which a node that keeps its ledger joins
+//! joining           plans that for a new machine; `node_settings` writes its jeton.toml
+//! rejoining         plans that for a machine that was restored, wiped or removed
+//! secret_choice     whether these two take the shared secret
+//! bare_node         `jeton cluster join`, which takes only the ledger and the trusted keys
+//! automatic         joins by the shared secret, without any command
 //! local_servers     the cluster's VPN servers on a machine that joins
 //! restored_pki      applies the cluster's blocks to the PKI of such a machine
 //! starting          starts the node, and downloads a profile from it
@@ -14,30 +18,30 @@
 //! ```
 
 pub(crate) mod automatic;
+mod bare_node;
+mod dialog;
 mod file_changes;
 mod following;
 mod inviting;
-pub(crate) mod join;
+mod join;
 mod joining;
 mod key_changes;
 mod local_servers;
 mod node_settings;
 mod rejoining;
 mod restored_pki;
+mod secret_choice;
+mod sequence;
 mod setting_changes;
 mod starting;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use following::FollowPlan;
+pub(crate) use bare_node::join_bare;
+pub(crate) use dialog::NodeDialog;
 pub(crate) use inviting::{CLUSTER_PORT, invite};
-pub(crate) use joining::{JoinPlan, check_same_cluster, public_url, terms};
 pub(crate) use key_changes::KeyName;
-pub(crate) use local_servers::LocalServers;
-pub(crate) use node_settings::{NodeSettings, forget_local_proxy};
-pub(crate) use rejoining::{RejoinPlan, check_keys_are_from};
-pub(crate) use restored_pki::RestoredPki;
-pub(crate) use starting::{NodeStart, StartOutcome};
+pub(crate) use sequence::{ClusterNotes, ClusterSetup};
 
 // In earlier releases, `jeton::cluster` is the cluster listener. See `old_paths`.
 pub use jeton_service::listeners::cluster::*;

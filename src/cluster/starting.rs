@@ -89,13 +89,19 @@ impl<'a> NodeStart<'a> {
         remove(&self.layout.path(UNFINISHED))
     }
 
+    /// Reads jeton.toml again, after a change.
+    pub(super) fn reload_config(&mut self) -> Result<(), Failure> {
+        self.config = Config::load(self.config.file.as_deref())?;
+        Ok(())
+    }
+
     /// Names `servers` in the configuration of a node that joined without them. Returns `false` if the
     /// administrator still has to restart the service.
     pub(crate) fn add_servers(&mut self, servers: &LocalServers) -> Result<bool, Failure> {
         let edit = SettingsEdit::new(&self.config, &servers.settings())?;
         Self::mark_unfinished(self.layout)?;
         edit.write()?;
-        self.config = Config::load(self.config.file.as_deref())?;
+        self.reload_config()?;
         if has_systemd(self.layout) {
             restart_service(Some(&edit)).map(|()| true)
         } else {
@@ -265,7 +271,11 @@ impl<'a> NodeStart<'a> {
 
         if let Some(list) = list {
             let servers: Vec<_> = list.servers.iter().map(|server| server.name.as_str()).collect();
-            next.extend(membership_advice(&list.members, &servers));
+            next.extend(membership_advice(
+                &list.members,
+                &servers,
+                self.config.cluster.voters.is_some(),
+            ));
         }
         next
     }
@@ -276,13 +286,23 @@ fn remove(file: &Path) -> Result<(), Failure> {
     removed.map_err(Failure::cannot("remove", file, "run this as its owner"))
 }
 
-/// Says how a new learner becomes a voter. `servers` are the names of the known VPN servers.
-pub(super) fn membership_advice(members: &[MemberInfo], servers: &[&str]) -> Option<String> {
+/// Says how a new learner becomes a voter. `servers` are the names of the known VPN servers. Promotion
+/// `is_automatic` with `cluster.voters`.
+pub(super) fn membership_advice(
+    members: &[MemberInfo],
+    servers: &[&str],
+    is_automatic: bool,
+) -> Option<String> {
     let own = members.iter().find(|one| one.is_this && one.role == MemberRole::Learner)?;
     let mut silent = members
         .iter()
         .filter(|one| one.role == MemberRole::Voter && one.is_reachable == Some(false));
     let (Some(dead), None) = (silent.next(), silent.next()) else {
+        if is_automatic {
+            return Some(
+                "The leader lets new nodes vote in pairs, up to `cluster.voters`.".to_owned(),
+            );
+        }
         let persistent = members.iter().filter(|one| !one.is_ephemeral).count();
         let when = if persistent.is_multiple_of(2) { "After one more node" } else { "Now" };
         return Some(format!("{when}, let the new nodes vote: jeton cluster promote --all"));

@@ -87,6 +87,11 @@ impl SettingsEdit {
         Ok(Self { file, old, new })
     }
 
+    /// Returns the changed text, for a caller that writes it together with other files.
+    pub(crate) fn into_text(self) -> String {
+        self.new
+    }
+
     pub(crate) fn write(&self) -> Result<(), Failure> {
         self.replace_by(&self.new)
     }

@@ -23,6 +23,9 @@ use crate::recovery::ledger;
 /// How the name of a hidden directory begins.
 const HIDDEN: &str = ".jeton-init-";
 
+/// The extension of a hidden directory that is being removed.
+const DISCARDED: &str = "discarded";
+
 const FULL_OR_FORBIDDEN: &str =
     "check that the disk is not full and that you may write there; nothing was created";
 
@@ -171,15 +174,10 @@ pub(crate) fn write_if_missing(path: &Path, mode: u32, bytes: &[u8]) -> Result<(
 /// Finishes a run that was killed while its files moved. Removes the hidden directories of a run
 /// that was killed before that.
 pub(crate) fn finish_interrupted(layout: &Layout) -> Result<(), Failure> {
-    let entries = |dir: &Path| fs::read_dir(dir).into_iter().flatten().flatten();
-    let is_hidden = |entry: &fs::DirEntry| {
-        let is_own =
-            entry.metadata().is_ok_and(|data| data.is_dir() && data.uid() == geteuid().as_raw());
-        is_own && entry.file_name().to_string_lossy().starts_with(HIDDEN)
-    };
-    let hidden =
-        |dir: &Path| entries(dir).filter(is_hidden).map(|entry| entry.path()).collect::<Vec<_>>();
-    for dir in hidden(&layout.dir) {
+    for dir in hidden_dirs(&layout.dir) {
+        if dir.extension().is_some_and(|extension| extension == DISCARDED) {
+            continue;
+        }
         // `keys` moves first, or the ledger of a node that has joined. jeton.toml moves last.
         let has_only_ledger = layout.path(LEDGER).exists() && !layout.path("keys").exists();
         if dir.join("jeton.toml").exists() && (!dir.join("keys").exists() || has_only_ledger) {
@@ -196,12 +194,35 @@ pub(crate) fn finish_interrupted(layout: &Layout) -> Result<(), Failure> {
                 moved.map_err(|error| cannot("create", &to, &error))?;
             }
         }
-        fs::remove_dir_all(&dir).map_err(|error| cannot("remove", &dir, &error))?;
     }
-    let mut in_state_dir = layout.state_dir().into_iter().flat_map(hidden);
-    in_state_dir.try_for_each(|dir| {
-        fs::remove_dir_all(&dir).map_err(|error| cannot("remove", &dir, &error))
-    })
+    remove_hidden(&layout.dir)?;
+    layout.state_dir().map_or(Ok(()), remove_hidden)
+}
+
+/// Removes the hidden directories that this user's interrupted runs have left in `dir`.
+pub(crate) fn remove_hidden(dir: &Path) -> Result<(), Failure> {
+    for hidden in hidden_dirs(dir) {
+        // Rename it first, or a half-removed directory would look as if its files had begun to move.
+        let discarded = hidden.with_extension(DISCARDED);
+        let removed = fs::rename(&hidden, &discarded).and_then(|()| fs::remove_dir_all(&discarded));
+        removed
+            .and_then(|()| durable::sync_name(&hidden))
+            .map_err(|error| cannot("remove", &hidden, &error))?;
+    }
+    Ok(())
+}
+
+fn hidden_dirs(dir: &Path) -> Vec<PathBuf> {
+    let hidden = entries(dir).filter(|entry| {
+        let is_own =
+            entry.metadata().is_ok_and(|data| data.is_dir() && data.uid() == geteuid().as_raw());
+        is_own && entry.file_name().to_string_lossy().starts_with(HIDDEN)
+    });
+    hidden.map(|entry| entry.path()).collect()
+}
+
+fn entries(dir: &Path) -> impl Iterator<Item = fs::DirEntry> {
+    fs::read_dir(dir).into_iter().flatten().flatten()
 }
 
 /// Creates a directory in `dir` that only its owner can access.

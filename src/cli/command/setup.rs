@@ -12,9 +12,10 @@ use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
-use self::report::{conclude, lines_of, say, show_empty_plan, show_list};
+use self::report::{conclude, say, show_empty_plan, show_list};
 use crate::cli::global::Global;
 use crate::cli::terminal::{output, question};
+use crate::cluster::ClusterNotes;
 use crate::diagnose::doctor::DoctorCheck;
 use crate::diagnose::start_problems;
 use crate::host::key_trust::is_joined;
@@ -255,7 +256,8 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
     if existing.as_ref().is_some_and(is_joined) {
         outcome.mint += "    # on a node that can mint links";
     }
-    conclude(&outcome)
+    conclude(&outcome)?;
+    cluster.difference.map_or(Ok(()), Err)
 }
 
 impl SetupArgs {
@@ -313,13 +315,10 @@ impl SetupArgs {
     }
 
     /// Does what a node of a cluster needs. Returns `None` if that is all.
-    fn set_up_node(
-        &self,
-        request: &SetupRequest<'_>,
-    ) -> Result<Option<cluster::ClusterNotes>, Failure> {
+    fn set_up_node(&self, request: &SetupRequest<'_>) -> Result<Option<ClusterNotes>, Failure> {
         if request.exports.is_some() {
             let keeps_certificate = request.existing()?.as_ref().is_some_and(is_joined);
-            return Ok(Some(cluster::ClusterNotes { keeps_certificate, ..Default::default() }));
+            return Ok(Some(ClusterNotes { keeps_certificate, ..Default::default() }));
         }
         let agree = |steps: &[String]| -> Result<bool, Failure> {
             if steps.is_empty() {
@@ -330,13 +329,8 @@ impl SetupArgs {
             show_list("The plan", steps)?;
             if self.dry_run { Ok(false) } else { self.get_consent(steps, true).map(|()| true) }
         };
-        self.nodes.run(&cluster::NodeDialog {
-            request,
-            public_url: self.public_url.as_ref(),
-            agree: &agree,
-            plain: lines_of,
-            may_ask: self.may_ask(),
-        })
+        let dialog = cluster::TerminalDialog { agree: &agree, may_ask: self.may_ask() };
+        self.nodes.run(request, self.public_url.as_ref(), &dialog)
     }
 
     const fn shows_details(&self) -> bool {

@@ -17,8 +17,8 @@ use tokio::time::sleep;
 use super::inheritance::Inheritance;
 use super::scratch::{ScratchDir, TRUSTED};
 use super::{peers, waiting};
-use crate::cluster::join::{Admitted, Applicant};
-use crate::cluster::{forget_local_proxy, public_url};
+use crate::cluster::join::applicant::{Admitted, Applicant, public_url};
+use crate::cluster::node_settings::forget_local_proxy;
 
 const LOG_TARGET: &str = "jeton::cluster::join";
 
@@ -79,9 +79,14 @@ fn apply(
     let url = public_url(&terms)?;
 
     let machine = Some(JoiningMachine::Ephemeral);
-    let applicant =
-        Applicant { line: &line, address: &listener.address, wants_files: true, machine };
-    let admitted = applicant.apply_by_secret()?;
+    let applicant = Applicant {
+        line: &line,
+        address: &listener.address,
+        wants_files: true,
+        machine,
+        is_by_secret: true,
+    };
+    let admitted = applicant.apply()?;
 
     // Without admin keys, the node opens no admin listener.
     let keys =
@@ -184,8 +189,8 @@ impl EphemeralHome<'_> {
         inherited.values.remove("cluster.voters");
 
         let (config, _) = self.local.complete(&inherited.values)?;
-        for file in inherited.contents(&items.files)? {
-            self.dir.write(file.place, &file.content)?;
+        for (place, content) in inherited.contents(&items.files)?.files {
+            self.dir.write(place, &content)?;
         }
         Ok(config)
     }

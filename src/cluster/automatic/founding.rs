@@ -10,8 +10,9 @@ use jeton_ledger::raft::OpenError;
 use jeton_service::node::config::{ConfigError, LocalSettings};
 use jeton_service::peers::node_files::{FileContents, InvitationTerms, PUBLIC_URL};
 
-use super::home::{NodeHome, add_node_key, has_link_keys};
+use super::home::NodeHome;
 use super::{peer_rules, peers};
+use crate::cluster::join::contents::{add_node_key, has_link_keys};
 use crate::init::new_node::{SIGNING_KEYS, create_key};
 use crate::recovery::ledger;
 
@@ -57,7 +58,7 @@ pub(crate) fn found(
     if config.keys.signing.is_none() && (needs_keys || signing.exists()) {
         home.inherited.set("keys.signing", SIGNING_KEYS);
     }
-    let mut paths = home.write(&FileContents::new())?;
+    let mut paths = home.contents(&FileContents::new())?.write(&local.path)?;
     if needs_keys {
         // The profile key is last, because a repeated run takes it to mean that all keys exist.
         for purpose in [KeyPurpose::Admin, KeyPurpose::Profile] {

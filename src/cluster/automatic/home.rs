@@ -1,22 +1,14 @@
-//! Creates the settings, files and admin key that a persistent node is missing.
-//!
-//! Nothing that exists is replaced, and the caller creates the ledger last. An interrupted run is
-//! therefore finished by the next one.
+//! Plans the settings and files that a persistent node with `cluster.peers` is missing.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use jeton_core::failure::Failure;
-use jeton_core::keyring::Keyring;
 use jeton_core::os::durable;
-use jeton_core::token::KeyPurpose;
-use jeton_service::node::config::{ClusterAddresses, Config, LocalSettings, NODE_KEY_DIR};
+use jeton_service::node::config::{ClusterAddresses, Config, LocalSettings};
 use jeton_service::peers::node_files::{FileContents, InvitationTerms};
-use rustix::fs::{Access, access};
 
 use super::inheritance::Inheritance;
-use crate::cluster::join::write_admin_key;
-use crate::host::layout::Layout;
-use crate::init::staging::{Staging, write_if_missing};
+use crate::cluster::join::contents::{NodeContents, has_link_keys, is_writable};
 
 const HEADER: &str =
     "# Created for a node with `cluster.peers`. JETON_* variables override these settings.\n\n";
@@ -52,46 +44,17 @@ impl NodeHome {
         Ok(Self { local: local.clone(), inherited })
     }
 
-    /// Writes the files from the `sent` ones, and then the settings. Returns the paths.
-    pub(super) fn write(&self, sent: &FileContents) -> Result<Vec<PathBuf>, Failure> {
-        let (file, mut paths) = (&self.local.path, Vec::new());
-        for inherited in self.inherited.contents(sent)? {
-            let path = durable::parent(file).join(inherited.place);
-            write_if_missing(&path, 0o600, &inherited.content)?;
-            paths.push(path);
+    /// Returns the completed settings, and those of the `sent` files that they refer to.
+    pub(super) fn contents(&self, sent: &FileContents) -> Result<NodeContents, Failure> {
+        let mut contents = self.inherited.contents(sent)?;
+        if !self.inherited.values.is_empty() {
+            let (config, text) = self.local.complete(&self.inherited.values)?;
+            let is_new = config.file.is_none();
+            contents.settings =
+                Some(if is_new { [HEADER, text.trim_start()].concat() } else { text });
         }
-        if self.inherited.values.is_empty() {
-            return Ok(paths);
-        }
-
-        let (config, text) = self.local.complete(&self.inherited.values)?;
-        if config.file.is_some() {
-            let unwritable = Failure::cannot("add settings to", file, PROVIDE_ALL);
-            durable::rewrite(file, text.as_bytes()).map_err(unwritable)?;
-        } else {
-            write_if_missing(file, 0o644, format!("{HEADER}{}", text.trim_start()).as_bytes())?;
-        }
-        paths.push(file.clone());
-        Ok(paths)
+        Ok(contents)
     }
-}
-
-const PROVIDE_ALL: &str =
-    "let jeton write there, or provide all settings and trusted keys yourself";
-
-/// Creates an admin key that only the node in `dir` trusts, unless it has one or `dir` is read-only.
-pub(super) fn add_node_key(dir: &Path) -> Result<(), Failure> {
-    if dir.join(NODE_KEY_DIR).exists() || !is_writable(dir) {
-        return Ok(());
-    }
-    let staging = Staging::begin(&Layout::in_one(dir), &[NODE_KEY_DIR])?;
-    write_admin_key(&staging.path(NODE_KEY_DIR))?;
-    staging.publish(&[NODE_KEY_DIR])
-}
-
-/// Returns `true` unless `trusted` is known to contain no key for links.
-pub(super) fn has_link_keys(trusted: &Path) -> bool {
-    trusted.exists() && Keyring::load(trusted).map_or(true, |keys| keys.has(KeyPurpose::Profile))
 }
 
 const fn can_serve(config: &Config) -> bool {
@@ -103,10 +66,7 @@ pub(super) fn check_writable(dir: &Path) -> Result<(), Failure> {
     if is_writable(dir) {
         return Ok(());
     }
-    Err(Failure::say(format!("cannot write to {}", dir.display()), PROVIDE_ALL))
-}
-
-fn is_writable(dir: &Path) -> bool {
-    let existing = dir.ancestors().find(|one| one.exists()).unwrap_or_else(|| Path::new("."));
-    access(existing, Access::WRITE_OK).is_ok()
+    let hint = "let jeton write there, or provide all settings and trusted keys yourself. With the \
+                package, join by `jeton setup --join`";
+    Err(Failure::say(format!("cannot write to {}", dir.display()), hint))
 }

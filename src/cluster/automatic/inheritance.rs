@@ -3,30 +3,22 @@
 use std::path::Path;
 
 use jeton_core::failure::Failure;
-use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::url::PublicUrl;
-use jeton_service::certificates::ca::self_signed;
 use jeton_service::node::config::{ClusterAddresses, LocalSettings};
 use jeton_service::peers::node_files::{
-    FileContent, FileContents, InvitationTerms, LINKS_CERTIFICATE, LINKS_KEY, NodeFile,
-    SettingValues, section_of,
+    FileContents, InvitationTerms, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, SettingValues,
+    section_of,
 };
-use zeroize::Zeroizing;
 
-use crate::cluster::join::bad_answer;
-use crate::cluster::{NodeSettings, public_url};
+use crate::cluster::join::applicant::public_url;
+use crate::cluster::join::contents::NodeContents;
+use crate::cluster::node_settings::NodeSettings;
 use crate::host::settings_file::listener_changes;
 
 /// The settings that complete a node's local ones.
 pub(super) struct Inheritance {
     pub(super) values: SettingValues,
     url: PublicUrl,
-}
-
-/// A file of the cluster, with its place relative to the node's directory.
-pub(super) struct InheritedFile {
-    pub(super) place: &'static str,
-    pub(super) content: Zeroizing<Vec<u8>>,
 }
 
 impl Inheritance {
@@ -71,19 +63,17 @@ impl Inheritance {
 
     /// Picks those files from the `sent` ones. Creates a self-signed HTTPS certificate if the node
     /// needs one and the cluster has sent none.
-    pub(super) fn contents(&self, sent: &FileContents) -> Result<Vec<InheritedFile>, Failure> {
-        let mut sent = sent.clone();
+    pub(super) fn contents(&self, sent: &FileContents) -> Result<NodeContents, Failure> {
+        let mut contents = NodeContents::default();
         if self.values.contains_key(LINKS_KEY.setting) && !sent.contains_key(LINKS_KEY.setting) {
-            let (certificate, key) = self_signed::create(self.url.host(), SystemClock.now())
-                .map_err(|error| Failure::new(&error, "check the host in `public_url`"))?;
-            sent.insert(LINKS_CERTIFICATE.setting.into(), FileContent::new(certificate.as_bytes()));
-            sent.insert(LINKS_KEY.setting.into(), FileContent::new(key.as_bytes()));
+            contents.add_self_signed(&self.url)?;
         }
-        let contents = self.files().into_iter().map(|file| {
-            let content = sent.get(file.setting).and_then(FileContent::bytes);
-            Ok(InheritedFile { place: file.place, content: content.ok_or_else(bad_answer)? })
-        });
-        contents.collect()
+        for file in self.files() {
+            if !contents.files.contains_key(file.place) {
+                contents.add_sent(file, sent)?;
+            }
+        }
+        Ok(contents)
     }
 }
 

@@ -7,7 +7,7 @@
 //! peers         asks the peers, and chooses this node's address
 //! inheritance   which of the cluster's settings and files this node takes
 //! waiting       repeats an attempt to join, and answers the peers meanwhile
-//! home          creates the files that a persistent node is missing
+//! home          plans the files that a persistent node is missing
 //! persistent    joins a node that keeps its ledger, also after it was removed
 //! founding      creates the first ledger, and prevents a second one
 //! scratch       the temporary directory of an ephemeral node
@@ -26,6 +26,6 @@ mod waiting;
 
 pub(crate) use ephemeral::serve_ephemeral;
 pub(crate) use founding::{check_no_other_ledger, first_start_time, found};
-pub(crate) use persistent::{
-    confirmed_removal, has_ledger, has_to_join, join_again, wait_for_ledger,
-};
+pub(crate) use persistent::{confirmed_removal, has_to_join, wait_for_ledger};
+
+pub(crate) use super::join::eligibility::has_ledger;

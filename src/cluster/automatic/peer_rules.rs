@@ -110,7 +110,7 @@ impl From<OtherLedger> for Failure {
         match other {
             OtherLedger::Running(peer) => Self::say(
                 format!("the peer {peer} belongs to a running cluster, so no ledger was created"),
-                "run `jeton serve`, which joins that cluster",
+                "start the service, which joins that cluster",
             ),
             OtherLedger::Leaderless(peer) => Self::say(
                 format!("the peer {peer} has a ledger, but no leader"),

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use tokio::task::JoinSet;
 
 use super::peer_rules::{self, JoinObstacle, PeerAnswer};
-use crate::cluster::join::local_address;
+use crate::cluster::join::addresses::local_address;
 use crate::init::new_node::listen_at;
 
 /// Greets every peer except this node.

@@ -12,7 +12,7 @@ use jeton_core::os::{durable, file_access};
 use rustix::process::geteuid;
 use tempfile::TempDir;
 
-use crate::cluster::join::bad_answer;
+use crate::cluster::join::applicant::bad_answer;
 
 const PREFIX: &str = "jeton-ephemeral-";
 

@@ -7,7 +7,7 @@ use jeton_service::peers::node_files::SensitiveTopic::{self, Proxies, PublicUrl,
 use jeton_service::peers::node_files::{FileContent, NodeComparison, OfferedCertificate};
 
 use super::{TestNode, block, key};
-use crate::cluster::FollowPlan;
+use crate::cluster::following::FollowPlan;
 use crate::host::settings_file::SettingsEdit;
 use crate::test_machine::assert_has;
 

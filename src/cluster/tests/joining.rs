@@ -4,19 +4,20 @@ use jeton_core::keyring;
 use jeton_openvpn::pki::read_certificates;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::api::cluster::MemberInfo;
-use jeton_service::listeners::cluster::{JoinLine, NodeSupplies, Secret};
+use jeton_service::listeners::cluster::{JoinLine, NodeSupplies, Secret, TrustedKeyFile};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::ClusterAddresses;
 use jeton_service::peers::node_files::FileContent;
 use serde_json::{Value, json};
 
 use super::{TestNode, URL, key};
-use crate::cluster::inviting::{ca_key, own_address};
-use crate::cluster::join::write_admin_key;
-use crate::cluster::joining::{addresses, check_repeated};
+use crate::cluster::inviting::{ca_key, own_address, shared_secret};
+use crate::cluster::join::contents::{NodeContents, add_trusted_keys, write_admin_key};
+use crate::cluster::joining::{JoinPlan, addresses, check_repeated, check_same_cluster};
+use crate::cluster::local_servers::LocalServers;
 use crate::cluster::rejoining::choose_listener;
-use crate::cluster::starting::{earlier_attempts, membership_advice};
-use crate::cluster::{JoinPlan, LocalServers, NodeStart, check_same_cluster};
+use crate::cluster::secret_choice::SecretChoice;
+use crate::cluster::starting::{NodeStart, earlier_attempts, membership_advice};
 use crate::host::key_trust::is_joined;
 use crate::host::layout::Layout;
 use crate::init::staging::Staging;
@@ -46,8 +47,15 @@ fn plan<'a>(
     });
     terms.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
     let listener = addresses(line, None, Some("node2")).unwrap();
-    JoinPlan::with_terms(layout, line, serde_json::from_value(terms).unwrap(), listener, servers)
-        .unwrap()
+    JoinPlan::with_terms(
+        layout,
+        line,
+        serde_json::from_value(terms).unwrap(),
+        listener,
+        servers,
+        SecretChoice::NotNeeded,
+    )
+    .unwrap()
 }
 
 /// Returns more than any terms name.
@@ -74,7 +82,7 @@ fn stores_a_secret_only_if_the_plan_has_named_it() {
         let names = plan.names();
         assert_eq!([names[0], names[1], names[names.len() - 1]], ["ledger", "keys", "jeton.toml"]);
         let staging = Staging::begin(&layout, &names).unwrap();
-        plan.write_files(&staging, &supplies()).unwrap();
+        plan.contents(&supplies()).unwrap().write(&staging.path("jeton.toml")).unwrap();
         staging.publish(&names[2..names.len() - 1]).unwrap();
         for (name, is_stored) in [
             ("control-channel.key", true),
@@ -99,7 +107,7 @@ fn fails_if_something_that_the_plan_has_named_is_not_sent() {
     without_key.enclosures.ca_key = None;
     without_file.files.remove("profiles.template");
     for supplies in [without_key, without_file] {
-        plan.write_files(&Staging::begin(&layout, &[]).unwrap(), &supplies).unwrap_err();
+        assert!(plan.contents(&supplies).is_err());
     }
 }
 
@@ -151,7 +159,7 @@ fn a_join_with_a_server_stays_unfinished_until_the_blocks_are_applied() {
     assert!(plan.names().contains(&"unfinished-join"));
 
     let staging = Staging::begin(&layout, &[]).unwrap();
-    plan.write_files(&staging, &supplies()).unwrap();
+    plan.contents(&supplies()).unwrap().write(&staging.path("jeton.toml")).unwrap();
     staging.publish(&["unfinished-join"]).unwrap();
     assert!(NodeStart::is_unfinished(&layout));
     NodeStart::new(&layout, machine.config("")).mark_finished().unwrap();
@@ -280,8 +288,12 @@ fn advises_a_learner_to_replace_the_one_dead_voter_or_else_to_be_promoted() {
         ("l:a V:b v:c v:d", Some(replace.to_owned())),
         ("l:a V:b V:c v:d v:e v:f", promote("After one more node")),
     ] {
-        assert_eq!(membership_advice(&members(words), &servers), expected, "{words}");
+        assert_eq!(membership_advice(&members(words), &servers, false), expected, "{words}");
     }
+    assert_has(
+        &membership_advice(&members("l:a v:b"), &servers, true).unwrap(),
+        "`cluster.voters`",
+    );
 }
 
 #[test]
@@ -319,7 +331,9 @@ fn creates_an_https_certificate_only_if_the_node_needs_one_and_gets_none() {
         let terms = json!({ "settings": settings, "files": files });
         let staging = Staging::begin(&layout, &[]).unwrap();
         plan(&layout, &line, &terms, LocalServers::default())
-            .write_files(&staging, &supplies)
+            .contents(&supplies)
+            .unwrap()
+            .write(&staging.path("jeton.toml"))
             .unwrap();
         let stored = std::fs::read(staging.path("tls/key.pem")).ok();
         assert_eq!(stored.map(|key| key != b"sent"), is_created);
@@ -343,4 +357,53 @@ fn the_plan_names_the_acme_server_and_has_a_step_for_the_test_download() {
 #[test]
 fn a_single_node_is_in_no_cluster_even_if_it_has_a_listener() {
     check_same_cluster(&TestNode::new(LISTENER).config(), &line(), None).unwrap_err();
+}
+
+#[test]
+fn an_invitation_encloses_no_other_file_as_the_shared_secret() {
+    for (text, is_enclosed) in
+        [("a".repeat(32), true), (super::block("PRIVATE KEY", "AAAA"), false)]
+    {
+        let node = TestNode::new("cluster.secret_file = 'secret'").with("node/secret", &text);
+        assert_eq!(shared_secret(&node.config(), &|_| ()).as_deref(), is_enclosed.then_some(&text));
+    }
+}
+
+#[test]
+fn completes_the_keys_of_an_interrupted_join_but_adds_none_to_a_complete_set() {
+    let machine = Machine::new();
+    let trusted = machine.path("trusted");
+    let [one, two, three] = [1, 2, 3].map(|seed| TrustedKeyFile {
+        purpose: "profile".into(),
+        pem: keyring::encode_public(&key(seed)),
+    });
+    let invalid = TrustedKeyFile { pem: String::new(), ..one.clone() };
+    add_trusted_keys(&trusted, &[one.clone(), invalid]).unwrap_err();
+    for keys in [[one.clone(), two], [one, three]] {
+        add_trusted_keys(&trusted, &keys).unwrap();
+        assert_eq!(keyring::Keyring::load(&trusted).unwrap().len(), 2);
+    }
+}
+
+#[test]
+fn keeps_existing_files_except_for_a_certificate_without_its_key() {
+    let names = ["client-template.txt", "tls/cert.pem", "tls/key.pem"];
+    for (written, expected) in [(1, "old new new"), (2, "old new new"), (3, "old old old")] {
+        let (machine, mut contents) = (Machine::new(), NodeContents::default());
+        names.iter().for_each(|name| contents.add(name, "new"));
+        // This is the order in which an interrupted run has written them.
+        contents.files.keys().take(written).for_each(|name| drop(machine.write(name, "old")));
+        contents.write(&machine.path("jeton.toml")).unwrap();
+        assert_eq!(names.map(|name| machine.read(name)).join(" "), expected);
+    }
+}
+
+#[test]
+fn writes_no_settings_before_the_files_that_they_refer_to() {
+    let machine = Machine::new();
+    machine.write("ca", "a file in place of the directory");
+    let mut contents = NodeContents { settings: Some(URL.to_owned()), ..NodeContents::default() };
+    contents.add("ca/ca.crt", "");
+    contents.write(&machine.path("jeton.toml")).unwrap_err();
+    assert!(!machine.path("jeton.toml").exists());
 }

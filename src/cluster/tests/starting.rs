@@ -8,7 +8,7 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use super::TestNode;
 use super::joining::servers;
 use crate::client::health::{self, ProxyHeader};
-use crate::cluster::{NodeStart, StartOutcome};
+use crate::cluster::starting::{NodeStart, StartOutcome};
 use crate::test_machine::{Machine, assert_has};
 
 /// Returns a node whose listener answers with `statuses`, and then repeats the last one. Without

@@ -89,3 +89,11 @@ fn puts_only_the_ledger_of_a_service_elsewhere() {
         assert_eq!(layout.config_option(), option);
     }
 }
+
+#[test]
+fn creates_no_ledger_for_a_hidden_directory_that_was_being_removed() {
+    let machine = Machine::new();
+    machine.write("node/.jeton-init-1.discarded/jeton.toml", "");
+    finish_interrupted(&Layout::in_one(&machine.path("node"))).unwrap();
+    assert_eq!(names(&machine.path("node")), "");
+}

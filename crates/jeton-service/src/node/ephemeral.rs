@@ -7,6 +7,7 @@ use jeton_ledger::Ledger as _;
 use tokio::time::{sleep, timeout};
 
 use super::{LOG_TARGET, Runner};
+use crate::certificates::issuing::IssuingError;
 
 /// How often to check that some node can sign certificates.
 const SIGNER_CHECKED_EVERY: Duration = Duration::from_secs(1);
@@ -20,28 +21,34 @@ impl Runner {
         if let Some(acme) = &self.acme {
             acme.fetch().await;
         }
-        self.check_signer().await;
+        // `keep_checking_signer` logs a failure that lasts.
+        let _ = self.check_signer().await;
     }
 
     /// Keeps the node unready while no certificate can be signed. Never returns.
     pub(super) async fn keep_checking_signer(&self) {
+        let mut is_reported = false;
         loop {
             sleep(SIGNER_CHECKED_EVERY).await;
-            self.check_signer().await;
+            // A node that no leader reaches finds no signer either, and the ledger logs that cause.
+            let is_reached = self.ledger.status().leader.is_some();
+            match self.check_signer().await {
+                Ok(()) => is_reported = false,
+                Err(error) if is_reached && !is_reported => {
+                    is_reported = true;
+                    tracing::warn!(target: LOG_TARGET, %error, "not ready: no node can sign certificates");
+                }
+                Err(_) => {}
+            }
         }
     }
 
-    async fn check_signer(&self) {
+    async fn check_signer(&self) -> Result<(), IssuingError> {
         let redeemer = &self.service.redeemer;
         let mut kinds = ProfileKind::ALL.into_iter();
         let authority = kinds
             .find_map(|kind| redeemer.profiles.load(&UserName::doctor(), kind).ok()?.authority());
-        let is_reported = redeemer.issuing.lacks_signer();
-        if let Err(error) = redeemer.issuing.check_signer(authority).await
-            && !is_reported
-        {
-            tracing::warn!(target: LOG_TARGET, %error, "not ready: no node can sign certificates");
-        }
+        redeemer.issuing.check_signer(authority).await
     }
 
     /// Has the leader remove this node. The cluster listener must still be open.

@@ -430,6 +430,9 @@ async fn open_ledger(
     let options = cluster_link::options(&config.cluster, link);
     let opened = RaftLedger::open(&config.ledger.dir, Arc::new(SystemClock), options).await;
     let ledger = Arc::new(opened.map_err(|error| opening::explain_ledger(&error))?);
+    if config.cluster.is_ephemeral {
+        ledger.mark_ephemeral();
+    }
     cluster_link::check_members(&ledger, &config.ledger.dir, link)?;
     link.map_or(Ok(()), |link| link.persist(config))?;
     Ok(ledger)

@@ -1,8 +1,6 @@
 //! The process of a node: its user and its threads.
 
-use std::fs;
 use std::num::NonZeroUsize;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::thread::available_parallelism;
 
@@ -10,10 +8,12 @@ use jeton_core::failure::Failure;
 use rustix::process::geteuid;
 use tokio::runtime::{Builder, Runtime};
 
+use super::config::ledger_owner;
+
 /// Rejects root on the ledger of another user. That user could not open root's new files, and could
 /// have put links there that root must not follow.
 pub fn check_user(ledger: &Path) -> Result<(), Failure> {
-    let owner = fs::metadata(ledger).map_or(0, |ledger| ledger.uid());
+    let owner = ledger_owner(ledger).unwrap_or(0);
     if owner == 0 || !geteuid().is_root() {
         return Ok(());
     }

@@ -21,7 +21,7 @@ use crate::net::trusted_roots::system_roots;
 use crate::peers::calls::NodeTopic;
 use crate::peers::node_files::{
     CertificateDigest, CertificateSigner, Difference, FileSources, LINKS_CERTIFICATE, LINKS_KEY,
-    MemberFiles, NodeComparison, NodeDigests, OfferedCertificate, ReferenceNode,
+    MemberFiles, NodeAbilities, NodeComparison, NodeDigests, OfferedCertificate, ReferenceNode,
 };
 
 const LOG_TARGET: &str = "jeton::tls";
@@ -51,7 +51,7 @@ impl Service {
     /// of a new key before its first link arrives. Never returns.
     pub(crate) async fn keep_announcing_files(&self) {
         loop {
-            if let Some(own) = self.read_own(FileSources::digests).await {
+            if let Some(own) = self.own_digests().await {
                 for node in self.other_nodes().into_iter().chain(self.nodes.ephemeral_members()) {
                     let (nodes, own) = (Arc::clone(&self.nodes), own.clone());
                     // A silent node must not delay the next announcement.
@@ -117,7 +117,7 @@ impl Service {
         if others.is_empty() {
             return self.comparisons.known.lock().clear();
         }
-        let Some(own) = &self.read_own(FileSources::digests).await else { return };
+        let Some(own) = &self.own_digests().await else { return };
         {
             let mut known = self.comparisons.known.lock();
             known.retain(|id, _| others.iter().any(|node| node.node_id == *id));
@@ -138,7 +138,7 @@ impl Service {
         from: NodeId,
         theirs: NodeDigests,
     ) -> Option<NodeDigests> {
-        let own = self.read_own(FileSources::digests).await?;
+        let own = self.own_digests().await?;
         if theirs.is_ephemeral {
             return Some(own);
         }
@@ -166,7 +166,7 @@ impl Service {
     pub(crate) async fn fetch_node_files(&self, is_new: bool) -> NodeComparison {
         let fetching = self.ask_nodes::<MemberFiles>(NodeTopic::Files, &(), ANSWERED_WITHIN);
         let (answers, ()) = tokio::join!(fetching, self.compare_nodes());
-        let own = self.read_own(FileSources::digests).await.unwrap_or_default();
+        let own = self.own_digests().await.unwrap_or_default();
 
         let (mut others, mut unanswered) = (Vec::new(), Vec::new());
         for (node, answer) in answers {
@@ -178,6 +178,19 @@ impl Service {
         }
         let this = self.ledger.status().node_id;
         NodeComparison { unanswered, ..compare((this, &own), is_new, others) }
+    }
+
+    /// Returns what this node can do for the others.
+    pub(super) fn abilities(&self) -> NodeAbilities {
+        NodeAbilities {
+            can_sign: self.redeemer.issuing.can_sign(),
+            can_admit: self.comparisons.sources.load().secret_settings.is_some(),
+        }
+    }
+
+    async fn own_digests(&self) -> Option<NodeDigests> {
+        let digests = self.read_own(FileSources::digests).await?;
+        Some(NodeDigests { abilities: Some(self.abilities()), ..digests })
     }
 
     /// Reads files in a thread that may block.

@@ -26,7 +26,7 @@ works once, within 15 minutes, while this node runs.";
 /// Print a join line for one new node
 ///
 /// Keep the line secret. The machine that uses it becomes a member, and gets the key of the
-/// cluster, the TLS key of the profiles, and the key of the HTTPS certificate.
+/// cluster, the shared secret, the TLS key of the profiles, and the key of the HTTPS certificate.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct InviteArgs {

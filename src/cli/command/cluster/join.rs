@@ -5,16 +5,13 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
-use jeton_ledger::NodeId;
 use jeton_service::listeners::cluster::NodeAddress;
-use jeton_service::node::config::Config;
 use serde_json::json;
 
 use crate::cli::join_line;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::cluster::automatic::join_again;
-use crate::cluster::join::join;
+use crate::cluster::join_bare;
 use crate::host::layout::Layout;
 
 const EXAMPLES: &str = "\
@@ -64,25 +61,9 @@ pub(crate) struct JoinArgs {
 pub(super) fn run(args: JoinArgs) -> Result<(), Failure> {
     let line = join_line::read(&args.line)?;
     let layout = Layout::choose(args.dir.as_deref());
-    let existing = Config::load(Some(&layout.path("jeton.toml"))).ok();
-    if let Some(config) = &existing
-        && let Some(own) = &config.cluster.listener
-    {
-        if args.address.is_some_and(|address| address != own.address) {
-            return Err(Failure::say(
-                format!("{} already exists, with the address {}", config.name(), own.address),
-                "nothing was changed; edit `cluster.address` there, or name a new directory with --dir DIR",
-            ));
-        }
-        return show(args.format, join_again(config, &line, &own.address)?, &own.address);
-    }
-    let (node, public_url) = join(&line, args.listen, args.address, layout)?;
-    show(args.format, node.node_id, &node.address)?;
-    output::remark(&node.next_step(&public_url));
+    let node = join_bare(&line, args.listen, args.address, &layout)?;
+    let json = json!({ "node_id": node.node_id, "address": node.address.to_string() });
+    output::show_change(args.format, node.node_id, &json)?;
+    node.next_steps.iter().for_each(|text| output::remark(text));
     Ok(())
-}
-
-fn show(format: ChangeFormat, node_id: NodeId, address: &NodeAddress) -> Result<(), Failure> {
-    let json = json!({ "node_id": node_id, "address": address.to_string() });
-    output::show_change(format, node_id, &json)
 }

@@ -12,12 +12,15 @@ use jeton_ledger::raft::LedgerCopy;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::output;
+use crate::client::{ClientError, other_nodes};
 
 const EXAMPLES: &str = "\
 Examples:
   jeton ledger backup /backup/jeton-$(date +%F).ledger
                                              # each night, from cron or a systemd timer
-  kubectl exec vpn-0 -- jeton ledger backup - > jeton.ledger
+  (set -C; umask 077; kubectl exec vpn-0 -- jeton ledger backup - > $(date +%F-%H%M%S).ledger)
+  jeton ledger backup --others-are-gone survivor-$(date +%F).ledger
+                                             # on a node whose cluster has lost its majority
   jeton ledger restore /backup/jeton-2026-12-21.ledger
                                              # after the ledger was lost
 
@@ -33,6 +36,11 @@ pub(super) struct BackupArgs {
     /// File to write, which must not exist, or - for stdout
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
     file: PathBuf,
+
+    /// Save everything that this node has stored, although most voters are lost. This works only on
+    /// the node's own machine
+    #[arg(long, conflicts_with = "node-url")]
+    others_are_gone: bool,
 
     #[command(flatten)]
     node: NodeChoice,
@@ -50,18 +58,35 @@ pub(super) fn run(args: &BackupArgs, global: &Global) -> Result<(), Failure> {
     if !is_stdout && path.exists() {
         return Err(Failure::say(format!("{} exists", path.display()), "name a new file"));
     }
-    let backup = args.node.open(global)?.backup()?;
+    let backup = if args.others_are_gone {
+        other_nodes::survivor_backup(args.node.config(global)?)?
+    } else {
+        args.node.open(global)?.backup().map_err(explain)?
+    };
     let (name, copy) = if is_stdout {
         ("The backup".into(), write_to_stdout(&backup)?)
     } else {
         (path.to_string_lossy(), write_to_file(path, &backup)?)
     };
     output::remark(&format!(
-        "{name} has everything until {}. To restore it: jeton ledger restore {}",
+        "{name} has everything until {}. To restore it: jeton ledger restore {}{}",
         copy.log_time(),
-        shell::path(path)
+        shell::path(path),
+        if args.others_are_gone { " --others-are-gone" } else { "" }
     ));
     Ok(())
+}
+
+/// Mentions `--others-are-gone` if the ledger is unavailable.
+fn explain(error: ClientError) -> Failure {
+    let is_unavailable = matches!(error, ClientError::Refused { status: 503, .. });
+    let failure = Failure::from(error);
+    if !is_unavailable {
+        return failure;
+    }
+    let hint = "`jeton status` says why. If most voters are lost for good, run this with \
+                --others-are-gone on a remaining one";
+    Failure::say(failure.reason(), hint)
 }
 
 /// Checks `backup`, and then writes it. A closed pipe is an error.

@@ -1,9 +1,14 @@
-//! The routes by which `jeton cluster invite`, `jeton setup` and `jeton key` add and update nodes.
+//! The routes by which `jeton cluster invite`, `jeton setup` and `jeton key` add and update nodes,
+//! and by which `jeton ledger backup` saves a node without a majority.
 //! Only the local socket has them, and they are not part of the API.
 
-use actix_web::HttpRequest;
+use std::sync::Arc;
+
 use actix_web::web::{self, Data, Json, Payload, ServiceConfig};
+use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::token::AdminRole;
+use jeton_ledger::raft::encode_backup;
+use jeton_ledger::{LedgerError, Unavailable};
 
 use super::enforcement::{AtSocket, admit_this_machine, read};
 use super::error::AdminError;
@@ -11,7 +16,7 @@ use super::listener::{AdminListener, Changeable};
 use crate::api::cluster::Invite;
 use crate::api::node::{KEYS_PATH, LoadedKeys};
 use crate::peers::node_files::{
-    COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH,
+    COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH, SURVIVOR_BACKUP_PATH,
 };
 
 /// The most bytes of a request. An RSA key of 16,384 bits has a fifth of it.
@@ -22,6 +27,7 @@ pub(super) fn configure(app: &mut ServiceConfig) {
     app.route(COMPARISON_PATH, web::post().to(compare));
     app.route(RELOAD_PATH, web::post().to(reload));
     app.route(KEYS_PATH, web::post().to(keys));
+    app.route(SURVIVOR_BACKUP_PATH, web::get().to(back_up_survivor));
 }
 
 /// Invites a node, which gets the secrets in the request. The service adds none of its own keys.
@@ -80,4 +86,21 @@ async fn keys(
         trusted: keyring.iter().map(|(_path, trusted)| trusted.key.sha256()).collect(),
         revoked: state.revoked_keys().collect(),
     }))
+}
+
+/// Returns a backup with all entries of this node's log. No admin token opens this route, because a
+/// node without a majority cannot know which tokens are revoked. Its callers, root and the service's
+/// user, can read the ledger's files anyway.
+async fn back_up_survivor(
+    request: HttpRequest,
+    listener: Data<AdminListener>,
+) -> Result<HttpResponse, AdminError> {
+    admit_this_machine(&request, &listener)?;
+    let service = Arc::clone(&listener.service);
+    let backup = web::block(move || {
+        let state = service.cluster.surviving_state();
+        state.map(|state| encode_backup(&state, &service.other_persistent_members()))
+    });
+    let bytes = backup.await?.map_err(|_| LedgerError::Unavailable(Unavailable::DamagedState))?;
+    Ok(HttpResponse::Ok().content_type("application/octet-stream").body(bytes))
 }

@@ -219,7 +219,7 @@ mod tests {
     }
 
     fn with_ca_key() -> Enclosures {
-        Enclosures { ca_key: Some("CAKEY".to_owned().into()), test_link: None }
+        Enclosures { ca_key: Some("CAKEY".to_owned().into()), ..Enclosures::default() }
     }
 
     #[tokio::test]

@@ -440,7 +440,7 @@ async fn an_invited_node_is_admitted_once() {
 }
 
 fn with_ca_key() -> Enclosures {
-    Enclosures { ca_key: Some("CA-KEY".to_owned().into()), test_link: None }
+    Enclosures { ca_key: Some("CA-KEY".to_owned().into()), ..Enclosures::default() }
 }
 
 #[tokio::test(flavor = "multi_thread")]

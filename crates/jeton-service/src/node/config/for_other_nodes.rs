@@ -15,7 +15,8 @@ use super::setting::{FromSetting, Raw, list};
 use super::{Config, EXAMPLE};
 use crate::certificates::acme::LETS_ENCRYPT;
 use crate::peers::node_files::{
-    FileSources, NodeFile, PUBLIC_URL, SettingValues, SharedSetting, Sharing, ValueKind, section_of,
+    FileSources, NodeFile, PUBLIC_URL, SecretSettings, SettingValues, SharedSetting, Sharing,
+    ValueKind, section_of,
 };
 
 /// Returns `true` if a program on the node's own machine receives its requests first, such as a web
@@ -56,6 +57,11 @@ impl Config {
             has_server: !self.openvpn.config.is_empty(),
             has_private_keys: self.keys.signing.is_some(),
             is_ephemeral: self.cluster.is_ephemeral,
+            needs_signer: self.ca_cert().is_some(),
+            secret_settings: self.cluster.secret_file.as_ref().map(|path| SecretSettings {
+                path: path.display().to_string(),
+                peers: self.cluster.peers.iter().map(ToString::to_string).collect(),
+            }),
         }
     }
 

@@ -50,6 +50,7 @@ use crate::texts::share::ShareConfig;
 use document::Settings;
 use setting::{HostNames, Switchable};
 
+pub(super) use access::ledger_owner;
 pub use cluster::{ClusterAddresses, ClusterConfig, PEERS_MAX};
 pub use document::Environment;
 pub use editing::{with_setting, with_value, without_setting};
@@ -218,7 +219,7 @@ impl Config {
         owner.into_iter().chain([geteuid().as_raw()]).collect()
     }
 
-    /// Returns the user that runs the service, who is the owner of the ledger.
+    /// Returns the user that runs the service, who owns the ledger or else the directory above it.
     ///
     /// The service usually owns the directory above the ledger, and could put a link to another
     /// user's directory there. So only the owner and root may control the way to the ledger.
@@ -226,10 +227,10 @@ impl Config {
         let ledger = &self.ledger.dir;
         self.check_access()?;
         let unknown = format!("cannot tell which user runs jeton from {}", ledger.display());
-        let owner = fs::metadata(ledger).map(|data| data.uid()).map_err(|error| {
+        let owner = ledger_owner(ledger).map_err(|error| {
             Failure::say(
                 format!("{unknown}: {error}"),
-                "create the ledger with `jeton setup` or `jeton init`",
+                "check `ledger.dir`; the directory above it must belong to the user of the service",
             )
         })?;
 

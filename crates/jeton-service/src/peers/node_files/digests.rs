@@ -41,6 +41,17 @@ pub struct NodeDigests {
     pub is_ephemeral: bool,
     /// When one of the files, the keys or `jeton.toml` last changed, in Unix seconds.
     pub changed_at: u64,
+    /// jeton 0.6.0 sends none.
+    pub abilities: Option<NodeAbilities>,
+}
+
+/// What a running node can do for other nodes. Nodes may differ in this.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub struct NodeAbilities {
+    /// Whether it has the CA's key.
+    pub can_sign: bool,
+    /// Whether it has a shared secret.
+    pub can_admit: bool,
 }
 
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]

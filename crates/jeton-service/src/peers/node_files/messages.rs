@@ -15,6 +15,9 @@ pub const INVITATION_PATH: &str = "/nodes/v1/invitation";
 pub const COMPARISON_PATH: &str = "/nodes/v1/comparison";
 pub const RELOAD_PATH: &str = "/nodes/v1/reload";
 
+/// The route of `jeton ledger backup --others-are-gone`, which only the local socket has.
+pub const SURVIVOR_BACKUP_PATH: &str = "/nodes/v1/backup";
+
 /// The bytes of a file, in base64.
 #[derive(Clone, Deserialize, Eq, PartialEq, Serialize)]
 pub struct FileContent(Zeroizing<String>);
@@ -42,6 +45,8 @@ pub struct Enclosures {
     pub ca_key: Option<Zeroizing<String>>,
     /// The token of a link for the reserved name of `jeton doctor`.
     pub test_link: Option<Zeroizing<String>>,
+    /// The text of `cluster.secret_file`.
+    pub shared_secret: Option<Zeroizing<String>>,
 }
 
 /// What a node will get that joins by an invitation. It names secrets, but holds none.
@@ -58,6 +63,9 @@ pub struct InvitationTerms {
     pub to_copy: BTreeMap<String, String>,
     pub has_ca_key: bool,
     pub has_test_link: bool,
+    pub has_shared_secret: bool,
+    /// `None` if the inviting node has no shared secret. jeton 0.6.0 sends none.
+    pub secret_settings: Option<SecretSettings>,
     /// The CA certificates of the profiles, PEM, by which the node recognizes the cluster's VPN
     /// servers. jeton 0.4.0 sends none.
     pub ca_certificates: String,
@@ -66,6 +74,13 @@ pub struct InvitationTerms {
     pub keys: BTreeSet<String>,
     /// jeton 0.5.0 sends none.
     pub cluster: Option<InvitingCluster>,
+}
+
+/// The `cluster.secret_file` and `cluster.peers` of a node that admits others by a shared secret.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub struct SecretSettings {
+    pub path: String,
+    pub peers: Vec<String>,
 }
 
 /// The cluster of an inviting node.

@@ -26,13 +26,15 @@ mod sources;
 pub use catalog::{CA_CERTIFICATE, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, TEMPLATE};
 pub(crate) use comparisons::{Comparisons, KnownDigests};
 pub use digests::{
-    CertificateDigest, CertificateSigner, Difference, FileDigest, NodeDigests, SettingValues,
+    CertificateDigest, CertificateSigner, Difference, FileDigest, NodeAbilities, NodeDigests,
+    SettingValues,
 };
 pub(crate) use majority::keys_of_majority;
 pub use majority::{SharedItems, VoterFiles};
 pub use messages::{
     COMPARISON_PATH, Enclosures, FileContent, FileContents, INVITATION_PATH, InvitationTerms,
     InvitingCluster, MemberFiles, NodeComparison, OfferedCertificate, RELOAD_PATH, ReferenceNode,
+    SURVIVOR_BACKUP_PATH, SecretSettings,
 };
 pub(crate) use settings::ValueKind;
 pub use settings::{PUBLIC_URL, SensitiveTopic, SharedSetting, Sharing, needs_restart, section_of};

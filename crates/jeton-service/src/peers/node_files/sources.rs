@@ -13,7 +13,9 @@ use zeroize::Zeroizing;
 
 use super::catalog::{self, CA_CERTIFICATE, NodeFile};
 use super::digests::{CertificateDigest, FileDigest, NodeDigests, SettingValues};
-use super::messages::{Enclosures, FileContent, FileContents, InvitationTerms, MemberFiles};
+use super::messages::{
+    Enclosures, FileContent, FileContents, InvitationTerms, MemberFiles, SecretSettings,
+};
 use super::settings::needs_restart;
 
 /// A trusted key whose file has a name with this start is for this node only. No new node gets it.
@@ -41,6 +43,9 @@ pub struct FileSources {
     pub has_server: bool,
     pub has_private_keys: bool,
     pub is_ephemeral: bool,
+    /// Whether each device gets a certificate from jeton's CA.
+    pub needs_signer: bool,
+    pub secret_settings: Option<SecretSettings>,
 }
 
 impl FileSources {
@@ -92,6 +97,7 @@ impl FileSources {
             is_original: self.has_private_keys && !keys.iter().any(|(path, _)| is_own_key(path)),
             is_ephemeral: self.is_ephemeral,
             changed_at: paths.filter_map(changed_at).max().unwrap_or_default(),
+            abilities: None,
         }
     }
 
@@ -121,6 +127,8 @@ impl FileSources {
             to_copy: self.to_copy.clone(),
             has_ca_key: enclosures.ca_key.is_some(),
             has_test_link: enclosures.test_link.is_some(),
+            has_shared_secret: enclosures.shared_secret.is_some(),
+            secret_settings: self.secret_settings.clone(),
             ..InvitationTerms::default()
         };
 

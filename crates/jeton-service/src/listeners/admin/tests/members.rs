@@ -22,7 +22,9 @@ use crate::activity::EventKind;
 use crate::api::enforcement::LOCAL_CREDENTIAL;
 use crate::api::node::KEYS_PATH;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
-use crate::peers::node_files::{COMPARISON_PATH, Enclosures, INVITATION_PATH, RELOAD_PATH};
+use crate::peers::node_files::{
+    COMPARISON_PATH, Enclosures, INVITATION_PATH, RELOAD_PATH, SURVIVOR_BACKUP_PATH,
+};
 
 /// Two nodes that carry out every change, except that demoting fails, the outcome of a removal is
 /// unknown, and a replacement waits for `proceed`.
@@ -273,6 +275,10 @@ async fn no_admin_token_opens_the_routes_of_the_local_socket() {
             let (status, answer) = world().post(path, bearer, json!({})).await;
             assert!([401, 403, 404].contains(&status.as_u16()), "{path}: {status} {answer}");
         }
+    }
+    for bearer in [bearer.as_str(), LOCAL_CREDENTIAL] {
+        let (status, answer) = world().get(SURVIVOR_BACKUP_PATH, bearer).await;
+        assert!([401, 403].contains(&status.as_u16()), "{status} {answer}");
     }
     for field in ["signer", "ca_key"] {
         let (status, _) =
