@@ -72,8 +72,8 @@ impl LinkClient {
         body.starts_with(format!("# jeton download {}/1\n", token.id().nonce).as_bytes())
     }
 
-    pub(crate) fn readiness(&self) -> Result<u16, ureq::Error> {
-        let response = self.agent.get(format!("{}/readyz", self.origin)).call()?;
-        Ok(response.status().as_u16())
+    /// Returns `true` if a request without a secret gets any response, so the certificate is accepted.
+    pub(crate) fn completes_request(&self) -> bool {
+        self.agent.get(format!("{}/readyz", self.origin)).call().is_ok()
     }
 }

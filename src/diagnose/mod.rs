@@ -1,9 +1,10 @@
 //! Finds out whether jeton works on this machine.
 //!
-//! [`check`] finds the problems of a configuration, and [`doctor`] tests that a link gives a profile
-//! that connects.
+//! [`problems`] collects what is wrong for all commands: from the service, from the [`check`] of the
+//! configuration, and from the machine. [`doctor`] also tests that a link gives a profile that connects.
 
 pub(crate) mod check;
 pub(crate) mod doctor;
+pub(crate) mod problems;
 pub(crate) mod sign_in;
 pub(crate) mod start_problems;

@@ -1,18 +1,21 @@
-//! Notices that jeton keeps a VPN server from starting, or would after a system upgrade.
+//! Notices a VPN server that does not run, cannot start, or would not after a system upgrade.
 
 use jeton_core::failure::Failure;
+use jeton_core::os::input;
 use jeton_core::problem::Problem;
+use jeton_openvpn::probe::openvpn_program;
 use jeton_openvpn::server::VpnServer;
 use jeton_openvpn::server::process::ServerProcess;
-use jeton_service::api::people::ProblemInfo;
 use jeton_service::node::config::Config;
+use jeton_service::service::server_not_running;
+use rustix::process::geteuid;
 
 use super::check::is_needed_by;
 use crate::server_edit::confinement::Confinement;
 use crate::server_edit::named_file::NamedFile;
 use crate::server_edit::own_lines;
 
-const CANNOT_START: &str = "server-cannot-start";
+pub(super) const CANNOT_START: &str = "server-cannot-start";
 const RULES_MISSING: &str = "apparmor-rules-missing";
 
 fn servers(config: &Config) -> impl Iterator<Item = VpnServer> {
@@ -23,19 +26,56 @@ fn servers(config: &Config) -> impl Iterator<Item = VpnServer> {
 pub(crate) fn find(config: &Config) -> Vec<Problem> {
     let mut problems = Vec::new();
     for server in servers(config) {
-        problems.extend(of_server(&server, config, &Confinement::detect(&server)));
+        let mut found = of_server(&server, config, &Confinement::detect(&server));
+        found.extend(missing_address(&server));
+        if !found.iter().any(prevents_start) && config.openvpn.probe && is_down(&server) {
+            found
+                .push(server_not_running(format!("the VPN server {} does not run", server.name())));
+        }
+        problems.extend(found);
     }
     problems
 }
 
-/// Adds those problems to the service's `problems`, in place of the warning that they explain.
-pub(crate) fn add_to(problems: &mut Vec<ProblemInfo>, config: &Config) {
-    let found = find(config);
-    if found.iter().any(Problem::is_fault) && config.openvpn.config.len() == 1 {
-        problems.retain(|problem| problem.name.as_deref() != Some("server-not-running"));
-    }
-    problems.splice(..0, found.into_iter().map(ProblemInfo::from));
-    problems.sort_by_key(|problem| !problem.is_fault());
+/// Returns `true` if this result of [`find`] explains why a server does not run.
+pub(super) fn prevents_start(problem: &Problem) -> bool {
+    problem.is_fault() || problem.name == Some(CANNOT_START)
+}
+
+fn missing_address(server: &VpnServer) -> Option<Problem> {
+    let (name, address) = (server.name(), server.missing_local_address()?);
+    let cause = format!(
+        "the VPN server {name} cannot listen at `local {address}`, because this machine does \
+         not have that address"
+    );
+    let remedy = "if the machine has a new address, run `jeton setup`";
+    Some(Problem::warning(cause).named(CANNOT_START).with_remedy(remedy))
+}
+
+/// Returns `true` if `server` is installed on this machine, and has neither a process nor a port.
+/// Only root sees all processes, and a file elsewhere may belong to a container or another machine.
+fn is_down(server: &VpnServer) -> bool {
+    let mut tables = server.listeners.iter().flat_map(|listener| {
+        ["", "6"].map(|family| (format!("/proc/net/{}{family}", listener.protocol), listener.port))
+    });
+    geteuid().is_root()
+        && server.file.starts_with("/etc/openvpn")
+        && openvpn_program().is_some()
+        && ServerProcess::find(server).is_none()
+        && !tables.any(|(file, port)| {
+            input::text(file.as_ref(), input::LIST_MAX)
+                .is_ok_and(|table| has_listener(&table, port))
+        })
+}
+
+/// Returns `true` if a table of sockets in `/proc/net` has an unconnected socket on `port`.
+fn has_listener(table: &str, port: u16) -> bool {
+    let port = format!(":{port:04X}");
+    table.lines().any(|line| {
+        let mut addresses = line.split_whitespace().skip(1);
+        addresses.next().is_some_and(|own| own.ends_with(&port))
+            && addresses.next().is_some_and(|peer| peer.ends_with(":0000"))
+    })
 }
 
 pub(crate) fn of_server(
@@ -101,4 +141,15 @@ pub(crate) fn add_apparmor_rules(config: &Config) -> Result<Vec<String>, Failure
         }
     }
     Ok(report)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_closing_connection_is_no_listener() {
+        let table = " 0: 00000000:04AA 00000000:0000 07\n 1: 0100007F:01BB 0100007F:D431 06\n";
+        assert_eq!([1194, 443, 0].map(|port| has_listener(table, port)), [true, false, false]);
+    }
 }

@@ -15,6 +15,7 @@ use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::cluster::automatic;
 use crate::diagnose::check::{self, Use};
+use crate::diagnose::problems::{self, Asker, KnownProblem, ProblemSource};
 use crate::grant::{Granting, grant};
 
 /// Check the configuration, print an example, or grant file access
@@ -119,11 +120,16 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
         config.check_access()?;
     }
     let is_joining = args.wanted == Use::Serve && automatic::has_to_join(&config);
+    let mut notes = Vec::new();
     let problems = if is_joining {
         output::remark("This node joins through `cluster.peers`, which supply the other settings.");
         check::joining_problems(&config)
+    } else if args.wanted == Use::Mint {
+        check::node_problems(&config, &faults, Use::Mint, &SystemClock)
     } else {
-        check::all_problems(&config, &faults, args.wanted, &SystemClock)
+        let found = problems::collect(&config, Asker::ConfigCheck(&faults)).problems;
+        notes.extend(found.iter().filter_map(to_note));
+        found.into_iter().filter(is_in_files).map(|known| known.problem).collect()
     };
     let (faults, warnings): (Vec<_>, Vec<_>) = problems.into_iter().partition(Problem::is_fault);
 
@@ -153,11 +159,8 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
     for problem in warnings.iter().chain(&faults) {
         output::remark(&problem.to_line_in(&file));
     }
-    if args.wanted == Use::Serve {
-        for fault in check::service::other_problems(&config).iter().filter(|one| one.is_fault()) {
-            let note = format!("{file}: note: the service has an error: {}", fault.to_problem());
-            output::remark(&one_line(&note));
-        }
+    for note in notes {
+        output::remark(&one_line(&format!("{file}: note: {note}")));
     }
 
     if !faults.is_empty() {
@@ -173,4 +176,16 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
         ));
     }
     Ok(())
+}
+
+const fn is_in_files(known: &KnownProblem) -> bool {
+    matches!(known.source, ProblemSource::Settings | ProblemSource::Findings)
+}
+
+/// Returns the note about a serious problem outside the files, which does not change the exit code.
+fn to_note(known: &KnownProblem) -> Option<String> {
+    let place = if known.source == ProblemSource::Service { "service" } else { "machine" };
+    let level = if known.problem.is_fault() { "an error" } else { "a warning" };
+    (known.is_obstacle() && !is_in_files(known))
+        .then(|| format!("the {place} has {level}: {}", known.to_problem()))
 }

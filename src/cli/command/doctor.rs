@@ -16,7 +16,6 @@ use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::diagnose::doctor::{self, CheckResult, DoctorCheck};
-use crate::diagnose::start_problems;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -100,19 +99,13 @@ fn checks(args: &DoctorArgs, global: &Global) -> Result<Vec<DoctorCheck>, Failur
     }
     match &args.profile {
         Some(path) => doctor::diagnose_profile(path, &config),
-        None => {
-            let mut checks: Vec<_> =
-                start_problems::find(&config).into_iter().map(DoctorCheck::from).collect();
-            checks.extend(doctor::diagnose(&config, &args.passphrase));
-            checks.extend(doctor::service_problems(&config));
-            Ok(checks)
-        }
+        None => Ok(doctor::run(&config, &args.passphrase)),
     }
 }
 
 pub(super) fn text(checks: &[DoctorCheck]) -> String {
     let mut text = String::new();
-    for DoctorCheck { name, result, detail, hint } in checks {
+    for DoctorCheck { name, result, detail, hint, .. } in checks {
         let (word, style) = match result {
             CheckResult::Ok => ("ok", AnsiColor::Green.on_default()),
             CheckResult::Warning => ("warning", AnsiColor::Yellow.on_default()),

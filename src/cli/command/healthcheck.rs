@@ -4,16 +4,7 @@ use std::io::{self, IsTerminal as _};
 
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
-use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::os::input;
-use jeton_core::problem::Problem;
-use jeton_core::token::UnixSeconds;
-use jeton_openvpn::findings::VpnFinding;
-use jeton_service::api::people::ProblemInfo;
-use jeton_service::net::tls;
-use jeton_service::node::config::{Config, LocalSettings};
-use jeton_service::node::opening;
-use jeton_service::service::CertificateState;
+use jeton_service::node::config::LocalSettings;
 use serde_json::json;
 
 use crate::cli::global::Global;
@@ -21,7 +12,7 @@ use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::START_HINT;
 use crate::client::health::{ProxyHeader, ask, local};
-use crate::diagnose::check::{is_self_signed, service, vpn};
+use crate::diagnose::problems::{self, Asker, KnownProblem};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -70,8 +61,9 @@ pub(crate) fn run(args: HealthcheckArgs, global: &Global) -> Result<(), Failure>
     let answer = ask(&url, header);
 
     // A restart mends none of these problems, so even a fault is only a warning here.
-    let warnings =
-        config.as_ref().map(|config| problems(config, answer.is_ok())).unwrap_or_default();
+    let asker = Asker::Healthcheck { is_running: answer.is_ok() };
+    let found = config.map(|config| problems::collect(&config, asker).problems);
+    let warnings: Vec<_> = found.iter().flatten().map(KnownProblem::to_problem).collect();
     warnings.iter().for_each(output::warn);
 
     if args.format == CheckFormat::Json {
@@ -107,34 +99,4 @@ fn ephemeral_url(global: &Global) -> Result<Option<String>, Failure> {
     public.plain_http = true;
     let mut urls = [usual.clone(), local(&public)].into_iter();
     Ok(Some(urls.find(|url| ask(url, ProxyHeader::default()).is_ok()).unwrap_or(usual)))
-}
-
-/// Returns the problems of the service. If it cannot be asked, returns what its files show, if
-/// this user can read them.
-fn problems(config: &Config, is_running: bool) -> Vec<Problem> {
-    if is_running && let Some(problems) = service::problems(config) {
-        return problems.iter().map(ProblemInfo::to_problem).collect();
-    }
-    if config.check_access().is_err() {
-        return Vec::new();
-    }
-    let now = SystemClock.now();
-    let mut problems = stored_certificate(config, now).problems();
-    problems.extend(vpn::file_findings(config, Vec::new(), now).iter().map(VpnFinding::to_problem));
-    problems
-}
-
-fn stored_certificate(config: &Config, now: UnixSeconds) -> CertificateState {
-    let ordered = config.acme.as_ref().and_then(|acme| acme.stored_status(now).ok());
-    // With `[acme]`, the service can replace this file, and root may run this command.
-    let pem = config
-        .certificate_file()
-        .and_then(|path| input::regular_or_linked(&path, input::KEY_MAX).ok());
-    let fault = pem.and_then(|pem| tls::fault_of_pem(&pem, opening::certificate_host(config), now));
-    CertificateState {
-        fault: fault.map(|fault| fault.to_string()),
-        is_refused: fault.is_some_and(tls::CertificateFault::is_refused),
-        is_self_signed: is_self_signed(config),
-        order: ordered,
-    }
 }

@@ -4,8 +4,9 @@ use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::counted;
-use jeton_service::api::links::{LinkHealth, LinkOverview};
+use jeton_service::api::links::{LinkHealth, LinkOverview, ProfileOverview};
 use jeton_service::api::people::{Overview, ProblemInfo, ServerOverview};
+use jeton_service::api::problem_names::{LINKS_UNREACHABLE, VPN_ADDRESS_UNREACHABLE};
 use jeton_service::api::servers::ServerState;
 
 use crate::cli::global::Global;
@@ -14,8 +15,7 @@ use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::{output, table};
 use crate::client::ClientError;
-use crate::diagnose::check::service;
-use crate::diagnose::start_problems;
+use crate::diagnose::problems::{self, Asker, KnownProblem, ServiceProblems};
 use crate::recovery::damaged_ledger;
 
 const EXAMPLES: &str = "\
@@ -50,8 +50,10 @@ pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
         answer => answer?,
     };
     if args.node.is_local() {
-        service::add_file_problems(config, &mut overview.problems, &SystemClock);
-        start_problems::add_to(&mut overview.problems, config);
+        let answer = ServiceProblems { problems: overview.problems, links: overview.links };
+        let diagnosis = problems::collect(config, Asker::Status(answer));
+        overview.problems = diagnosis.problems.iter().map(KnownProblem::to_info).collect();
+        overview.links = diagnosis.links;
     }
     output::show(&match args.format {
         CheckFormat::Text => for_people(&overview),
@@ -76,9 +78,15 @@ fn for_people(overview: &Overview) -> String {
         facts.add("cluster", counted(overview.nodes, "node"));
     }
     if let Some(links) = &overview.links {
-        facts.add("links", describe_links(links));
+        facts.add("links", describe_links(links, has_problem(overview, LINKS_UNREACHABLE)));
     }
     facts.add("certificate", describe_certificate(overview));
+    if let Some(profiles) = &overview.profiles {
+        facts.add(
+            "profiles",
+            describe_profiles(profiles, has_problem(overview, VPN_ADDRESS_UNREACHABLE)),
+        );
+    }
 
     for server in &overview.servers {
         facts.add("VPN server", describe_server(server));
@@ -103,10 +111,24 @@ fn for_people(overview: &Overview) -> String {
     facts.to_text() + &problems
 }
 
-fn describe_links(LinkOverview { url, state, detail }: &LinkOverview) -> String {
+fn has_problem(overview: &Overview, name: &str) -> bool {
+    overview.problems.iter().any(|problem| problem.name.as_deref() == Some(name))
+}
+
+fn describe_profiles(profiles: &ProfileOverview, has_stopped: bool) -> String {
+    let state = match (has_stopped, profiles.is_confirmed) {
+        (true, _) => " (NO LONGER reached)",
+        (false, true) => "",
+        (false, false) => " (not checked from here)",
+    };
+    format!("connect to {}{state}", profiles.addresses.join("; "))
+}
+
+fn describe_links(LinkOverview { url, state, detail }: &LinkOverview, has_stopped: bool) -> String {
     let detail = detail.as_ref().map(|detail| format!(" ({detail})")).unwrap_or_default();
     match state {
-        LinkHealth::Working => format!("{url} answers{detail}"),
+        LinkHealth::Working => format!("{url} answers from this machine{detail}"),
+        LinkHealth::Unchecked if has_stopped => format!("{url} is NO LONGER reached"),
         LinkHealth::Unchecked => format!("{url}, not checked from here{detail}"),
         LinkHealth::Dead => format!("{url} does NOT work"),
     }

@@ -5,8 +5,6 @@ mod listeners;
 mod mail;
 #[cfg(test)]
 mod node_tests;
-mod running;
-pub(crate) mod service;
 mod tls;
 pub(crate) mod vpn;
 
@@ -19,13 +17,13 @@ use clap::ValueEnum;
 use jeton_core::keyring::{self, KeyFileError, Keyring, KeyringError, SigningKeys};
 use jeton_core::os::clock::Clock;
 use jeton_core::os::{file_access, input};
-use jeton_core::problem::{Level, Problem, Topic};
+use jeton_core::problem::{Level, Problem};
 use jeton_core::profile::ProfileError;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::text::shell;
 use jeton_core::token::{KeyPurpose, TrustedKeys as _, UnixSeconds};
 use jeton_ledger::raft::{self, Identity, OpenError};
-use jeton_openvpn::findings::{FindingName, VpnFinding};
+use jeton_openvpn::findings::expired_ca;
 use jeton_service::certificates::acme;
 use jeton_service::certificates::ca::{CaError, CertificateAuthority};
 use jeton_service::listeners::cluster::{Authority, SharedSecrets};
@@ -47,30 +45,7 @@ pub(crate) enum Use {
     Mint,
 }
 
-/// Returns the problems of `config` for a use, with the findings about the VPN servers. `found` are
-/// the faults that loading the configuration has shown.
-pub(crate) fn all_problems(
-    config: &Config,
-    found: &[ConfigFault],
-    wanted: Use,
-    clock: &dyn Clock,
-) -> Vec<Problem> {
-    let mut problems = node_problems(config, found, wanted, clock);
-    if wanted == Use::Mint {
-        return problems;
-    }
-
-    let mut findings = vpn::findings(config, clock.now());
-    let profiles = Some(Topic::Setting("profiles"));
-    if problems.iter().any(|problem| problem.is_fault() && problem.subject == profiles) {
-        // That fault already says why the profiles cannot be read.
-        findings.retain(|finding| finding.name != FindingName::ProfilesUnreadable);
-    }
-    problems.extend(findings.iter().map(VpnFinding::to_problem));
-    problems
-}
-
-/// Does what [`all_problems`] does, without the findings about the VPN servers.
+/// Returns the problems of `config` for a use. `found` are the errors that loading it has shown.
 pub(crate) fn node_problems(
     config: &Config,
     found: &[ConfigFault],
@@ -298,7 +273,9 @@ fn own_ca(config: &Config, now: UnixSeconds) -> Option<Problem> {
         | None => CertificateAuthority::check(ca_cert, now).err()?,
         Some(read) => read.err()?,
     };
-    Some(Problem::fault(error_chain(&error)).about_setting("profiles"))
+    // `profiles` reports an expired CA.
+    let is_expired = matches!(error, CaError::Expired { .. });
+    (!is_expired).then(|| Problem::fault(error_chain(&error)).about_setting("profiles"))
 }
 
 /// Returns the faults of the source of profiles, and the problems of single users.
@@ -311,6 +288,9 @@ fn profiles(config: &Config, now: UnixSeconds) -> Vec<Problem> {
     }
 
     let to_problem = |error: &ProfileError| {
+        if let ProfileError::AuthorityExpired { path, at } = error {
+            return expired_ca(path, *at).to_problem();
+        }
         let level = if error.is_warning() { Level::Warning } else { Level::Fault };
         Problem::new(level, error_chain(error)).about_setting("profiles")
     };

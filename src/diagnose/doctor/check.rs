@@ -26,6 +26,9 @@ pub(crate) struct DoctorCheck {
     pub(crate) detail: String,
     /// What to do about it.
     pub(crate) hint: Option<String>,
+    /// Whether the check speaks against a working installation, even if it is only a warning.
+    #[serde(skip)]
+    pub(crate) is_obstacle: bool,
 }
 
 impl From<Level> for CheckResult {
@@ -39,7 +42,13 @@ impl From<Level> for CheckResult {
 
 impl DoctorCheck {
     pub(crate) fn new(result: CheckResult, name: &'static str, detail: impl AsRef<str>) -> Self {
-        Self { name, result, detail: one_line(detail.as_ref()), hint: None }
+        Self {
+            name,
+            result,
+            detail: one_line(detail.as_ref()),
+            hint: None,
+            is_obstacle: result == CheckResult::Fault,
+        }
     }
 
     /// Returns the check that `failure` ended.
@@ -49,6 +58,11 @@ impl DoctorCheck {
 
     pub(super) fn hint(self, hint: impl AsRef<str>) -> Self {
         Self { hint: Some(one_line(hint.as_ref())), ..self }
+    }
+
+    /// Turns an error into a warning, which remains an obstacle.
+    pub(super) fn into_warning(self) -> Self {
+        Self { result: if self.is_fault() { CheckResult::Warning } else { self.result }, ..self }
     }
 
     pub(crate) fn is_fault(&self) -> bool {

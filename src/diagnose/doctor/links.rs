@@ -1,19 +1,23 @@
 //! Reaches the public listener as a recipient does: through `public_url`.
 
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::probe::routes;
+use jeton_service::api::links::LinkHealth;
+use jeton_service::api::problem_names::LINKS_UNREACHABLE;
 use jeton_service::net::trusted_roots;
-use jeton_service::net::visit::{ADDRESSES_MAX, Visit};
 use jeton_service::node::config::Config;
-use rustls::CertificateError;
+use jeton_service::service::{CertificateState, PublicEndpoint};
 
 use super::check::CheckResult::{self, Fault, NotTested, Warning};
 use super::check::DoctorCheck;
 use crate::client::START_HINT;
 use crate::client::health::{self, ProxyHeader};
 use crate::client::link_client::LinkClient;
+use crate::diagnose::check::is_self_signed;
+use crate::diagnose::problems::Diagnosis;
 
 /// Asks the node on this machine whether it is ready.
 pub(super) fn node(config: &Config) -> DoctorCheck {
@@ -51,66 +55,114 @@ pub(super) fn certificate(config: &Config, now: UnixSeconds) -> Option<DoctorChe
     Some(DoctorCheck::new(result, NAME, trouble).hint(status.remedy()))
 }
 
-/// Returns `true` if the node answers at `url`, with any certificate.
+/// Returns `true` if jeton answers at `url`, with any certificate.
 pub(crate) fn is_reached(url: &PublicUrl) -> bool {
-    let answer = health::ask(&format!("{url}/readyz"), ProxyHeader::default());
-    answer.is_ok_and(|(status, line)| status == 200 && line.is_some_and(|line| line == "ok"))
+    PublicEndpoint::is_reached(url, SystemClock.now())
 }
 
-/// Checks what recipients meet at `url`. Returns a client for `url`, if its certificate is valid
-/// or is the certificate of this machine.
-pub(super) fn reach(config: &Config, url: &PublicUrl) -> (DoctorCheck, Option<LinkClient>) {
-    let say = |result, what: &str| DoctorCheck::new(result, "links", format!("{url} {what}"));
-    let proxy = "check that `public_url`, DNS and a proxy, if there is one, lead to this machine";
-    let mut addresses = routes::resolve(url.host(), url.port());
-    addresses.truncate(ADDRESSES_MAX);
-    let visits = routes::at_once(&addresses, |address| Visit::make(url, "/readyz", *address));
-    let Some(visit) = visits.iter().flatten().next() else {
-        let error = visits.into_iter().rev().find_map(Result::err).map(|error| error.to_string());
-        let error = error.as_deref().unwrap_or("its host has no address");
-        let is_certain = addresses.iter().any(|address| address.ip().is_loopback());
-        let result = if is_certain { Fault } else { Warning };
-        return (say(result, &format!("is not reachable from here: {error}")).hint(proxy), None);
+/// Reports the service's judgment of `url`. Also returns a client for the test link, if the URL's
+/// certificate is valid or is the certificate of this machine.
+pub(super) fn public_url(
+    config: &Config,
+    url: &PublicUrl,
+    diagnosis: &Diagnosis,
+    is_setup: bool,
+) -> (DoctorCheck, Option<LinkClient>) {
+    let (is_trusted, client) = match diagnosis.links.as_ref().map(|links| links.state) {
+        None | Some(LinkHealth::Unchecked) => (!is_self_signed(config), None),
+        Some(LinkHealth::Working | LinkHealth::Dead) => verified_client(config, url),
     };
+    let check = describe(url, diagnosis, is_trusted, config.acme.is_some());
+    // `setup` does not fail while the administrator still has to set up a proxy.
+    let may_await_proxy = is_setup
+        && diagnosis.problems.iter().any(|known| known.name == LINKS_UNREACHABLE)
+        && !routes::resolve(url.host(), url.port()).iter().any(|it| it.ip().is_loopback());
+    (if may_await_proxy { check.into_warning() } else { check }, client)
+}
 
-    let Some(refused) = &visit.rejection else {
-        let check = match visit.status {
-            200 => say(CheckResult::Ok, "answers, with a trusted certificate"),
-            // A proxy need not pass this path on.
-            status => {
-                let result = if status >= 500 { Fault } else { Warning };
-                say(result, &format!("answers {status} for /readyz")).hint(proxy)
-            }
-        };
-        return (check, Some(LinkClient::public(url, trusted_roots::with(&[]))));
-    };
+/// Returns whether this machine's root certificates vouch for `url`, and a client that accepts it.
+fn verified_client(config: &Config, url: &PublicUrl) -> (bool, Option<LinkClient>) {
+    let trusting = LinkClient::public(url, trusted_roots::with(&[]));
+    if trusting.completes_request() {
+        return (true, Some(trusting));
+    }
+    let own = config
+        .certificate_file()
+        .and_then(|path| input::regular_or_linked(&path, input::KEY_MAX).ok());
+    let pinned = own.map(|pem| LinkClient::public(url, trusted_roots::only(&pem, &[])));
+    (false, pinned.filter(LinkClient::completes_request))
+}
 
-    let seen = "browsers show recipients a security warning, and apps may refuse the link";
-    let hint = if config.acme.is_some() {
+fn describe(
+    url: &PublicUrl,
+    diagnosis: &Diagnosis,
+    is_trusted: bool,
+    has_acme: bool,
+) -> DoctorCheck {
+    const NAME: &str = "links";
+    let names = [LINKS_UNREACHABLE, CertificateState::REFUSED];
+    if let Some(known) =
+        diagnosis.problems.iter().find(|known| names.contains(&known.name.as_str()))
+    {
+        return DoctorCheck { name: NAME, is_obstacle: true, ..known.problem.clone().into() };
+    }
+
+    let links = diagnosis.links.as_ref();
+    let detail = links
+        .and_then(|links| links.detail.as_ref())
+        .map(|why| format!(": {why}"))
+        .unwrap_or_default();
+    let say = |result, what: &str| DoctorCheck::new(result, NAME, format!("{url} {what}"));
+    let hint = if has_acme {
         "see the check `certificate`; recipients must trust the root of a private ACME server"
     } else {
         "get a certificate for this host from a public CA: run `jeton setup`, or see \
          \"HTTPS\" in the manual"
     };
-    let is_wrong = matches!(
-        refused,
-        CertificateError::Expired
-            | CertificateError::ExpiredContext { .. }
-            | CertificateError::NotValidYet
-            | CertificateError::NotValidYetContext { .. }
-            | CertificateError::NotValidForName
-            | CertificateError::NotValidForNameContext { .. }
-    );
-    let check = if is_wrong {
-        say(Fault, &format!("has a wrong certificate ({refused}): {seen}"))
-    } else {
-        let what = "has a certificate that is self-signed, or from a CA not trusted here";
-        say(Warning, &format!("{what}: {seen}"))
-    };
+    match links.map_or(LinkHealth::Unchecked, |links| links.state) {
+        LinkHealth::Dead => say(Fault, &format!("does not work{detail}")).hint(hint),
+        LinkHealth::Working | LinkHealth::Unchecked if !is_trusted => {
+            let what = "has a certificate that is self-signed, or from a CA not trusted here: \
+                        browsers show recipients a security warning, and apps may refuse the link";
+            say(Warning, what).hint(hint)
+        }
+        LinkHealth::Working => say(CheckResult::Ok, "answers, with a trusted certificate"),
+        LinkHealth::Unchecked => say(NotTested, &format!("was not checked from here{detail}"))
+            .hint("open a link from another network, such as on a phone without Wi-Fi"),
+    }
+}
 
-    let own = config
-        .certificate_file()
-        .and_then(|path| input::regular_or_linked(&path, input::KEY_MAX).ok());
-    let pinned = own.map(|pem| LinkClient::public(url, trusted_roots::only(&pem, &[])));
-    (check.hint(hint), pinned.filter(|client| client.readiness().is_ok()))
+#[cfg(test)]
+mod tests {
+    use jeton_core::problem::{Level, Problem};
+    use jeton_service::api::links::LinkOverview;
+
+    use super::LinkHealth::{Dead, Unchecked, Working};
+    use super::*;
+    use crate::diagnose::problems::{KnownProblem, ProblemSource};
+
+    #[test]
+    fn follows_the_judgment_of_the_service() {
+        for (state, level, is_trusted, expected) in [
+            (Working, None, true, (CheckResult::Ok, false)),
+            (Working, None, false, (Warning, false)),
+            (Unchecked, None, true, (NotTested, false)),
+            (Unchecked, None, false, (Warning, false)),
+            (Unchecked, Some(Level::Warning), true, (Warning, true)),
+            (Dead, Some(Level::Fault), true, (Fault, true)),
+            (Dead, None, false, (Fault, true)),
+        ] {
+            let problem = level.map(|level| Problem::new(level, "").named(LINKS_UNREACHABLE));
+            let problems =
+                Vec::from_iter(problem.map(|it| KnownProblem::new(ProblemSource::Service, it)));
+            let links = Some(LinkOverview { url: String::new(), state, detail: None });
+            let check = describe(
+                &"https://vpn.test".parse().unwrap(),
+                &Diagnosis { problems, links },
+                is_trusted,
+                false,
+            );
+            assert_eq!((check.result, check.is_obstacle), expected, "{check:?}");
+        }
+    }
 }

@@ -1,12 +1,13 @@
 //! Proves that a link gives a profile that connects, by doing what a user does.
 //!
-//! [`diagnose`] examines a machine, and [`diagnose_profile`] one file. Both return a `check` for
+//! [`run`] examines a machine, and [`diagnose_profile`] one file. Both return a `check` for
 //! each step. `links` reaches the service, and `supply` gets profiles. `connecting` judges their
 //! handshakes with the servers, and `revocation` shows that a revoked device is refused.
 //! `real_names` helps where a server refuses the reserved name. `provider` asks the sign-in provider.
-//! `host` checks forwarding and scripts.
+//! `host` checks forwarding and scripts, and `collected` adds the problems that `status` shows.
 
 mod check;
+mod collected;
 mod connecting;
 mod host;
 mod links;
@@ -34,7 +35,6 @@ pub(crate) use supply::{download_here, link_for_new_node};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
-use jeton_core::problem::{Level, Problem};
 use jeton_core::profile::{self, Clients, Rule, Subject};
 use jeton_core::token::SigningKey;
 use jeton_openvpn::findings::{self, ServerInspection};
@@ -42,56 +42,45 @@ use jeton_openvpn::server::VpnServer;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig, source};
 
-use super::check::{Use, node_problems, service, vpn as check_vpn};
+use super::problems::{self, Asker, Diagnosis, ProblemSource};
 use crate::client::AdminClient;
 use crate::client::link_client::LinkClient;
 
 /// How long to wait for another run, whose revocation would cover the devices of this run.
 const OTHER_RUN: Duration = Duration::from_secs(20);
 
-/// The problems of the service for which the doctor has checks of its own.
-const OWN_CHECKS: [&str; 6] = [
-    "links-certificate-refused",
-    "links-certificate-self-signed",
-    "links-unreachable",
-    "server-not-running",
-    "test-device-refused",
-    "test-device-untried",
-];
-
 /// Checks the configuration, downloads a profile, and tries it with each VPN server.
 ///
 /// It disconnects no user, and leaves no link or device that works. `passphrase` opens the
 /// signing keys.
+pub(crate) fn run(config: &Config, passphrase: &PassphraseArgs) -> Vec<DoctorCheck> {
+    examine(config, Asker::Doctor, Some(passphrase))
+}
+
+/// Does the same for `jeton setup`, to which an error that it leaves to the administrator, such as a
+/// missing proxy, is a warning.
 pub(crate) fn diagnose(config: &Config, passphrase: &PassphraseArgs) -> Vec<DoctorCheck> {
-    examine(config, Some(passphrase))
+    examine(config, Asker::Setup, Some(passphrase))
 }
 
 /// Does as much of [`diagnose`] as changes no file: it downloads and revokes nothing.
 pub(crate) fn diagnose_without_changes(config: &Config) -> Vec<DoctorCheck> {
-    examine(config, None)
-}
-
-/// Returns the problems of the service that no check of [`diagnose`] covers. They are warnings here,
-/// because they do not keep a link from giving a profile that connects.
-pub(crate) fn service_problems(config: &Config) -> Vec<DoctorCheck> {
-    let mut checks = Vec::new();
-    for info in service::other_problems(config) {
-        if !info.name.as_deref().is_some_and(|name| OWN_CHECKS.contains(&name)) {
-            let problem = Problem { level: Level::Warning, ..info.to_problem().named("service") };
-            checks.push(problem.into());
-        }
-    }
-    checks
+    examine(config, Asker::Setup, None)
 }
 
 /// Signs no token without `passphrase`.
-fn examine(config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCheck> {
+fn examine(
+    config: &Config,
+    asker: Asker<'_>,
+    passphrase: Option<&PassphraseArgs>,
+) -> Vec<DoctorCheck> {
     let lock = config.file.as_ref().and_then(|file| File::open(file).ok());
     let is_held = |file: &File| matches!(file.try_lock(), Err(TryLockError::WouldBlock));
     routes::wait(OTHER_RUN, || !lock.as_ref().is_some_and(is_held));
 
-    let mut checks = configuration(config);
+    let is_setup = matches!(asker, Asker::Setup);
+    let diagnosis = problems::collect(config, asker);
+    let mut checks = configuration(config, &diagnosis, is_setup);
     checks.extend(missing_program().filter(|_| !config.has_appliance()));
     let Some(profiles) = &config.profiles else {
         let detail =
@@ -109,8 +98,9 @@ fn examine(config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCh
     checks.extend(links::certificate(config, SystemClock.now()));
     let mut client = None;
     if is_ready && let Some(url) = &config.public_url {
-        let (check, public) = links::reach(config, url);
-        checks.push(check);
+        let (check, public) = links::public_url(config, url, &diagnosis, is_setup);
+        let is_explained = checks.iter().any(|it| it.name == "certificate" && it.is_fault());
+        checks.push(if is_explained { check.into_warning() } else { check });
         client = Some(public.unwrap_or_else(|| LinkClient::local(config)));
     }
 
@@ -149,8 +139,10 @@ fn examine(config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCh
         }
     }
 
-    // What is never tested comes last.
-    run.checks.sort_by_key(|check| ["login", "firewall"].contains(&check.name));
+    // What is never tested comes last, and a closed firewall replaces its placeholder.
+    run.checks
+        .sort_by_key(|check| ["login", "firewall"].iter().position(|last| *last == check.name));
+    run.checks.dedup_by(|later, first| later.name == "firewall" && first.name == "firewall");
     run.checks
 }
 
@@ -219,12 +211,11 @@ fn lint(text: &str) -> Vec<DoctorCheck> {
     checks
 }
 
-/// Returns what `config check` finds.
-fn configuration(config: &Config) -> Vec<DoctorCheck> {
-    let wanted = if config.profiles.is_some() { Use::Serve } else { Use::Mint };
-    let problems = node_problems(config, &[], wanted, &SystemClock);
-    let mut checks: Vec<_> = problems.into_iter().map(DoctorCheck::from).collect();
-    if checks.is_empty() {
+/// Returns the collected problems, and what the VPN servers need from their host.
+fn configuration(config: &Config, diagnosis: &Diagnosis, is_setup: bool) -> Vec<DoctorCheck> {
+    let has_none_in = |source| diagnosis.problems.iter().all(|known| known.source != source);
+    let mut checks = Vec::new();
+    if has_none_in(ProblemSource::Settings) {
         checks.push(DoctorCheck::new(
             CheckResult::Ok,
             "configuration",
@@ -232,12 +223,13 @@ fn configuration(config: &Config) -> Vec<DoctorCheck> {
         ));
     }
 
-    let found = check_vpn::findings(config, SystemClock.now());
+    for known in &diagnosis.problems {
+        checks.extend(collected::to_check(known, config.acme.is_some(), is_setup));
+    }
     let inspections = inspections(config);
-    checks.extend(found.iter().map(|finding| finding.to_problem().into()));
     checks.extend(unknown_servers(config));
     checks.extend(inspections.iter().flat_map(|inspection| host::check(&inspection.server)));
-    if found.is_empty() && !inspections.is_empty() {
+    if has_none_in(ProblemSource::Findings) && !inspections.is_empty() {
         let names: Vec<_> = inspections.iter().map(|inspection| inspection.server.name()).collect();
         let detail = format!("profiles fit {}", names.join(" and "));
         checks.push(DoctorCheck::new(CheckResult::Ok, "findings", detail));

@@ -1,14 +1,11 @@
 //! What `jeton setup` cannot do itself: the router, a proxy, a firewall, and the declined offers.
 
-use jeton_core::os::clock::SystemClock;
-use jeton_core::problem::Problem;
 use jeton_openvpn::server::port_number;
 use jeton_service::node::config::Config;
 
 use super::SetupPlan;
-use crate::diagnose::check::{self, Use, service};
 use crate::diagnose::doctor::{self, CheckResult, DoctorCheck};
-use crate::diagnose::start_problems;
+use crate::diagnose::problems::{self, Asker};
 use crate::server_edit::link_route::LinkRoute;
 use crate::setup::decide::{Offer, PortHolder};
 use crate::setup::observe::proxy;
@@ -16,17 +13,7 @@ use crate::setup::outcome::LINKS;
 
 /// Returns the cause of each error that `jeton status` would show, also if the service is stopped.
 pub(crate) fn known_errors(config: &Config) -> Vec<String> {
-    let mut problems = start_problems::find(config);
-    problems.extend(check::all_problems(config, &[], Use::Serve, &SystemClock));
-    for info in service::other_problems(config) {
-        // The service may have checked the links before the administrator set up a proxy.
-        let is_outdated = info.name.as_deref() == Some("links-unreachable")
-            && config.public_url.as_ref().is_some_and(doctor::is_reached);
-        if !is_outdated {
-            problems.push(info.to_problem());
-        }
-    }
-    problems.into_iter().filter(Problem::is_fault).map(|problem| problem.cause).collect()
+    problems::collect(config, Asker::Setup).errors()
 }
 
 impl SetupPlan<'_> {

@@ -149,13 +149,13 @@ def says_what_recipients_meet(site):
     trusting = "env", f"SSL_CERT_FILE={site.config.parent}/tls/cert.pem", site.program
     done = site.run(*trusting, "doctor", "--format", "json", "--config", site.config)
     assert_results(sites.Diagnosis(done), links="ok", download="ok")
-    # Behind a proxy that this machine cannot reach.
+    # Behind a proxy on this machine that has stopped.
     site.node.stop()
     site.run("ip", "address", "add", "192.0.2.1/32", "dev", "lo")
     site.edit("public_url = ", 'public_url = "https://192.0.2.1"', of=site.config)
     site.edit(r"\[public\]", '[public]\ntrusted_proxies = ["127.0.0.1"]', of=site.config)
     site.serve()
-    assert_results(site.doctor(), links="warning", download="not_tested", revocation="ok")
+    assert_results(site.doctor(), links="fault", download="not_tested", revocation="ok")
 
 
 @story

@@ -1,12 +1,9 @@
 //! What a node says of itself.
 
-use std::path::PathBuf;
-
-use jeton_core::problem::Level;
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{AdminRole, KeyId, KeyPurpose, UnixSeconds, UserName};
 use jeton_ledger::NodeId;
-use jeton_openvpn::findings::{FindingName, VpnFinding};
+use jeton_openvpn::findings::VpnFinding;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -75,14 +72,6 @@ pub struct StatusReport {
     /// All problems, the errors first. Those of users and disks may be some seconds old, and the
     /// sign-in provider is not asked.
     pub problems: Vec<ProblemInfo>,
-}
-
-/// The findings and the problems of a [`StatusReport`], as a client reads them.
-#[derive(Deserialize)]
-pub struct NodeFindings {
-    pub findings: Vec<FindingInfo>,
-    /// `None` from jeton 0.3.0.
-    pub problems: Option<Vec<ProblemInfo>>,
 }
 
 /// One way in which profiles and a VPN server disagree, or will.
@@ -181,20 +170,10 @@ impl From<&VpnFinding> for FindingInfo {
     }
 }
 
-impl FindingInfo {
-    /// Reads a node's finding. Returns `None` for a finding that only a newer jeton has.
-    pub fn into_finding(self) -> Option<VpnFinding> {
-        let mut finding =
-            VpnFinding::warning(FindingName::parse(&self.name)?, self.cause, self.remedy);
-        finding.level = Level::parse(&self.level)?;
-        finding.server = self.server.map(PathBuf::from);
-        finding.stops_downloads = self.stops_downloads;
-        Some(finding)
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use jeton_openvpn::findings::FindingName;
+
     use super::*;
 
     #[test]
@@ -208,7 +187,5 @@ mod tests {
         });
         assert_eq!(serde_json::to_value(FindingInfo::from(&finding)).unwrap(), json);
         assert_eq!(finding.to_string(), "crl-expired: /s.conf: old: renew");
-        let info: FindingInfo = serde_json::from_value(json).unwrap();
-        assert_eq!(info.into_finding(), Some(finding));
     }
 }

@@ -99,6 +99,17 @@ async fn a_single_machine_has_a_page_server_and_no_word_of_a_cluster() {
 }
 
 #[actix_web::test]
+async fn the_server_page_says_where_profiles_connect() {
+    use crate::service::health::links::VpnTarget;
+    let (world, cookie) = signed_in(AdminRole::Viewer).await;
+    let addresses =
+        jeton_openvpn::client::VpnAddress::all_in("remote a.test 443 tcp\nremote <host>");
+    world.listener.service.links.aim_at_vpn(VpnTarget { addresses, ..VpnTarget::default() });
+    let page = world.page("/server", &cookie).await.body;
+    assert!(page.contains("<code>a.test, TCP 443</code>") && !page.contains("<host>"), "{page}");
+}
+
+#[actix_web::test]
 async fn the_nodes_page_shows_faults_and_warnings_about_the_vpn_server() {
     use jeton_openvpn::findings::{FindingName, VpnFinding};
     let world = world();

@@ -1,0 +1,65 @@
+//! Turns the collected problems into checks. Pure.
+
+use jeton_service::api::problem_names::{LINKS_PORT_CLOSED, LINKS_UNREACHABLE, SERVER_NOT_RUNNING};
+use jeton_service::service::CertificateState;
+
+use super::check::DoctorCheck;
+use crate::diagnose::problems::{KnownProblem, ProblemSource};
+
+/// The problems that the checks `links` and `handshake` report.
+const IN_OTHER_CHECKS: [&str; 6] = [
+    CertificateState::REFUSED,
+    "links-certificate-self-signed",
+    LINKS_UNREACHABLE,
+    SERVER_NOT_RUNNING,
+    "test-device-refused",
+    "test-device-untried",
+];
+
+/// Returns the check for a problem, unless another check reports it. With ACME, `certificate` does.
+///
+/// The service's errors are warnings here, because a link still gives a profile that connects. For
+/// `setup`, so are those of the machine: scripts rely on its exit code.
+pub(super) fn to_check(
+    known: &KnownProblem,
+    has_acme: bool,
+    is_setup: bool,
+) -> Option<DoctorCheck> {
+    let name = known.name.as_str();
+    if IN_OTHER_CHECKS.contains(&name) || (has_acme && name == "links-certificate-overdue") {
+        return None;
+    }
+    let check = DoctorCheck { is_obstacle: known.is_obstacle(), ..known.to_problem().into() };
+    Some(match known.source {
+        ProblemSource::Service => DoctorCheck { name: "service", ..check.into_warning() },
+        ProblemSource::Machine if name == LINKS_PORT_CLOSED => {
+            DoctorCheck { name: "firewall", ..check }
+        }
+        ProblemSource::Machine if is_setup => check.into_warning(),
+        ProblemSource::Machine | ProblemSource::Settings | ProblemSource::Findings => check,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use jeton_core::problem::Problem;
+
+    use super::ProblemSource::{Findings, Machine, Service};
+    use super::*;
+
+    #[test]
+    fn every_error_is_an_obstacle_but_only_some_fail_the_command() {
+        // The name of the check, and whether `doctor` and `setup` fail.
+        for (source, name, shown_as, fails) in [
+            (Findings, "crl-expired", "crl-expired", [true, true]),
+            (Machine, "server-cannot-start", "server-cannot-start", [true, false]),
+            (Service, "way-in-open", "service", [false, false]),
+            (Service, "links-certificate-overdue", "service", [false, false]),
+        ] {
+            let known = KnownProblem::new(source, Problem::fault("").named(name));
+            let checks = [false, true].map(|is_setup| to_check(&known, false, is_setup).unwrap());
+            assert!(checks.iter().all(|check| check.is_obstacle && check.name == shown_as));
+            assert_eq!(checks.map(|check| check.is_fault()), fails, "{name}");
+        }
+    }
+}

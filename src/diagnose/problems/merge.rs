@@ -1,0 +1,81 @@
+//! Makes one list from what the service and the command have found, with each cause once. Pure.
+
+use jeton_core::problem::{Problem, Topic};
+use jeton_openvpn::findings::FindingName;
+use jeton_service::api::people::ProblemInfo;
+use jeton_service::api::problem_names::SERVER_NOT_RUNNING;
+use jeton_service::service::CertificateState;
+
+use super::known::{KnownProblem, ProblemSource};
+use crate::diagnose::start_problems::prevents_start;
+
+const PROFILES_UNREADABLE: &str = FindingName::ProfilesUnreadable.as_str();
+
+/// The settings whose errors are also reported under a name.
+const NAMED_SETTINGS: [(&str, &str); 2] =
+    [("public.tls_cert", CertificateState::REFUSED), ("profiles", PROFILES_UNREADABLE)];
+
+#[derive(Default)]
+pub(super) struct ProblemLists {
+    pub(super) service: Vec<ProblemInfo>,
+    pub(super) settings: Vec<Problem>,
+    /// The result of the command's own comparison, which replaces the service's.
+    pub(super) findings: Option<Vec<Problem>>,
+    /// A file that the service's user cannot read.
+    pub(super) missing_access: Option<Problem>,
+    pub(super) machine: Vec<Problem>,
+    pub(super) has_one_server: bool,
+}
+
+/// Returns all problems, the errors first.
+pub(super) fn merge(lists: ProblemLists) -> Vec<KnownProblem> {
+    let ProblemLists { service, mut settings, findings, missing_access, machine, has_one_server } =
+        lists;
+    let prefers_files = findings.is_some();
+    let mut all: Vec<_> = service.into_iter().map(KnownProblem::from).collect();
+    if let Some(findings) = findings {
+        let mut own: Vec<_> =
+            findings.into_iter().map(|it| KnownProblem::new(ProblemSource::Findings, it)).collect();
+        all.retain(|known| needs_service(&known.name) && !has(&own, &known.name));
+        own.append(&mut all);
+        all = own;
+    }
+    add_new(&mut all, ProblemSource::Findings, Vec::from_iter(missing_access));
+
+    for (setting, name) in NAMED_SETTINGS {
+        let is_twin = |it: &Problem| it.is_fault() && it.subject == Some(Topic::Setting(setting));
+        if !prefers_files && all.iter().any(|known| known.name == name && known.problem.is_fault())
+        {
+            settings.retain(|problem| !is_twin(problem));
+        } else if settings.iter().any(is_twin) {
+            all.retain(|known| known.name != name);
+        }
+    }
+    add_new(&mut all, ProblemSource::Settings, settings);
+
+    // The service's warning does not say which server it is about, except in its text.
+    if has_one_server && machine.iter().any(prevents_start) {
+        all.retain(|known| known.name != SERVER_NOT_RUNNING);
+    }
+    add_new(&mut all, ProblemSource::Machine, machine);
+    all.sort_by_key(|known| known.problem.level);
+    all
+}
+
+/// Returns `true` if a command cannot find the problem with this name by comparing the files.
+fn needs_service(name: &str) -> bool {
+    name == PROFILES_UNREADABLE || FindingName::parse(name).is_none_or(FindingName::is_about_people)
+}
+
+/// Puts `problems` in front of `all`, except those that it already has by name and at least as severe.
+fn add_new(all: &mut Vec<KnownProblem>, source: ProblemSource, mut problems: Vec<Problem>) {
+    problems.retain(|new| {
+        !all.iter()
+            .any(|known| new.name == Some(known.name.as_str()) && known.problem.level <= new.level)
+    });
+    all.splice(..0, problems.into_iter().map(|problem| KnownProblem::new(source, problem)));
+}
+
+fn has(problems: &[KnownProblem], name: &str) -> bool {
+    problems.iter().any(|known| known.name == name)
+}

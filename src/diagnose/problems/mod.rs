@@ -1,0 +1,108 @@
+//! Collects the problems for `status`, `doctor`, `setup`, `restore`, `config check` and `healthcheck`.
+//!
+//! `service` asks the running service, `firewall` and the sibling modules examine the machine, and
+//! `merge` makes one list. The commands differ only in their [`Asker`], and in what they fail for.
+
+mod firewall;
+mod known;
+mod merge;
+mod service;
+#[cfg(test)]
+mod tests;
+
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_openvpn::findings::{Sampling, VpnFinding};
+use jeton_service::api::links::LinkOverview;
+use jeton_service::node::config::{Config, ConfigFault};
+use jeton_service::node::vpn_watch::examine;
+use rustix::process::geteuid;
+
+pub(crate) use self::known::{KnownProblem, ProblemSource};
+use self::merge::{ProblemLists, merge};
+pub(crate) use self::service::ServiceProblems;
+use super::check::{Use, node_problems, vpn};
+use super::start_problems;
+
+/// The command that asks, with what it already knows.
+pub(crate) enum Asker<'a> {
+    Status(ServiceProblems),
+    Doctor,
+    /// `setup`, and `restore`, which ends with it.
+    Setup,
+    /// With the errors that loading the configuration has shown.
+    ConfigCheck(&'a [ConfigFault]),
+    Healthcheck {
+        is_running: bool,
+    },
+}
+
+/// What is wrong with a machine.
+pub(crate) struct Diagnosis {
+    /// The errors come first.
+    pub(crate) problems: Vec<KnownProblem>,
+    /// The state of the public URL, if it was checked for this command.
+    pub(crate) links: Option<LinkOverview>,
+}
+
+impl Diagnosis {
+    /// Returns the cause of each problem that speaks against a working installation.
+    pub(crate) fn errors(&self) -> Vec<String> {
+        let obstacles = self.problems.iter().filter(|known| known.is_obstacle());
+        obstacles.map(|known| known.to_problem().cause).collect()
+    }
+}
+
+/// Returns the problems of the service and of the machine. Changes nothing.
+pub(crate) fn collect(config: &Config, asker: Asker<'_>) -> Diagnosis {
+    let mut lists = ProblemLists {
+        machine: start_problems::find(config),
+        missing_access: vpn::missing_access(config).map(|finding| finding.to_problem()),
+        has_one_server: config.openvpn.config.len() == 1,
+        ..ProblemLists::default()
+    };
+    // `setup` reads the firewall for its plan, and the other two commands must stay quick.
+    if matches!(asker, Asker::Status(_) | Asker::Doctor) {
+        lists.machine.extend(firewall::closed_port(config));
+    }
+
+    let wanted = if config.profiles.is_some() { Use::Serve } else { Use::Mint };
+    let mut compares_files = true;
+    let from_service = match asker {
+        Asker::Status(answer) => {
+            if wanted == Use::Serve && can_read_all_files(config) {
+                lists.settings = node_problems(config, &[], wanted, &SystemClock);
+            }
+            compares_files = false;
+            answer.with_configured_url(config)
+        }
+        Asker::Doctor | Asker::Setup => {
+            lists.settings = node_problems(config, &[], wanted, &SystemClock);
+            ServiceProblems::fresh(config).unwrap_or_default().with_configured_url(config)
+        }
+        Asker::ConfigCheck(faults) => {
+            lists.settings = node_problems(config, faults, Use::Serve, &SystemClock);
+            ServiceProblems::recent(config).unwrap_or_default()
+        }
+        Asker::Healthcheck { is_running } => {
+            let answer = if is_running { ServiceProblems::recent(config) } else { None };
+            compares_files = answer.is_none() && config.check_access().is_ok();
+            if compares_files {
+                ServiceProblems::from_files(config)
+            } else {
+                answer.unwrap_or_default()
+            }
+        }
+    };
+    if compares_files {
+        let findings = examine(config, Sampling::HEALTH, SystemClock.now()).findings;
+        lists.findings = Some(findings.iter().map(VpnFinding::to_problem).collect());
+    }
+    lists.service = from_service.problems;
+    Diagnosis { problems: merge(lists), links: from_service.links }
+}
+
+/// Returns `true` for root and the service's user. To any other user, private files look like errors.
+fn can_read_all_files(config: &Config) -> bool {
+    let user = geteuid();
+    user.is_root() || config.service_user().is_ok_and(|own| own == user.as_raw())
+}
