@@ -82,11 +82,8 @@ impl AccessFacts {
     /// Takes the `names` of the servers on other machines. The nodes in `covered` speak for theirs.
     pub(crate) fn add_servers_elsewhere(&mut self, names: Vec<String>, covered: &BTreeSet<NodeId>) {
         for server in names {
-            let node = node_beside(&server);
-            if node.is_some() {
-                self.blind_spots.retain(|doubt| *doubt != Doubt::NoServer);
-            }
-            if node.is_none_or(|node| !covered.contains(&node)) {
+            self.blind_spots.retain(|doubt| *doubt != Doubt::NoServer);
+            if node_beside(&server).is_none_or(|node| !covered.contains(&node)) {
                 self.blind_spots.push(Doubt::ServerElsewhere { server });
             }
         }

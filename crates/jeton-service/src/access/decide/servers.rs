@@ -99,6 +99,7 @@ impl ServerEvidence {
                 }
                 (_, Some(way)) => reasons.open_ways.push(way),
                 (_, None) if self.stopped.contains(&server.label) => {}
+                (_, None) if self.is_report_enough(server, facts) => {}
                 (_, None) => reasons.doubts.extend(missing_proof(server)),
             }
         }
@@ -115,6 +116,18 @@ impl ServerEvidence {
         if facts.servers.is_empty() || subject.is_from_jeton() {
             reasons.add_doubt(Doubt::NoServer);
         }
+    }
+
+    /// Returns `true` if the administrator accepts the confirmation of `server` without a probe.
+    ///
+    /// A pod has neither root nor OpenVPN, so it can never probe. If no node is on the same host as
+    /// a server, ignoring `server-elsewhere` therefore means relying on the servers' own reports.
+    fn is_report_enough(&self, server: &ServerInfo, facts: &AccessFacts) -> bool {
+        server.state == ServerState::Confirmed
+            && Limitation::ServerElsewhere.is_among(&facts.ignore)
+            && facts.servers.is_empty()
+            && self.runs.iter().all(|run| run.node.is_none())
+            && self.runs.iter().any(|run| run.label == server.label && run.has_no_prober)
     }
 
     /// Adds the tunnels in `scopes` that are or may be left. A list outweighs the remark of its

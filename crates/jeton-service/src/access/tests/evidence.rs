@@ -7,6 +7,7 @@ use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName}
 use jeton_ledger::{
     AccessChange, DeviceRef, IndexGap, Ledger as _, NodeId, RegistryChange, RevocationCause,
 };
+use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome};
 use tokio::time::Instant;
 
 use super::site::{Site, add_pki};
@@ -185,5 +186,19 @@ async fn the_evidence_has_each_server_for_which_no_other_node_speaks() {
         let confirmed = (access.coordinator.confirmation(None), None);
         let found = access.server_evidence(&files, confirmed, Vec::new(), &covered);
         assert_eq!(found.confirmation.servers.len(), count);
+    }
+}
+
+#[tokio::test]
+async fn a_missing_prober_differs_from_a_probe_that_failed_or_is_switched_off() {
+    let site = Site::new();
+    let node = site.bare_node();
+    for (outcome, expected) in [
+        (ProbeOutcome::Impossible(ProbeObstacle::NoProber), true),
+        (ProbeOutcome::Impossible(ProbeObstacle::SwitchedOff), false),
+        (ProbeOutcome::Inconclusive("no answer".to_owned()), false),
+    ] {
+        site.report(NodeId(2), |facts| facts.probe.as_mut().unwrap().outcome = Some(outcome)).await;
+        assert_eq!(node.access.coordinator.server_runs(None)[0].has_no_prober, expected);
     }
 }

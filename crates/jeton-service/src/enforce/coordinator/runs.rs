@@ -1,6 +1,7 @@
 //! What the reports say of the servers' processes, and of the other addresses in the profiles.
 
 use jeton_ledger::{NodeId, RevocationPosition};
+use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome};
 
 use super::confirmation::parse_facts;
 use super::machines::machine_and_file;
@@ -20,6 +21,8 @@ pub(crate) struct ServerRun {
     pub(crate) process: Option<String>,
     /// Whether nothing listens on the server's port, and the profiles lead to no other machine.
     pub(crate) is_absent: bool,
+    /// Whether the node that the server reports to has no process that could probe it.
+    pub(crate) has_no_prober: bool,
     /// Whether a revoked device may be connected whose user the ledger does not know.
     pub(crate) has_unknown_users: bool,
     pub(crate) remotes: RemoteStatus,
@@ -41,6 +44,8 @@ impl Coordinator {
                 node: node_beside(name.as_str()),
                 process: facts.identity.and_then(|identity| identity.process),
                 is_absent: probe.is_absent,
+                has_no_prober: probe.outcome
+                    == Some(ProbeOutcome::Impossible(ProbeObstacle::NoProber)),
                 has_unknown_users: partial.any(|entry| Some(entry.position) >= since),
                 remotes: probe.remotes,
             });

@@ -50,7 +50,7 @@ fn a_server_on_another_machine_is_a_doubt_unless_its_node_speaks_for_it() {
     for (server, covered, expected) in [
         (at_node, 2, vec![]),
         (at_node, 3, vec![elsewhere(at_node)]),
-        ("far/server.conf", 2, vec![Doubt::NoServer, elsewhere("far/server.conf")]),
+        ("far/server.conf", 2, vec![elsewhere("far/server.conf")]),
     ] {
         let mut facts =
             AccessFacts { blind_spots: vec![Doubt::NoServer], ..AccessFacts::default() };

@@ -1,7 +1,7 @@
 //! Each situation, and its verdict.
 
 use jeton_core::token::{Batch, UnixSeconds};
-use jeton_ledger::{AccessChange, DeviceId, RegistryChange};
+use jeton_ledger::{AccessChange, DeviceId, NodeId, RegistryChange};
 use jeton_openvpn::findings::UnnamedServer;
 use jeton_openvpn::server::TunnelNames;
 
@@ -423,6 +423,32 @@ fn a_revocation_that_the_ledger_lacks_is_open_and_worth_waiting_for() {
     }
     let recorded = scene.verdict(Judged::Revocation(NewRevocation::user(user("mira"))));
     assert_eq!(recorded.summary, "the devices of mira are out: 1 device revoked");
+}
+
+#[test]
+fn a_pod_relies_on_the_report_of_a_server_only_if_the_administrator_accepts_that() {
+    fn pod(scene: &mut Scene) {
+        scene.facts.servers.clear();
+        scene.facts.blind_spots.push(Doubt::NoServer);
+        scene.facts.add_servers_elsewhere(vec![SERVER.to_owned()], &[].into());
+        scene.report(Confirmed, Some("no probe"));
+        scene.runs[0].has_no_prober = true;
+    }
+    fn accept(scene: &mut Scene) {
+        scene.ignore("server-elsewhere");
+    }
+    assert_miras(&[
+        (&[pod], Unchecked, "server-elsewhere"),
+        (&[pod], Unchecked, "server-not-tested"),
+        (&[pod, accept], Out, ""),
+        (&[pod, accept, |it| it.runs[0].has_no_prober = false], Unchecked, "no probe"),
+        (&[pod, accept, |it| it.runs[0].node = Some(NodeId(2))], Unchecked, "no probe"),
+        (&[pod, accept, |it| it.add_server("local.conf")], Unchecked, "no probe"),
+        (&[pod, accept, |it| it.report(Pending, Some("not yet"))], Unchecked, "not yet"),
+        (&[pod, accept, |it| it.report(Silent, None)], Open, ""),
+        (&[pod, accept, |it| it.report(Failed, None)], Open, ""),
+        (&[pod, accept, without_server], Unchecked, ""),
+    ]);
 }
 
 #[test]
