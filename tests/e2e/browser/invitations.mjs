@@ -1,7 +1,7 @@
 // The links of carol and dave have expired unused. jeton has an email address only for carol.
 import assert from 'node:assert/strict';
 import { newContext } from './chromium.mjs';
-import { close, row, shownLinks, signIn } from './console.mjs';
+import { close, make, row, shownLinks, signIn } from './console.mjs';
 import { auditState } from './page_audit.mjs';
 import { collectErrors, runScenario } from './scenario.mjs';
 
@@ -29,5 +29,18 @@ await runScenario(async (browser, options) => {
   await close(dialog);
   await sendAgain('dave').waitFor({ state: 'hidden' });
   assert.ok((await page.request.get(downloadUrl)).ok());
+
+  await page.goto(`${options.adminUrl}/tokens`);
+  await page.getByRole('button', { name: 'New Token URL' }).click();
+  const name = page.getByLabel('Who is the link for?');
+  await name.fill('dav');
+  await name.press('Enter');
+  await dialog.getByText('There is no user dav').waitFor();
+  await auditState(page, options, 'link-for-an-unknown-user');
+  await name.fill('dave');
+  await name.press('Enter');
+  await make(dialog, { note: 'second laptop' });
+  await close(dialog);
+  await row(page, 'second laptop').getByRole('link', { name: 'dave' }).waitFor();
   assert.deepEqual(errors, []);
 });

@@ -133,7 +133,7 @@ async function blockWithAWayIn(page, options) {
   await auditState(page, options, 'block-with-a-way-in');
   await close(dialog);
   await page.getByRole('link', { name: 'Activity of mira' }).click();
-  await row(page, 'blocked user mira').getByText('olga').waitFor();
+  await row(page, 'olga blocked mira').waitFor();
 
   for (const path of ['users/mira', 'overview']) {
     await page.goto(`${options.adminUrl}/${path}`);

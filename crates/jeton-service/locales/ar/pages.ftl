@@ -83,7 +83,7 @@ uses-unit =
     }
 unlimited = غير محدود
 until-it-expires = حتى انتهاء الصلاحية
-expires = تنتهي الصلاحية
+expires = تنتهي صلاحية الرابط
 profile-valid-until = بعد الاستيراد، يظل ملف التعريف صالحًا حتى { $date }.
 works-from = يعمل من
 this-network-only = هذه الشبكة فقط
@@ -94,6 +94,7 @@ on-windows = على Windows
 except-on-windows = باستثناء Windows
 share-install = ثبّت { $app } إن لم يكن لديك بعد.
 share-add = أضف ملف التعريف الخاص بك:
+share-connect = شغّل اتصال VPN في التطبيق.
 import = استيراد إلى OpenVPN Connect
 download = تنزيل الملف
 spends-last = الاستيراد أو التنزيل يستنفد الرابط، أما عرض هذه الصفحة فلا.

@@ -67,7 +67,7 @@ uses-unit =
     }
 unlimited = Unbegrenzt
 until-it-expires = bis zum Ablauf
-expires = Läuft ab
+expires = Link läuft ab
 profile-valid-until = Nach dem Import ist das Profil bis zum { $date } gültig.
 works-from = Nutzbar aus
 this-network-only = nur aus diesem Netzwerk
@@ -78,6 +78,7 @@ on-windows = unter Windows
 except-on-windows = außer unter Windows
 share-install = Installieren Sie { $app }, falls Sie die App noch nicht haben.
 share-add = Fügen Sie Ihr Profil hinzu:
+share-connect = Schalten Sie das VPN in der App ein.
 import = In OpenVPN Connect importieren
 download = Datei herunterladen
 spends-last = Import oder Download verbraucht den Link, das Ansehen dieser Seite nicht.

@@ -69,7 +69,7 @@ uses-unit =
     }
 unlimited = Unlimited
 until-it-expires = until it expires
-expires = Expires
+expires = Link expires
 profile-valid-until = Once imported, the profile is valid until { $date }.
 works-from = Works from
 this-network-only = this network only
@@ -80,6 +80,7 @@ on-windows = on Windows
 except-on-windows = except on Windows
 share-install = Install { $app }, if you do not have it yet.
 share-add = Add your profile:
+share-connect = Switch the VPN on in the app.
 import = Import into OpenVPN Connect
 download = Download the file
 spends-last = Importing or downloading uses up the link. Viewing this page does not.

@@ -67,7 +67,7 @@ uses-unit =
     }
 unlimited = Ilimitados
 until-it-expires = hasta que caduque
-expires = Caduca
+expires = El enlace caduca
 profile-valid-until = Una vez importado, el perfil es válido hasta el { $date }.
 works-from = Funciona desde
 this-network-only = solo esta red
@@ -78,6 +78,7 @@ on-windows = en Windows
 except-on-windows = excepto en Windows
 share-install = Instale { $app } si aún no lo tiene.
 share-add = Añada su perfil:
+share-connect = Active la VPN en la aplicación.
 import = Importar en OpenVPN Connect
 download = Descargar el archivo
 spends-last = Importar o descargar agota el enlace. Ver esta página, no.

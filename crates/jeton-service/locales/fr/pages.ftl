@@ -71,7 +71,7 @@ uses-unit =
     }
 unlimited = Illimité
 until-it-expires = jusqu’à l’expiration
-expires = Expire
+expires = Le lien expire
 profile-valid-until = Une fois importé, le profil est valable jusqu’au { $date }.
 works-from = Utilisable depuis
 this-network-only = ce réseau uniquement
@@ -82,6 +82,7 @@ on-windows = sous Windows
 except-on-windows = sauf sous Windows
 share-install = Installez { $app } si vous ne l’avez pas encore.
 share-add = Ajoutez votre profil :
+share-connect = Activez le VPN dans l’application.
 import = Importer dans OpenVPN Connect
 download = Télécharger le fichier
 spends-last = Importer ou télécharger épuise le lien. Consulter cette page, non.

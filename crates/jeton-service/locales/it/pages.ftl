@@ -67,7 +67,7 @@ uses-unit =
     }
 unlimited = Illimitati
 until-it-expires = fino alla scadenza
-expires = Scade
+expires = Il link scade
 profile-valid-until = Una volta importato, il profilo è valido fino al giorno { $date }.
 works-from = Funziona da
 this-network-only = solo da questa rete
@@ -78,6 +78,7 @@ on-windows = su Windows
 except-on-windows = tranne che su Windows
 share-install = Installi { $app }, se non lo ha ancora.
 share-add = Aggiunga il suo profilo:
+share-connect = Attivi la VPN nell’app.
 import = Importa in OpenVPN Connect
 download = Scarica il file
 spends-last = Importare o scaricare esaurisce il link. Visualizzare questa pagina no.

@@ -63,7 +63,7 @@ uses-unit =
     }
 unlimited = Onbeperkt
 until-it-expires = tot de link verloopt
-expires = Verloopt
+expires = Link verloopt
 profile-valid-until = Na het importeren is het profiel geldig tot { $date }.
 works-from = Werkt vanaf
 this-network-only = alleen dit netwerk
@@ -74,6 +74,7 @@ on-windows = op Windows
 except-on-windows = behalve op Windows
 share-install = Installeer { $app } als u de app nog niet hebt.
 share-add = Voeg uw profiel toe:
+share-connect = Zet de VPN aan in de app.
 import = Importeren in OpenVPN Connect
 download = Bestand downloaden
 spends-last = Importeren of downloaden verbruikt de link. Deze pagina bekijken niet.

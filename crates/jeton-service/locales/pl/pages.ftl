@@ -75,7 +75,7 @@ uses-unit =
     }
 unlimited = Bez limitu
 until-it-expires = do wygaśnięcia
-expires = Wygasa
+expires = Link wygasa
 profile-valid-until = Po zaimportowaniu profil jest ważny do { $date }.
 works-from = Działa z
 this-network-only = tylko z tej sieci
@@ -86,6 +86,7 @@ on-windows = w systemie Windows
 except-on-windows = poza systemem Windows
 share-install = Zainstaluj { $app }, jeśli jeszcze nie masz tej aplikacji.
 share-add = Dodaj swój profil:
+share-connect = Włącz VPN w aplikacji.
 import = Importuj do OpenVPN Connect
 download = Pobierz plik
 spends-last = Import lub pobranie zużywa link. Wyświetlenie tej strony – nie.

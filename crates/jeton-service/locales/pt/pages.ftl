@@ -67,7 +67,7 @@ uses-unit =
     }
 unlimited = Ilimitados
 until-it-expires = até expirar
-expires = Expira
+expires = O link expira
 profile-valid-until = Depois de importado, o perfil é válido até { $date }.
 works-from = Funciona em
 this-network-only = somente nesta rede
@@ -78,6 +78,7 @@ on-windows = no Windows
 except-on-windows = exceto no Windows
 share-install = Instale o { $app }, se ainda não o tiver.
 share-add = Adicione seu perfil:
+share-connect = Ative a VPN no aplicativo.
 import = Importar no OpenVPN Connect
 download = Baixar o arquivo
 spends-last = Importar ou baixar esgota o link. Ver esta página, não.

@@ -75,7 +75,7 @@ uses-unit =
     }
 unlimited = Без ограничений
 until-it-expires = до истечения срока
-expires = Истекает
+expires = Ссылка истекает
 profile-valid-until = После импорта профиль действует до { $date }.
 works-from = Работает из
 this-network-only = только из этой сети
@@ -86,6 +86,7 @@ on-windows = в Windows
 except-on-windows = кроме Windows
 share-install = Установите { $app }, если приложения ещё нет.
 share-add = Добавьте свой профиль:
+share-connect = Включите VPN в приложении.
 import = Импортировать в OpenVPN Connect
 download = Скачать файл
 spends-last = Импорт или скачивание расходует ссылку. Просмотр этой страницы — нет.

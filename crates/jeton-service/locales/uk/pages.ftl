@@ -75,7 +75,7 @@ uses-unit =
     }
 unlimited = Без обмежень
 until-it-expires = до кінця терміну дії
-expires = Спливає
+expires = Посилання спливає
 profile-valid-until = Після імпорту профіль діє до { $date }.
 works-from = Працює з
 this-network-only = лише з цієї мережі
@@ -86,6 +86,7 @@ on-windows = у Windows
 except-on-windows = крім Windows
 share-install = Установіть { $app }, якщо застосунку ще немає.
 share-add = Додайте свій профіль:
+share-connect = Увімкніть VPN у застосунку.
 import = Імпортувати в OpenVPN Connect
 download = Завантажити файл
 spends-last = Імпорт або завантаження вичерпує посилання. Перегляд цієї сторінки — ні.

@@ -7,7 +7,7 @@ import { compareStaff, mailRenewals, remind } from "./bulk.js";
 import { open } from "./dialogs.js";
 import { $, busy, errorLines, showToast } from "./dom.js";
 import { refresh } from "./lists.js";
-import { addUser, closeLinks, copy, discardLinks, newLink, renew, sendAgain } from "./new_link.js";
+import { addUser, chooseUser, closeLinks, copy, discardLinks, newLink, renew, sendAgain } from "./new_link.js";
 import * as revoking from "./revoking.js";
 import * as settings from "./settings.js";
 import { MINUTE_MS, updateTimes } from "./times.js";
@@ -17,6 +17,7 @@ const tasks = {
   ...revoking,
   ...settings,
   addUser,
+  chooseUser,
   close: (button) => button.closest("dialog").close(),
   closeLinks,
   compareStaff,

@@ -14,8 +14,28 @@ const createForm = $("#new-token form");
 
 export function newLink(button) {
   const { user, shown, email, autologin } = subject(button);
+  openForUser(button, { user, shown, email, mayAutologin: autologin === "true" });
+}
+
+/** Asks whom a link is for. Accepts only existing users, so that a typo does not add one. */
+export async function chooseUser(button) {
+  const { users } = await api("GET", "users");
+  const dialog = $("#whose-link");
+  const suggestions = $("datalist", dialog);
+  suggestions.replaceChildren();
+  for (const { user, blocked } of users) if (!blocked) suggestions.append(new Option("", user));
+
+  openForm(dialog, button, (form) => {
+    const name = form.user.value.trim();
+    const known = users.find(({ user }) => user === name);
+    if (!known) throw invalid(form.user, `There is no user ${name}`, "Choose a name from the list, or use Add user on the Users page");
+    dialog.close();
+    openForUser(button, { user: name, shown: name, email: known.email ?? "", mayAutologin: known.autologin });
+  });
+}
+
+function openForUser(button, { user, shown, email, mayAutologin }) {
   const title = `New Token URL for ${shown}`;
-  const mayAutologin = autologin === "true";
   const parts = hasPasswords() || mayAutologin ? ["email", "kind"] : ["email"];
   openCreateDialog(button, { title, email, parts, mayAutologin }, () => ({ user }));
 }

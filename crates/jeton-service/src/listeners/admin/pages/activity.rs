@@ -5,18 +5,18 @@ use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::text::counted;
-use jeton_core::text::plain_text::without_steering;
-use jeton_core::token::{AdminRole, UserName};
+use jeton_core::token::UserName;
 use serde::Deserialize;
 
 use super::error::PageError;
+use super::event_text::EventText;
 use super::frame::Frame;
 use super::link::{ACTIVITY, link};
 use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
 use super::search::SearchedRow;
-use crate::activity::{Event, EventFilter, EventKind, EventName, Reason, TokenSeen};
+use crate::activity::{Event, EventFilter, EventName};
 use crate::listeners::admin::AdminListener;
 use crate::texts::humanize::Moment;
 
@@ -59,12 +59,8 @@ struct EventRow {
     event_name: &'static str,
     /// The address of the user's events, and the user.
     user: Option<(String, String)>,
-    text: String,
+    text: EventText,
     left_out: u64,
-    /// The ID of the link.
-    id: Option<String>,
-    /// Who has made a change.
-    operator: Option<(String, AdminRole)>,
     client: Option<String>,
 }
 
@@ -118,14 +114,8 @@ impl EventRow {
             event_name: event_name(event.kind.name()),
             user: user
                 .map(|user| (link(ACTIVITY.path, &[("user", user.as_str())]), user.to_string())),
-            text: describe(event, frame),
+            text: EventText::new(&event.kind, frame),
             left_out: event.left_out,
-            id: event.kind.token().map(|token| token.id.nonce.to_string()),
-            operator: if let EventKind::Operation { operator, role, .. } = &event.kind {
-                Some((operator.to_string(), *role))
-            } else {
-                None
-            },
             client: event.client.map(|client| client.to_string()),
         }
     }
@@ -134,28 +124,12 @@ impl EventRow {
 fn searched(event: &Event, frame: &Frame) -> SearchedRow {
     let names = [event.kind.user(), event.kind.operator()].into_iter().flatten();
     let mut texts: Vec<_> = names.map(|name| name.as_str().to_owned()).collect();
-    texts.push(describe(event, frame));
+    let EventText { sentence, detail, link } = EventText::new(&event.kind, frame);
+    texts.push(sentence);
+    texts.extend(detail);
     texts.extend(event.client.map(|client| client.to_string()));
-    let ids = Vec::from_iter(event.kind.token().map(|token| token.id.nonce.to_string()));
+    let ids = Vec::from_iter(link.map(|id| id.to_string()));
     SearchedRow { texts, ids }
-}
-
-fn describe(event: &Event, frame: &Frame) -> String {
-    let token = event.kind.token();
-    match &event.kind {
-        EventKind::Viewed { found: Ok(uses_left), .. }
-        | EventKind::Delivered { uses_left, device: None, .. } => {
-            format!("{}, {}", profile(token, frame), uses(*uses_left))
-        }
-        EventKind::Delivered { uses_left, device: Some(device), .. } => {
-            let device = without_steering(device);
-            format!("{} for the device {device}, {}", profile(token, frame), uses(*uses_left))
-        }
-        EventKind::Viewed { found: Err(reason), .. } | EventKind::Refused { reason, .. } => {
-            refused(*reason).to_owned()
-        }
-        EventKind::Operation { did, .. } | EventKind::Account { did, .. } => did.clone(),
-    }
 }
 
 const fn event_name(event: EventName) -> &'static str {
@@ -163,75 +137,12 @@ const fn event_name(event: EventName) -> &'static str {
         EventName::Viewed => "Viewed",
         EventName::Delivered => "Downloaded",
         EventName::Refused => "Refused",
-        EventName::Operation => "Operation",
+        EventName::Operation => "Admin",
         EventName::Account => "Self-service",
     }
 }
 
 /// Returns the value and the text of an option of the event filter.
 const fn filter_option(event: EventName) -> (&'static str, &'static str) {
-    let text = match event {
-        EventName::Viewed | EventName::Delivered | EventName::Refused | EventName::Account => {
-            event_name(event)
-        }
-        EventName::Operation => "Operations",
-    };
-    (event.as_str(), text)
-}
-
-fn profile(token: Option<&TokenSeen>, frame: &Frame) -> String {
-    match token.and_then(|token| frame.kind_title(&token.kind?)) {
-        Some(kind) => format!("{kind} profile"),
-        None => "Profile".to_owned(),
-    }
-}
-
-fn uses(left: Option<u32>) -> String {
-    match left {
-        None => "unlimited uses".to_owned(),
-        Some(0) => "last use".to_owned(),
-        Some(left) => format!("{} left", counted(left, "use")),
-    }
-}
-
-/// Returns in plain words why a request got no profile.
-const fn refused(reason: Reason) -> &'static str {
-    match reason {
-        Reason::Unverified | Reason::NoToken => "Not a valid link: unknown, forged or incomplete",
-        Reason::AdminToken => "An admin token was used as a link",
-        Reason::NotYet => "The link is not valid yet: compare the clocks",
-        Reason::Expired => "The link had expired",
-        Reason::ClientGone => "The client left before a use was counted",
-        Reason::ClockUncertain => "The clock of this machine may be wrong: see Overview",
-        Reason::OutsideNetwork => "The request came from outside the link's network",
-        Reason::Revoked => "The link was revoked",
-        Reason::BeforeLedger => "The link is older than this ledger",
-        Reason::DeviceLimit => "The user has reached the limit of devices",
-        Reason::AccessEnded => "The user's last day of access has passed",
-        Reason::AutologinDenied => "The user is not allowed autologin profiles",
-        Reason::NoProfile => "No profile is available for the user",
-        Reason::ProfileUnreadable => "The profile could not be read: see the log",
-        Reason::UsedUp => "The link was used up",
-        Reason::ClaimsMismatch => {
-            "Another link has the same ID: someone may be misusing a signing key"
-        }
-        Reason::LedgerUnavailable => "The ledger was unavailable: see the log",
-        Reason::LedgerOverloaded => "jeton was too busy, and counted no use",
-        Reason::OutcomeUnknown => "The ledger did not answer in time; a use may have been spent",
-        Reason::PageInClient => "The share link was pasted into a VPN client",
-        Reason::Prefetch => "A browser prefetched the link",
-        Reason::Embedded => "A page embedded the link instead of opening it",
-        Reason::Range => "The request was for a part of the file: an interrupted download",
-        Reason::TooManyRequests => "Too many requests from this client",
-        Reason::UnknownClient => "The client's address is unknown: check trusted_proxies",
-        Reason::CrossSite => "The request came from another website",
-        Reason::CertificateRequest => "The certificate request was not valid",
-        Reason::CannotConnect => "The profile would not connect: see Overview",
-        Reason::NotSigned => "jeton is not set up to sign certificate requests",
-        Reason::KeyMissing => "This node does not trust the link's key yet",
-        Reason::NoIssuer => "The CA was not available: see the log",
-        Reason::NotIssued => "A use was spent, but its certificate was not signed: see the log",
-        Reason::BodyTooLarge => "The request was too large",
-        Reason::BodyIncomplete => "The request was incomplete",
-    }
+    (event.as_str(), event_name(event))
 }

@@ -7,12 +7,14 @@
 //! `sign_in`, `overview`, `users`, `user`, `tokens`, `devices`, `activity` and `nodes` are one page
 //! each. They share `frame` (the header of each page), `rows` (users, devices and problems in
 //! words), `listing` and `search` (what all lists can do), `link_form`, `query`, `error`, `response`,
-//! `link` (addresses) and `assets`. `provider` signs a company account in.
+//! `link` (addresses) and `assets`. `provider` signs a company account in, and `event_text` words
+//! the events of `activity`.
 
 mod activity;
 mod assets;
 mod devices;
 mod error;
+mod event_text;
 mod frame;
 mod link;
 mod link_form;

@@ -13,6 +13,7 @@ use super::error::PageError;
 use super::frame::Frame;
 use super::link::HasPage as _;
 use super::link::{DEVICES, TOKENS, link};
+use super::link_form::LinkForm;
 use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
@@ -20,6 +21,7 @@ use super::search::SearchedRow;
 use crate::api::tokens::TokenInfo;
 use crate::listeners::admin::AdminListener;
 use crate::texts::humanize::Titled as _;
+use crate::texts::share::Language;
 
 /// The most links that are counted and sorted: those that expire first. A search looks at all.
 const LISTED_MAX: usize = 100_000;
@@ -54,6 +56,7 @@ pub(super) struct TokensPageQuery {
 #[template(path = "admin/tokens.html")]
 struct TokensPage<'a> {
     frame: Frame,
+    form: LinkForm,
     query: &'a TokensPageQuery,
     listing: Listing,
     /// Set if only the links of one user are shown.
@@ -116,6 +119,7 @@ pub(super) async fn show(
         links: links.into_iter().cloned().map(TokenInfo::from_listed).collect(),
         total: if next.is_some() { format!("The first {total} to expire") } else { total },
         has_devices: listener.service.ledger.copy().state.downloads().iter().next().is_some(),
+        form: LinkForm::new(&listener),
         user: filter.user,
         query: &query,
         listing,

@@ -162,7 +162,7 @@ impl World {
         (status, serde_json::from_slice(&body).unwrap_or(Value::Null))
     }
 
-    async fn post(&self, uri: &str, bearer: &str, body: Value) -> (StatusCode, Value) {
+    pub(super) async fn post(&self, uri: &str, bearer: &str, body: Value) -> (StatusCode, Value) {
         self.ask(Method::POST, uri, bearer, body).await
     }
 

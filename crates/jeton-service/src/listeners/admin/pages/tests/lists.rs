@@ -104,3 +104,17 @@ async fn a_search_for_a_whole_batch_offers_to_revoke_it() {
         assert_eq!(body.contains("Revoke batch"), is_offered, "{typed}");
     }
 }
+
+#[actix_web::test]
+async fn the_list_of_links_offers_a_new_one_to_those_who_can_mint() {
+    for (world, role, can_mint, says_why_not) in [
+        (minting_world(), AdminRole::Operator, true, false),
+        (minting_world(), AdminRole::Viewer, false, false),
+        (world(), AdminRole::Operator, false, true),
+    ] {
+        let body = world.page("/tokens", &world.signed_in(role).await).await.body;
+        assert_eq!(body.contains(r#"data-task="chooseUser">"#), can_mint, "{role}");
+        assert_eq!(body.contains(r#"<dialog id="new-token""#), can_mint, "{role}");
+        assert_eq!(body.contains("admin.signing_key"), says_why_not, "{role}");
+    }
+}

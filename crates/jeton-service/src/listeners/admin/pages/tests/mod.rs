@@ -1,5 +1,6 @@
 //! Tests of the pages over HTTP.
 
+mod activity;
 mod devices;
 mod lists;
 mod other_sites;
