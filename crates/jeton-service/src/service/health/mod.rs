@@ -8,6 +8,7 @@
 //! node          the ledger, its members, and the audit log
 //! stalls        members that answer, but make no progress
 //! differences   nodes that have other keys or files than the rest
+//! abilities     too few nodes that can sign certificates, or admit other nodes
 //! certificate   the certificate of the links
 //! links         whether the public URL leads to this service, and the profiles to the VPN server
 //! notice        the one problem that everyday commands mention
@@ -15,6 +16,7 @@
 //! disks         full file systems
 //! ```
 
+mod abilities;
 pub(super) mod causes;
 mod certificate;
 mod differences;
@@ -59,6 +61,7 @@ impl Service {
         problems.extend(node::unlisted_devices(state.access().loss(), self.now()));
         problems.extend(self.cluster.peer_errors());
         problems.extend(differences::problems(&self.comparisons.known.lock(), members));
+        problems.extend(self.ability_problems(members));
         problems.extend(self.coordinator.problems());
         problems.extend(node::audit_loss(self.activity.audit_loss(), self.now()));
         if status.disk.is_none() {
