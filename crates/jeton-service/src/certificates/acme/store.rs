@@ -8,6 +8,8 @@
 //!                   the account and the schedule, JSON
 //! order             jeton acme order 1         only while an order is open
 //!                   its URL, its key and its progress, JSON
+//! reached           jeton acme reached 1
+//!                   the Unix time of the last validation through port 443
 //! ```
 
 use std::ops::Range;
@@ -23,13 +25,14 @@ use rustls::pki_types::Der;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::AcmeSettings;
 use super::order::OpenOrder;
 use super::schedule::{AcmeStatus, Schedule};
+use super::{AcmeSettings, HTTPS_PORT};
 use crate::net::tls::{self, CertificateFault};
 
 const CERTIFICATE_MAGIC: &str = "jeton acme certificate 1\n";
 const STATE_MAGIC: &str = "jeton acme state 1\n";
+const REACHED_MAGIC: &str = "jeton acme reached 1\n";
 const ORDER_MAGIC: &str = "jeton acme order 1\n";
 
 /// The account and the schedule for one host at one ACME server.
@@ -95,6 +98,18 @@ impl AcmeSettings {
             order.change_access(&mut status);
         }
         Ok(status)
+    }
+
+    /// Returns `true` if the ACME server has reached the public listener through `port` of the host,
+    /// at or after the time `since`.
+    #[must_use]
+    pub fn was_reached(&self, port: u16, since: UnixSeconds) -> bool {
+        let Ok(Some(text)) = self.read("reached", REACHED_MAGIC) else { return false };
+        port == HTTPS_PORT && text.trim_end().parse::<u64>().is_ok_and(|at| at >= since.get())
+    }
+
+    pub(super) fn write_reached(&self, now: UnixSeconds) -> io::Result<()> {
+        self.write("reached", &[REACHED_MAGIC, &format!("{}\n", now.get())])
     }
 
     /// Returns the state, or a new state if the file is missing, damaged or for another ACME server.

@@ -8,6 +8,7 @@ use instant_acme::{Account, Order, OrderStatus};
 use zeroize::Zeroizing;
 
 use super::Acme;
+use crate::certificates::acme::ChallengeMethod;
 use crate::certificates::acme::error::{AcmeError, OrderEffect};
 use crate::certificates::acme::order::{ChallengeResponse, OpenOrder, OrderStage};
 use crate::certificates::acme::peers::ChallengeNews;
@@ -129,6 +130,13 @@ impl Acme {
         let mut counted = Ok(());
         if open.stage == OrderStage::Validating {
             counted = self.change_state(|state| state.schedule.count_certificate(self.clock.now()));
+            // An order has no challenge if the ACME server reuses an earlier validation.
+            if let Some(challenge) = &open.challenge
+                && self.settings.challenge_method(challenge.is_fallback) == ChallengeMethod::TlsAlpn
+            {
+                let written = self.settings.write_reached(self.clock.now());
+                Self::log_error(written.map_err(|error| self.unwritable(&error)));
+            }
         }
         // The count holds in memory even if it was not written, so the stage must follow it.
         open.stage = open.stage.max(stage);

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use jeton_core::os::clock::{Clock as _, ManualClock};
+use jeton_core::token::UnixSeconds;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::PeerAddress;
 use parking_lot::{Mutex, MutexGuard};
@@ -301,6 +302,30 @@ async fn takes_the_challenge_that_is_offered_and_names_its_port() {
         assert_says(&site.run_until(5).await, words);
         let used = ["http-01", "tls-alpn-01"].into_iter().find(|kind| site.requests(kind) == [0]);
         assert_eq!(used, taken);
+    }
+}
+
+#[tokio::test]
+async fn only_a_validation_through_port_443_shows_that_the_listener_is_reachable() {
+    for (not_offered, fails, is_reached) in
+        [(&[][..], false, true), (&["tls-alpn-01"], false, false), (&[], true, false)]
+    {
+        let validation_error = fails.then(|| problem("connection", "timeout"));
+        let mut site =
+            Site::new(MockServer { not_offered, validation_error, ..MockServer::default() });
+        site.settings.fallback = Some(ChallengeMethod::Http("127.0.0.1:0".parse().unwrap()));
+        assert_eq!(site.run_until(5).await.has_certificate, !fails);
+        assert_eq!(site.settings.was_reached(443, START), is_reached);
+    }
+}
+
+#[test]
+fn a_stored_validation_counts_only_for_port_443_and_for_a_run_that_began_before_it() {
+    let site = Site::new(MockServer::default());
+    fs::create_dir_all(&site.settings.dir).unwrap();
+    fs::write(site.settings.dir.join("reached"), "jeton acme reached 1\n70\n").unwrap();
+    for (port, since, expected) in [(443, 70, true), (443, 71, false), (8443, 70, false)] {
+        assert_eq!(site.settings.was_reached(port, UnixSeconds::new(since)), expected);
     }
 }
 
