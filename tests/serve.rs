@@ -370,3 +370,34 @@ fn delivers_exported_profiles_on_a_machine_without_a_vpn_server() {
     assert!(said(dir, block, 0).contains("\"unchecked\""));
     said(dir, "status", 0);
 }
+
+#[test]
+fn setup_says_where_profiles_connect_and_changes_that_with_an_option() {
+    let dir = tempfile::tempdir().unwrap();
+    assert!(run(dir.path(), &["init", "--demo", "--dir", "demo"]).status.success());
+    let url = format!("https://localhost:{}", free_port());
+    let usual =
+        ["setup", "--yes", "--dir", "node", "--openvpn", "demo/openvpn", "--public-url", &url];
+    for (options, host, is_changed) in [
+        (&["--vpn-host", "a.test"][..], "a.test", false),
+        (&["--vpn-host", "b.test"], "b.test", true),
+        (&[], "b.test", false),
+    ] {
+        let output = run(dir.path(), &[&usual[..], options].concat());
+        let (notes, result) = (text(&output.stderr), text(&output.stdout));
+        assert!(
+            output.status.success()
+                && notes.contains(&format!("New profiles connect to {host}, UDP 1194.")),
+            "{notes}"
+        );
+        assert_eq!(notes.contains("jeton device renew"), is_changed, "{notes}");
+        assert!(
+            result.lines().nth_back(1).unwrap().starts_with("Setup is not finished."),
+            "{result}"
+        );
+        let template = fs::read_to_string(dir.path().join("node/client-template.txt")).unwrap();
+        assert!(template.contains(&format!("\nremote {host} 1194\n")), "{template}");
+    }
+    let refused = run(dir.path(), &[&usual[..], &["--vpn-host", "c.test:1194"]].concat());
+    assert_eq!(refused.status.code(), Some(2));
+}

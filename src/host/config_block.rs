@@ -42,6 +42,7 @@ pub(crate) enum LinePosition {
 }
 
 /// A line, and the line that takes its place.
+#[derive(Clone)]
 pub(crate) struct LineReplacement {
     pub(crate) old: String,
     pub(crate) new: String,

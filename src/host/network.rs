@@ -1,7 +1,8 @@
 //! Reads this machine's listening TCP sockets and default routes from `/proc`.
 
 use std::fs;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
+use std::io::ErrorKind;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::input;
@@ -94,10 +95,7 @@ pub(crate) fn address_behind_nat(host: &str) -> Option<Ipv4Addr> {
         return None;
     }
     let gateway = parse_ip(ipv4_default_route(&read("/proc/net/route"))?.1)?;
-    // Connecting a UDP socket sends nothing. It only chooses the source address.
-    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
-    socket.connect((gateway, 9)).ok()?;
-    let IpAddr::V4(local) = socket.local_addr().ok()?.ip() else { return None };
+    let IpAddr::V4(local) = source_address(gateway)? else { return None };
     if local.is_loopback() || is_public(&local.to_string()) {
         return None;
     }
@@ -108,6 +106,40 @@ pub(crate) fn address_behind_nat(host: &str) -> Option<Ipv4Addr> {
     }
     let mut addresses = routes::resolve(host, 0).into_iter().filter(SocketAddr::is_ipv4);
     (!addresses.any(|address| UdpSocket::bind(address).is_ok())).then_some(local)
+}
+
+/// Returns the address from which this machine would send to `target`.
+fn source_address(target: IpAddr) -> Option<IpAddr> {
+    let any: IpAddr =
+        if target.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+    // Connecting a UDP socket sends nothing. It only chooses the source address.
+    let socket = UdpSocket::bind((any, 0)).ok()?;
+    socket.connect((target, 9)).ok()?;
+    Some(socket.local_addr().ok()?.ip())
+}
+
+/// Returns the address that this machine has instead of `old`; `None` if it has `old`.
+pub(crate) fn address_instead_of(old: IpAddr) -> Option<IpAddr> {
+    let is_missing =
+        UdpSocket::bind((old, 0)).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable);
+    let new = source_address(old).filter(|new| is_missing && !new.is_loopback())?;
+    let is_link_local = match new {
+        IpAddr::V4(new) => new.is_link_local(),
+        IpAddr::V6(new) => new.is_unicast_link_local(),
+    };
+    (!is_link_local).then_some(new)
+}
+
+/// Returns this machine's address on Docker's default bridge.
+pub(crate) fn docker_bridge() -> Option<IpAddr> {
+    source_address(first_host_on("docker0", &read("/proc/net/route"))?.into())
+}
+
+/// Returns the first address of the network on `interface`.
+fn first_host_on(interface: &str, routes: &str) -> Option<Ipv4Addr> {
+    let route = routes.lines().find(|line| line.split_whitespace().next() == Some(interface))?;
+    let IpAddr::V4(network) = parse_ip(route.split_whitespace().nth(1)?)? else { return None };
+    Some(Ipv4Addr::from_bits(network.to_bits() | 1))
 }
 
 /// Returns the interfaces of the default routes for IPv4 and IPv6.
@@ -143,6 +175,7 @@ mod tests {
         let ipv4 = "tun0 00000000 0 0 0 0 0 00000080 0\nlan 0000000A 0 0 0 0 0 00000000 0\n\
                     wan 00000000 0101A8C0 0 0 0 0 00000000 0\n";
         assert_eq!(ipv4_default_route(ipv4), Some(("wan", "0101A8C0")));
+        assert_eq!(first_host_on("lan", ipv4), Some(Ipv4Addr::new(10, 0, 0, 1)));
         assert_eq!(ipv6_uplink("0 40 0 lan\n0 00 0 lo\n0 00 0 wan\n"), Some("wan"));
     }
 

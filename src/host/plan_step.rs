@@ -1,5 +1,7 @@
 //! The steps of a plan, and its two forms: every step, or one item for each topic. Pure.
 
+use super::wording;
+
 /// What a step is about, in the order of a plan.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum StepTopic {
@@ -62,14 +64,26 @@ pub(crate) fn items(steps: &[PlanStep], with_details: bool) -> Vec<String> {
     }
 
     steps.retain(|step| step.brief.is_some());
-    let item = |group: &[&PlanStep]| {
-        let parts: Vec<_> = group.iter().filter_map(|step| step.brief.as_deref()).collect();
-        parts.join(",\n  and ")
-    };
     steps
         .chunk_by(|one, next| one.topic == next.topic && one.topic != StepTopic::Server)
-        .map(item)
+        .map(short_item)
         .collect()
+}
+
+/// Joins the short texts of `steps`, on one line as far as they fit.
+fn short_item(steps: &[&PlanStep]) -> String {
+    let mut item = String::new();
+    for part in steps.iter().filter_map(|step| step.brief.as_deref()) {
+        if !item.is_empty() {
+            item += if wording::has_room(&item, "- , and ,".len() + part.len()) {
+                ", and "
+            } else {
+                ",\n  and "
+            };
+        }
+        item += part;
+    }
+    item
 }
 
 #[cfg(test)]
@@ -86,7 +100,7 @@ mod tests {
             PlanStep::new(Server, "edit d"),
             PlanStep::new(Keys, "sign"),
         ];
-        assert_eq!(items(&steps, false), ["create keys,\n  and sign", "edit a", "edit d"]);
+        assert_eq!(items(&steps, false), ["create keys, and sign", "edit a", "edit d"]);
         assert_eq!(items(&steps, true), ["create b and c", "sign", "listen", "edit a", "edit d"]);
     }
 
@@ -94,5 +108,13 @@ mod tests {
     fn the_short_plan_is_empty_only_if_nothing_changes() {
         assert_eq!(items(&[PlanStep::detail(Links, "listen")], false), ["listen"]);
         assert!(items(&[], false).is_empty());
+    }
+
+    #[test]
+    fn an_item_continues_on_the_next_line_before_column_100() {
+        for (len, lines) in [(86, 1), (87, 2)] {
+            let steps = [PlanStep::new(Keys, "x".repeat(len)), PlanStep::new(Keys, "sign")];
+            assert_eq!(items(&steps, false)[0].lines().count(), lines);
+        }
     }
 }

@@ -13,6 +13,7 @@ const CLIENT_TIMEOUT_S: u32 = 120;
 /// What goes wrong until a server restarts. The worst is first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum WaitingCost {
+    NobodyConnects,
     DevicesRefused,
     LinksDown,
     RevokedConnect,
@@ -41,15 +42,16 @@ impl WaitingCost {
 
     const fn text(self) -> &'static str {
         match self {
+            Self::NobodyConnects => "nobody can connect",
             Self::DevicesRefused => "the server may refuse every device from jeton",
             Self::LinksDown => "links may not work",
             Self::RevokedConnect => "revoked devices may still connect",
             Self::AddressesTaken => "a new device may take a fixed address",
             Self::TunnelsStay => "a revoked device may stay connected",
-            Self::GateFails => "the gate may fail, which locks everyone out",
+            Self::GateFails => "jeton's key check may fail, which locks everyone out",
             Self::OldCaExpires => "the server may keep the old certificate of jeton's CA",
             Self::BlocksUnchecked => "jeton cannot check blocks completely",
-            Self::SomeAppsRefused => "apps such as Passepartout may not connect",
+            Self::SomeAppsRefused => "some VPN apps may not connect",
         }
     }
 }
@@ -162,14 +164,14 @@ mod tests {
     fn only_a_restart_for_the_optional_capath_can_wait() {
         let gate = "tls-crypt-v2-verify jeton-gate.sh";
         for (lines, has_own_key_check, verb, worst) in [
-            (&["capath jeton-cas"][..], false, "can", "apps such as Passepartout"),
+            (&["capath jeton-cas"][..], false, "can", "some VPN apps"),
             (&["capath jeton-cas", "management s unix"], true, "should not", "a revoked device"),
             (&["capath jeton-cas", "crl-verify c"], false, "should not", "revoked devices may"),
             (&["script-security 2", gate], false, "should not", "revoked devices may"),
             (&[gate], true, "should not", "the server may refuse"),
             (&["server a b nopool", "ifconfig-pool c d"], false, "should not", "a new device"),
             (&["port-share a 1 d"], false, "should not", "links may"),
-            (&["tmp-dir /dev/shm"], false, "should not", "the gate may fail"),
+            (&["tmp-dir /dev/shm"], false, "should not", "jeton's key check may fail"),
         ] {
             let reasons: RestartReasons =
                 lines.iter().filter_map(|line| WaitingCost::of(line, has_own_key_check)).collect();

@@ -1,7 +1,24 @@
 //! Short lists for a plan that has to fit on one screen. Pure.
 
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+
+/// The width of a screen in columns.
+const COLUMNS: usize = 100;
+
+/// Returns `true` if the last line of `start` has room for `more` columns.
+pub(crate) fn has_room(start: &str, more: usize) -> bool {
+    start.rsplit('\n').next().unwrap_or_default().chars().count() + more < COLUMNS
+}
+
+/// Joins `items` as in `a, b and c`.
+pub(crate) fn listed(items: &[impl Borrow<str>]) -> String {
+    match items.split_last() {
+        Some((last, others @ [_, ..])) => format!("{} and {}", others.join(", "), last.borrow()),
+        Some(_) | None => items.concat(),
+    }
+}
 
 /// Lists `paths`, and names a directory only once: `a and b in /etc; /run/c`.
 pub(crate) fn paths(paths: &[PathBuf]) -> String {
@@ -12,14 +29,11 @@ pub(crate) fn paths(paths: &[PathBuf]) -> String {
     }
 
     let mut groups = Vec::new();
-    for (dir, mut names) in directories {
-        let last = names.pop_last().unwrap_or_default();
-        if names.is_empty() {
-            groups.push(dir.join(last).display().to_string());
-        } else {
-            let others = Vec::from_iter(names).join(", ");
-            groups.push(format!("{others} and {last} in {}", dir.display()));
-        }
+    for (dir, names) in directories {
+        groups.push(match Vec::from_iter(names).as_slice() {
+            [only] => dir.join(only).display().to_string(),
+            names => format!("{} in {}", listed(names), dir.display()),
+        });
     }
     groups.join("; ")
 }

@@ -6,6 +6,7 @@
 //! own_lines     what jeton's existing lines need
 //! line_paths    the paths in these lines; `crl_access` lets the server's user reach them
 //! gate_script   the script of the gate, which keeps the server's own check of keys in force
+//! address_move  replaces an IP address that the machine has lost, in `local` and in NAT rules
 //! pool_move     moves the pool away from fixed addresses
 //! ca_directory  the server's copy of jeton's CA
 //! confinement   what would make a line fail; see also `apparmor` and `task_limit`
@@ -14,6 +15,7 @@
 //! ```
 
 pub(crate) mod additions;
+pub(crate) mod address_move;
 pub(crate) mod apparmor;
 pub(crate) mod ca_directory;
 pub(crate) mod confinement;

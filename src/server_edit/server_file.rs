@@ -1,4 +1,5 @@
-//! A configuration file of the administrator's. Only jeton's lines in it are ever changed.
+//! A configuration file of the administrator's. Only jeton's lines in it are ever changed, and an
+//! IP address that the machine has lost.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -26,6 +27,11 @@ impl ServerFile {
         let path = fs::canonicalize(file).map_err(&unreadable)?;
         let text = input::bytes(&path, input::LIST_MAX).map_err(unreadable)?;
         Ok(Self { path, text })
+    }
+
+    /// Returns the lines that are valid UTF-8, without their line ends.
+    pub(super) fn lines(&self) -> impl Iterator<Item = &str> {
+        self.text.split(|byte| matches!(byte, b'\n' | b'\r')).flat_map(str::from_utf8)
     }
 
     /// Returns the lines of jeton's blocks; `None` if there is no block.

@@ -1,5 +1,6 @@
 //! What `jeton setup` does to one VPN server.
 
+mod steps;
 mod template_lines;
 
 use std::path::{Path, PathBuf};
@@ -12,6 +13,7 @@ use jeton_service::enforce::gate::ROOT_RULES;
 use jeton_service::node::config::Config;
 
 use super::additions::{self, Addition};
+use super::address_move::AddressMove;
 use super::apparmor::LocalRules;
 use super::confinement::Confinement;
 use super::crl_access::ClosedDirectories;
@@ -22,12 +24,10 @@ use super::pool_move::{PoolChoice, PoolMove};
 use super::rollback::{FileEdit, recover};
 use super::server_file::ServerFile;
 use super::task_limit::TaskLimitDropIn;
-use super::{ca_directory, gate_script, line_paths, own_lines};
+use super::{ca_directory, line_paths, own_lines};
 use crate::host::config_block::{self, LineReplacement};
-use crate::host::plan_step::{PlanStep, StepTopic};
 use crate::host::restart::{RestartReasons, WaitingCost};
 use crate::host::systemd::{self, ServerStart};
-use crate::host::wording;
 
 pub(crate) struct ServerPlan {
     pub(crate) server: VpnServer,
@@ -44,6 +44,8 @@ pub(crate) struct ServerPlan {
     apparmor: Option<(LocalRules, Vec<String>)>,
     task_limit: Option<TaskLimitDropIn>,
     repairs: Vec<LineReplacement>,
+    /// The administrator's `local` lines that get the machine's new address.
+    local_lines: Vec<LineReplacement>,
     closed_directories: Option<ClosedDirectories>,
     closed_crl: Option<ClosedCrl>,
     pool_step: Option<String>,
@@ -93,6 +95,7 @@ impl ServerPlan {
             unit: confinement.unit.clone().filter(|unit| systemd::is_active(unit)),
             failed_unit: None,
             repairs: Vec::new(),
+            local_lines: Vec::new(),
             closed_directories: None,
             closed_crl: None,
             pool_step: None,
@@ -118,6 +121,18 @@ impl ServerPlan {
             plan.restart = plan.restart_reasons(&block, &facts.restart());
         }
         Ok(plan)
+    }
+
+    /// Plans to change the address in `local`. Returns `false` if jeton can edit no such line.
+    pub(crate) fn move_local(&mut self, moved: AddressMove) -> bool {
+        let lines = moved.replacements(&self.file, "local");
+        if lines.is_empty() {
+            return false;
+        }
+        self.local_lines.extend(lines);
+        self.restart = self.restart.costs().chain([WaitingCost::NobodyConnects]).collect();
+        self.start_if_failing();
+        true
     }
 
     /// Plans to start the server if its unit is failing. That disconnects nobody, so it needs no question.
@@ -226,7 +241,15 @@ impl ServerPlan {
     }
 
     const fn needs_other_lines(&self) -> bool {
-        !self.additions.is_empty() || !self.superseded.is_empty() || !self.repairs.is_empty()
+        !self.additions.is_empty()
+            || !self.superseded.is_empty()
+            || !self.repairs.is_empty()
+            || !self.local_lines.is_empty()
+    }
+
+    /// Returns `true` if an edit is the first, or changes a line of the administrator.
+    const fn needs_copy(&self) -> bool {
+        !self.has_block || !self.local_lines.is_empty()
     }
 
     fn edits_file(&self) -> bool {
@@ -256,67 +279,10 @@ impl ServerPlan {
         server.management.is_some() || self.named_files().any(is_socket)
     }
 
-    /// Returns the changes to existing files, and to the unit.
-    pub(crate) fn steps(&self) -> Vec<PlanStep> {
-        let edits = self.edits().into_iter();
-        let mut steps: Vec<_> = edits.map(|text| PlanStep::new(StepTopic::Server, text)).collect();
-        steps.extend(self.apparmor.as_ref().map(|(file, rules)| file.step(rules)));
-        if let Some(unit) = &self.failed_unit {
-            steps.push(PlanStep::new(StepTopic::Server, format!("start {unit}, which is down")));
-        }
-        steps
-    }
-
-    fn edits(&self) -> Vec<String> {
-        let name = self.server.file.display();
-        let mut steps = Vec::new();
-        if self.edits_file() && !self.additions.is_empty() {
-            let lines = wording::indented(self.additions.iter().map(Addition::commented));
-            steps.push(format!("add to {name}, in effect after a restart:{lines}"));
-        }
-        if self.edits_file() {
-            steps.extend(self.pool_step.clone());
-        }
-        if self.edits_file() && !self.repairs.is_empty() {
-            let lines = self.shown_repairs();
-            steps.push(format!("make jeton's paths in {name} absolute:{lines}"));
-        }
-        steps.extend(self.closed_directories.as_ref().map(ClosedDirectories::step));
-        if let Some(crl) = &self.closed_crl {
-            steps.push(format!("make the CRL {} readable", crl.path().display()));
-        }
-        if self.named_files().any(|file| matches!(file, NamedFile::Gate(_)))
-            && let Some(own) = self.server.own_key_check()
-        {
-            steps.push(format!(
-                "let jeton check its own TLS keys, and hand all others to {}",
-                own.value
-            ));
-        }
-        if self.edits_file() && !self.superseded.is_empty() {
-            let lines = self.shown_superseded();
-            steps.push(format!("remove from {name} the lines of jeton that no longer fit:{lines}"));
-        }
-        if let Some(dir) = &self.outdated_cas {
-            steps
-                .push(format!("update jeton's CA in {}, in effect after a restart", dir.display()));
-        }
-        steps.extend(self.task_limit.as_ref().map(TaskLimitDropIn::step));
-        steps
-    }
-
-    fn shown_repairs(&self) -> String {
-        wording::indented(self.repairs.iter().map(|repair| &repair.new))
-    }
-
-    fn shown_superseded(&self) -> String {
-        wording::indented(self.superseded.iter().map(|line| gate_script::shown(line)))
-    }
-
     /// Returns the files and directories that will be created.
     pub(crate) fn new_files(&self) -> Vec<PathBuf> {
         let mut files: Vec<_> = self.named_files().map(|file| file.path().to_owned()).collect();
-        if self.edits_file() && !self.has_block {
+        if self.edits_file() && self.needs_copy() {
             files.push(self.file.copy_path());
         }
         files.retain(|file| !file.exists());
@@ -410,12 +376,13 @@ impl ServerPlan {
     }
 
     fn edit_file(&self) -> Result<FileEdit<'_>, Failure> {
-        if !self.has_block {
+        if self.needs_copy() {
             self.file.keep_copy()?;
         }
         let placed = |addition: &Addition| (addition.position(&self.server), addition.line.clone());
         let added: Vec<_> = self.additions.iter().map(placed).collect();
-        let after = self.file.edit(&added, &self.superseded, &self.repairs)?;
+        let replaced = [self.repairs.as_slice(), &self.local_lines].concat();
+        let after = self.file.edit(&added, &self.superseded, &replaced)?;
         Ok(FileEdit { before: &self.file, after })
     }
 }

@@ -12,6 +12,7 @@ use rustix::process::geteuid;
 
 use super::confinement::Confinement;
 use super::server_file::WRITABLE;
+use crate::host::plan_step::{PlanStep, StepTopic};
 use crate::host::{systemd, wording};
 
 /// jeton's drop-in file for the unit of a VPN server.
@@ -37,9 +38,11 @@ impl TaskLimitDropIn {
         (is_limited && geteuid().is_root() && !file.path.exists()).then_some(file)
     }
 
-    pub(crate) fn step(&self) -> String {
+    pub(crate) fn step(&self) -> PlanStep {
         let line = format!("{TASK_LIMIT_SETTING}  # OpenVPN exits if it cannot start a script");
-        format!("create {}:{}", self.path.display(), wording::indented([line]))
+        let path = self.path.display();
+        PlanStep::new(StepTopic::Server, format!("create {path}:{}", wording::indented([line])))
+            .briefly(format!("raise OpenVPN's task limit in {path}"))
     }
 
     /// Writes the file. It takes effect when the server restarts.

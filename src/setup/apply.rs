@@ -6,8 +6,10 @@ use std::time::{Duration, Instant};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::shell;
+use jeton_core::token::UnixSeconds;
 use jeton_openvpn::pki::read_certificates;
 use jeton_service::certificates::acme::AcmeSettings;
+use jeton_service::net::visit::Visit;
 use jeton_service::node::config::Config;
 
 use super::ca::former_ca;
@@ -41,6 +43,7 @@ impl SetupPlan<'_> {
     pub(super) fn apply(&mut self, may_restart: bool) -> Result<(Config, SetupOutcome), Failure> {
         self.servers.iter().try_for_each(ServerPlan::check_unchanged)?;
         let config = self.node.carry_out(self.request)?;
+        self.addresses.change_nat_rules()?;
         for rule in self.firewall_rules() {
             OpenedPorts::read(&self.request.layout)?.open(&rule)?;
         }
@@ -96,6 +99,7 @@ impl SetupPlan<'_> {
     ) -> Result<SetupOutcome, Failure> {
         let is_finished = self.steps().is_empty() && self.restart_reasons().is_empty();
         let is_changed = self.restarts_services;
+        let began = SystemClock.now();
         let awaits_template = !self.lines_for_templates().is_empty();
         let (config, SetupOutcome { mut left, mut later, .. }) = self.apply(may_restart)?;
         let awaits_port = self.has_services && self.awaits_port(&config);
@@ -133,33 +137,35 @@ impl SetupPlan<'_> {
             wait_for_certificate(acme, &report);
         }
 
+        let is_url_validated = answers && is_url_validated(&config, began);
+        let is_passive = is_finished && !is_url_validated;
         let is_started = (answers || self.has_services) && !has_old_settings && !awaits_port;
         // The checks would only report the lines that the template still lacks.
         let checks = (is_started && !awaits_template).then(|| {
-            if is_finished {
+            if is_passive {
                 doctor::diagnose_without_changes(&config)
             } else {
                 doctor::diagnose(&config, self.request.passphrase)
             }
         });
-        left.extend(self.network_remedies(&config));
-        let checks = checks.unwrap_or_default();
-        later.extend(self.address_remedy(&checks));
-        later.extend(self.unanswered_offers());
         later.extend(self.request.exports.and_then(ExportPlan::reminder));
         later.extend(config.has_appliance().then(|| APPLIANCE.to_owned()));
 
-        Ok(SetupOutcome {
-            checks,
+        let mut outcome = SetupOutcome {
+            checks: checks.unwrap_or_default(),
             left,
             later,
             mint: format!("jeton mint{option} {} --qr", shell::option("--user", &self.node.user)),
             admin_link: config.admin.listen.map(|_| format!("jeton admin-link{option}")),
             impossible: self.impossible_promises(&config),
             issues: self.node.needs.issues,
-            is_passive: is_finished,
+            is_passive,
+            is_url_validated,
+            renewal_advice: None,
             has_appliance: config.has_appliance(),
-        })
+        };
+        self.add_advice(&config, &mut outcome);
+        Ok(outcome)
     }
 
     /// Waits until `jeton-enforce` has reported on each server. Before that, the checks would take the
@@ -214,6 +220,17 @@ fn start_services(config: &Config, is_changed: bool) -> Result<(), Failure> {
     } else {
         systemd::run(&["enable", "--now"], services(config))
     }
+}
+
+/// Returns `true` if the ACME server has reached jeton through the public URL `since` that time, and
+/// this machine trusts the certificate.
+fn is_url_validated(config: &Config, since: UnixSeconds) -> bool {
+    let Some((acme, url)) = config.acme.as_ref().zip(config.public_url.as_ref()) else {
+        return false;
+    };
+    acme.was_reached(url.port(), since)
+        && Visit::make(url, "/readyz", health::reachable(config.public.listen))
+            .is_ok_and(|visit| visit.rejection.is_none())
 }
 
 fn has_failed(acme: &AcmeSettings) -> bool {

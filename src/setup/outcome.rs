@@ -1,10 +1,16 @@
 //! What a run of `jeton setup` has proved, and what it leaves to the administrator. Pure.
 
+use jeton_openvpn::findings::FindingName;
+
 use crate::diagnose::doctor::{CheckResult, DoctorCheck};
 
-pub(super) const LINKS: &str = "links";
+const LINKS: &str = "links";
 const HANDSHAKE: &str = "handshake";
+const REMOTE: &str = "remote";
 const REVOCATION: &str = "revocation";
+
+/// Maximum number of lines in the last paragraph of a run.
+const LAST_LINES_MAX: usize = 5;
 
 /// What has to work before `setup` says that jeton is ready.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -50,6 +56,10 @@ pub(crate) struct SetupOutcome {
     pub(super) issues: bool,
     /// Whether the run has changed nothing, and so has made no test device either.
     pub(super) is_passive: bool,
+    /// Whether the ACME server has reached the public URL during this run, for a trusted certificate.
+    pub(super) is_url_validated: bool,
+    /// How to send new profiles, if this run has changed their address.
+    pub(super) renewal_advice: Option<String>,
     /// Whether jeton has only exported profiles, so that it is responsible only for the links.
     pub(super) has_appliance: bool,
 }
@@ -66,17 +76,69 @@ impl SetupOutcome {
         }
     }
 
-    /// Returns `true` for a check that would have needed a new certificate.
+    /// Returns `true` for a check that would have needed a new device or a new HTTPS certificate.
     fn is_spared(&self, check: &DoctorCheck) -> bool {
+        let needs_device = self.issues && [HANDSHAKE, REVOCATION].contains(&check.name);
         self.is_passive
-            && self.issues
-            && [HANDSHAKE, REVOCATION].contains(&check.name)
             && check.result == CheckResult::NotTested
+            && (needs_device || check.name == LINKS)
     }
 
-    /// Returns `true` if a handshake was left to `jeton doctor`.
-    pub(crate) fn has_spared_handshake(&self) -> bool {
+    fn has_spared_checks(&self) -> bool {
         self.checks.iter().any(|check| self.is_spared(check))
+    }
+
+    /// Returns `true` if `check` is no reason for doubt. Many routers do not loop connections back, so
+    /// the ACME server's visit stands in for a request from this machine.
+    fn is_settled(&self, check: &DoctorCheck) -> bool {
+        match check.result {
+            CheckResult::Ok => true,
+            CheckResult::NotTested => {
+                self.is_spared(check) || check.name == LINKS && self.is_url_validated
+            }
+            CheckResult::Warning | CheckResult::Fault => false,
+        }
+    }
+
+    /// Returns `true` if the links were checked without success.
+    pub(super) fn doubts_links(&self) -> bool {
+        self.checks.iter().any(|check| check.name == LINKS && !self.is_settled(check))
+    }
+
+    /// Returns the paragraphs for the administrator, with the required ones nearest to the result.
+    pub(super) fn tasks(&self) -> Vec<String> {
+        self.later.iter().chain(&self.left).chain(&self.renewal_advice).cloned().collect()
+    }
+
+    /// Returns the text above the [`result`](Self::result). Long instructions stand apart, so that the
+    /// last paragraph stays short.
+    pub(crate) fn instructions(&self) -> Option<String> {
+        let tasks = self.tasks();
+        let lines = tasks.iter().flat_map(|task| task.lines()).count();
+        match lines {
+            0 => None,
+            _ if lines + self.result().lines().count() <= LAST_LINES_MAX => Some(tasks.join("\n")),
+            _ => Some(tasks.join("\n\n") + "\n"),
+        }
+    }
+
+    /// Returns the last lines of a run without errors.
+    pub(crate) fn result(&self) -> String {
+        let unproven = self.unproven().join(", or that ");
+        let lead = if !self.left.is_empty() {
+            "Setup is not finished. After the steps above, send a link"
+        } else if self.checks.iter().any(is_sign_of_failure) {
+            "Setup is not finished. Fix the warnings above, and then send a link"
+        } else if !unproven.is_empty() {
+            &format!("jeton could not confirm that {unproven}.\nTry it from outside your network")
+        } else if self.has_spared_checks() {
+            "This run changed nothing, so it did not test a link. `jeton doctor` does that.\nSend a link"
+        } else {
+            "Ready. Send a link"
+        };
+        let pages =
+            self.admin_link.as_ref().map(|command| format!("Open the admin pages: {command}\n"));
+        format!("{lead}: {}\n{}", self.mint, pages.unwrap_or_default())
     }
 
     fn is_kept(&self, promise: Promise) -> bool {
@@ -86,12 +148,12 @@ impl SetupOutcome {
         let Some(name) = self.proof(promise) else { return true };
         let mut own = self.checks.iter().filter(|check| check.name == name).peekable();
         (own.peek().is_some() || (name == REVOCATION && self.is_passive))
-            && own.all(|check| check.result == CheckResult::Ok || self.is_spared(check))
+            && own.all(|check| self.is_settled(check))
     }
 
     /// Returns what has to work, and is not known to. A block cannot be tested before a profile
     /// connects, so that gap is not named twice.
-    pub(crate) fn unproven(&self) -> Vec<&'static str> {
+    fn unproven(&self) -> Vec<&'static str> {
         let connects = self.is_kept(Promise::ProfileConnects);
         let is_gap = |promise: &Promise| {
             let is_untestable = *promise == Promise::BlockLocksOut && !connects;
@@ -106,11 +168,19 @@ impl SetupOutcome {
             |name| Promise::ALL.iter().any(|promise| self.proof(*promise) == Some(name));
         let is_remarkable = |check: &&DoctorCheck| match check.result {
             CheckResult::Ok => false,
-            CheckResult::NotTested => !self.is_spared(check) && is_needed(check.name),
+            CheckResult::NotTested => !self.is_settled(check) && is_needed(check.name),
+            CheckResult::Warning if check.name == FindingName::DevicesOutdated.as_str() => {
+                self.renewal_advice.is_none()
+            }
             CheckResult::Warning | CheckResult::Fault => true,
         };
         self.checks.iter().filter(is_remarkable).cloned().collect()
     }
+}
+
+/// Returns `true` if `check` suggests that links fail, or that profiles do not lead to the server.
+fn is_sign_of_failure(check: &DoctorCheck) -> bool {
+    check.is_obstacle || check.name == REMOTE && check.result == CheckResult::Warning
 }
 
 #[cfg(test)]
@@ -152,7 +222,61 @@ mod tests {
         ] {
             let gaps: Vec<_> = gaps.iter().map(|gap| gap.text()).collect();
             assert_eq!((outcome.unproven(), outcome.remarkable().len()), (gaps, shown));
-            assert_eq!(outcome.has_spared_handshake(), outcome.is_passive);
+            assert_eq!(outcome.has_spared_checks(), outcome.is_passive);
+        }
+    }
+
+    fn at_home(links: CheckResult, is_url_validated: bool) -> SetupOutcome {
+        let checks = [(LINKS, links), (HANDSHAKE, Ok), (REMOTE, NotTested), (REVOCATION, Ok)];
+        SetupOutcome { is_url_validated, admin_link: Some("admin".to_owned()), ..outcome(&checks) }
+    }
+
+    fn with_warning(name: &'static str, is_obstacle: bool) -> SetupOutcome {
+        let mut outcome = at_home(NotTested, true);
+        outcome.checks.push(DoctorCheck { is_obstacle, ..DoctorCheck::new(Warning, name, "") });
+        outcome
+    }
+
+    #[test]
+    fn ready_needs_evidence_and_no_sign_to_the_contrary() {
+        let task = || vec!["task".to_owned()];
+        // The result is the start of the text, and the number of checks to show.
+        for (outcome, start, shown) in [
+            (at_home(Ok, false), "Ready.", 0),
+            (at_home(NotTested, true), "Ready.", 0),
+            (at_home(NotTested, false), "jeton could not confirm", 1),
+            (at_home(Warning, true), "jeton could not confirm", 1),
+            (SetupOutcome { is_passive: true, ..at_home(NotTested, false) }, "This run changed", 0),
+            (with_warning("devices-outdated", false), "Ready.", 1),
+            (
+                SetupOutcome {
+                    renewal_advice: task().pop(),
+                    ..with_warning("devices-outdated", false)
+                },
+                "Ready.",
+                0,
+            ),
+            (with_warning("service", true), "Setup is not", 1),
+            (with_warning(REMOTE, false), "Setup is not", 1),
+            (SetupOutcome { left: task(), ..at_home(Ok, true) }, "Setup is not", 0),
+            (SetupOutcome { later: task(), ..at_home(Ok, true) }, "Ready.", 0),
+        ] {
+            assert!(outcome.result().starts_with(start), "{:?}", outcome.checks);
+            assert_eq!(outcome.remarkable().len(), shown, "{:?}", outcome.checks);
+            assert_eq!(outcome.doubts_links(), start.ends_with("confirm"));
+        }
+    }
+
+    #[test]
+    fn the_last_paragraph_has_at_most_five_lines() {
+        assert_eq!(at_home(Ok, false).instructions(), None);
+        for (task, expected) in [("b\nc", "a\nb\nc"), ("b\nc\nd", "a\n\nb\nc\nd\n")] {
+            let (later, left) = (vec!["a".to_owned()], vec![task.to_owned()]);
+            let outcome = SetupOutcome { later, left, ..at_home(Ok, false) };
+            assert_eq!(
+                (outcome.instructions().unwrap().as_str(), outcome.result().lines().count()),
+                (expected, 2)
+            );
         }
     }
 }

@@ -9,7 +9,8 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Environment};
 
 use super::certificate_choice::{self, CertificateChoice};
-use super::decide::Consents;
+use super::decide::address::url_at;
+use super::decide::{Consents, HTTPS};
 use super::exports::ExportPlan;
 use crate::host::layout::Layout;
 use crate::init::authority::files::DIR;
@@ -45,6 +46,8 @@ pub(crate) struct SetupRequest<'a> {
     pub(crate) is_interactive: bool,
     /// Whether a pool is moved if it has fixed addresses.
     pub(crate) moves_pool: bool,
+    /// The host that VPN clients connect to, if it is not the host in the template.
+    pub(crate) vpn_host: Option<&'a str>,
     /// The port that VPN clients connect to, if it is not the server's own.
     pub(crate) vpn_port: Option<u16>,
     /// `None` leaves the certificate to a proxy or to files.
@@ -89,9 +92,13 @@ impl SetupRequest<'_> {
             // Exports lead to the appliance, which is another machine.
             return Ok(None);
         }
-        let host = self.find("localhost", 0)?.remote_host;
-        let host = host.map(|host| if host.contains(':') { format!("[{host}]") } else { host });
-        Ok(host.and_then(|host| format!("https://{host}").parse().ok()))
+        let host = self.on_loopback().find("localhost", 0)?.remote_host;
+        Ok(self.vpn_host.or(host.as_deref()).and_then(|host| url_at(host, HTTPS, "")))
+    }
+
+    /// Returns this request for a preliminary search, which need not try any address.
+    fn on_loopback(&self) -> Self {
+        Self { vpn_host: Some("localhost"), ..self.clone() }
     }
 
     /// Returns `true` if the administrator has named a VPN server, or this machine has one,
@@ -99,13 +106,13 @@ impl SetupRequest<'_> {
     pub(crate) fn finds_server(&self) -> bool {
         !self.openvpn.is_empty()
             || self.existing().ok().flatten().is_some_and(|config| config.has_appliance())
-            || !matches!(self.search("localhost", 0), Err(SearchError::NoServer(_)))
+            || !matches!(self.on_loopback().search("localhost", 0), Err(SearchError::NoServer(_)))
     }
 
     /// Returns `true` if the server is in a container whose published port jeton cannot find.
     pub(crate) fn lacks_vpn_port(&self) -> bool {
         self.exports.is_none()
-            && matches!(self.search("localhost", 0), Err(SearchError::PortUnknown(_)))
+            && matches!(self.on_loopback().search("localhost", 0), Err(SearchError::PortUnknown(_)))
     }
 
     pub(crate) fn find(&self, host: &str, port: u16) -> Result<FoundServer, Failure> {
@@ -147,6 +154,7 @@ impl SetupRequest<'_> {
             template: self.template,
             host,
             port,
+            vpn_host: self.vpn_host,
             vpn_port: self.vpn_port,
             issues,
             certificate_days: Some(CERTIFICATE_DAYS),

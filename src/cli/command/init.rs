@@ -161,6 +161,7 @@ fn create_node(args: InitArgs, layout: &Layout) -> Result<(), Failure> {
             template: args.template.as_deref(),
             host: args.public_url.host(),
             port: listen.port(),
+            vpn_host: None,
             vpn_port: args.vpn_port,
             issues: args.issue,
         };

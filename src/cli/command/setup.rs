@@ -22,7 +22,8 @@ use crate::host::key_trust::is_joined;
 use crate::host::layout::Layout;
 use crate::host::plan_step;
 use crate::host::restart::RestartOffer;
-use crate::init::openvpn_server::DevicesAtOnce;
+use crate::host::wording;
+use crate::init::openvpn_server::{DevicesAtOnce, parse_vpn_host};
 use crate::init::staging;
 use crate::setup::{
     AcmeOptions, CertificateChoice, Offer, SetupOutcome, SetupPlan, SetupRequest, UndoPlan,
@@ -37,6 +38,8 @@ Examples:
                                # asks nothing
   jeton setup --public-url https://links.example.com
                                # later: corrects the public URL
+  jeton setup --vpn-host vpn.example.com
+                               # later: changes where new profiles connect
   jeton setup --several-devices
                                # later: lets each user connect several devices at once
   jeton setup --profiles ./exports
@@ -89,7 +92,7 @@ pub(crate) struct SetupArgs {
     #[arg(long)]
     dry_run: bool,
 
-    /// Show every step of the plan
+    /// Show every step of the plan, and every check
     #[arg(long)]
     verbose: bool,
 
@@ -147,6 +150,12 @@ pub(crate) struct SetupArgs {
     /// Client configuration that all profiles are made from [default: that of the install script]
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     template: Option<PathBuf>,
+
+    /// Host name or IP address that VPN clients connect to [default: the host in the template or in
+    /// existing profiles, or else that of the links]
+    #[arg(long, value_name = "HOST", value_parser = parse_vpn_host, value_hint = ValueHint::Hostname)]
+    #[arg(conflicts_with_all = ["undo", "join", "profiles"])]
+    vpn_host: Option<String>,
 
     /// Port that VPN clients connect to, such as the published port of a container [default: the
     /// port in the template, or else that of the server]
@@ -209,6 +218,7 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
             .or_else(|| args.one_device.then_some(DevicesAtOnce::One)),
         is_interactive: !args.yes && question::is_possible(),
         moves_pool: args.move_pool,
+        vpn_host: args.vpn_host.as_deref(),
         vpn_port: args.vpn_port,
         acme: (!args.no_acme).then_some(AcmeOptions {
             directory: args.acme_directory.as_deref(),
@@ -256,7 +266,7 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
     if existing.as_ref().is_some_and(is_joined) {
         outcome.mint += "    # on a node that can mint links";
     }
-    conclude(&outcome)?;
+    conclude(&outcome, args.verbose)?;
     cluster.difference.map_or(Ok(()), Err)
 }
 
@@ -266,11 +276,17 @@ impl SetupArgs {
         if self.yes || !question::is_possible() {
             return Ok(None);
         }
-        say(&offer.reason());
+        let (reason, mut text) = (offer.reason(), offer.question());
         if self.dry_run {
+            say(&reason);
             return Ok(Some(offer.is_recommended()));
         }
-        question::yes_or_no(&offer.question(), offer.is_recommended()).map(Some)
+        if !reason.contains('\n') && wording::has_room(&reason, text.len() + "  [Y/n] ".len()) {
+            text = format!("{reason} {text}");
+        } else {
+            say(&reason);
+        }
+        question::yes_or_no(&text, offer.is_recommended()).map(Some)
     }
 
     /// Shows `plan`, and carries it out with consent. Returns `None` for a dry run.
@@ -283,14 +299,9 @@ impl SetupArgs {
             show_empty_plan(&plan.errors())?;
         }
 
-        let mut advice = Vec::from_iter(plan.router_advice());
-        if self.dry_run || self.may_ask() && !items.is_empty() {
-            // The first order of a certificate would fail.
-            advice.extend(plan.closed_ports());
-        }
+        let mut advice = plan.preparations(self.dry_run || self.may_ask() && !items.is_empty());
         if self.dry_run {
-            advice.extend(plan.lines_for_templates());
-            advice.extend(plan.unanswered_offers());
+            advice.extend(plan.foreseen_advice());
             advice.extend(plan.restart_advice().filter(|_| !self.restart_openvpn));
         }
         advice.iter().for_each(|paragraph| say(paragraph));
@@ -383,7 +394,7 @@ impl SetupArgs {
         }
         let is_whole = self.shows_details() || self.undo;
         show_list(
-            if is_whole { "The plan" } else { "The plan (--dry-run has the details)" },
+            if is_whole { "The plan" } else { "The plan (--verbose has the details)" },
             &steps,
         )?;
         Ok(steps)

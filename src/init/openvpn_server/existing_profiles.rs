@@ -1,6 +1,7 @@
 //! Finds the client options of the profiles that a server's users already have, for a generated
 //! template. Some servers push no route, and put it into each profile instead.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -11,12 +12,13 @@ use jeton_core::profile::server::syntax::{ConfigOption, in_quotes};
 use jeton_core::profile::{ClientOptions, Subject, lint, read_unchecked_template};
 use jeton_core::x509::Certificate;
 use jeton_openvpn::client::routes::DEFAULT_ROUTE;
-use jeton_openvpn::client::{self, ClientRemote};
+use jeton_openvpn::client::{self, VpnAddress, is_private};
 use jeton_openvpn::pki;
 use jeton_openvpn::server::{IMAGE_SETTINGS, VpnServer};
 use rustix::process::geteuid;
 
 use super::container::image_setting;
+use super::remotes::{is_loopback, parse_vpn_host};
 
 /// The options that a generated template inherits. None contains a secret, a file, a program or a
 /// user's name. Whatever must match the server comes from the server's configuration instead.
@@ -41,8 +43,8 @@ pub(super) struct ExistingOptions {
     /// Where they come from, for the plan.
     pub(super) source: String,
     pub(super) lines: Vec<String>,
-    /// Where the profile connects to, if `source` is a profile.
-    pub(super) remotes: Vec<ClientRemote>,
+    /// Where the profiles connect to, with the commonest address first.
+    pub(super) addresses: Vec<VpnAddress>,
 }
 
 impl ExistingOptions {
@@ -52,23 +54,66 @@ impl ExistingOptions {
 
     fn new(source: String, options: &ClientOptions) -> Self {
         let lines = options.as_slice().iter().filter_map(inherited_line).collect();
-        Self { source, lines, remotes: Vec::new() }
+        Self { source, lines, addresses: Vec::new() }
     }
 }
 
-/// Returns the options that most profiles have, so that one user's special routes do not spread to
-/// everyone. In a tie, the newest profile wins.
+/// Returns each line that more than half of the profiles have, so that one user's special routes do
+/// not spread to everyone.
 fn of_most_profiles(server: &VpnServer) -> Option<ExistingOptions> {
     let cas = pki::certificates_at(server.ca.as_ref());
-    let mut files = trusted_files(server);
-    files.sort_by_cached_key(|file| fs::metadata(file).and_then(|data| data.modified()).ok());
-    let profiles: Vec<_> = files.iter().filter_map(|file| of_profile(file, &cas)).collect();
+    let mut profiles: Vec<_> =
+        trusted_files(server).iter().filter_map(|file| of_profile(file, &cas)).collect();
+    let half = profiles.len() / 2;
+    let mut common = count_profiles(&profiles, |profile| profile.lines.iter().cloned().collect());
+    common.retain(|_, count| *count > half);
 
-    let mut counts = BTreeMap::new();
-    for profile in &profiles {
-        *counts.entry(profile.lines.clone()).or_insert(0_usize) += 1;
+    // The order of filters and DNS servers matters, so it comes from the most complete profile.
+    for profile in &mut profiles {
+        profile.lines.retain(|line| common.contains_key(line));
     }
-    profiles.into_iter().max_by_key(|profile| counts.get(&profile.lines).copied())
+    profiles.sort_by_key(|profile| Reverse(profile.lines.len()));
+    let all = profiles.iter().flat_map(|profile| &profile.lines);
+    let lines = all.filter(|line| common.remove(*line).is_some()).cloned().collect();
+
+    let source = match profiles.as_slice() {
+        [] => return None,
+        [only] => only.source.clone(),
+        [first, ..] => format!("most existing profiles, such as {}", first.source),
+    };
+    Some(ExistingOptions { source, lines, addresses: usual_addresses(&profiles) })
+}
+
+/// Returns the addresses in `profiles` that may suit everyone, the commonest first. A private
+/// address needs a majority, because a profile for the local network would not work outside.
+fn usual_addresses(profiles: &[ExistingOptions]) -> Vec<VpnAddress> {
+    let mut counts = count_profiles(profiles, |profile| {
+        profile.addresses.iter().map(ToString::to_string).collect()
+    });
+    let mut counted = Vec::new();
+    for address in profiles.iter().flat_map(|profile| &profile.addresses) {
+        if let Some(count) = counts.remove(&address.to_string())
+            && parse_vpn_host(&address.host).is_ok()
+            && !is_loopback(&address.host)
+            && (count > profiles.len() / 2 || !address.host.parse().is_ok_and(is_private))
+        {
+            counted.push((count, address));
+        }
+    }
+    counted.sort_by_key(|(count, _)| Reverse(*count));
+    counted.into_iter().take(VpnAddress::LISTED_MAX).map(|(_, address)| address.clone()).collect()
+}
+
+/// Returns how many of the `profiles` have each of their `items`.
+fn count_profiles(
+    profiles: &[ExistingOptions],
+    items: impl Fn(&ExistingOptions) -> BTreeSet<String>,
+) -> BTreeMap<String, usize> {
+    let mut counts = BTreeMap::new();
+    for item in profiles.iter().flat_map(items) {
+        *counts.entry(item).or_default() += 1;
+    }
+    counts
 }
 
 /// Reads the profile in `file`; `None` if it is for a server with other `cas`, or comes from jeton.
@@ -83,7 +128,7 @@ fn of_profile(file: &Path, cas: &[Certificate]) -> Option<ExistingOptions> {
         && pki::share_a_key(&own_cas, cas)
         && !client::routes::is_generated(&options);
     is_model.then(|| ExistingOptions {
-        remotes: client::remotes(options.as_slice()),
+        addresses: VpnAddress::all_in(&text),
         ..ExistingOptions::new(file.display().to_string(), &options)
     })
 }

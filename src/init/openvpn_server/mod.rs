@@ -18,6 +18,7 @@ mod issued;
 mod names;
 mod pki;
 mod remotes;
+mod server_answer;
 mod settings;
 mod template;
 mod template_choice;
@@ -32,7 +33,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::plain_text::without_steering;
 use jeton_core::text::shell;
-use jeton_openvpn::client::login;
+use jeton_openvpn::client::{VpnAddress, login};
 use jeton_openvpn::pki::{PkiCommands, ca_key_file, certificates_at, follow_link};
 use jeton_openvpn::server::{VpnServer, port_number};
 use jeton_service::certificates::ca::{AuthorityName, NewAuthority};
@@ -53,6 +54,8 @@ pub(crate) use container::{copy_warning, suggest_container};
 pub(crate) use error::SearchError;
 pub(crate) use instances::{servers_at, servers_in};
 pub(crate) use names::{DevicesAtOnce, DevicesWish, needs_device_names, one_device_remark};
+pub(crate) use remotes::{is_loopback, parse_vpn_host};
+pub(crate) use server_answer::ServerAnswer;
 pub(crate) use settings::quoted;
 
 /// What the administrator says about the servers.
@@ -66,6 +69,8 @@ pub(crate) struct ServerSearch<'a> {
     /// Where the links are. Clients connect to this host if no template says otherwise.
     pub(crate) host: &'a str,
     pub(crate) port: u16,
+    /// The host that VPN clients connect to. It overrides the template.
+    pub(crate) vpn_host: Option<&'a str>,
     /// The port that VPN clients connect to, if it is not the port of the first server.
     pub(crate) vpn_port: Option<u16>,
     /// Whether each device gets a certificate. The caller then creates the CA.
@@ -99,6 +104,7 @@ pub(crate) struct FoundServer {
     pub(crate) servers: Vec<PathBuf>,
     /// The host in the first `remote` of the administrator's template.
     pub(crate) remote_host: Option<String>,
+    pub(crate) targets: ProfileTargets,
     /// Whether each device gets a certificate.
     pub(crate) issues: bool,
     /// Whether `pki` is jeton's own CA, which `jeton ca install` has completed.
@@ -109,6 +115,14 @@ pub(crate) struct FoundServer {
     pub(crate) authority: Option<NewAuthority>,
     /// What was chosen, and why.
     pub(crate) remarks: Vec<String>,
+}
+
+/// Where profiles connect.
+pub(crate) struct ProfileTargets {
+    /// The addresses in new profiles.
+    pub(crate) addresses: Vec<VpnAddress>,
+    /// The host in existing profiles, if a generated template does not use it.
+    pub(crate) other_host: Option<String>,
 }
 
 impl std::fmt::Debug for FoundServer {
@@ -158,6 +172,8 @@ impl FoundServer {
 
         let mut paragraphs =
             vec![format!("Profiles, as jeton.toml now has them:\n  {}", lines.join("\n  "))];
+        let remotes: Vec<_> = self.targets.addresses.iter().map(remotes::line_for).collect();
+        paragraphs.push(format!("Profiles connect to:\n  {}", remotes.join("\n  ")));
         paragraphs.extend(self.remarks.iter().cloned());
         paragraphs.extend(self.port_remark.clone());
         paragraphs.extend(self.ca_remark(config));
@@ -191,6 +207,15 @@ impl FoundServer {
 
 /// Finds the servers of `search`, and what a node in `layout` needs for them.
 pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundServer, SearchError> {
+    find_with(search, layout, ServerAnswer::at)
+}
+
+/// Does the same, and lets `answer` try the addresses in existing profiles.
+fn find_with(
+    search: &ServerSearch<'_>,
+    layout: &Layout,
+    answer: fn(&VpnAddress, &VpnServer) -> ServerAnswer,
+) -> Result<FoundServer, SearchError> {
     let mut remarks = Vec::new();
     let mut instances = Instances::find(search.paths, search.vpn_port, &mut remarks)?;
     let own_ca =
@@ -203,8 +228,7 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
     let remote_host = remote_host(&instances, template, search.host, &mut remarks)?;
 
     let server = &instances.first;
-    let is_service = layout.service;
-    let supply = tls_key::supply(server, &pki, is_service)?;
+    let supply = tls_key::supply(server, &pki, layout.service)?;
     let key = supply.as_ref();
     let passwords = login::passwords(template.map(ClientTemplate::options).as_ref(), server);
     let needs = TemplateNeeds {
@@ -212,12 +236,12 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
         pki: &pki,
         key,
         passwords,
-        issues: search.issues,
-        host: search.host,
-        is_service,
-        vpn_port: search.vpn_port,
+        search,
+        is_service: layout.service,
+        answer,
     };
-    let (template, files) = new_files(needs.choose(found, &mut remarks)?, key);
+    let (choice, targets) = needs.choose(found, &mut remarks)?;
+    let (template, files) = new_files(choice, key);
 
     // `jeton setup` can do without certificates of its own, so a fault of the template comes first.
     if search.issues {
@@ -238,7 +262,7 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
         issues: search.issues,
         certificate_days: search.certificate_days,
         devices: search.devices,
-        is_service,
+        is_service: layout.service,
         has_server_files,
     };
     let section = settings.to_toml(&mut remarks)?;
@@ -258,6 +282,7 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
         peers_dir: shared_port.and(sharing).and_then(|server| server.port_share_dir.clone()),
         port_remark: sharing.map(|server| port_remark(server, search.port, shared_port)),
         servers: servers.iter().map(|server| server.file.clone()).collect(),
+        targets,
         remote_host,
         issues: search.issues,
         user: example_user(server, &mut remarks),

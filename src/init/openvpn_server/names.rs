@@ -150,16 +150,7 @@ pub(super) fn choose(
     facts.check(wish, true)?;
     let is_chosen_by_jeton = !matches!(wish, DevicesWish::Exactly(_));
     match facts.naming(wish) {
-        Naming::PerDevice => {
-            if is_chosen_by_jeton {
-                remarks.push(
-                    "A user can connect several devices at once. Each device has its own name in \
-                     OpenVPN's log, such as alice.4f3c2a10."
-                        .to_owned(),
-                );
-            }
-            Ok("common_name = \"per-download\"")
-        }
+        Naming::PerDevice => Ok("common_name = \"per-download\""),
         Naming::User => {
             if is_chosen_by_jeton {
                 let level = if facts.rule.is_none() { "warning: " } else { "" };

@@ -2,10 +2,51 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 
-use jeton_openvpn::client::{ClientRemote, Fit, HostKind};
+use jeton_openvpn::client::{ClientRemote, Fit, HostKind, VpnAddress};
 use jeton_openvpn::server::{IpFamily, VpnListener, VpnProtocol, VpnServer};
 
 use super::template::ClientTemplate;
+
+/// Maximum length of a host name in bytes. Source: RFC 1035, section 2.3.4.
+const HOST_LEN_MAX: usize = 253;
+
+/// Returns `text` as the host of a `remote` line, or else what is wrong with it.
+pub(crate) fn parse_vpn_host(text: &str) -> Result<String, &'static str> {
+    let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
+    let host = match bare.parse::<IpAddr>() {
+        Ok(ip) => (!ip.is_unspecified() && !ip.is_multicast()).then(|| ip.to_string()),
+        Err(_) => is_host_name(text).then(|| text.to_ascii_lowercase()),
+    };
+    host.ok_or("expected a host name such as vpn.example.com, or an IP address, without a port")
+}
+
+fn is_host_name(text: &str) -> bool {
+    text.len() <= HOST_LEN_MAX
+        && text.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && text.contains(|c: char| c.is_ascii_alphabetic())
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
+        && matches!(HostKind::classify(text), HostKind::Plausible | HostKind::Doubtful)
+}
+
+/// Replaces the host of the first `remote` in all `remote` lines. Other hosts are other machines.
+pub(super) fn change_host(template: &mut ClientTemplate, new: &str) {
+    let remotes = template.remotes();
+    let Some(old) = remotes.first().map(|first| &first.host).filter(|old| *old != new) else {
+        return;
+    };
+    for remote in remotes.iter().filter(|remote| remote.host == *old) {
+        if let Some((start, rest)) =
+            template.line(remote.line).and_then(|line| line.split_once("remote"))
+        {
+            let line = format!("{start}remote{}", rest.replacen(old, new, 1));
+            template.replace(remote.line, &line, "you chose this host");
+        }
+    }
+}
+
+pub(super) fn line_for(VpnAddress { host, port, protocol }: &VpnAddress) -> String {
+    format!("remote {host} {port} {protocol}")
+}
 
 /// Returns `true` if one of `remotes` has the port and the protocol of `server`.
 pub(super) fn reach(remotes: &[ClientRemote], server: &VpnServer) -> bool {
@@ -55,7 +96,7 @@ const fn is_public(address: IpAddr) -> bool {
     }
 }
 
-fn is_loopback(host: &str) -> bool {
+pub(crate) fn is_loopback(host: &str) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 

@@ -95,6 +95,11 @@ impl ClientTemplate {
         self.delete(&options, why);
     }
 
+    /// Returns the line that now has this `number`.
+    pub(super) fn line(&self, number: usize) -> Option<&str> {
+        self.lines.get(number - 1).map(|line| line.text.as_str())
+    }
+
     /// Replaces the line that now has this `number`.
     pub(super) fn replace(&mut self, number: usize, new: &str, why: &str) {
         self.changes.push(format!("{} is now `{new}`: {why}", self.describe(number)));

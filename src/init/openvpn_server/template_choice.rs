@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::profile::server::syntax::readable_options;
 use jeton_core::profile::{Passwords, ProfileError, dropped_lines, read_unchecked_template};
-use jeton_core::text::shell;
-use jeton_openvpn::client::{handshake, routes};
+use jeton_openvpn::client::{VpnAddress, handshake, routes};
 use jeton_openvpn::findings::{PIVPN_TEMPLATE, ServerInspection, route_missing};
 use jeton_openvpn::pki;
+use jeton_openvpn::probe::routes::at_once;
 use jeton_openvpn::server::VpnServer;
 use zeroize::Zeroizing;
 
@@ -21,6 +21,7 @@ use super::instances::Instances;
 use super::remotes::{self, RemoteTargets};
 use super::template::ClientTemplate;
 use super::tls_key::{KeySupply, is_in_a_home};
+use super::{ProfileTargets, ServerAnswer, ServerSearch};
 
 /// The name of a new template in the directory of jeton.toml.
 pub(super) const TEMPLATE: &str = "client-template.txt";
@@ -123,24 +124,18 @@ fn is_temporary(path: &Path) -> bool {
 
 /// Adds the `existing` options that a generated `template` does not have from the server.
 fn inherit(template: &mut ClientTemplate, existing: ExistingOptions, remarks: &mut Vec<String>) {
-    let ExistingOptions { source, mut lines, remotes: targets } = existing;
+    let ExistingOptions { source, mut lines, .. } = existing;
     lines.retain(|line| !readable_options(line).iter().any(|option| template.has(option.name())));
     if !lines.is_empty() {
         template.add(&lines.join("\n"), "existing profiles have it");
         remarks
             .push(format!("Profiles get these options from {source}:\n  {}", lines.join("\n  ")));
     }
+}
 
-    // Only the administrator knows whether that address is outdated, or is forwarded by a router.
-    let own: Vec<_> = template.remotes().iter().map(remotes::line).collect();
-    let targets: Vec<_> = targets.iter().map(remotes::line).collect();
-    if let Some(first) = targets.first()
-        && !targets.iter().any(|target| own.contains(target))
-    {
-        remarks.push(format!(
-            "{source} has `{first}` instead. To connect there, add --template {}",
-            shell::path(Path::new(&source))
-        ));
+impl ProfileTargets {
+    fn of(template: &ClientTemplate) -> Self {
+        Self { addresses: VpnAddress::all_in(&template.text()), other_host: None }
     }
 }
 
@@ -150,14 +145,11 @@ pub(super) struct TemplateNeeds<'a> {
     pub(super) pki: &'a Path,
     pub(super) key: Option<&'a KeySupply>,
     pub(super) passwords: Passwords,
-    /// Whether each device gets a certificate.
-    pub(super) issues: bool,
-    /// The host of the links.
-    pub(super) host: &'a str,
+    pub(super) search: &'a ServerSearch<'a>,
     /// Whether jeton runs as the packaged service.
     pub(super) is_service: bool,
-    /// The port that the administrator has named for VPN clients.
-    pub(super) vpn_port: Option<u16>,
+    /// Tries an address.
+    pub(super) answer: fn(&VpnAddress, &VpnServer) -> ServerAnswer,
 }
 
 impl TemplateNeeds<'_> {
@@ -167,7 +159,7 @@ impl TemplateNeeds<'_> {
         &self,
         found: Option<(PathBuf, ClientTemplate)>,
         remarks: &mut Vec<String>,
-    ) -> Result<TemplateChoice, Failure> {
+    ) -> Result<(TemplateChoice, ProfileTargets), Failure> {
         let Some((file, mut template)) = found else { return self.generate(remarks) };
         let dropped = dropped_lines(&template.text(), self.passwords);
         self.fit(&mut template, remarks);
@@ -192,7 +184,7 @@ impl TemplateNeeds<'_> {
             template.changes.push("the service cannot read temporary directories".to_owned());
         }
         if template.changes.is_empty() {
-            return Ok(TemplateChoice::File(file));
+            return Ok((TemplateChoice::File(file), ProfileTargets::of(&template)));
         }
 
         remarks.push(format!(
@@ -200,18 +192,23 @@ impl TemplateNeeds<'_> {
             file.display(),
             template.changes.join("\n  ")
         ));
-        Ok(TemplateChoice::New(template.text()))
+        Ok((TemplateChoice::New(template.text()), ProfileTargets::of(&template)))
     }
 
     /// Writes a template from the server's configuration.
-    fn generate(&self, remarks: &mut Vec<String>) -> Result<TemplateChoice, Failure> {
+    fn generate(
+        &self,
+        remarks: &mut Vec<String>,
+    ) -> Result<(TemplateChoice, ProfileTargets), Failure> {
         const HINT: &str = "name a client configuration that works with --template FILE";
         let server = &self.instances.first;
-        let text = fitting::new_template(server, self.host);
+        let text = fitting::new_template(server, self.search.host);
         let mut template = ClientTemplate::parse(&text, Path::new(TEMPLATE))
             .map_err(|line| Failure::new(&line, HINT))?;
 
+        let mut unused = None;
         if let Some(existing) = ExistingOptions::find(server) {
+            unused = self.inherit_address(&mut template, &existing.addresses);
             inherit(&mut template, existing, remarks);
         }
         self.fit(&mut template, remarks);
@@ -236,7 +233,43 @@ impl TemplateNeeds<'_> {
             let warning = route_missing(TEMPLATE);
             remarks.push(format!("Warning: {}; {}.", warning.cause, warning.remedy));
         }
-        Ok(TemplateChoice::New(template.text()))
+        let mut targets = ProfileTargets::of(&template);
+        if let Some(other) = unused.filter(|address| !targets.addresses.contains(address)) {
+            remarks.push(format!(
+                "Existing profiles connect to {other}, where jeton could not reach the server.\n\
+                 If that is right: jeton setup --vpn-host {} --vpn-port {}",
+                other.host, other.port
+            ));
+            targets.other_host = Some(other.host);
+        }
+        Ok((TemplateChoice::New(template.text()), targets))
+    }
+
+    /// Leads a generated `template` to the first of the `existing` addresses that has the named host,
+    /// or else at which the server answers. Returns the commonest address if jeton cannot choose.
+    fn inherit_address(
+        &self,
+        template: &mut ClientTemplate,
+        existing: &[VpnAddress],
+    ) -> Option<VpnAddress> {
+        let own = template.remotes().into_iter().next()?;
+        if existing.first() == ProfileTargets::of(template).addresses.first() {
+            return None;
+        }
+        let chosen = if let Some(host) = self.search.vpn_host {
+            existing.iter().find(|address| address.host.eq_ignore_ascii_case(host))?
+        } else {
+            let (answer, server) = (self.answer, &self.instances.first);
+            let answers = at_once(existing, |address| answer(address, server));
+            match existing.iter().zip(answers).find(|(_, answer)| answer.is_reached()) {
+                Some((address, _)) => address,
+                None => return existing.first().cloned(),
+            }
+        };
+        let port = if chosen.protocol == own.protocol { chosen.port } else { own.port? };
+        template
+            .apply(&own.redirect(&chosen.host, port, own.protocol), "existing profiles have it");
+        None
     }
 
     fn fit(&self, template: &mut ClientTemplate, remarks: &mut Vec<String>) {
@@ -251,7 +284,8 @@ impl TemplateNeeds<'_> {
         fitting::fit(template, server);
 
         // The core of OpenVPN 3 refuses this fix, unless it was built to allow it.
-        if (has_weak_signatures(server) || (!self.issues && admits_weak_users(server, self.pki)))
+        if (has_weak_signatures(server)
+            || (!self.search.issues && admits_weak_users(server, self.pki)))
             && let Some(mismatch) = handshake::weak_signatures(&template.options())
         {
             template.apply(&mismatch.fix, &mismatch.cause);
@@ -285,12 +319,12 @@ impl TemplateNeeds<'_> {
         RemoteTargets {
             servers: &alike,
             others,
-            link_host: self.host,
-            is_port_named: self.vpn_port.is_some(),
+            link_host: self.search.host,
+            is_port_named: self.search.vpn_port.is_some(),
         }
         .fit(template, remarks);
-
-        let lines: Vec<_> = template.remotes().iter().map(remotes::line).collect();
-        remarks.insert(0, format!("Profiles connect to:\n  {}", lines.join("\n  ")));
+        if let Some(host) = self.search.vpn_host {
+            remotes::change_host(template, host);
+        }
     }
 }

@@ -1,3 +1,4 @@
+mod addresses;
 mod generated;
 
 use std::fs;
@@ -47,6 +48,7 @@ impl Machine {
     ) -> Result<FoundServer, SearchError> {
         let paths = &[self.path(path)];
         let search = ServerSearch {
+            vpn_host: None,
             certificate_days: None,
             devices,
             vpn_port: None,
@@ -500,6 +502,7 @@ fn overrides_the_port_of_a_template_only_with_a_named_one() {
     let paths = &[machine.path("server")];
     for (vpn_port, expected) in [(None, "1195"), (Some(950), "950")] {
         let search = ServerSearch {
+            vpn_host: None,
             certificate_days: None,
             devices: DevicesWish::Cautious,
             vpn_port,

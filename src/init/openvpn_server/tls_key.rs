@@ -78,7 +78,7 @@ fn has_one_key_in_plain_text(file: &Path) -> bool {
 }
 
 /// Returns the key alone, in PEM.
-fn read(key: &ControlChannelKey, file: &Path) -> Result<Zeroizing<String>, Failure> {
+pub(super) fn read(key: &ControlChannelKey, file: &Path) -> Result<Zeroizing<String>, Failure> {
     let hint = format!("correct `{}` in {}", key.kind, key.place);
     let bytes =
         input::bytes(file, input::LIST_MAX).map_err(Failure::cannot("read", file, &hint))?;

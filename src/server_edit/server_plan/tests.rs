@@ -4,11 +4,18 @@ use std::cell::RefCell;
 
 use super::*;
 use crate::host::config_block::{BEGIN, END};
+use crate::host::plan_step;
 use crate::host::systemd::ServerStart::{Down, Serving};
 use crate::server_edit::tests::{SERVER, needs};
 use crate::test_machine::{Machine, assert_has};
 
 const FILE: &str = "vpn/server.conf";
+
+impl ServerPlan {
+    fn edits(&self) -> Vec<String> {
+        plan_step::items(&self.steps(), true)
+    }
+}
 
 /// Plans for a server without restrictions, which lacks only the management socket.
 fn plan(machine: &Machine) -> ServerPlan {

@@ -4,6 +4,7 @@
 //! A change that could be unwanted is an [`Offer`]. Until an offer is answered, the decision assumes
 //! "no" and lists the offer, so that the caller can ask and decide again.
 
+pub(super) mod address;
 mod links;
 mod offer;
 #[cfg(test)]
@@ -20,13 +21,15 @@ use crate::server_edit::link_route::{LinkRoute, LinkTarget};
 
 /// The ports on which an ACME server validates a host. Source: RFC 8555 and RFC 8737.
 pub(super) const HTTP: u16 = 80;
-const HTTPS: u16 = 443;
+pub(super) const HTTPS: u16 = 443;
 
 /// Everything about a machine that the decision depends on.
 #[derive(Clone, Debug, Default)]
 pub(super) struct MachineFacts {
     pub(super) links: LinkFacts,
     pub(super) acme: AcmeUse,
+    /// The offer that has to be accepted first, if an earlier run has switched ACME off.
+    pub(super) acme_offer: Option<Offer>,
     /// The closed ports that jeton could open.
     pub(super) closed_ports: BTreeMap<u16, OpenablePort>,
     /// Whether no VPN server accepts jeton's CA, and this machine can sign a new one.
@@ -98,6 +101,12 @@ pub(super) fn decide(facts: &MachineFacts, answers: &SetupAnswers) -> SetupDecis
     let (uses_acme, uses_http, is_challenge_blocked) = match facts.acme {
         _ if matches!(links.route, LinkRoute::Proxy(_)) => (false, false, false),
         AcmeUse::Unwanted => (false, false, false),
+        AcmeUse::Wanted
+            if !is_blocked
+                && facts.acme_offer.clone().is_some_and(|offer| !offers.is_accepted(offer)) =>
+        {
+            (false, false, false)
+        }
         AcmeUse::Active { uses_http } if keeps_port => (true, uses_http, false),
         // The present certificate stays in use until it expires.
         AcmeUse::Active { .. } => (true, needs_http && !is_blocked, is_blocked),

@@ -1,5 +1,9 @@
 //! The changes that need an answer on a terminal or an explicit option. Pure.
 
+use jeton_core::text::shell;
+
+use super::address::AddressChange;
+
 /// A change that `--yes` alone does not make.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) enum Offer {
@@ -31,13 +35,23 @@ pub(crate) enum Offer {
         port: u16,
         may_be_forwarded: bool,
     },
+    ChangeAddress(AddressChange),
+    /// Switch ACME on again, with the server at `directory`.
+    GetCertificate {
+        host: String,
+        directory: String,
+    },
 }
 
 impl Offer {
     /// Returns the answer that Enter gives.
     pub(crate) const fn is_recommended(&self) -> bool {
         match self {
-            Self::TakePort { .. } | Self::AvoidProgram { .. } | Self::ReplaceCa => true,
+            Self::TakePort { .. }
+            | Self::AvoidProgram { .. }
+            | Self::ReplaceCa
+            | Self::GetCertificate { .. } => true,
+            Self::ChangeAddress(change) => change.is_recommended,
             Self::OpenFirewall { is_limited, .. } => !*is_limited,
             Self::RetireCa { is_unused, .. } => *is_unused,
             Self::FollowVpnPort { may_be_forwarded, .. } => !*may_be_forwarded,
@@ -51,11 +65,11 @@ impl Offer {
                 "jeton expects another program to pass the links on, but nothing listens on TCP port \
                  {port}."
             ),
-            Self::AvoidProgram { program, port, instead, is_forwarded: true, .. } => format!(
-                "{program} uses TCP port {port}. Unless it is a reverse proxy, jeton can listen on \
-                 port {instead},\nwith your router forwarding port {port} there. The public URL stays \
-                 the same."
-            ),
+            Self::ChangeAddress(change) => change.reason(),
+            Self::GetCertificate { .. } => "The HTTPS certificate is self-signed.".to_owned(),
+            Self::AvoidProgram { program, port, is_forwarded: true, .. } => {
+                format!("{program} uses TCP port {port}.")
+            }
             Self::AvoidProgram { program, port, instead, loses_certificate, .. } => {
                 let cost = "\nPort 80 is in use too, so jeton could not get a trusted certificate.";
                 format!(
@@ -99,6 +113,8 @@ impl Offer {
             Self::AvoidProgram { instead, .. } => format!("use port {instead}"),
             Self::OpenFirewall { port, .. } => format!("open port {port} to everyone"),
             Self::ReplaceCa => "create a new CA".to_owned(),
+            Self::ChangeAddress(change) => change.action(),
+            Self::GetCertificate { host, .. } => format!("get a certificate for {host}"),
             Self::RetireCa { .. } => "revoke that CA".to_owned(),
             Self::FollowVpnPort { port, .. } => format!("use port {port} in new profiles"),
         }
@@ -121,10 +137,18 @@ impl Offer {
             Self::TakePort { .. } | Self::AvoidProgram { .. } => "--no-proxy",
             Self::OpenFirewall { .. } => "--open-firewall",
             Self::ReplaceCa => "--replace-ca",
+            Self::GetCertificate { directory, .. } => &shell::option("--acme-directory", directory),
+            Self::ChangeAddress(change) => &change.options().unwrap_or_default(),
             Self::RetireCa { .. } => "--retire-ca",
             Self::FollowVpnPort { port, .. } => &format!("--vpn-port {port}"),
         };
-        format!("{}\nTo {}: {setup} {option}", self.reason(), self.action())
+        let (reason, action) = (self.reason(), self.action());
+        if option.is_empty() {
+            return format!(
+                "{reason}\nTo {action}, run this on a terminal without --yes, or edit `local` and any NAT rule."
+            );
+        }
+        format!("{reason}\nTo {action}: {setup} {option}")
     }
 }
 
@@ -166,7 +190,9 @@ impl<'a> OfferLog<'a> {
             Offer::OpenFirewall { .. } => options.opens_firewall,
             Offer::ReplaceCa => options.replaces_ca,
             Offer::RetireCa { .. } => options.retires_cas,
-            Offer::FollowVpnPort { .. } => false,
+            Offer::FollowVpnPort { .. }
+            | Offer::ChangeAddress(_)
+            | Offer::GetCertificate { .. } => false,
         };
         if has_option {
             return Some(true);

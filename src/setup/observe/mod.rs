@@ -1,5 +1,6 @@
 //! Observes a machine for `jeton setup`. It changes nothing.
 
+pub(super) mod address;
 pub(crate) mod ports;
 pub(crate) mod profile_fit;
 pub(crate) mod proxy;
@@ -11,12 +12,13 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::node::config::{Config, ProfilesConfig};
+use jeton_service::certificates::acme::LETS_ENCRYPT;
+use jeton_service::node::config::{Config, ProfilesConfig, with_value};
 
 use self::surroundings::Surroundings;
 use super::ca::former_ca::{self, RetirableCa};
 use super::ca::new_ca;
-use super::decide::{AcmeUse, HTTP, MachineFacts, spare_ports};
+use super::decide::{AcmeUse, HTTP, MachineFacts, Offer, spare_ports};
 use super::request::{SERVERS, SetupRequest, suggest_exports};
 use crate::diagnose::check::is_self_signed;
 use crate::host::firewall::Firewalls;
@@ -76,8 +78,14 @@ pub(super) fn observe(
     let links = ports::observe(&url, config, &servers, address_behind_nat.is_some(), surroundings);
     let firewalls = surroundings.firewalls(&url);
     let ports = spare_ports().chain([url.port(), HTTP]).chain(links.route.map(LinkRoute::port));
+    let acme_offer = acme_offer(request, config, &url)?;
     let mut facts = MachineFacts {
-        acme: acme_use(request, config, &url, links.route)?,
+        acme: if acme_offer.is_some() {
+            AcmeUse::Wanted
+        } else {
+            acme_use(request, config, &url, links.route)?
+        },
+        acme_offer,
         closed_ports: ports.filter_map(|port| Some((port, firewalls.openable(port)?))).collect(),
         links,
         ..MachineFacts::default()
@@ -157,6 +165,26 @@ pub(super) const fn needs_no_server(config: &Config) -> bool {
 
 pub(super) fn real(path: &Path) -> PathBuf {
     path.canonicalize().unwrap_or_else(|_| path.to_owned())
+}
+
+/// Returns the offer to replace a self-signed certificate although ACME was switched off. `--yes`
+/// alone must not accept terms that the administrator has declined.
+fn acme_offer(
+    request: &SetupRequest<'_>,
+    config: Option<&Config>,
+    url: &PublicUrl,
+) -> Result<Option<Offer>, Failure> {
+    let Some((options, config)) = request.acme.as_ref().zip(config) else { return Ok(None) };
+    let is_switched_off = config.acme.is_none() && settings_file::has_section(config, "[acme]")?;
+    if options.directory.is_some() || !is_switched_off || !is_self_signed(config) {
+        return Ok(None);
+    }
+    let (file, host) = (request.file(), url.host().to_owned());
+    let switched_on = with_value(&settings_file::read(&file)?, "acme.agree_to_terms", &true.into());
+    let directory =
+        switched_on.and_then(|text| request.preview(&text).acme).map(|acme| acme.directory);
+    let usable = directory.filter(|directory| directory != LETS_ENCRYPT || is_public(&host));
+    Ok(usable.map(|directory| Offer::GetCertificate { host, directory }))
 }
 
 fn acme_use(

@@ -1,7 +1,7 @@
 //! Notices a web server on the port of the links, and says what it needs to pass them on.
 
 use std::io::ErrorKind;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 
 use jeton_core::token::url::PublicUrl;
 use jeton_service::node::config::Config;
@@ -23,6 +23,9 @@ const EXAMPLES: [(&str, &str); 4] = [
 
 /// The reverse proxies for which the guide has no example.
 const OTHER_PROXIES: [&str; 5] = ["apache2", "envoy", "httpd", "lighttpd", "openresty"];
+
+/// The programs that publish the ports of containers.
+const CONTAINER_PROGRAMS: [&str; 4] = ["conmon", "docker-proxy", "rootlesskit", "rootlessport"];
 
 pub(crate) fn is_taken(address: SocketAddr) -> bool {
     TcpListener::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
@@ -57,6 +60,9 @@ pub(crate) fn classify(program: Option<&str>) -> PortHolder {
 /// Returns what to tell `program`, so that it passes the links at `url` on to `listen`.
 pub(crate) fn lines_for(program: Option<&str>, url: &PublicUrl, listen: SocketAddr) -> String {
     let name = program.unwrap_or("the web server");
+    if CONTAINER_PROGRAMS.contains(&name) && listen.ip().is_loopback() {
+        return lines_for_container(name, url, listen.port(), network::docker_bridge());
+    }
     let host = url.host();
     let Some(example) = program.and_then(example) else {
         return format!(
@@ -69,6 +75,21 @@ pub(crate) fn lines_for(program: Option<&str>, url: &PublicUrl, listen: SocketAd
     let example = example.replace("listen 443", &format!("listen {}", url.port()));
     let example = example.replace(":443", &format!(":{}", url.port()));
     format!("Give {name} these lines and a certificate for {host}, and reload it:\n\n{example}")
+}
+
+/// Returns what a proxy in a container needs. `bridge` is this machine's address for containers.
+fn lines_for_container(
+    program: &str,
+    url: &PublicUrl,
+    port: u16,
+    bridge: Option<IpAddr>,
+) -> String {
+    let bridge = bridge.map_or_else(|| "BRIDGE_ADDRESS".to_owned(), |address| address.to_string());
+    format!(
+        "{program} leads to a container, which cannot reach this machine's loopback address. In jeton.toml,\n\
+         set listen = \"{bridge}:{port}\" and trusted_proxies = [\"CONTAINER_ADDRESS\"] in [public], and restart\n\
+         jeton. Then let the proxy pass {url} on to http://{bridge}:{port}. See \"HTTPS\" in the manual."
+    )
 }
 
 /// Returns the files that the guide has for `program`.
@@ -95,6 +116,23 @@ mod tests {
             assert!(lines.contains("127.0.0.1:8081") && !lines.contains("example.com"), "{lines}");
         }
         assert!(lines_for(Some("apache2"), &url, listen).starts_with("Let apache2 pass"));
+    }
+
+    #[test]
+    fn never_sends_a_container_to_the_loopback_address() {
+        let url = "https://vpn.test".parse().unwrap();
+        let lines = lines_for(Some("docker-proxy"), &url, "127.0.0.1:8081".parse().unwrap());
+        assert!(
+            lines.contains("trusted_proxies")
+                && lines.contains(":8081")
+                && !lines.contains("127.0.0.1"),
+            "{lines}"
+        );
+        let lines = lines_for(Some("docker-proxy"), &url, "172.18.0.1:8081".parse().unwrap());
+        assert!(
+            lines.contains("http://172.18.0.1:8081") && !lines.contains("trusted_proxies"),
+            "{lines}"
+        );
     }
 
     #[test]

@@ -1,8 +1,9 @@
 //! What `jeton setup` observes apart from files, behind a trait so that tests can model a machine.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::node::config::Public;
 
@@ -10,6 +11,8 @@ use crate::client::health::{self, ProxyHeader};
 use crate::diagnose::doctor;
 use crate::host::firewall::Firewalls;
 use crate::host::network::{self, ListeningSocket};
+use crate::init::openvpn_server::ServerAnswer;
+use crate::server_edit::address_move::{NAT_UNIT, NatUnit};
 use crate::server_edit::confinement::Confinement;
 
 pub(crate) trait Surroundings {
@@ -27,6 +30,13 @@ pub(crate) trait Surroundings {
     fn firewalls(&self, url: &PublicUrl) -> Firewalls;
 
     fn confinement(&self, server: &VpnServer) -> Confinement;
+
+    /// Returns the address that this machine has instead of `old`; `None` if it has `old`.
+    fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr>;
+
+    fn server_answer(&self, address: &VpnAddress, server: &VpnServer) -> ServerAnswer;
+
+    fn nat_unit(&self) -> Option<NatUnit>;
 }
 
 pub(crate) struct RealSurroundings;
@@ -55,5 +65,17 @@ impl Surroundings for RealSurroundings {
 
     fn confinement(&self, server: &VpnServer) -> Confinement {
         Confinement::detect(server)
+    }
+
+    fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr> {
+        network::address_instead_of(old)
+    }
+
+    fn server_answer(&self, address: &VpnAddress, server: &VpnServer) -> ServerAnswer {
+        ServerAnswer::at(address, server)
+    }
+
+    fn nat_unit(&self) -> Option<NatUnit> {
+        NatUnit::read(NAT_UNIT.as_ref())
     }
 }

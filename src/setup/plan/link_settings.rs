@@ -6,18 +6,17 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::os::input;
-use jeton_core::profile::server::syntax::readable_options;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::certificates::acme::LETS_ENCRYPT;
 use jeton_service::net::tls::{CertificateFault, fault_of_file};
-use jeton_service::node::config::{Config, ProfilesConfig};
+use jeton_service::node::config::Config;
 use jeton_service::peers::node_files::{LINKS_CERTIFICATE, LINKS_KEY};
 
 use super::changes::{NodeChanges, path_value, whole};
+use crate::diagnose::check::is_self_signed;
 use crate::host::layout::Layout;
-use crate::host::plan_step::StepTopic;
+use crate::host::plan_step::{PlanStep, StepTopic};
 use crate::host::public_host::is_public;
 use crate::init::certificate;
 use crate::init::new_node::{self, Front};
@@ -26,6 +25,7 @@ use crate::init::staging::Staging;
 use crate::server_edit::additions;
 use crate::server_edit::link_route::LinkRoute;
 use crate::setup::decide::SetupDecision;
+use crate::setup::decide::address::url_at;
 use crate::setup::observe::MachineState;
 use crate::setup::observe::proxy::direct_address;
 use crate::setup::request::SetupRequest;
@@ -173,7 +173,10 @@ impl WantedListener {
                  a certificate:\nsee \"HTTPS\" in the manual. Without one, browsers show a warning.",
                 self.url
             ));
-        } else if !decision.uses_acme && self.is_new_route && !is_public(host) {
+        } else if !decision.uses_acme
+            && (self.is_new_route || is_self_signed(config))
+            && !is_public(host)
+        {
             changes.notes.push(format!(
                 "Let's Encrypt certifies only public hosts, and {host} is not public. Name a public \
                  host with --public-url, or your own ACME server with --acme-directory."
@@ -224,26 +227,26 @@ fn with_port(url: &PublicUrl, port: u16) -> Result<PublicUrl, Failure> {
     if url.port() == port {
         return Ok(url.clone());
     }
-    let host = url.host();
-    let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
-    let text = format!("https://{host}:{port}{}", url.path());
-    text.parse::<PublicUrl>().map_err(|error| Failure::new(&error, "name a URL with --public-url"))
+    url_at(url.host(), port, url.path()).ok_or_else(|| {
+        Failure::say(format!("cannot add port {port} to {url}"), "name a URL with --public-url")
+    })
 }
 
 /// Returns the step for a certificate that the settings `new` order, and the `old` ones did not.
-pub(super) fn order_step(old: &Config, new: &Config) -> Option<String> {
+pub(super) fn order_step(old: &Config, new: &Config) -> Option<PlanStep> {
     let acme = new.acme.as_ref()?;
     let host = &acme.host;
     if let Some(before) = old.acme.as_ref().filter(|before| before.directory == acme.directory) {
-        return (before.host != *host).then(|| format!("get a certificate for {host}"));
+        return (before.host != *host)
+            .then(|| PlanStep::new(StepTopic::Links, format!("get a certificate for {host}")));
     }
     let source = match acme.directory.as_str() {
-        LETS_ENCRYPT => {
-            "Let's Encrypt, whose terms you accept\n  (https://letsencrypt.org/repository/)"
-        }
+        LETS_ENCRYPT => "Let's Encrypt, whose terms you accept: letsencrypt.org/repository",
         directory => &format!("{directory}, whose terms you accept"),
     };
-    Some(format!("get a certificate for {host} from {source}"))
+    let step =
+        PlanStep::new(StepTopic::Links, format!("get a certificate for {host} from {source}"));
+    Some(step.briefly(format!("get a certificate from {source}")))
 }
 
 /// jeton's self-signed certificate, if it is missing, has expired, or is for another host.
@@ -304,22 +307,6 @@ fn notes_on_new_url(config: &Config, old: &PublicUrl, new: &PublicUrl) -> Vec<St
     if config.acme.as_ref().is_some_and(|acme| acme.directory == LETS_ENCRYPT) && !is_public(host) {
         notes.push(format!(
             "warning: Let's Encrypt certifies only public hosts, and {host} is not public."
-        ));
-    }
-
-    // The old host may still be right for the VPN, so only the administrator can change it.
-    if let Some(ProfilesConfig::EasyRsa { template, .. } | ProfilesConfig::Issue { template, .. }) =
-        &config.profiles
-        && old.host() != host
-        && let Ok(text) = input::secret(template, input::SETTINGS_MAX)
-        && readable_options(&text)
-            .iter()
-            .any(|line| line.name() == "remote" && line.value() == old.host())
-    {
-        notes.push(format!(
-            "Profiles still connect to {}. If that is wrong too, change `remote` in {}.",
-            old.host(),
-            template.display()
         ));
     }
     notes

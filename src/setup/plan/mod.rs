@@ -1,5 +1,6 @@
 //! The difference between the machine and the decision, as steps that the administrator confirms.
 
+mod address;
 pub(super) mod advice;
 pub(crate) mod changes;
 mod link_settings;
@@ -14,9 +15,11 @@ use jeton_core::problem::Problem;
 use jeton_core::token::url::PublicUrl;
 use jeton_service::node::config::Config;
 
+use self::address::AddressPlan;
 use self::node::NodePlan;
 use super::ca::former_ca::RetirableCa;
 use super::decide::{Offer, SetupAnswers, SetupDecision, decide};
+use super::observe::address::AddressObserver;
 use super::observe::surroundings::{RealSurroundings, Surroundings};
 use super::observe::{MachineState, needs_no_server, observe, ports};
 use super::request::SetupRequest;
@@ -43,6 +46,7 @@ pub(crate) struct SetupPlan<'a> {
     pub(super) state: MachineState,
     pub(super) decision: SetupDecision,
     pub(super) node: NodePlan,
+    pub(super) addresses: AddressPlan,
     pub(super) servers: Vec<ServerPlan>,
     /// Whether systemd runs the node.
     pub(super) has_services: bool,
@@ -66,7 +70,19 @@ impl<'a> SetupPlan<'a> {
         url: Option<&PublicUrl>,
         ask: AskOffer<'_>,
     ) -> Result<Self, Failure> {
-        let (installation, state) = observe(request, url, surroundings)?;
+        let (mut installation, mut state) = observe(request, url, surroundings)?;
+        let observer = AddressObserver::new(&installation, &state, surroundings);
+        let nat_unit = surroundings.nat_unit().filter(|_| !state.servers.is_empty());
+        let mut addresses = AddressPlan::ask(&observer, request.vpn_host, nat_unit, ask)?;
+        let answered = SetupRequest {
+            vpn_host: addresses.vpn_host.as_deref().or(request.vpn_host),
+            ..request.clone()
+        };
+        if addresses.vpn_host.is_some() || addresses.url.is_some() {
+            (installation, state) =
+                observe(&answered, addresses.url.as_ref().or(url), surroundings)?;
+        }
+
         let mut answers = SetupAnswers { options: request.consents, given: Vec::new() };
         let mut decision = decide(&state.facts, &answers);
         while let Some(offer) = decision.unanswered.first() {
@@ -81,7 +97,7 @@ impl<'a> SetupPlan<'a> {
             ));
         }
 
-        let mut node = NodePlan::new(request, installation, &state, &decision)?;
+        let mut node = NodePlan::new(&answered, installation, &state, &decision)?;
         let mut servers = Vec::new();
         for (file, server) in state.server_files.iter().zip(&state.servers) {
             let confinement = surroundings.confinement(server);
@@ -97,6 +113,7 @@ impl<'a> SetupPlan<'a> {
             }
             servers.push(plan);
         }
+        addresses.move_servers(&mut servers);
 
         let has_services = request.layout.service && systemd::is_running();
         let restarts_services = node.has_work()
@@ -111,6 +128,7 @@ impl<'a> SetupPlan<'a> {
             state,
             decision,
             node,
+            addresses,
             servers,
             has_services,
             restarts_services,
@@ -143,11 +161,12 @@ impl<'a> SetupPlan<'a> {
         steps.extend(
             self.cas_to_retire().map(|ca| PlanStep::new(StepTopic::Revocations, ca.step())),
         );
+        steps.extend(self.addresses.steps.iter().cloned());
         steps.extend(self.servers.iter().flat_map(ServerPlan::steps));
         let new_files: Vec<_> = self.servers.iter().flat_map(ServerPlan::new_files).collect();
         if !new_files.is_empty() {
             let text = format!("create {}", wording::paths(&new_files));
-            steps.push(PlanStep::detail(StepTopic::Server, text));
+            steps.push(PlanStep::new(StepTopic::Server, text));
         }
         if starts_services
             || self.node.needs.is_new
@@ -190,7 +209,7 @@ impl<'a> SetupPlan<'a> {
         let issues = self.node.needs.issues;
         let files: Vec<_> =
             self.servers.iter().flat_map(|plan| plan.revocation_files(issues)).collect();
-        let brief = format!("add jeton's revocations to {}", wording::paths(&files));
+        let brief = format!("add revocations to {}", wording::paths(&files));
         let text = format!("{brief}, with *.jeton-* files next to it");
         (!files.is_empty()).then(|| PlanStep::new(StepTopic::Revocations, text).briefly(brief))
     }

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
 use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::client::VpnAddress;
 use jeton_service::certificates::acme;
 use jeton_service::node::config::{Config, Environment, source};
 use serde_json::Value;
@@ -13,7 +14,7 @@ use serde_json::Value;
 use super::changes::{NodeChanges, path_value, write_keeping_old};
 use super::link_settings::{OutdatedCertificate, WantedListener, order_step};
 use super::profile_refit::ProfileRefit;
-use super::{option_settings, pki_offer};
+use super::{address, option_settings, pki_offer};
 use crate::host::plan_step::{PlanStep, StepTopic};
 use crate::host::settings_file::{self, SettingsEdit};
 use crate::host::{managed, wording};
@@ -39,6 +40,8 @@ pub(crate) struct NodePlan {
     /// The name of a user for examples.
     pub(crate) user: String,
     pub(crate) changes: NodeChanges,
+    /// How to send new profiles, if their address changes.
+    pub(super) renewal_advice: Option<String>,
     creation: Option<Plan>,
     /// The PKI that signs a replacement for jeton's CA, and the name of the directory for it.
     new_ca: Option<(FoundServer, String)>,
@@ -59,6 +62,7 @@ impl NodePlan {
         };
         let listener = WantedListener::new(state, decision, old_config.as_ref())?;
         let user = example_user(request, found.as_deref())?;
+        let first_addresses = found.as_ref().map(|found| found.targets.addresses.clone());
         let first_ca = found.as_deref().and_then(DeviceCa::planned);
         let creation =
             old_config.is_none().then(|| plan_creation(request, found, &listener, &mut changes));
@@ -73,6 +77,9 @@ impl NodePlan {
             listener.add_to(&mut changes, &present, &request.layout)?;
             new_ca = follow_servers(request, &present, state, decision, &mut changes)?;
         } else if present.profiles.as_ref().is_some_and(|profiles| !profiles.has_plain_names()) {
+            changes
+                .steps
+                .push(PlanStep::detail(StepTopic::Devices, option_settings::SEVERAL_DEVICES));
             changes.steps.extend(option_settings::pivpn_step(&state.server_files));
         }
         if let Some(exports) = request.exports {
@@ -88,9 +95,7 @@ impl NodePlan {
         }
 
         let config = preview(request, &text, &changes)?;
-        changes
-            .steps
-            .extend(order_step(&present, &config).map(|it| PlanStep::new(StepTopic::Links, it)));
+        changes.steps.extend(order_step(&present, &config));
         let mut needs =
             NodeNeeds::new(&config, decision.links, request.moves_pool, request.is_interactive);
         needs.is_new = creation.is_some();
@@ -107,12 +112,24 @@ impl NodePlan {
             needs,
             user,
             changes,
+            renewal_advice: None,
             creation,
             new_ca,
             certificate: None,
         };
         plan.check_edit(request, &listener, &text)?;
+        plan.describe_addresses(first_addresses, request);
         Ok(plan)
+    }
+
+    /// Says where profiles will connect. A first run has `found` these addresses already.
+    fn describe_addresses(&mut self, found: Option<Vec<VpnAddress>>, request: &SetupRequest<'_>) {
+        let addresses = found.unwrap_or_else(|| address::planned(&self.config, &self.changes));
+        self.changes.notes.extend(address::note(&addresses));
+        self.renewal_advice = self
+            .old_config
+            .as_ref()
+            .and_then(|old| address::renewal_advice(old, &addresses, &request.layout));
     }
 
     /// Fails unless the service will start with the changes to the existing jeton.toml, whose content is

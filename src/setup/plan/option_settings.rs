@@ -15,6 +15,10 @@ use crate::setup::request::SetupRequest;
 const ORGANIZATION: &str = "share.name";
 const COMMON_NAME: &str = "profiles.common_name";
 
+/// The step for `common_name = "per-download"`.
+pub(super) const SEVERAL_DEVICES: &str = "give each new device its own name, such as alice.4f3c2a10, so that a \
+    user can connect\n  several at once. Existing profiles keep their names and addresses";
+
 /// Adds the settings in which `config` differs from the options. The short plan of a node that
 /// `is_new` leaves out the name that the administrator has just typed.
 pub(super) fn add_to(
@@ -62,9 +66,7 @@ fn add_device_names(
     match (wanted, &config.profiles) {
         (DevicesAtOnce::Several, _) if needs_device_names(config)? => {
             changes.set(COMMON_NAME, "per-download");
-            let text = "give each new device its own name, such as alice.4f3c2a10, so that a user can \
-                        connect\n  several at once. Existing profiles keep their names and addresses";
-            changes.step(StepTopic::Devices, text);
+            changes.step(StepTopic::Devices, SEVERAL_DEVICES);
             changes.steps.extend(pivpn_step(&config.openvpn.config));
         }
         (DevicesAtOnce::One, Some(ProfilesConfig::Issue { duplicate_cn: true, .. })) => {
@@ -98,8 +100,7 @@ pub(crate) fn parse_organization(text: &str) -> Result<String, String> {
 /// Returns the step that says how devices with their own names differ from PiVPN's profiles, if one of
 /// the `servers` is from PiVPN.
 pub(super) fn pivpn_step(servers: &[PathBuf]) -> Option<PlanStep> {
-    let text = "give new devices addresses from the pool. `pivpn revoke` does not revoke these \
-                devices:\n  use `jeton user block`";
+    let text = "allow several devices per user. `pivpn revoke` does not revoke them: use `jeton user block`";
     let mut servers = servers.iter().flat_map(|file| VpnServer::read(file));
     servers.any(|server| is_of_pivpn(&server)).then(|| PlanStep::new(StepTopic::Devices, text))
 }

@@ -31,14 +31,16 @@ pub(super) struct ProfileRefit<'a> {
 impl ProfileRefit<'_> {
     /// Adds the changes. A repair that is not possible is only a note, but an option must take effect.
     pub(super) fn add_to(&self, changes: &mut NodeChanges) -> Result<(), Failure> {
-        let is_requested = self.request.template.is_some() || self.vpn_port.is_some();
+        let is_requested = self.request.template.is_some()
+            || self.request.vpn_host.is_some()
+            || self.vpn_port.is_some();
         if !is_requested && !self.is_broken && self.named_pki().is_none() {
             return Ok(());
         }
         let Some(old) = ProfilePaths::of(self.config).filter(|_| !self.servers.is_empty()) else {
             changes.notes.push(format!(
-                "--template, --pki and --vpn-port have no effect, because {} specifies no template or \
-                 no VPN server.",
+                "--template, --pki, --vpn-host and --vpn-port have no effect, because {} specifies no \
+                 template or no VPN server.",
                 self.config.name()
             ));
             return Ok(());

@@ -1,11 +1,13 @@
 //! Whatever happens to a machine, one `setup` makes the VPN and the links work, and the next plan is
-//! empty. `SETUP_SEEDS=100..200` runs other seeds.
+//! empty. Before that run, each hint that names `jeton setup` leads to a step or an instruction.
+//! `SETUP_SEEDS=100..200` runs other seeds.
 
 use std::collections::BTreeMap;
 
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 
+use super::hints::follow_hints;
 use super::model::{CONF, ModelMachine};
 use crate::diagnose::start_problems;
 use crate::host::plan_step;
@@ -21,7 +23,7 @@ const RUNS: usize = 8;
 /// Changes the machine as an administrator or an upgrade might, and describes the change.
 fn change(model: &mut ModelMachine, random: &mut SmallRng) -> String {
     let port = PORTS[random.random_range(..PORTS.len())];
-    match random.random_range(0..14) {
+    match random.random_range(0..16) {
         0..4 => {
             let protocol = if random.random_bool(0.7) { "tcp" } else { "udp" };
             model.programs.remove(&port);
@@ -55,6 +57,14 @@ fn change(model: &mut ModelMachine, random: &mut SmallRng) -> String {
             }
             "jeton's directories at the server are deleted".to_owned()
         }
+        12 if model.config().is_some() => {
+            model.plan(&model.request(), None).unwrap().apply(false).unwrap();
+            "setup runs with --no-acme".to_owned()
+        }
+        13 if model.router.is_none() && model.config().is_some() => {
+            model.address = [198, 51, 100, random.random_range(1..255_u8)].into();
+            format!("the machine moves to {}", model.address)
+        }
         _ => {
             model.programs.clear();
             "the other programs stop".to_owned()
@@ -72,12 +82,13 @@ fn set_up(model: &mut ModelMachine, is_interactive: bool) {
     let request = request(model, is_interactive);
     let url = model.config().is_none().then_some("https://203.0.113.7");
     let mut plan = model.plan(&request, url).unwrap();
-    let advice = plan.router_advice().unwrap_or_default();
+    let advice = plan.preparations(true).concat();
     println!("{:#?} {advice}", plan_step::items(&plan.steps(), false));
     plan.apply(false).unwrap();
     drop(plan);
 
-    let ports: Vec<u16> = advice.split([' ', ',', '\n']).flat_map(str::parse).collect();
+    let ports: Vec<u16> =
+        advice.trim_end_matches('.').split([' ', ',']).flat_map(str::parse).collect();
     if let (Some(rules), [outer, inner, ..]) = (&mut model.router, ports.as_slice()) {
         rules.insert(*outer, *inner);
     }
@@ -102,6 +113,7 @@ fn run(seed: u64) {
         if model.config().is_some() && model.check_vpn_starts().is_err() {
             assert!(has_start_error(&model), "status misses {:?}", model.check_vpn_starts());
         }
+        follow_hints(&model);
         let working = model.check_links().ok().and_then(|()| model.config());
         // A VPN server that moves to the public URL's port needs the router's rule for that port.
         let working = working

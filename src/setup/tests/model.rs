@@ -2,12 +2,13 @@
 //! router and the kernel's security modules are values. Its checks do not use the planner's code.
 
 use std::collections::BTreeMap;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::findings::Sampling;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
@@ -18,6 +19,8 @@ use crate::host::firewall::Firewalls;
 use crate::host::layout::Layout;
 use crate::host::network::ListeningSocket;
 use crate::host::sandbox::UnitSandbox;
+use crate::init::openvpn_server::ServerAnswer;
+use crate::server_edit::address_move::NatUnit;
 use crate::server_edit::apparmor::LocalRules;
 use crate::server_edit::confinement::Confinement;
 use crate::setup::observe::surroundings::Surroundings;
@@ -25,6 +28,7 @@ use crate::setup::{Consents, SetupPlan, SetupRequest};
 use crate::test_machine::Machine;
 
 pub(super) const CONF: &str = "vpn/server.conf";
+pub(super) const NAT: &str = "model-nat.service";
 const LOCAL_RULES: &str = "apparmor.d/local/openvpn";
 
 pub(super) struct ModelMachine {
@@ -33,6 +37,8 @@ pub(super) struct ModelMachine {
     pub(super) programs: BTreeMap<u16, &'static str>,
     /// The router's rules from outer to inner ports; `None` on a public address.
     pub(super) router: Option<BTreeMap<u16, u16>>,
+    /// The public address, which belongs to the router if there is one.
+    pub(super) address: IpAddr,
     pub(super) has_apparmor_tools: bool,
     pub(super) has_apparmor_profile: bool,
     pub(super) has_selinux: bool,
@@ -46,6 +52,7 @@ impl ModelMachine {
         Self {
             programs: BTreeMap::new(),
             router: None,
+            address: [203, 0, 113, 7].into(),
             has_apparmor_tools: false,
             has_apparmor_profile: false,
             has_selinux: false,
@@ -68,6 +75,7 @@ impl ModelMachine {
             devices: None,
             is_interactive: false,
             moves_pool: false,
+            vpn_host: None,
             vpn_port: None,
             acme: None,
             may_mint: true,
@@ -131,6 +139,8 @@ impl ModelMachine {
     pub(super) fn check_links(&self) -> Result<(), &'static str> {
         let config = self.config().ok_or("not set up")?;
         let (public, outer) = (&config.public, config.public_url.as_ref().unwrap().port());
+        let host = config.public_url.as_ref().unwrap().host().parse::<IpAddr>().ok();
+        require(host.is_none_or(|host| host == self.address), "another machine's address")?;
         let own = public.listen.port();
         require(!self.programs.contains_key(&own) && self.vpn_tcp_port() != Some(own), "no start")?;
         require(config.admin.listen.unwrap().port() != own, "two listeners on one port")?;
@@ -195,6 +205,20 @@ impl Surroundings for ModelMachine {
 
     fn is_serving(&self, public: &Public) -> bool {
         !self.programs.contains_key(&public.listen.port())
+    }
+
+    fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr> {
+        let own = if self.router.is_some() { [192, 168, 1, 50].into() } else { self.address };
+        (old != own && !old.is_loopback()).then_some(own)
+    }
+
+    fn server_answer(&self, address: &VpnAddress, _: &VpnServer) -> ServerAnswer {
+        let own = address.host.parse().ok().filter(|ip| self.address_instead_of(*ip).is_none());
+        own.map_or(ServerAnswer::Silent, ServerAnswer::Own)
+    }
+
+    fn nat_unit(&self) -> Option<NatUnit> {
+        NatUnit::read(&self.machine.path(NAT))
     }
 
     fn firewalls(&self, _: &PublicUrl) -> Firewalls {

@@ -68,6 +68,15 @@ impl HostKind {
     }
 }
 
+/// Returns `true` for an address that a router may translate to or from another address.
+pub const fn is_private(address: IpAddr) -> bool {
+    match address {
+        // With the shared space of RFC 6598.
+        IpAddr::V4(v4) => v4.is_private() || matches!(v4.octets(), [100, 64..=127, ..]),
+        IpAddr::V6(v6) => v6.is_unique_local(),
+    }
+}
+
 fn is_label(label: &str) -> bool {
     !label.is_empty() && label.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_'))
 }

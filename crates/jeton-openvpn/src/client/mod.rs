@@ -14,7 +14,7 @@ mod remote;
 pub mod routes;
 
 pub use address::VpnAddress;
-pub use host::HostKind;
+pub use host::{HostKind, is_private};
 pub(crate) use mismatch::Mismatch;
 pub use mismatch::{ProfileEdit, ProfileFix};
 pub use remote::{ClientRemote, Fit, connection_options, remotes};

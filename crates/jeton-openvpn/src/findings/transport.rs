@@ -7,6 +7,7 @@ use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::pair::{ClientSide, Pairing};
 pub(super) use crate::client::Fit;
+use crate::client::is_private;
 use crate::client::routes::{DEFAULT_ROUTE, has_route, is_generated};
 use crate::client::{ClientRemote, HostKind, data_channel};
 use crate::server::{IpFamily, VpnListener, VpnProtocol, VpnServer};
@@ -100,15 +101,6 @@ fn port_and_protocol(pair: &Pairing<'_>) -> Option<VpnFinding> {
         "{remedy}; if a router forwards that port, add \"port-differs\" to `openvpn.ignore`"
     );
     Some(VpnFinding::warning(FindingName::PortDiffers, cause, remedy))
-}
-
-/// Returns `true` for an address that a router may translate to or from another address.
-fn is_private(address: IpAddr) -> bool {
-    match address {
-        // With the shared space of RFC 6598.
-        IpAddr::V4(v4) => v4.is_private() || matches!(v4.octets(), [100, 64..=127, ..]),
-        IpAddr::V6(v6) => v6.is_unique_local(),
-    }
 }
 
 /// Returns the address or the family to which `listener` is limited, if that limit excludes the

@@ -11,7 +11,7 @@ fn inherited(machine: &Machine) -> String {
 }
 
 /// Returns a machine, and the start of a profile for its server.
-fn with_ca(lines: &str) -> (Machine, String) {
+pub(super) fn with_ca(lines: &str) -> (Machine, String) {
     let (machine, ca) = (Machine::with(lines), root());
     machine.write("server/ca.crt", &ca).write("server/easy-rsa/pki/ca.crt", &ca);
     (machine, format!("{CLIENT}<ca>\n{ca}</ca>\n"))
@@ -33,7 +33,7 @@ fn inherits_client_options_but_no_key_login_or_script() {
     assert_has(file(&found, TEMPLATE).unwrap(), "\nreneg-sec 0\n");
     let plan = found.summary("");
     assert_has(&plan, "olga.ovpn:\n  redirect-gateway def1\n");
-    assert_has(&plan, "has `remote vpn.example.com 1195 udp` instead");
+    assert_has(&plan, "jeton setup --vpn-host vpn.example.com --vpn-port 1195");
     assert!(!plan.contains("bypasses"), "{plan}");
 }
 
@@ -44,6 +44,28 @@ fn follows_most_profiles() {
     machine.write("server/b.ovpn", &format!("{CLIENT}ca ca.crt\nroute 10.0.0.1\n"));
     machine.write("server/c.ovpn", &format!("{start}route 10.0.0.2\n"));
     assert_eq!(inherited(&machine), "route 10.0.0.1\n");
+}
+
+#[test]
+fn inherits_each_line_that_more_than_half_of_the_profiles_have() {
+    for (profiles, expected) in [
+        (&["", "route-nopull"][..], ""),
+        (&["float;route-nopull", "float"], "float;"),
+        (&["route-nopull;route-nopull", ""], ""),
+        (&["float", "float", "", ""], ""),
+        (&["float;ping 1", "float;ping 2", "ping 3"], "float;"),
+        (&["float;ping 1", "ping 1;mssfix", "mssfix;float"], "float;ping 1;mssfix;"),
+        (&["float", "ping 1;float", "ping 1;float"], "ping 1;float;"),
+    ] {
+        let (machine, start) = with_ca("");
+        for (number, lines) in profiles.iter().enumerate() {
+            machine.write(
+                &format!("server/{number}.ovpn"),
+                &format!("{start}{}\n", lines.replace(';', "\n")),
+            );
+        }
+        assert_eq!(inherited(&machine).replace('\n', ";"), expected, "{profiles:?}");
+    }
 }
 
 #[test]
