@@ -362,6 +362,8 @@ fn delivers_exported_profiles_on_a_machine_without_a_vpn_server() {
         let page = fetch(dir, link.trim()).1;
         assert!(page.contains(words) && page.contains("openvpn://") == (user != "carol"), "{page}");
     }
+    said(dir, "mint --user bob --sheet cards.html", 0);
+    assert!(fs::read_to_string(dir.join("cards.html")).unwrap().contains(">Connect.<"));
     assert!(said(dir, "doctor", 0).contains("does not contact the VPN server"));
 
     let block = "user block alice --format json";

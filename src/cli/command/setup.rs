@@ -69,6 +69,7 @@ pub(crate) struct SetupArgs {
     #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
     #[arg(conflicts_with_all = ["openvpn", "pki", "certificates", "ca_key", "template", "vpn_port"])]
     #[arg(conflicts_with_all = ["undo", "join", "trust_key", "several_devices", "one_device"])]
+    #[arg(conflicts_with = "vpn_host")]
     profiles: Option<PathBuf>,
 
     /// Public URL with which links begin [default: the host in the `remote` of the client template]

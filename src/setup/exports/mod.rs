@@ -25,6 +25,9 @@ use crate::host::layout::Layout;
 use crate::host::plan_step::StepTopic;
 use crate::host::wording::indented;
 
+const NAMED_BY_FILE: &str = "without a certificate, the file's name is the user's name. For further \
+                             users, copy the file to USER.ovpn";
+
 /// Shows a reason and asks a question. Returns `true` only if someone at a terminal agrees.
 pub(crate) type ConfirmReplacement<'a> = &'a dyn Fn(&str, &str) -> Result<bool, Failure>;
 
@@ -146,6 +149,12 @@ impl ExportPlan {
 
         let mut files_by_remark = BTreeMap::<String, Vec<String>>::new();
         for export in &self.copies {
+            if export.file.fingerprint().is_none() {
+                files_by_remark
+                    .entry(NAMED_BY_FILE.to_owned())
+                    .or_default()
+                    .push(export.label.clone());
+            }
             for finding in &export.findings.0 {
                 let remark = Finding { line: None, ..finding.clone() }.to_string();
                 files_by_remark.entry(remark).or_default().push(export.label.clone());
@@ -184,9 +193,13 @@ impl ExportPlan {
                 changes.step(StepTopic::Keys, text);
             }
         } else {
-            changes.set("profiles.source", "directory");
-            changes.set("profiles.root", path_value(&self.root, layout)?);
             changes.set("profiles.passwords", AS_EXPORTED);
+            changes.set("profiles.root", path_value(&self.root, layout)?);
+            changes.set("profiles.source", "directory");
+            changes.step(
+                StepTopic::Keys,
+                format!("set [profiles] in {} to deliver exports", present.name()),
+            );
         }
         changes.is_requested |= changes.settings.len() > earlier;
 

@@ -7,14 +7,14 @@ use jeton_core::profile::{Clients, Profile, ProfileError};
 use jeton_core::token::ProfileKind::{self, Autologin, ServerLocked, UserLocked};
 use jeton_core::token::UserName;
 use jeton_core::x509::params::{certificate_params, generate_key};
-use jeton_service::node::config::source;
+use jeton_service::node::config::{Config, Environment, source};
 use rcgen::{IsCa, KeyPair};
 
 use super::model::ModelMachine;
 use crate::host::plan_step;
 use crate::setup::plan::services;
 use crate::setup::{AcmeOptions, ExportPlan, SetupRequest};
-use crate::test_machine::{DAY_S, NOW, assert_has};
+use crate::test_machine::{DAY_S, ISSUE, NOW, OPENVPN, assert_has};
 
 const URL: Option<&str> = Some("https://links.example.com");
 const PFSENSE: &str = "fw-UDP4-1194-pfsense-config.ovpn";
@@ -156,6 +156,7 @@ fn names_each_unusable_file_with_its_remedy_and_takes_the_others() {
         );
     }
     assert_has(&said, "`dev tun` is missing");
+    assert_has(&said, "copy the file to USER.ovpn");
     assert_eq!(run.deliver("Alice", UserLocked).unwrap().clients(), Clients::CONNECT);
     assert_eq!(fs::read_dir(run.machine.path("node/profiles")).unwrap().count(), 1);
 }
@@ -264,4 +265,31 @@ fn a_later_plain_setup_gets_a_certificate_without_looking_for_a_server() {
     request.acme = Some(AcmeOptions { directory, ca_file: None, contact: None });
     let (config, _) = run.plan(&request, None).unwrap().apply(false).unwrap();
     assert!(config.acme.is_some() && config.has_appliance());
+}
+
+#[test]
+fn the_setting_needs_a_directory_reaches_other_nodes_and_respects_a_crl() {
+    let machine = ModelMachine::new().machine;
+    let setting = "passwords = 'as-exported'\n";
+    let (_, faults) =
+        Config::parse(&format!("{ISSUE}{setting}"), &Environment::default(), &machine.path("x"));
+    assert!(faults.iter().any(|fault| fault.is_about("profiles.passwords")));
+
+    let text =
+        format!("[profiles]\nsource = 'directory'\nroot = '@/in'\ncrl = '@/index.txt'\n{setting}");
+    assert!(!machine.config(&format!("{text}{OPENVPN}")).has_appliance());
+    let config = machine.config(&text);
+    assert_eq!(config.file_sources().copied["profiles.passwords"], "as-exported");
+
+    let key = "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----";
+    machine.write("index.txt", &data("pki/index.txt"));
+    machine.create_dir("in");
+    let source = source::open(&config.profiles.unwrap()).unwrap();
+    let [alice, carol] = [("alice", "pki/issued/alice.crt"), ("carol", "pki/carol-revoked.crt")]
+        .map(|(user, file)| {
+            machine.write(&format!("in/{user}.ovpn"), &filled("aws-mutual.ovpn", &data(file), key));
+            source.load(&UserName::new(user).unwrap(), UserLocked, NOW.plus(100 * DAY_S))
+        });
+    assert_eq!(alice.unwrap().exported_kind(), UserLocked, "the key has a passphrase");
+    assert!(matches!(carol, Err(ProfileError::CertificateRevoked { .. })));
 }
