@@ -23,7 +23,11 @@ fn fixture(name: &str) -> String {
 /// Returns the configuration of a server without a CA, which accepts alice.
 fn pinning_config(certificate: &str) -> String {
     let alice = Certificate::first_in(&fixture("pki/issued/alice.crt"), Path::new("")).unwrap();
-    format!("peer-fingerprint {}\n<cert>\n{}</cert>\n", alice.fingerprint, fixture(certificate))
+    format!(
+        "server 10.8.0.0 255.255.255.0\npeer-fingerprint {}\n<cert>\n{}</cert>\n",
+        alice.fingerprint,
+        fixture(certificate)
+    )
 }
 
 /// Returns a TLS key that differs from `key` in its first character.
