@@ -45,7 +45,7 @@ impl Installation {
         machine.edit(CONFIG, ":8444", &format!(":{}", free_port()));
         machine.edit(CONFIG, "\n[openvpn]\n", "\n[openvpn]\nprobe = false\n");
         machine.restart();
-        machine.wait_for("answers from this machine");
+        machine.wait_for("answers from here");
         machine.wait_for("connect to 127.0.0.1, UDP 1194\n");
         machine
     }
@@ -77,10 +77,10 @@ impl Installation {
         self.service = Some(Running::serve(&self.path("node")));
     }
 
-    /// Replaces `old` in `files` while the service is stopped.
-    fn change(&mut self, files: &[&str], old: &str, new: &str) {
+    /// Replaces `old` in `file` while the service is stopped.
+    fn change(&mut self, file: &str, old: &str, new: &str) {
         self.service = None;
-        files.iter().for_each(|file| self.edit(file, old, new));
+        self.edit(file, old, new);
         self.restart();
     }
 
@@ -121,11 +121,11 @@ fn behind_nat(machine: &mut Installation) {
     let url = machine.url();
     machine.edit(CONFIG, &url, &url.replace("127.0.0.1", "links.test"));
     machine.edit(CONFIG, "tls_cert =", "plain_http = true\n# ");
-    machine.change(&[CONFIG], "tls_key =", "trusted_proxies = [\"127.0.0.1\"]\n# ");
+    machine.change(CONFIG, "tls_key =", "trusted_proxies = [\"127.0.0.1\"]\n# ");
 }
 
 fn wrong_port(machine: &mut Installation) {
-    machine.change(&[CONFIG], &machine.url(), &format!("https://127.0.0.1:{}", free_port()));
+    machine.change(CONFIG, &machine.url(), &format!("https://127.0.0.1:{}", free_port()));
 }
 
 fn lapsed_url(machine: &mut Installation) {
@@ -134,15 +134,23 @@ fn lapsed_url(machine: &mut Installation) {
     behind_nat(machine);
 }
 
-fn lapsed_remote(machine: &mut Installation) {
+/// Gives the profiles a host that the service cannot reach. Because of the proxy, `jeton doctor` does
+/// not ask DNS for it.
+fn unreachable_remote(machine: &mut Installation) {
+    machine.service = None;
     machine.edit("demo/openvpn/server.conf", "local 127.0.0.1\n", "");
-    let files = ["demo/openvpn/client-template.txt", "node/ledger/answered-remotes"];
-    machine.change(&files, "127.0.0.1", "vpn.test");
+    let lines = "setenv opt socks-proxy proxy.test 1080\nremote vpn.test";
+    machine.edit("demo/openvpn/client-template.txt", "remote 127.0.0.1", lines);
+}
+
+fn lapsed_remote(machine: &mut Installation) {
+    unreachable_remote(machine);
+    machine.change("node/ledger/answered-remotes", "127.0.0.1", "vpn.test");
 }
 
 fn lost_local_address(machine: &mut Installation) {
     machine.change(
-        &["demo/openvpn/server.conf"],
+        "demo/openvpn/server.conf",
         "local 127.0.0.1",
         "local 127.0.0.1\nlocal 203.0.113.77",
     );
@@ -152,8 +160,8 @@ fn open_ledger(machine: &mut Installation) {
     fs::set_permissions(machine.path("node/ledger"), Permissions::from_mode(0o755)).unwrap();
 }
 
-fn other_protocol(machine: &mut Installation) {
-    machine.edit("demo/openvpn/server.conf", "proto udp4", "proto tcp4");
+fn other_device(machine: &mut Installation) {
+    machine.edit("demo/openvpn/server.conf", "dev tun", "dev tap");
 }
 
 fn expired_root(machine: &mut Installation) {
@@ -176,7 +184,7 @@ fn closed_firewall(machine: &mut Installation) {
         .unwrap();
     machine.edit(CONFIG, "https://127.0.0.1", "https://links.test");
     let port = machine.port;
-    machine.change(&[CONFIG], &format!("127.0.0.1:{port}"), &format!("0.0.0.0:{port}"));
+    machine.change(CONFIG, &format!("127.0.0.1:{port}"), &format!("0.0.0.0:{port}"));
     machine.write(
         "bin/ufw",
         "#!/bin/sh\necho 'Status: active\nDefault: deny (incoming), allow (outgoing)'\n",
@@ -208,7 +216,7 @@ const BREAKAGES: [Breakage; 8] = [
     (lost_local_address, "server-cannot-start", "`local 203.0.113.77`", [Warns; 4]),
     (closed_firewall, "links-port-closed", "ufw allow", [Warns, Warns, Skips, Skips]),
     (open_ledger, "configuration", "chmod go=", [Fails, Fails, Fails, Skips]),
-    (other_protocol, "protocol-differs", "listens on tcp", [Fails, Fails, Fails, Warns]),
+    (other_device, "device-differs", "`dev tap`", [Fails, Fails, Fails, Warns]),
     (
         expired_root,
         "certificate-expired",
@@ -223,12 +231,8 @@ fn assert_agreement((break_it, name, words, expected): Breakage) {
     let said = machine.wait_for(words);
     for (command, expected) in COMMANDS.into_iter().zip(expected) {
         let (has_failed, said) = machine.run(command);
-        let reaction = (has_failed, said.matches(words).count());
-        assert_eq!(
-            reaction,
-            (expected == Fails, usize::from(expected != Skips)),
-            "{command}: {said}"
-        );
+        let reaction = (has_failed, said.contains(words));
+        assert_eq!(reaction, (expected == Fails, expected != Skips), "{command}: {said}");
     }
     assert_eq!(machine.problems(), [name], "{said}");
     let (_, said) = machine.run(SETUP);
@@ -250,8 +254,7 @@ fn a_healthy_machine_has_no_problem_even_if_it_cannot_reach_its_own_addresses() 
     let (_, said) = machine.run(SETUP);
     assert!(said.contains(NOTHING_TO_DO), "{said}");
 
-    machine.edit("demo/openvpn/server.conf", "local 127.0.0.1\n", "");
-    machine.edit("demo/openvpn/client-template.txt", "127.0.0.1", "vpn.test");
+    unreachable_remote(&mut machine);
     behind_nat(&mut machine);
     machine.wait_for("connect to vpn.test, UDP 1194 (not checked from here)");
     for command in COMMANDS.into_iter().chain(["mint --user alice"]) {
@@ -270,7 +273,7 @@ fn mint_mentions_an_address_that_has_stopped_answering_until_it_is_ignored() {
         assert!(machine.wait_for(name).contains("NO LONGER reached"));
         let (_, said) = machine.run("mint --user alice");
         assert!(said.contains(&format!("warning: {name}")), "{said}");
-        machine.change(&[CONFIG], "ignore = [", &format!("ignore = [\"{name}\", "));
+        machine.change(CONFIG, "ignore = [", &format!("ignore = [\"{name}\", "));
     }
     machine.wait_for("No problems");
 }
@@ -285,4 +288,12 @@ fn doctor_judges_the_url_alike_if_it_cannot_ask_the_service() {
     wrong_port(&mut machine);
     let (has_failed, said) = machine.run("doctor");
     assert!(has_failed && said.contains("links: no link works"), "{said}");
+}
+
+#[test]
+fn status_names_an_expired_root_that_keeps_the_service_from_starting() {
+    let mut machine = Installation::new();
+    machine.service = None;
+    expired_root(&mut machine);
+    machine.wait_for("certificate-expired: the root CA");
 }

@@ -8,6 +8,7 @@ use jeton_service::api::links::{LinkHealth, LinkOverview, ProfileOverview};
 use jeton_service::api::people::{Overview, ProblemInfo, ServerOverview};
 use jeton_service::api::problem_names::{LINKS_UNREACHABLE, VPN_ADDRESS_UNREACHABLE};
 use jeton_service::api::servers::ServerState;
+use jeton_service::node::config::Config;
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
@@ -45,6 +46,7 @@ pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
     let config = args.node.config(global)?;
     let mut overview: Overview = match args.node.open(global)?.get("overview") {
         Err(error @ ClientError::Unreachable { .. }) if args.node.is_local() => {
+            report_without_service(config);
             return Err(damaged_ledger::diagnose(config).unwrap_or_else(|| error.into()));
         }
         answer => answer?,
@@ -66,6 +68,16 @@ pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
             format!("{}, see above", counted(faults, "error")),
             "\"Problems\" in the manual explains what to do",
         )),
+    }
+}
+
+/// Prints the named problems of the machine, such as an expired CA, with which the service does not
+/// start.
+fn report_without_service(config: &Config) {
+    for known in problems::collect(config, Asker::Status(ServiceProblems::default())).problems {
+        if known.problem.name.is_some() && known.is_obstacle() {
+            output::report(&known.problem);
+        }
     }
 }
 
@@ -127,7 +139,7 @@ fn describe_profiles(profiles: &ProfileOverview, has_stopped: bool) -> String {
 fn describe_links(LinkOverview { url, state, detail }: &LinkOverview, has_stopped: bool) -> String {
     let detail = detail.as_ref().map(|detail| format!(" ({detail})")).unwrap_or_default();
     match state {
-        LinkHealth::Working => format!("{url} answers from this machine{detail}"),
+        LinkHealth::Working => format!("{url} answers from here{detail}"),
         LinkHealth::Unchecked if has_stopped => format!("{url} is NO LONGER reached"),
         LinkHealth::Unchecked => format!("{url}, not checked from here{detail}"),
         LinkHealth::Dead => format!("{url} does NOT work"),

@@ -75,6 +75,7 @@ pub(super) fn public_url(
     let check = describe(url, diagnosis, is_trusted, config.acme.is_some());
     // `setup` does not fail while the administrator still has to set up a proxy.
     let may_await_proxy = is_setup
+        && check.is_fault()
         && diagnosis.problems.iter().any(|known| known.name == LINKS_UNREACHABLE)
         && !routes::resolve(url.host(), url.port()).iter().any(|it| it.ip().is_loopback());
     (if may_await_proxy { check.into_warning() } else { check }, client)

@@ -8,7 +8,7 @@ import sites
 from fixtures import Case
 from processes import wait_until
 from sites import Site, said
-from test_enforce import add_socket
+from test_enforce import add_socket, enforce, link
 from test_proof import wait_for_proof
 
 METRICS = "127.0.0.1:21900"
@@ -93,7 +93,31 @@ def the_gate_has_a_low_limit_on_tasks(site: Site) -> None:
     wait_until("the end of the warning", lambda: levels(site) == SELF_SIGNED)
 
 
+def an_address_of_another_machine_stops_answering(site: Site) -> None:
+    """A second server with the same keys answers as a router with loopback would."""
+
+    def is_confirmed() -> bool:
+        overview = json.loads(site.jeton("status", "--format", "json").stdout)
+        return overview.get("profiles", {}).get("is_confirmed", False)
+
+    site.edit("remote ", "remote 192.0.2.12 21194", of="client-common.txt")
+    with Site() as far:
+        link(site, far)
+        site.start_vpn()
+        site.init()
+        site.serve()
+        enforce(site)
+        assert (found := levels(site)) == SELF_SIGNED, found
+
+        router = far.start_vpn()
+        wait_until("an answer", is_confirmed, 60)
+        assert not router.has_logged("VERIFY"), router.log
+        router.kill()
+        wait_until("the warning", lambda: "vpn-address-unreachable" in levels(site), 60)
+
+
 STORIES: dict[str, Callable[[Site], object]] = {
+    "silent address": an_address_of_another_machine_stops_answering,
     "all refused": a_server_refuses_every_new_device,
     "check of names": a_real_device_outweighs_a_check_of_names,
     "limit on tasks": the_gate_has_a_low_limit_on_tasks,
