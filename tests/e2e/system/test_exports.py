@@ -55,7 +55,10 @@ class Appliance(Case):
 
     def certify(self, name, options):
         new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -days 365"
-        must(f"{new} -subj /CN={name} -keyout {name}.key -out {name}.crt {options}".split(), cwd=self.work)
+        must(
+            f"{new} -subj /CN={name} -keyout {name}.key -out {name}.crt {options}".split(),
+            cwd=self.work,
+        )
 
     def issue(self, name, purpose):
         # RouterOS exports only encrypted keys.
@@ -70,8 +73,12 @@ class Appliance(Case):
         (self.work / "login").write_text("someone\npassword\n")
         must(["openvpn", "--genkey", "secret", self.work / "tls.key"])
         for port, options in SERVERS.items():
-            line = f"openvpn --cd {self.work} --dev tun --ca ca.crt --cert server.crt --key server.key"
-            line += f" --dh none --port {port} --server 10.213.{port % 100}.0 255.255.255.0 {options}"
+            line = (
+                f"openvpn --cd {self.work} --dev tun --ca ca.crt --cert server.crt --key server.key"
+            )
+            line += (
+                f" --dh none --port {port} --server 10.213.{port % 100}.0 255.255.255.0 {options}"
+            )
             server = Process(line.split(), self.work / f"{port}.log")
             self.addCleanup(server.kill)
             self.assertTrue(server.logs("Sequence Completed"), server.log)
@@ -88,14 +95,24 @@ class Appliance(Case):
 
     def download(self, user, config=""):
         link = self.must(f"jeton mint {config} --user {user} --format share").strip()
-        return re.sub(r"(?m)^# (jeton download|valid until) .*\n", "", self.must(f"curl -fsSL -d '' {link}"))
+        return re.sub(
+            r"(?m)^# (jeton download|valid until) .*\n", "", self.must(f"curl -fsSL -d '' {link}")
+        )
 
     def assert_all_connect_and_nothing_is_wrong(self, config=""):
         for user, exported in self.exported.items():
             profile = self.work / f"{user}.ovpn"
             profile.write_text(self.download(user, config))
             self.assertEqual(profile.read_text(), exported)
-            options = ["--log", f"{profile}.log", "--cd", self.work, "--config", profile, "--route-noexec"]
+            options = [
+                "--log",
+                f"{profile}.log",
+                "--cd",
+                self.work,
+                "--config",
+                profile,
+                "--route-noexec",
+            ]
             options += ["--auth-user-pass", "login"] * ("auth-user-pass" in exported)
             options += ["--askpass", "login"] * ("ENCRYPTED" in exported)
             client = Process(["openvpn", *options], Path(f"{profile}.log"))
@@ -108,7 +125,9 @@ class Appliance(Case):
 
     def test_the_package_delivers_replaces_and_backs_up_exports(self):
         self.assertIn("--profiles", self.machine.run("jeton setup --yes").stderr)
-        said = self.must(f"jeton setup --profiles ./exports --yes --public-url https://{NAME} {self.acme} 2>&1")
+        said = self.must(
+            f"jeton setup --profiles ./exports --yes --public-url https://{NAME} {self.acme} 2>&1"
+        )
         self.assertRegex(said, r"(?m)^Ready\b")
         self.assertNotEqual(self.machine.run("systemctl is-enabled jeton-enforce").returncode, 0)
         self.assert_all_connect_and_nothing_is_wrong()
@@ -121,7 +140,9 @@ class Appliance(Case):
         code, screen = converse(again, ENVIRONMENT, [("[y/N] ", "y\n"), ("[Y/n] ", "\n")])
         self.assertEqual((code, self.download("alice")), (0, new), screen)
 
-        self.assertIn("profiles/alice.ovpn", self.must("jeton backup all.tar.gz; tar -tf all.tar.gz"))
+        self.assertIn(
+            "profiles/alice.ovpn", self.must("jeton backup all.tar.gz; tar -tf all.tar.gz")
+        )
         blocked = self.machine.run("jeton user block alice 2>&1")
         self.assertRegex(blocked.stdout, r"serial \w+ and \w+")
         self.must("jeton user set alice --closed-elsewhere; jeton user block alice")
@@ -129,9 +150,13 @@ class Appliance(Case):
 
     @long_story
     def test_a_directory_gets_its_certificate_from_a_later_setup(self):
-        self.must(f"jeton setup --dir node --profiles exports --yes --public-url https://{NAME} --no-acme")
+        self.must(
+            f"jeton setup --dir node --profiles exports --yes --public-url https://{NAME} --no-acme"
+        )
         self.must(f"rm -r exports; jeton setup --dir node --yes {self.acme}")
         config = "--config /root/node/jeton.toml"
         self.must(f"systemd-run jeton serve {config}")
-        wait_until("HTTPS", lambda: self.machine.run(f"curl -f https://{NAME}/readyz").returncode == 0)
+        wait_until(
+            "HTTPS", lambda: self.machine.run(f"curl -f https://{NAME}/readyz").returncode == 0
+        )
         self.assert_all_connect_and_nothing_is_wrong(config)
