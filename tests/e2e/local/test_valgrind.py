@@ -1,17 +1,30 @@
-"""`jeton serve` runs under valgrind, so that a download's instructions can be counted."""
+"""jeton runs under valgrind, so that a download's instructions can be counted."""
 
 import shutil
+import tempfile
+from pathlib import Path
 
 from fixtures import Case, World
-from processes import require
+from processes import JETON, must, require
+from tiers import long_story
+
+VALGRIND = ("valgrind", "--quiet", "--tool=none")
 
 
 class Valgrind(Case):
-    def test_the_service_delivers_a_profile_and_stops(self):
-        """Without its feature `use-libc-auxv`, rustix looks for a vDSO that valgrind has unmapped."""
+    def setUp(self):
         require(shutil.which("valgrind"), "needs valgrind")
+
+    def test_a_ledger_opens(self):
+        """The ledger reads the uptime, which crashes without rustix's feature `use-libc-auxv`."""
+        with tempfile.TemporaryDirectory() as directory:
+            must([*VALGRIND, JETON, "init", "--dir", directory, "--public-url", "https://localhost"])
+            self.assertTrue(Path(directory, "ledger").is_dir())
+
+    @long_story
+    def test_the_service_delivers_a_profile_and_stops(self):
         with World() as world:
             token = world.mint().token
-            world.serve("--log-level", "warn", under=("valgrind", "--quiet", "--tool=none"))
+            world.serve("--log-level", "warn", under=VALGRIND)
             self.assert_profile(world.download(token), "alice")
             self.stop(world)
