@@ -22,6 +22,7 @@ from fixtures import World, vpn_directory
 from fleet import Fleet, download_node_of, share_secret
 from namespaces import Network
 from peers import NEW_USERS, QUIET, Contenders, Server, counting, node_of
+from processes import wait_until
 from user_jobs import process_seconds
 
 # A client gives up after this many seconds, and does not retry.
@@ -154,12 +155,17 @@ class Bottleneck:
         """Returns the uses in the ledger, once the nodes have worked off their queues."""
         earlier = None
         while True:
-            links = json.loads(self.slow.must("list", "--state", "all", "--format", "json"))
+            # An overloaded cluster may have lost its leader.
+            links = json.loads(wait_until("the ledger to answer", self.listed_links))
             uses: int = sum(link["used"] for link in links)
             if uses == earlier:
                 return uses
             earlier = uses
             time.sleep(1)
+
+    def listed_links(self) -> str | None:
+        done = self.slow.jeton("list", "--state", "all", "--format", "json")
+        return None if done.returncode else str(done.stdout)
 
 
 def arrivals(start: float, seconds: float, rate: float) -> list[float]:
