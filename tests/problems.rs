@@ -93,9 +93,13 @@ impl Installation {
 
     /// Waits until `jeton status` prints `words`, and returns its output.
     fn wait_for(&self, words: &str) -> String {
+        self.repeat_until("status", words)
+    }
+
+    fn repeat_until(&self, command: &str, words: &str) -> String {
         let began = Instant::now();
         loop {
-            let (_, said) = self.run("status");
+            let (_, said) = self.run(command);
             if said.contains(words) {
                 return said;
             }
@@ -170,9 +174,7 @@ fn expired_root(machine: &mut Installation) {
     let expired =
         text(&openssl.current_dir(machine.path("demo/openvpn/pki")).output().unwrap().stdout);
     let valid = machine.read("demo/openvpn/pki/ca.crt");
-    for file in ["demo/openvpn/pki/ca.crt", "node/ca/ca.crt"] {
-        machine.edit(file, &valid, &expired);
-    }
+    machine.edit("node/ca/ca.crt", &valid, &expired);
 }
 
 fn closed_firewall(machine: &mut Installation) {
@@ -229,6 +231,10 @@ fn assert_agreement((break_it, name, words, expected): Breakage) {
     let mut machine = Installation::new();
     break_it(&mut machine);
     let said = machine.wait_for(words);
+    if let [.., Warns] = expected {
+        // `status` may have read a file before the service has noticed the change.
+        machine.repeat_until("healthcheck", words);
+    }
     for (command, expected) in COMMANDS.into_iter().zip(expected) {
         let (has_failed, said) = machine.run(command);
         let reaction = (has_failed, said.contains(words));

@@ -11,7 +11,6 @@ use jeton_core::os::{durable, input};
 use jeton_core::profile::server::syntax::{ConfigOption, parse_options};
 use zeroize::Zeroizing;
 
-use super::handshake::HandshakeStage;
 use crate::client;
 use crate::server::{IpFamily, VpnProtocol};
 
@@ -68,6 +67,17 @@ const MATERIALS: [&str; 8] =
 
 /// The most `remote` lines that are tried.
 const REMOTES_MAX: usize = 16;
+
+/// How far a handshake has come.
+#[derive(Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd)]
+pub(super) enum HandshakeStage {
+    #[default]
+    Starting,
+    Sent,
+    Answered,
+    Verified,
+    Done,
+}
 
 /// What a handshake needs of a profile.
 pub struct Probe {

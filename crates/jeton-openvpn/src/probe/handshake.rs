@@ -22,7 +22,7 @@ use std::{env, thread};
 use rustix::process::geteuid;
 use tempfile::NamedTempFile;
 
-use super::configuration::{LOGIN, Probe, ProbeRemote};
+use super::configuration::{HandshakeStage, LOGIN, Probe, ProbeRemote};
 use super::relay::Relay;
 
 /// The user and group of the client if root starts it. No account has this id, unlike that of
@@ -77,17 +77,6 @@ impl Handshake {
     pub const fn has_passed(&self) -> bool {
         matches!(self, Self::Passed(_))
     }
-}
-
-/// How far a handshake has come.
-#[derive(Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd)]
-pub(super) enum HandshakeStage {
-    #[default]
-    Starting,
-    Sent,
-    Answered,
-    Verified,
-    Done,
 }
 
 /// Shakes hands with the server at `address`. Gives up when `silence` has passed without progress,

@@ -5,8 +5,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::configuration::Probe;
-use super::handshake::{Handshake, HandshakeStage};
+use super::configuration::{HandshakeStage, Probe};
+use super::handshake::Handshake;
 use super::remotes::SILENCE;
 use super::routes::{self, VpnRoute};
 use crate::client::VpnAddress;

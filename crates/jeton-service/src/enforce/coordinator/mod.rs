@@ -14,6 +14,7 @@
 //! machines       the credentials of other machines, and removing servers
 //! probing        the jobs of the prober, and their results
 //! knocking       the job that checks the addresses in the profiles
+//! knock_slot     where that job waits, and how often it may run
 //! probe_profiles making and revoking the test devices
 //! probe_schedule when a server is probed
 //! remote_schedule when the other addresses in the profiles are probed
@@ -29,6 +30,7 @@ mod confirmation;
 mod control_history;
 mod desired;
 mod error;
+mod knock_slot;
 mod knocking;
 mod machines;
 mod probe_profiles;

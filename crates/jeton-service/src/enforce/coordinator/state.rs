@@ -9,7 +9,7 @@ use jeton_ledger::{DownloadRules, Ledger, Membership, RevocationPosition};
 use parking_lot::Mutex;
 use rustix::process::geteuid;
 
-use super::knocking::Knocks;
+use super::knock_slot::KnockSlot;
 use super::probe_records::ProbeRecords;
 use super::repeated_reports::RepeatedReports;
 use super::work_signal::WorkSignal;
@@ -39,7 +39,7 @@ pub(crate) struct Coordinator {
     pub(super) crl_digest: LastDigest<str>,
     /// Held while a report is stored, so that the result of a probe overwrites no newer report.
     pub(super) probes: tokio::sync::Mutex<ProbeRecords>,
-    pub(super) knocks: Mutex<Knocks>,
+    pub(super) knocks: Mutex<KnockSlot>,
     /// The setting `openvpn.probe`.
     pub(super) allows_probes: AtomicBool,
     pub(super) repeated: Mutex<RepeatedReports>,

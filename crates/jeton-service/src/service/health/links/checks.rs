@@ -16,6 +16,11 @@ use tokio::time::{Instant, timeout};
 
 use crate::api::links::LinkHealth;
 
+pub(super) const CHECKED_EVERY: Duration = Duration::from_secs(3_600);
+
+/// The pause while a check fails. After a boot, a proxy may simply start later than jeton.
+pub(super) const RETRIED_EVERY: Duration = Duration::from_secs(30);
+
 /// The result of one check.
 #[derive(Clone, Debug)]
 pub(super) struct LinkOutcome {

@@ -16,7 +16,6 @@ mod vpn_address_tests;
 
 use std::net::SocketAddr;
 use std::path::Path;
-use std::time::Duration;
 
 use jeton_core::problem::Problem;
 use jeton_core::token::UnixSeconds;
@@ -24,8 +23,8 @@ use jeton_core::token::url::PublicUrl;
 use jeton_ledger::StateVersion;
 use tokio::time::Instant;
 
+use self::checks::{CHECKED_EVERY, LinkOutcome, LinkTarget, RETRIED_EVERY};
 pub(crate) use self::checks::{LinkInquiry, VpnTarget};
-use self::checks::{LinkOutcome, LinkTarget};
 use self::decide::{AddressResult, Deployment};
 use self::history::{AddressHistory, Sighting};
 pub(crate) use self::observe::{CHECK_PATH, LEDGER_HEADER, NO_CLIENT_HEADER};
@@ -36,11 +35,6 @@ use crate::net::https_client::on_own_thread;
 use crate::service::Service;
 
 const LOG_TARGET: &str = "jeton::node";
-
-const CHECKED_EVERY: Duration = Duration::from_secs(3_600);
-
-/// The pause while a check fails. After a boot, a proxy may simply start later than jeton.
-const RETRIED_EVERY: Duration = Duration::from_secs(30);
 
 /// How a node is meant to be reached, for a command that cannot ask the service.
 #[derive(Debug)]

@@ -1,5 +1,7 @@
 //! Broken and healthy layouts, as the check sees them.
 
+use std::time::Duration;
+
 use super::checks::RepeatedCheck;
 use super::decide::UrlAnswer::{Missing, OtherLedger, OwnLedger, Stranger};
 use super::decide::{UrlAnswer, decide};

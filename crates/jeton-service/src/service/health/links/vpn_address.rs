@@ -13,9 +13,9 @@ use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::probe::routes;
 use tokio::time::{Instant, timeout};
 
-use super::checks::{LinkOutcome, VpnTarget};
+use super::checks::{CHECKED_EVERY, LinkOutcome, RETRIED_EVERY, VpnTarget};
 use super::history::{AddressHistory, Sighting};
-use super::{CHECKED_EVERY, RETRIED_EVERY, observe};
+use super::observe;
 use crate::api::links::{LinkHealth, ProfileOverview};
 use crate::api::problem_names::VPN_ADDRESS_UNREACHABLE;
 use crate::net::https_client::on_own_thread;

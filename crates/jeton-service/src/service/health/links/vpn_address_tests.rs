@@ -1,6 +1,7 @@
 //! The check of the addresses in the profiles, with a prober that sends no packet.
 
 use std::cell::Cell;
+use std::time::Duration;
 
 use jeton_core::token::ProfileKind;
 use jeton_openvpn::client::VpnAddress;
