@@ -189,7 +189,7 @@ class Setup(Case):
         self.assertIn('common_name = "per-download"', place.config.read_text())
         self.assertEqual(tomllib.loads(place.config.read_text())["share"], {"name": "Example Ltd"})
         self.assertLessEqual(rows(screen[screen.rindex("Public URL") : screen.index("Go ahead")]), 20, screen)
-        self.assertEqual(screen.count("\n- "), 5, screen)
+        self.assertEqual(screen.count("\n- "), 6, screen)
         for named in "pki/private/ca.key", "tls-crypt-v2.key", "server.conf", "crl.pem":
             self.assertIn(named, screen)
 
@@ -204,7 +204,7 @@ class Setup(Case):
 
         done = place.setup("--yes")
         self.assertIn(f"from https://vpn.example.com to {place.url}", done.stdout, done)
-        self.assertIn("Profiles still connect to vpn.example.com", done.stderr)
+        self.assertIn("New profiles connect to vpn.example.com", done.stderr)
         self.assertIn("Nothing needs to change.", place.setup().stdout)
         self.assertEqual(place.jeton("config", "check").returncode, 0)
         self.assertIn(f"{place.url}/t/", place.jeton("mint", "--user", "bob").stdout)

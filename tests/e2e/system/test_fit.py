@@ -42,7 +42,7 @@ def client_sends_no_chain(site: Site) -> None:
     site.edit("ca ", f"ca {site.pki}/ca.crt")
     original = (site.vpn / "server.conf").read_text()
     before = file_contents(site.pki)
-    assert re.search(r"after a restart:\n +capath /\S+/jeton-cas", setup(site))
+    assert re.search(r"after a restart:\n +capath /\S+/jeton-cas", setup(site, "--verbose"))
     assert file_contents(site.pki) == before
 
     mira = without_chain(first_profile(site))
@@ -127,7 +127,7 @@ def script_limits_the_depth(site: Site) -> None:
 
 
 def option_chooses_the_pki(site: Site) -> None:
-    assert "capath" not in setup(site, "--certificates", "pki")
+    assert "capath" not in setup(site, "--certificates", "pki", "--verbose")
     assert 'source = "easy-rsa"' in site.config.read_text()
     assert "contradicts" in setup(site, "--certificates", "device", code=1)
 

@@ -86,7 +86,7 @@ def old_and_new_users_side_by_side(site: Site) -> None:
     pivpn = PiVpn(site)
     olga, unlisted = pivpn.add("olga"), pivpn.profile("noor", "x" * 22)
     site.start_vpn()
-    plan = pivpn.setup("--move-pool")
+    plan = pivpn.setup("--move-pool", "--verbose")
     assert f"hand all others to {pivpn.script}" in plan and "should not wait" in plan, plan
     site.start_vpn()
     site.serve()
@@ -150,7 +150,7 @@ def follows_a_change_of_the_own_line(site: Site) -> None:
     other = site.write("other check", '#!/bin/sh\n[ "$1" = "open sesame" ]\n', 0o755)
     site.edit(f"tls-crypt-v2-verify {pivpn.script}", f"tls-crypt-v2-verify \"'{other}' 'open sesame'\"")
     assert "own-key-check" in said(site.jeton("config", "check"))
-    assert "sesame" not in pivpn.setup()
+    assert "sesame" not in pivpn.setup("--verbose")
     assert "own-key-check" not in said(site.jeton("config", "check"))
     site.start_vpn()
     assert site.connects(pivpn.profile("noor", "x" * 22))

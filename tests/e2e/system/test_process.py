@@ -143,7 +143,7 @@ def options_on_the_command_line(site: Site) -> None:
     options = ["--client-config-dir", f"{INSIDE}/ccd", "--crl-verify", f"{INSIDE}/link.pem"]
     container.start(*options)
 
-    assert "remote 127.0.0.1 950" in setup(site, 0)
+    assert "connect to 127.0.0.1, UDP 950" in setup(site, 0)
     container.start(*options)
     site.serve(*WITHOUT_SETNS)
     assert site.dial(site.download("noor")).client.logs("AUTH_FAILED")
@@ -160,7 +160,7 @@ def unknown_port_and_no_crl(site: Site) -> None:
     assert "--vpn-port" in setup(site, 1)
     assert not site.config.exists()
 
-    assert f"crl-verify {INSIDE}/jeton-crl.pem" in setup(site, 0, "--vpn-port", 950)
+    assert f"crl-verify {INSIDE}/jeton-crl.pem" in setup(site, 0, "--vpn-port", 950, "--verbose")
     container.start()
     site.serve()
     assert "port-differs" not in said(site.jeton("config", "check"), 0)

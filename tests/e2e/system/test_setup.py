@@ -61,10 +61,10 @@ class Installed(Case):
 
     def set_up(self, host, options=""):
         """Runs `setup`, and returns the share link of alice."""
-        said = self.must(f"{self.setup} {options} 2>&1")
-        self.assertRegex(said, r"jeton doctor: \d+ checks ok")
-        self.assertIsNone(re.search("(?m)^error|warning|not tested: .*(handshake|download)", said), said)
-        end = "Ready. Send a link:\n  jeton mint --user alice --qr\nOpen the admin pages:\n  jeton admin-link\n"
+        said = self.must(f"{self.setup} {options} --verbose 2>&1")
+        self.assertRegex(said, r"(?ms)^ok +download.*^ok +handshake")
+        self.assertIsNone(re.search("(?m)^error|warning|^not tested +(handshake|download)", said), said)
+        end = "Ready. Send a link: jeton mint --user alice --qr\nOpen the admin pages: jeton admin-link\n"
         self.assertTrue(said.endswith(end), said)
         shown = self.must("jeton mint --user alice --qr 2>&1")
         self.assertNotIn("self-signed", shown)

@@ -4,17 +4,26 @@ import re
 import shutil
 
 import installers
-from installed_server import InstalledServer
+from console import steps_of_page
+from installed_server import ADDRESS, InstalledServer
 from machine import ENVIRONMENT, NAME
 from pebble import Pebble
-from processes import free_port, must, wait_until
-from terminal import press_enter
+from processes import ROOT, free_port, must, wait_until
+from terminal import press_enter, rows
 from test_guides import made_by
 from test_setup_safety import EASY_RSA, SERVER, SETUP, Story
 from tiers import long_story
 
 LOCAL, PUBLIC = "192.168.1.50", "203.0.113.7"
 NOTHING = "Nothing needs to change"
+
+
+def acme_options(case, pebble):
+    """Makes the machine trust `pebble`, and returns the options for it."""
+    case.enterContext(pebble)
+    shutil.copy(pebble.ca_file, case.machine.file("/etc/ssl/directory.pem"))
+    case.must("cat >> /etc/ssl/certs/ca-certificates.crt", input=pebble.roots.read_text())
+    return f"--acme-directory {pebble.url} --acme-ca-file /etc/ssl/directory.pem"
 
 
 class Home(InstalledServer):
@@ -49,10 +58,7 @@ class Home(InstalledServer):
         relay = f"ip netns exec world socat - TCP:{PUBLIC}:443"
         self.machine.file("/root/relay").write_text(relay)
         self.must(f"systemd-run socat TCP-LISTEN:{port},fork 'EXEC:sh /root/relay'")
-        pebble = self.enterContext(Pebble(tls_port=port))
-        shutil.copy(pebble.ca_file, self.machine.file("/etc/ssl/directory.pem"))
-        self.must("cat >> /etc/ssl/certs/ca-certificates.crt", input=pebble.roots.read_text())
-        return f"--acme-directory {pebble.url} --acme-ca-file /etc/ssl/directory.pem"
+        return acme_options(self, Pebble(tls_port=port))
 
     def test_enter_and_one_router_rule_give_a_trusted_link(self):
         self.start_machine()
@@ -66,7 +72,10 @@ class Home(InstalledServer):
         setup = self.machine.inside(f"jeton setup {self.start_acme_server()}")
         code, screen = press_enter(setup, ENVIRONMENT)
         self.assertEqual(code, 0, screen)
-        self.assertIn(f"forward TCP port 443 to {LOCAL}, port 8443", screen.partition("Go ahead?")[0])
+        self.assertIn(f"forward TCP port 443 to {LOCAL}, port 8443.\r\nGo ahead?", screen)
+        self.assertLessEqual(rows(screen), 30, screen)
+        self.assertRegex(screen, r"\nReady\. .*\n.*\n\Z")
+        self.assertNotRegex(screen, "warning|capath|the gate")
         link = self.must("jeton mint --user alice --format share").strip()
         self.assertTrue(link.startswith(f"https://{NAME}/t/"))
         self.assertIn("</cert>", self.must(f"ip netns exec world curl -fsSL -d '' {link}"))
@@ -74,6 +83,37 @@ class Home(InstalledServer):
 
         self.must("jeton setup --undo --yes")
         self.assertEqual(self.must("ufw status"), rules)
+
+
+class NewAddress(InstalledServer):
+    layout = "nyr"
+
+    @long_story
+    def test_enter_moves_the_server_its_nat_rule_profiles_and_links(self):
+        new = "192.0.2.250"
+        self.start_machine()
+        self.script("install", ADDRESS, ADDRESS)
+        rule = f"POSTROUTING -t nat -s 10.8.0.0/24 -j SNAT --to {ADDRESS}"
+        self.machine.file("/etc/systemd/system/openvpn-iptables.service").write_text(
+            f"[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=iptables -A {rule}\nExecStop=iptables -D {rule}\n"
+        )
+        self.must("systemctl start openvpn-iptables")
+        self.machine.install_jeton()
+        self.must(f"jeton setup --yes --restart-openvpn {acme_options(self, Pebble())}")
+        self.download("alice", "old")
+
+        self.must(f"ip address delete {ADDRESS}/24 dev lan; ip address add {new}/24 dev lan")
+        code, screen = press_enter(self.machine.inside("jeton setup"), ENVIRONMENT)
+        self.assertEqual(code, 0, screen)
+        shown = steps_of_page((ROOT / "docs/guide/address.md").read_text())[0]
+        self.assertTrue(shown.shows(screen), screen)
+        self.assertEqual(re.findall(r"--to-source (\S+)", self.must("iptables-save")), [new])
+
+        links = self.must(re.search("Send new ones: (.*)\r", screen)[1])
+        link = re.search(rf"https://{new}/t/[\w-]+", links)[0]
+        self.must(f"curl -fsSL -d '' -o new.ovpn {link}")
+        self.assert_connects("new")
+        self.assertIn(NOTHING, self.must("jeton setup --yes"))
 
 
 class Changes(Story):

@@ -122,7 +122,7 @@ class Upgrade(Story):
         # A server that 0.2.0 has set up lacks this line.
         self.replace(f"{SERVER}/server.conf", "^capath .*\n", "")
         self.must(f"rm -r {SERVER}/jeton-cas; systemctl restart {self.unit}")
-        self.assertIn(f"capath {SERVER}/jeton-cas", self.must(SETUP))
+        self.assertIn(f"capath {SERVER}/jeton-cas", self.must(f"{SETUP} --verbose"))
         self.assertIn("Nothing needs to change", self.must(SETUP))
 
     @long_story
@@ -133,7 +133,7 @@ class Upgrade(Story):
         self.replace(f"{SERVER}/server.conf", "^tmp-dir .*\n", "")
         self.must(f"rm /etc/systemd/system/{self.unit}.service.d/jeton-gate.conf; systemctl daemon-reload")
         self.must(f"systemctl restart {self.unit}")
-        self.assertRegex(self.must(SETUP), "(?s)tmp-dir /dev/shm.*LimitNPROC")
+        self.assertRegex(self.must(f"{SETUP} --verbose"), "(?s)tmp-dir /dev/shm.*LimitNPROC")
         self.assertIn("Nothing needs to change", self.must(SETUP))
 
 
