@@ -133,7 +133,8 @@ class Kubernetes(Running):
             process = subprocess.Popen(words, stdout=file, stderr=file, **self.api.options)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
-        wait_until(f"{awaited} from {name}", lambda: awaited in log.read_text())
+        wait_until(name, lambda: awaited in log.read_text() or process.poll() is not None)
+        self.assertIn(awaited, log.read_text())
 
     def connect_the_vpn_server(self):
         with self.server.conf.open("a") as conf:
@@ -154,7 +155,9 @@ class Kubernetes(Running):
         pods.wait_until_ready()
         pods.wait_for_voters("vpn-0", 3)
         self.connect_the_vpn_server()
-        self.write({"alice.ovpn": pods.download(DOWNLOAD, pods.mint("vpn-0"))})
+        profile = pods.download(DOWNLOAD, pods.mint("vpn-0"))
+        self.assertIn("<key>", profile, pods[DOWNLOAD].log.read_text())
+        self.write({"alice.ovpn": profile})
         client = "exec openvpn --config alice.ovpn --route-nopull --ifconfig-noexec"
         self.spawn("client", client, "Sequence Completed")
         self.follow(blocks("Back up the ledger")[0][0])
