@@ -10,12 +10,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
 use crate::net::wait_queue::WaitQueue;
 
 /// The size of the window of a node that was idle.
 pub(crate) const WINDOW_MIN: usize = 32;
+
+/// What replaces [`WINDOW_MIN`] while downloads take longer than [`THROUGHPUT_PERIOD`].
+const WINDOW_MIN_WHEN_SLOW: usize = 4;
 
 /// The maximum size of the window.
 const WINDOW_MAX: usize = 2_048;
@@ -38,6 +41,8 @@ struct Inner {
     /// When each download under way was admitted, by its number.
     under_way: BTreeMap<u64, Instant>,
     admitted: u64,
+    /// The last download was slow, and others are still under way.
+    is_slow: bool,
     /// When recent downloads have finished, the oldest first.
     finished: VecDeque<Instant>,
     waiting: WaitQueue<DownloadPermit>,
@@ -59,9 +64,9 @@ impl DownloadWindow {
             if inner.has_room() {
                 return Some(self.permit(&mut inner));
             }
-            inner.waiting.push()
+            inner.waiting.push(deadline)
         };
-        timeout_at(deadline, permit).await.ok()?.ok()
+        permit.await.ok()?.ok()
     }
 
     fn permit(&self, inner: &mut Inner) -> DownloadPermit {
@@ -80,7 +85,8 @@ impl Inner {
         }
         let is_stalled =
             self.under_way.values().nth(LATE_MAX - 1).is_some_and(|at| now - *at >= LATE_AFTER);
-        !is_stalled && self.under_way.len() < WINDOW_MAX.min(WINDOW_MIN + self.finished.len())
+        let min = if self.is_slow { WINDOW_MIN_WHEN_SLOW } else { WINDOW_MIN };
+        !is_stalled && self.under_way.len() < WINDOW_MAX.min(min + self.finished.len())
     }
 }
 
@@ -94,7 +100,10 @@ impl DownloadPermit {
 impl Drop for DownloadPermit {
     fn drop(&mut self) {
         let mut inner = self.window.0.lock();
-        inner.under_way.remove(&self.number);
+        let admitted_at = inner.under_way.remove(&self.number);
+        // A quick refusal does not show that the delay is over.
+        let is_slow = admitted_at.is_some_and(|at| at.elapsed() > THROUGHPUT_PERIOD);
+        inner.is_slow = is_slow || (inner.is_slow && !self.is_finished);
         if self.is_finished {
             inner.finished.push_back(Instant::now());
         }
@@ -104,6 +113,7 @@ impl Drop for DownloadPermit {
         {
             admitted.push((waiter, self.window.permit(&mut inner)));
         }
+        inner.is_slow &= !inner.under_way.is_empty();
         // Unlock first, because the permit of a waiter that has just left is dropped here.
         drop(inner);
         for (waiter, permit) in admitted {
@@ -171,6 +181,7 @@ mod tests {
         for download in downloads {
             times.extend(download.await.unwrap());
         }
+        assert!(times[200..].iter().all(|time| time.as_millis() < 1_500), "{times:?}");
         assert!(times.len() >= 400, "{}", times.len());
         assert!(times.iter().all(|time| *time < Duration::from_secs(3)), "{times:?}");
     }

@@ -2,6 +2,7 @@
 //! [`IssuingQuestion`] and an [`IssuingAnswer`] in postcard.
 
 use std::fmt;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -33,9 +34,12 @@ const READY_FOR: Duration = Duration::from_millis(100);
 /// How long the last issuer may take to confirm that it can sign before all other nodes are asked, too.
 const HEAD_START: Duration = Duration::from_millis(100);
 
-/// How long to wait for each attempt. The first is short, because another node may be able to sign.
-/// The second goes to a node that has just answered, and asking again would only add to its queue.
-const ATTEMPTS: [Duration; 2] = [ANSWERED_WITHIN, Duration::from_secs(12)];
+/// How long to wait for a signature from a node that is answering other calls. Asking again would
+/// only add to its queue.
+const BUSY_SIGNER_WITHIN: Duration = Duration::from_secs(12);
+
+/// How often another node is asked to sign, if the first one does not answer.
+const ATTEMPTS: usize = 2;
 
 /// How many signatures this node asks for at a time, however fast the signer is. Each call takes a
 /// connection.
@@ -144,13 +148,24 @@ impl Issuers {
         }
     }
 
+    fn has_answered_lately(&self, node: NodeId) -> bool {
+        let last = self.last.lock();
+        last.as_ref()
+            .is_some_and(|last| last.node.node_id == node && last.at.elapsed() < ANSWERED_WITHIN)
+    }
+
     async fn ask_issuer(&self, question: &IssuingQuestion) -> Result<IssuingAnswer, IssuingError> {
         let is_signing = matches!(question, IssuingQuestion::Sign { .. });
         let _call = if is_signing { self.signing_calls.acquire().await.ok() } else { None };
         let mut result = Err(IssuingError::NoIssuer);
-        for within in ATTEMPTS {
+        for _ in 0..ATTEMPTS {
             let issuer = self.issuer(question, ANSWERED_WITHIN).await?;
-            result = self.ask_one(&issuer, question, within).await;
+            result = if is_signing {
+                let call = self.ask_one(&issuer, question, BUSY_SIGNER_WITHIN);
+                unless_silent(call, || self.has_answered_lately(issuer.node_id)).await
+            } else {
+                self.ask_one(&issuer, question, ANSWERED_WITHIN).await
+            };
             if is_signing && matches!(result, Ok(IssuingAnswer::Signed(_))) {
                 // A certificate proves that its issuer is ready, so the next download need not ask.
                 self.remember(issuer, question.needs());
@@ -161,6 +176,21 @@ impl Issuers {
             *self.last.lock() = None;
         }
         result
+    }
+}
+
+/// Waits for `call` for [`ANSWERED_WITHIN`], and again for as long as its node `is_answering` others.
+async fn unless_silent<T>(
+    call: impl Future<Output = Result<T, IssuingError>>,
+    is_answering: impl Fn() -> bool,
+) -> Result<T, IssuingError> {
+    let mut call = pin!(call);
+    loop {
+        match timeout(ANSWERED_WITHIN, &mut call).await {
+            Ok(answer) => return answer,
+            Err(_) if is_answering() => {}
+            Err(_) => return Err(IssuingError::TimedOut),
+        }
     }
 }
 
@@ -183,5 +213,23 @@ impl IssuingPeers for Issuers {
 impl fmt::Debug for Issuers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Issuers").finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn waits_for_a_busy_signer_but_not_for_a_silent_one() {
+        for (takes_s, is_answering, is_signed) in
+            [(2, false, true), (4, false, false), (10, true, true)]
+        {
+            let call = async {
+                tokio::time::sleep(Duration::from_secs(takes_s)).await;
+                Ok(())
+            };
+            assert_eq!(unless_silent(call, || is_answering).await.is_ok(), is_signed, "{takes_s}");
+        }
     }
 }

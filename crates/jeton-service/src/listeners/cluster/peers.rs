@@ -62,6 +62,8 @@ struct Pool {
     address: String,
     created: Instant,
     idle: Mutex<Vec<Idle>>,
+    /// When a connection last proved to work.
+    worked_at: Mutex<Instant>,
     /// The node has been reached at this address.
     is_reached: AtomicBool,
     /// The last message got no answer, and this was logged.
@@ -215,6 +217,7 @@ impl Pool {
             address,
             created: Instant::now(),
             idle: Mutex::default(),
+            worked_at: Mutex::new(Instant::now()),
             is_reached: false.into(),
             is_silent: false.into(),
         }
@@ -257,6 +260,7 @@ impl Pool {
 
     /// Keeps an idle connection.
     fn keep(&self, connection: PeerConnection) {
+        *self.worked_at.lock() = Instant::now();
         let mut idle = self.idle.lock();
         if idle.len() < IDLE_MAX {
             idle.push(Idle { connection, since: Instant::now() });
@@ -285,9 +289,10 @@ impl Pool {
             Err(_) => Err(CallFailure::timed_out()),
         };
         // One message may be slow. After the second one without an answer the other connections are
-        // probably dead as well.
+        // probably dead as well, unless the node is only busy: new handshakes would add to its load.
         if matches!(answered, Err(CallFailure::Unknown(_)))
             && self.is_silent.load(Ordering::Relaxed)
+            && self.worked_at.lock().elapsed() > LATE
         {
             self.idle.lock().clear();
         }

@@ -189,6 +189,11 @@ impl HttpServer {
                 // A client that has gone has no address.
                 let admitted = stream.peer_addr().ok().and_then(|peer| {
                     let is_spared = this.accepted(peer.ip())?;
+                    // A proxy has yet to say who its client is.
+                    if !is_spared && shedder.turns_away(&stream, peer.ip()) {
+                        (this.on_unserved)(Unserved::Overloaded, peer.ip());
+                        return None;
+                    }
                     Some((peer, limit.admit(peer.ip(), is_spared)))
                 });
                 let (this, http, shedder) = (Arc::clone(&this), Rc::clone(&http), shedder.clone());
@@ -366,7 +371,7 @@ impl HttpServer {
             let checked = timeout(self.handshake_time, expect_tls(&mut stream, &progress)).await;
             checked.map_err(io::Error::from)??;
             progress.unserved.set(Some(Unserved::Overloaded));
-            progress.shedder.handshake_turn(&stream, address.ip()).await?;
+            progress.shedder.handshake_turn(&stream, address.ip(), self.handshake_time).await?;
             progress.unserved.set(None);
         } else if self.is_pooling(address.ip()) {
             // Proxies open connections ahead of need. The time for the head begins with it.

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::yield_now;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
 use crate::net::wait_queue::WaitQueue;
 
@@ -69,8 +69,18 @@ impl Pacer {
         if is_first && began.elapsed() < ROUND_TIME {
             return true;
         }
-        let turn = self.queue(lane).borrow_mut().push();
-        timeout_at(deadline, turn).await.is_ok()
+        let turn = self.queue(lane).borrow_mut().push(deadline);
+        turn.await.is_ok()
+    }
+
+    /// Returns `true` if the queue of `lane` shows no sign of an overload.
+    pub(super) fn has_short_queue(&self, lane: Lane) -> bool {
+        self.queue(lane).borrow().is_short()
+    }
+
+    /// Returns `true` if it is pointless to wait in `lane`.
+    pub(super) fn turns_away(&self, lane: Lane) -> bool {
+        self.queue(lane).borrow_mut().turns_away()
     }
 
     /// Starts waiters, one batch in each round, until none is left.

@@ -9,10 +9,11 @@ use std::io;
 use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::net::TcpStream;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::pacer::{Lane, Pacer};
 use crate::net::presence::Presence;
@@ -56,21 +57,41 @@ pub(super) struct Shedder {
 }
 
 impl Shedder {
+    /// Returns `true` if a new connection is better closed at once, which costs less than its wait.
+    pub(super) fn turns_away(&self, stream: &TcpStream, client: IpAddr) -> bool {
+        self.pacer.turns_away(Lane::Handshake) && self.lane(stream, client) == Lane::Handshake
+    }
+
+    fn lane(&self, stream: &TcpStream, client: IpAddr) -> Lane {
+        self.health_checkers.lane(client, stream.local_addr().ok().map(|local| local.ip()))
+    }
+
     /// Waits until the worker has time for a handshake whose first bytes have arrived. Fails if that
-    /// takes too long for us or for the client.
+    /// takes too long for us or for the client. On a slow machine, a long
+    /// `handshake_time` extends the wait.
     pub(super) async fn handshake_turn(
         &self,
         stream: &TcpStream,
         client: IpAddr,
+        handshake_time: Duration,
     ) -> io::Result<()> {
-        let local = stream.local_addr().ok().map(|local| local.ip());
-        let lane = self.health_checkers.lane(client, local);
+        let lane = self.lane(stream, client);
+        let deadline = Instant::now() + handshake_time.max(QUEUE_TIME_MAX);
         tokio::select! {
             biased;
-            has_turn = self.pacer.turn(lane, Instant::now() + QUEUE_TIME_MAX) => {
+            has_turn = self.pacer.turn(lane, deadline) => {
                 if has_turn { Ok(()) } else { Err(io::ErrorKind::TimedOut.into()) }
             }
+            () = self.overloaded(lane) => Err(io::ErrorKind::TimedOut.into()),
             () = input_ended(stream) => Err(io::ErrorKind::ConnectionAborted.into()),
+        }
+    }
+
+    /// Waits for [`QUEUE_TIME_MAX`], and again for as long as the queue of `lane` is short.
+    async fn overloaded(&self, lane: Lane) {
+        sleep(QUEUE_TIME_MAX).await;
+        while self.pacer.has_short_queue(lane) {
+            sleep(QUEUE_TIME_MAX).await;
         }
     }
 
@@ -99,6 +120,7 @@ async fn input_ended(_stream: &TcpStream) {
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt as _;
     use tokio::io::AsyncWriteExt as _;
     use tokio::net::TcpListener;
 
@@ -123,6 +145,42 @@ mod tests {
         }
     }
 
+    #[actix_web::test]
+    async fn a_long_handshake_time_extends_the_wait_only_in_a_short_queue() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let _client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (stream, peer) = listener.accept().await.unwrap();
+        tokio::time::pause();
+        for (waiters, handshake_s, waited_s) in [(1, 3, 4), (64, 30, 30), (65, 30, 4)] {
+            let (shedder, began) = (Shedder::default(), Instant::now());
+            shedder.pacer.saturate().await;
+            let time = Duration::from_secs(handshake_s);
+            let turns = (0..waiters).map(|_| shedder.handshake_turn(&stream, peer.ip(), time));
+            assert!(futures_util::future::join_all(turns).await.iter().all(Result::is_err));
+            assert_eq!(began.elapsed().as_secs(), waited_s);
+        }
+    }
+
+    #[actix_web::test]
+    async fn a_full_queue_turns_away_everyone_but_health_checkers() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        tokio::time::pause();
+        let (shedder, client) = (Shedder::default(), [192, 0, 2, 1].into());
+        shedder.pacer.saturate().await;
+        let mut turns = VecDeque::new();
+        for _ in 0..40 {
+            let mut turn = Box::pin(shedder.handshake_turn(&stream, client, Duration::ZERO));
+            assert!(turn.as_mut().now_or_never().is_none());
+            turns.push_back(turn);
+        }
+        assert!(!shedder.turns_away(&stream, client));
+        turns.drain(..20);
+        assert!(shedder.turns_away(&stream, client));
+        shedder.health_checkers.remember(client);
+        assert!(!shedder.turns_away(&stream, client));
+    }
+
     #[cfg(target_os = "linux")]
     #[actix_web::test]
     async fn a_handshake_stops_waiting_when_its_client_leaves() {
@@ -133,8 +191,8 @@ mod tests {
         shedder.pacer.saturate().await;
         client.write_all(b"hello").await.unwrap();
         stream.readable().await.unwrap();
-        let mut turn = std::pin::pin!(shedder.handshake_turn(&stream, peer.ip()));
-        assert!(futures_util::FutureExt::now_or_never(&mut turn).is_none());
+        let mut turn = std::pin::pin!(shedder.handshake_turn(&stream, peer.ip(), Duration::ZERO));
+        assert!(turn.as_mut().now_or_never().is_none());
         drop(client);
         assert_eq!(turn.await.unwrap_err().kind(), io::ErrorKind::ConnectionAborted);
     }

@@ -40,7 +40,7 @@ async fn the_list_of_a_writer_is_renewed_before_the_next_date_would_look_like_a_
 
 #[tokio::test(start_paused = true)]
 async fn a_burst_of_revocations_does_not_date_a_list_in_the_future() {
-    let (world, began) = (world(), tokio::time::Instant::now());
+    let (world, began) = (world(), Instant::now());
     let mut last = UnixSeconds::default();
     for number in 0..100 {
         world.clock.set(NOW.plus(began.elapsed().as_secs()));

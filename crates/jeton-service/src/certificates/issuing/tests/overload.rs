@@ -38,14 +38,14 @@ async fn fill_window(world: &World) -> Vec<Download> {
 async fn sheds_what_does_not_fit_and_admits_more_once_downloads_finish() {
     let world = world();
     let admitted = fill_window(&world).await;
-    for uses in [1, 0] {
+    for (uses, waited_s) in [(1, 4), (0, 1)] {
         let began = Instant::now();
         let shed = start(&world, 99, uses, Arc::default()).await.unwrap();
         assert!(matches!(shed, Err(Refusal::LedgerOverloaded)), "{shed:?}");
-        assert_eq!(began.elapsed().as_secs(), 4);
+        assert_eq!(began.elapsed().as_secs(), waited_s);
     }
     let waiting = start(&world, 99, 1, Arc::default());
-    sleep(SECOND).await;
+    sleep(SECOND / 2).await;
     world.ledger.is_stalled.send_replace(false);
     for download in admitted.into_iter().chain([waiting]) {
         assert!(download.await.unwrap().is_ok());
@@ -62,9 +62,9 @@ async fn checks_a_link_again_after_it_has_waited() {
     let world = world();
     let admitted = fill_window(&world).await;
     let waiting = start(&world, 99, 1, Arc::default());
-    sleep(SECOND).await;
+    sleep(SECOND / 2).await;
     world.clock.set(NOW.plus(3_600));
-    admitted[0].abort();
+    admitted.iter().for_each(JoinHandle::abort);
     // The ledger is still stalled, so this refusal is the node's own.
     let refused = tokio::time::timeout(SECOND, waiting).await.unwrap().unwrap();
     assert!(matches!(refused, Err(Refusal::Expired(_))), "{refused:?}");
