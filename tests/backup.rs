@@ -139,6 +139,7 @@ fn a_lost_machine_returns_with_its_servers_settings_blocks_and_audit_log() {
     for part in ["Restored the backup of 2", "5 users, 3 devices, 1 block.", "acknowledge-loss"] {
         assert_has(&result, part);
     }
+    assert!(!result.contains("Nothing needs"), "{result}");
     let [first, second] = ["vpn/server.conf", "vpn/tcp.conf"].map(|name| machine.path(name));
     assert_has(&result, &format!("server of {} and {}.", first.display(), second.display()));
     assert_eq!(names.map(|name| machine.files(name)), before);
@@ -200,7 +201,8 @@ fn the_plan_names_what_holds_the_port_or_the_subnet_of_a_restored_server() {
     let piped = machine.run("backup - --config node/jeton.toml");
     fs::write(machine.path("saved"), piped.stdout).unwrap();
     machine.remove(&["node"]);
-    assert!(!machine.must("restore saved --dry-run").contains("warning"));
+    let plan = machine.must("restore saved --dry-run");
+    assert!(!plan.contains("replaces the") && !plan.contains("is configured for"), "{plan}");
 
     machine.remove(&["vpn"]);
     machine.install_vpn("vpn/server");

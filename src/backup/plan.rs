@@ -187,12 +187,11 @@ impl RestorePlan {
         };
         let mut text = format!(
             "Restored the backup of {}: {counts}.\n\
-             Repeat later blocks and other changes, and replace older links and admin tokens.{then}\n",
+             Repeat later blocks and changes, and replace links and admin tokens.{then}\n",
             self.archive.manifest.made_at
         );
         if !self.impact.counterparts.is_empty() {
-            text += "Add and revoke users only with jeton: your install script may manage the \
-                     machine's other server.\n";
+            text += "Add and revoke users only with jeton, because your install script may manage another server.\n";
         }
         text
     }

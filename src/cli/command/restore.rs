@@ -13,6 +13,7 @@ use jeton_core::os::durable;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{CLOCK_ALLOWANCE, UnixSeconds};
 use jeton_ledger::CLOCK_OFFSET_MAX;
+use jeton_service::api::problem_names::DEVICES_UNLISTED;
 use jeton_service::node::config::Config;
 
 use super::ledger::report_exceptions;
@@ -90,15 +91,27 @@ pub(crate) fn run(args: &MachineRestoreArgs) -> Result<(), Failure> {
     let mut left = plan.open_conflicts();
     left.extend(restart_servers(&plan, &config)?);
     let file = plan.config_file();
-    let summary = plan.summary(&config);
+    let mut summary = plan.summary(&config);
     let has_vpn = !config.openvpn.config.is_empty() || config.has_appliance();
-    if has_vpn && file.ends_with("jeton.toml") {
-        setup::run(&setup_args(&config, file, args.yes)?, &Global::default())?;
-    } else if !services::restart(&config)? {
-        left.push("Now start the service.".to_owned());
-    }
-    output::show(&summary)?;
+    let started = if has_vpn && file.ends_with("jeton.toml") {
+        let mut setup_args = setup_args(&config, file, args.yes)?;
+        setup_args.follows_restore = true;
+        setup::run_amended(&setup_args, &Global::default(), |outcome| {
+            // The summary has the remedy for this warning.
+            outcome.checks.retain(|check| check.name != DEVICES_UNLISTED);
+            outcome.later.push(std::mem::take(&mut summary).trim_end().to_owned());
+            outcome.left.splice(..0, left.drain(..));
+            outcome.admin_link = None;
+        })
+    } else {
+        services::restart(&config).map(|is_started| {
+            left.extend((!is_started).then(|| "Now start the service.".to_owned()));
+        })
+    };
+    // Show the lines that have not become a part of the result of `setup`.
+    summary.lines().for_each(output::remark);
     left.iter().for_each(|step| output::remark(&one_line(step)));
+    started?;
     plan.finish()
 }
 

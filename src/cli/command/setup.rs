@@ -191,6 +191,10 @@ pub(crate) struct SetupArgs {
 
     #[command(flatten)]
     nodes: cluster::NodeOptions,
+
+    /// Whether a restore has just changed the machine, so that an empty plan is no news.
+    #[arg(skip)]
+    pub(super) follows_restore: bool,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -202,6 +206,15 @@ enum CertificatesArg {
 }
 
 pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
+    run_amended(args, global, |_| {})
+}
+
+/// Runs the command, and lets `amend` change the outcome before it is shown.
+pub(super) fn run_amended(
+    args: &SetupArgs,
+    global: &Global,
+    amend: impl FnOnce(&mut SetupOutcome),
+) -> Result<(), Failure> {
     let beside_config = global.config.as_deref().and_then(|file| Some(file.parent()?.join(".")));
     let mut request = SetupRequest {
         layout: Layout::choose_as_root(args.dir.as_deref().or(beside_config.as_deref()))?,
@@ -267,6 +280,7 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
     if existing.as_ref().is_some_and(is_joined) {
         outcome.mint += "    # on a node that can mint links";
     }
+    amend(&mut outcome);
     conclude(&outcome, args.verbose)?;
     cluster.difference.map_or(Ok(()), Err)
 }
@@ -316,7 +330,7 @@ impl SetupArgs {
         // The result of the checks lists the errors, if they have found any.
         let has_failed = outcome.checks.iter().any(DoctorCheck::is_fault);
         let has_restarted = may_restart && restart.is_some();
-        if steps.is_empty() && !has_failed && !has_restarted {
+        if steps.is_empty() && !has_failed && !has_restarted && !self.follows_restore {
             show_empty_plan(&plan.errors())?;
         }
         Ok(Some(outcome))

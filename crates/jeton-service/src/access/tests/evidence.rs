@@ -123,6 +123,9 @@ async fn a_revocation_is_open_while_it_may_cover_certificates_that_a_restore_has
         let list = node.access.verdicts(&judged, None, Instant::now()).await.unwrap();
         let found = list.verdicts[0].open_ways.iter().any(|way| way.kind == WayInKind::Unlisted);
         assert_eq!(found, expected, "{judged:?}");
+        let verdict = &list.verdicts[0];
+        let is_first = verdict.open_ways.first().is_some_and(|way| way.kind == WayInKind::Unlisted);
+        assert_eq!(verdict.summary.contains("there may be others"), is_first, "{verdict:?}");
     }
     let info = node.block("mira").await;
     assert!(info.unendable.is_some() && info.open_ways[0].kind == WayInKind::Unlisted);
