@@ -84,12 +84,12 @@ impl Node {
         format!("{SETUP} --join {line} --address {}", self.address)
     }
 
-    /// Runs `command` without `--yes` on a terminal, and agrees to its plan. Returns its stdout.
+    /// Runs `command` without `--yes` on a terminal, and agrees to only one plan. Returns its stdout.
     #[track_caller]
     fn succeeds_on_terminal(&self, command: &str) -> String {
         let mut terminal = fs::File::options().read(true).write(true).open("/dev/ptmx").unwrap();
-        // The terminal echoes this answer, so the command can read it from the same side.
-        terminal.write_all(b"y\n").unwrap();
+        // The terminal echoes these answers, so the command can read them from the same side.
+        terminal.write_all(b"y\nn\n").unwrap();
         let words: Vec<_> = command.split_whitespace().filter(|word| *word != "--yes").collect();
         let mut command = jeton(self.dir.path(), &words);
         let output =
@@ -251,6 +251,7 @@ fn a_join_that_was_killed_while_its_files_moved_needs_no_new_invitation() {
     }
     assert_eq!(first.member_count(), 2);
 
+    node.set("public.listen", Some(&free_address()));
     first.succeeds(&format!("cluster remove {id}"));
     node.succeeds(&node.join_command(&first.succeeds("cluster invite")));
     assert!(node.path("ledger.removed").exists());

@@ -16,7 +16,7 @@ use super::join::eligibility::{check_may_join, has_ledger};
 use super::join::{JoinTarget, join};
 use super::joining;
 use super::secret_choice::SecretChoice;
-use super::starting::{NodeStart, UNFINISHED};
+use super::starting::{NodeStart, TEST_LINK, UNFINISHED};
 use crate::host::firewall;
 use crate::host::layout::Layout;
 use crate::host::settings_file::{SettingsEdit, listener_changes};
@@ -86,7 +86,7 @@ impl<'a> RejoinPlan<'a> {
             steps.push("keep the former ledger as ledger.removed".to_owned());
         }
         steps.extend(self.secret.step(self.layout));
-        steps.extend(NodeStart::steps_for(self.layout, false));
+        steps.extend(NodeStart::steps_for(self.layout, self.layout.path(TEST_LINK).exists()));
         steps
     }
 
