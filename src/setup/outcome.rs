@@ -130,7 +130,8 @@ impl SetupOutcome {
         } else if self.checks.iter().any(is_sign_of_failure) {
             "Setup is not finished. Fix the warnings above, and then send a link"
         } else if !unproven.is_empty() {
-            &format!("jeton could not confirm that {unproven}.\nTry it from outside your network")
+            let place = if self.doubts_links() { "from outside your network" } else { "yourself" };
+            &format!("jeton could not confirm that {unproven}.\nTry it {place}")
         } else if self.has_spared_checks() {
             "This run changed nothing, so it did not test a link. `jeton doctor` does that.\nSend a link"
         } else {

@@ -168,6 +168,15 @@ impl<'a> Connecting<'a> {
             Handshake::Silent if unanswered == NotTested => {
                 say(unanswered, "no answer, which is normal behind many routers").hint(outside)
             }
+            Handshake::Silent
+                if route.server.is_some_and(|it| it.missing_local_address().is_some()) =>
+            {
+                say(
+                    unanswered,
+                    "no answer, because this machine does not have the address in `local`",
+                )
+                .hint("run `jeton setup` on a terminal, or correct that line")
+            }
             Handshake::Silent => say(unanswered, "no answer").hint(format!(
                 "a server ignores a client whose tls-crypt or tls-auth key, key direction or \
                  `auth` is wrong, or whom the gate refuses; {SEE_LOG}"

@@ -70,6 +70,13 @@ fn tries_each_listener_and_each_other_remote_once() {
 }
 
 #[test]
+fn does_not_blame_the_tls_key_for_a_lost_local_address() {
+    let (probe, servers) = (probe("remote 203.0.113.99"), [server("local 203.0.113.99")]);
+    let check = connecting(&probe, &servers, vec![at(Elsewhere, Silent)]).checks().remove(0);
+    assert!(check.is_fault() && check.hint.unwrap().contains("jeton setup"));
+}
+
+#[test]
 fn judges_each_handshake_with_a_local_server() {
     let probe = probe("remote 127.0.0.1");
     let servers = [server("")];

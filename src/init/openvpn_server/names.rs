@@ -150,7 +150,17 @@ pub(super) fn choose(
     facts.check(wish, true)?;
     let is_chosen_by_jeton = !matches!(wish, DevicesWish::Exactly(_));
     match facts.naming(wish) {
-        Naming::PerDevice => Ok("common_name = \"per-download\""),
+        Naming::PerDevice => {
+            // On a terminal, this is a detail of the plan.
+            if wish == DevicesWish::Cautious {
+                remarks.push(
+                    "A user can connect several devices at once. Each device has its own name in \
+                     OpenVPN's log, such as alice.4f3c2a10."
+                        .to_owned(),
+                );
+            }
+            Ok("common_name = \"per-download\"")
+        }
         Naming::User => {
             if is_chosen_by_jeton {
                 let level = if facts.rule.is_none() { "warning: " } else { "" };

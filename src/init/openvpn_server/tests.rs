@@ -630,7 +630,8 @@ fn gives_profiles_a_remote_for_each_socket_that_clients_can_reach() {
         }
         let expected =
             format!("Profiles connect to:\n  remote {}", expected.replace(", ", "\n  remote "));
-        assert_eq!(machine.found(false).remarks[0], expected);
+        let summary = machine.found(false).summary("");
+        assert_eq!(summary.trim().split("\n\n").nth(1), Some(expected.as_str()));
     }
 }
 

@@ -77,9 +77,8 @@ impl NodePlan {
             listener.add_to(&mut changes, &present, &request.layout)?;
             new_ca = follow_servers(request, &present, state, decision, &mut changes)?;
         } else if present.profiles.as_ref().is_some_and(|profiles| !profiles.has_plain_names()) {
-            changes
-                .steps
-                .push(PlanStep::detail(StepTopic::Devices, option_settings::SEVERAL_DEVICES));
+            let step = PlanStep::detail(StepTopic::Devices, option_settings::SEVERAL_DEVICES);
+            changes.steps.extend(request.is_interactive.then_some(step));
             changes.steps.extend(option_settings::pivpn_step(&state.server_files));
         }
         if let Some(exports) = request.exports {
