@@ -255,19 +255,20 @@ def peak(report, contenders):
 def overload(report, contenders):
     """Measures what bursts of several times the capacity deliver, and how many links they waste."""
     # A debug build needs a larger share of a CPU.
-    factors, seconds, share = ([3], 3, 0.5) if IS_SMOKE else ([3, 8], 15, 0.1)
+    factors, seconds, share, clients = ([3], 3, 0.5, 4) if IS_SMOKE else ([3, 8], 15, 0.1, CLIENTS)
     rows = []
     for place, start, limit in ("one node", slow_node, share), ("one signer", slow_signer, share / 2):
         for name, program in BUILDS.items():
             with ExitStack() as stack:
                 bottleneck = start(contenders, stack, program, limit)
-                capacity = bottleneck.capacity(seconds // 3)
+                capacity = bottleneck.capacity(clients, seconds // 3)
                 for factor in factors:
                     burst = bottleneck.burst(capacity, factor, seconds)
                     recovery = burst.recovery()
                     rows.append([f"{name}, {place}", f"{number(capacity)}/s", f"{factor} times"])
                     rows[-1] += [f"{burst.rate() / capacity:.0%}", f"{burst.burned():,} of {len(burst.visits):,}"]
                     rows[-1].append(f"over {CALM_S} s" if recovery is None else f"{recovery:.1f} s")
+                    print(*rows[-1], sep="; ", flush=True)
     report.table("overload", ["", "capacity", "load", "delivered / capacity", "links wasted", "recovery"], rows)
 
 

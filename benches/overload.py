@@ -32,8 +32,8 @@ PATIENCE_S = 10
 CALM_SHARE, CALM_S, NORMAL_S = 0.2, 10, 1
 # The period of a CPU limit, as in Linux's `cpu.max`, and how often the limit is checked.
 PERIOD_S, CHECK_S = 0.1, 0.002
-# The concurrent clients that measure the capacity, and an upper bound of downloads per CPU second.
-CLIENTS, RATE_MAX = 64, 8_000
+# An upper bound of downloads per CPU second, to mint enough links.
+RATE_MAX = 8_000
 ROUND_TRIP_S = 0.1
 
 
@@ -114,15 +114,16 @@ class Bottleneck:
     slow: World
     share: float
 
-    def capacity(self, seconds: int) -> float:
+    def capacity(self, clients: int, seconds: int) -> float:
         """Returns the downloads per second for clients that wait for each other."""
         assert self.slow.node
-        # Open the connections between the nodes, and fill their caches.
-        self.contenders.download(self.server, CLIENTS, False, 4 * CLIENTS, seconds=2)
+        # Open the connections between the nodes gradually, and fill their caches.
+        for some in clients // 4, clients:
+            self.contenders.download(self.server, some, False, 4 * clients, seconds=1)
         links = self.server.links(math.ceil(RATE_MAX * self.share * seconds))
         server = self.server._replace(links=lambda _: links)
         with throttled(self.slow.node.pid, self.share):
-            return float(self.contenders.download(server, CLIENTS, False, len(links), seconds).rate)
+            return float(self.contenders.download(server, clients, False, len(links), seconds).rate)
 
     def burst(self, capacity: float, factor: int, seconds: int) -> Burst:
         """Offers `factor` times the capacity for `seconds`, and then a light load."""

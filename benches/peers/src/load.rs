@@ -103,7 +103,10 @@ impl Target {
             let started = Instant::now();
             let mut stream = match kept.take() {
                 Some(stream) => stream,
-                None => self.connect(self.socket()?).await?,
+                None => match self.connect(self.socket()?).await {
+                    Err(error) if is_shed(&error) => continue,
+                    connected => connected?,
+                },
             };
             stream.write_all(request.as_bytes()).await?;
             match receive(&mut stream, &mut buffer).await? {
@@ -116,6 +119,12 @@ impl Target {
         }
         Ok(times)
     }
+}
+
+/// Returns `true` if a handshake has failed because a busy server closed the connection.
+fn is_shed(error: &AnyError) -> bool {
+    let kind = error.downcast_ref::<io::Error>().map(io::Error::kind);
+    matches!(kind, Some(io::ErrorKind::ConnectionReset | io::ErrorKind::UnexpectedEof))
 }
 
 /// Reads a complete response, and returns its status.

@@ -5,7 +5,7 @@ import tempfile
 from pathlib import Path
 
 from fixtures import Case, World
-from processes import JETON, must, require
+from processes import JETON, must, require, wait_until
 from tiers import long_story
 
 VALGRIND = ("valgrind", "--quiet", "--tool=none")
@@ -25,6 +25,8 @@ class Valgrind(Case):
     def test_the_service_delivers_a_profile_and_stops(self):
         with World() as world:
             token = world.mint().token
-            world.serve("--log-level", "warn", under=VALGRIND)
+            node = world.start("--log-level", "warn", under=VALGRIND)
+            # A debug build needs about 20 CPU seconds to start.
+            wait_until("the start", lambda: node.process.poll() or world.is_ready(), timeout_s=300)
             self.assert_profile(world.download(token), "alice")
             self.stop(world)
