@@ -17,7 +17,7 @@ use crate::net::wait_queue::WaitQueue;
 /// The size of the window of a node that was idle.
 pub(crate) const WINDOW_MIN: usize = 32;
 
-/// What replaces [`WINDOW_MIN`] while downloads take longer than [`THROUGHPUT_PERIOD`].
+/// What replaces [`WINDOW_MIN`] once a download has taken longer than [`THROUGHPUT_PERIOD`].
 const WINDOW_MIN_WHEN_SLOW: usize = 4;
 
 /// The maximum size of the window.
@@ -41,7 +41,7 @@ struct Inner {
     /// When each download under way was admitted, by its number.
     under_way: BTreeMap<u64, Instant>,
     admitted: u64,
-    /// The last download was slow, and others are still under way.
+    /// A download was slow, and the node has not been idle since.
     is_slow: bool,
     /// When recent downloads have finished, the oldest first.
     finished: VecDeque<Instant>,
@@ -101,9 +101,7 @@ impl Drop for DownloadPermit {
     fn drop(&mut self) {
         let mut inner = self.window.0.lock();
         let admitted_at = inner.under_way.remove(&self.number);
-        // A quick refusal does not show that the delay is over.
-        let is_slow = admitted_at.is_some_and(|at| at.elapsed() > THROUGHPUT_PERIOD);
-        inner.is_slow = is_slow || (inner.is_slow && !self.is_finished);
+        inner.is_slow |= admitted_at.is_some_and(|at| at.elapsed() > THROUGHPUT_PERIOD);
         if self.is_finished {
             inner.finished.push_back(Instant::now());
         }
@@ -182,6 +180,8 @@ mod tests {
             times.extend(download.await.unwrap());
         }
         assert!(times[200..].iter().all(|time| time.as_millis() < 1_500), "{times:?}");
+        sleep(THROUGHPUT_PERIOD).await;
+        assert_eq!(fill(&window).len(), WINDOW_MIN, "an idle node starts afresh");
         assert!(times.len() >= 400, "{}", times.len());
         assert!(times.iter().all(|time| *time < Duration::from_secs(3)), "{times:?}");
     }

@@ -16,8 +16,9 @@ use tokio::time::Instant;
 
 use crate::net::wait_queue::WaitQueue;
 
-/// How long a round may take before new work has to wait.
-const ROUND_TIME: Duration = Duration::from_millis(20);
+/// How long a round may take before new work has to wait. Shorter rounds cost CPU time, because
+/// fewer uses share an entry of the ledger.
+const ROUND_TIME: Duration = Duration::from_millis(50);
 
 /// The maximum number of waiters that start in one round.
 const BATCH_MAX: usize = 32;
@@ -153,7 +154,7 @@ mod tests {
     #[test]
     fn a_batch_grows_while_rounds_are_short_and_halves_after_a_long_one() {
         for (started, took_ms, batch) in
-            [(0, 0, 1), (8, 19, 9), (32, 1, 32), (8, 20, 4), (1, 99, 1)]
+            [(0, 0, 1), (8, 49, 9), (32, 1, 32), (8, 50, 4), (1, 99, 1)]
         {
             assert_eq!(next_batch(started, Duration::from_millis(took_ms)), batch);
         }
