@@ -356,7 +356,9 @@ fn voters_report_their_only_signer_and_the_last_one_saves_its_blocks_even_after_
 
     drop(signer);
     second.eventually(|| second.reports("no-signer"));
-    second.eventually(|| first.fetch_at(&second, "https://127.0.0.1/readyz").0 == 200);
+    // The first node had the public port, so `setup` has chosen plain HTTP for this one.
+    let readiness = format!("http://{}/readyz", second.get("PUBLIC_LISTEN"));
+    second.eventually(|| fetch(first.dir.path(), &readiness).0 == 200);
     // The command fails, because no VPN server confirms the block.
     second.eventually(|| {
         second.works("user block alice --wait 0");
