@@ -13,7 +13,6 @@ use jeton_core::os::durable;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{CLOCK_ALLOWANCE, UnixSeconds};
 use jeton_ledger::CLOCK_OFFSET_MAX;
-use jeton_service::api::problem_names::DEVICES_UNLISTED;
 use jeton_service::node::config::Config;
 
 use super::ledger::report_exceptions;
@@ -97,8 +96,6 @@ pub(crate) fn run(args: &MachineRestoreArgs) -> Result<(), Failure> {
         let mut setup_args = setup_args(&config, file, args.yes)?;
         setup_args.follows_restore = true;
         setup::run_amended(&setup_args, &Global::default(), |outcome| {
-            // The summary has the remedy for this warning.
-            outcome.checks.retain(|check| check.name != DEVICES_UNLISTED);
             outcome.later.push(std::mem::take(&mut summary).trim_end().to_owned());
             outcome.left.splice(..0, left.drain(..));
             outcome.admin_link = None;

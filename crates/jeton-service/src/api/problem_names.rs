@@ -13,9 +13,6 @@ pub const VPN_ADDRESS_UNREACHABLE: &str = "vpn-address-unreachable";
 /// A VPN server has no process.
 pub const SERVER_NOT_RUNNING: &str = "server-not-running";
 
-/// A restore may have lost devices, and nobody has acknowledged that.
-pub const DEVICES_UNLISTED: &str = "devices-unlisted";
-
 /// The names in this module that `openvpn.ignore` accepts.
 pub(crate) const IGNORABLE: [&str; 3] =
     [LINKS_UNREACHABLE, LINKS_PORT_CLOSED, VPN_ADDRESS_UNREACHABLE];

@@ -11,7 +11,6 @@ use jeton_ledger::{
 
 use super::disks::DISK_FAULT;
 use crate::activity::AuditLoss;
-use crate::api::problem_names::DEVICES_UNLISTED;
 use crate::api::ways_in::{REVOKE_UNLISTED, unlisted_certificates};
 use crate::service::membership::is_reachable;
 
@@ -166,7 +165,7 @@ pub(super) fn set_back(loss: Loss) -> Option<Problem> {
 pub(super) fn unlisted_devices(loss: Loss, now: UnixSeconds) -> Option<Problem> {
     let gap = loss.gap.filter(|gap| now < gap.expires_at)?;
     let cause = format!("{}, so a block may miss them", unlisted_certificates(gap));
-    Some(Problem::warning(cause).named(DEVICES_UNLISTED).with_remedy(REVOKE_UNLISTED))
+    Some(Problem::warning(cause).named("devices-unlisted").with_remedy(REVOKE_UNLISTED))
 }
 
 pub(super) fn audit_loss(loss: AuditLoss, now: UnixSeconds) -> Option<Problem> {
