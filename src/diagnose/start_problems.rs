@@ -42,7 +42,7 @@ pub(super) fn prevents_start(problem: &Problem) -> bool {
     problem.is_fault() || problem.name == Some(CANNOT_START)
 }
 
-fn missing_address(server: &VpnServer) -> Option<Problem> {
+pub(crate) fn missing_address(server: &VpnServer) -> Option<Problem> {
     let (name, address) = (server.name(), server.missing_local_address()?);
     let cause = format!(
         "the VPN server {name} cannot listen at `local {address}`, because this machine does \

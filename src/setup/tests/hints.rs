@@ -61,6 +61,7 @@ pub(super) fn said(plan: &SetupPlan<'_>) -> String {
 fn problems(model: &ModelMachine, config: &Config) -> Vec<Problem> {
     let server = VpnServer::read(&model.machine.path(CONF)).unwrap();
     let mut problems = start_problems::of_server(&server, config, &model.confinement(&server));
+    problems.extend(start_problems::missing_address(&server));
     let findings = examine(config, Sampling::HEALTH, SystemClock.now()).findings;
     problems.extend(findings.iter().map(|finding| finding.to_problem()));
     let is_self_signed = config.acme.is_none() && is_self_signed(config);
