@@ -40,6 +40,8 @@ pub(in crate::setup) struct AddressObserver<'a> {
     /// The addresses in profiles.
     addresses: Vec<VpnAddress>,
     other_host: Option<String>,
+    /// Whether this run generates the template, so that its host may only be a copy of the links' host.
+    is_generated: bool,
     /// The hosts that were tried already.
     answers: RefCell<BTreeMap<String, ServerAnswer>>,
 }
@@ -57,7 +59,16 @@ impl<'a> AddressObserver<'a> {
             }
             Installation::Missing(None) => (None, Vec::new(), None),
         };
-        Self { state, surroundings, config, addresses, other_host, answers: RefCell::default() }
+        let is_generated = matches!(installation, Installation::Missing(Some(found)) if found.remote_host.is_none());
+        Self {
+            state,
+            surroundings,
+            config,
+            addresses,
+            other_host,
+            is_generated,
+            answers: RefCell::default(),
+        }
     }
 
     pub(in crate::setup) fn facts(
@@ -81,8 +92,10 @@ impl<'a> AddressObserver<'a> {
         let host =
             self.addresses.first().filter(|_| owns_template).map(|first| first.host.as_str());
         let old_url = config.and_then(|config| config.public_url.as_ref());
-        let shared_host = host
-            .is_some_and(|host| old_url.unwrap_or(&state.url).host().eq_ignore_ascii_case(host));
+        let shared_host = !self.is_generated
+            && host.is_some_and(|host| {
+                old_url.unwrap_or(&state.url).host().eq_ignore_ascii_case(host)
+            });
         let links = &state.facts.links;
         let is_direct = !matches!(links.route, None | Some(LinkRoute::Custom(_)));
         // With several machines, an address may well belong to another one.

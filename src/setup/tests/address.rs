@@ -132,6 +132,15 @@ fn a_first_run_notices_an_address_that_has_changed_before() {
 }
 
 #[test]
+fn a_generated_template_does_not_take_the_links_away_from_a_proxy() {
+    let model = ModelMachine::with_address_in_files();
+    model.machine.remove(TEMPLATE);
+    model.replace(CONF, OLD, "0.0.0.0");
+    model.run(&model.with_enter(), Some("https://192.0.2.40"));
+    assert_eq!(model.hosts()[2..], [OLD, "192.0.2.40"]);
+}
+
+#[test]
 fn changes_only_what_is_outdated_and_belongs_to_this_machine() {
     let ignore = "[openvpn]\nignore = ['address-differs']";
     for (file, old, new, hosts, advice) in [
