@@ -22,8 +22,8 @@ use zeroize::Zeroizing;
 use super::setting_changes::{SensitiveChange, SettingChanges};
 use crate::host::layout::Layout;
 use crate::host::settings_file::{SettingChange, describe};
+use crate::setup::changes::{changed_lines, write_keeping_old};
 use crate::setup::observe::proxy;
-use crate::setup::plan::changes::{changed_lines, write_keeping_old};
 
 /// What changes, and what jeton leaves to the administrator.
 #[derive(Default)]

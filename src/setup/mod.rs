@@ -6,7 +6,7 @@
 //! ```text
 //! observe  reads the `request`, the files, the ports and the other surroundings
 //! decide   chooses the route of the links, and what to offer. It is a pure function
-//! plan     the difference between the machine and the decision
+//! plan     the difference between the machine and the decision, with the `changes` to jeton's files
 //! apply    makes these changes, and checks the result
 //! outcome  whether a run has proved that links and blocks work
 //! ca       replaces and retires jeton's CA; `certificate_choice` says if there is such a CA
@@ -17,6 +17,7 @@
 mod apply;
 mod ca;
 mod certificate_choice;
+pub(crate) mod changes;
 mod decide;
 mod exports;
 pub(crate) mod observe;

@@ -10,13 +10,16 @@ use jeton_service::node::config::{Config, Environment};
 
 use super::certificate_choice::{self, CertificateChoice};
 use super::decide::address::url_at;
-use super::decide::{Consents, HTTPS};
+use super::decide::{Consents, HTTPS, Offer};
 use super::exports::ExportPlan;
 use crate::host::layout::Layout;
 use crate::init::authority::files::DIR;
 use crate::init::openvpn_server::{
     self, DevicesAtOnce, DevicesWish, FoundServer, SearchError, ServerSearch,
 };
+
+/// Returns the administrator's answer to an offer; `None` if nobody can be asked.
+pub(crate) type AskOffer<'a> = &'a dyn Fn(&Offer) -> Result<Option<bool>, Failure>;
 
 /// Where OpenVPN's packages look for configurations. `init` also looks in its directory `server`.
 pub(crate) const SERVERS: &str = "/etc/openvpn";

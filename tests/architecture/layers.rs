@@ -91,7 +91,8 @@ const PROGRAM: &Layers = &[
 ];
 
 const SETUP: &Layers = &[
-    &[("certificate_choice", &[]), ("decide", &[]), ("outcome", &[])],
+    &[("certificate_choice", &[]), ("changes", &[]), ("decide", &[]), ("outcome", &[])],
+    &[("exports", &[])],
     &[("request", &[])],
     &[("ca", &[])],
     &[("observe", &[])],

@@ -29,6 +29,7 @@ pub mod fuzzing;
 mod grant;
 pub mod log;
 mod machine_credential;
+mod member_traits;
 mod membership;
 mod node_id;
 mod note;
@@ -81,9 +82,10 @@ pub use error::{CursorError, LedgerError, OutcomeUnknown, Unavailable};
 pub use grant::Grant;
 pub use jeton_core::x509::{PkiDevice, PkiSerial, PkiSerialError};
 pub use machine_credential::MachineCredential;
+pub use member_traits::MemberTraits;
 pub use membership::{
-    ChangeUnavailable, MemberList, MemberRole, MemberStatus, MemberTraits, Membership,
-    MembershipError, MembershipFuture, StalledMember,
+    ChangeUnavailable, MemberList, MemberRole, MemberStatus, Membership, MembershipError,
+    MembershipFuture, StalledMember,
 };
 pub use node_id::{NodeId, NodeIdError};
 pub use note::{Note, NoteError};

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::voter_count::VoterCount;
-use super::{NodeId, OutcomeUnknown, State};
+use super::{MemberTraits, NodeId, OutcomeUnknown, State};
 
 /// A change of the members, or why it was not made.
 pub type MembershipFuture<'a, T> =
@@ -165,28 +165,6 @@ impl MemberStatus {
         } else {
             (!self.traits.is_ephemeral).then_some(Level::Warning)
         }
-    }
-}
-
-/// What the cluster has to know of a member while that member does not answer.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct MemberTraits {
-    /// Whether it keeps nothing, and gets a new identity at each start. It never votes.
-    pub is_ephemeral: bool,
-    /// Whether a VPN server runs, or may run, on its host.
-    pub hosts_vpn: bool,
-}
-
-impl MemberTraits {
-    /// The cautious assumption about a member that has reported nothing.
-    pub const UNKNOWN: Self = Self { is_ephemeral: false, hosts_vpn: true };
-    /// The traits of every ephemeral member.
-    pub const EPHEMERAL: Self = Self { is_ephemeral: true, hosts_vpn: false };
-}
-
-impl Default for MemberTraits {
-    fn default() -> Self {
-        Self::UNKNOWN
     }
 }
 

@@ -18,6 +18,7 @@ mod issued;
 mod names;
 mod pki;
 mod remotes;
+mod search;
 mod server_answer;
 mod settings;
 mod template;
@@ -55,30 +56,10 @@ pub(crate) use error::SearchError;
 pub(crate) use instances::{servers_at, servers_in};
 pub(crate) use names::{DevicesAtOnce, DevicesWish, needs_device_names, one_device_remark};
 pub(crate) use remotes::{is_loopback, parse_vpn_host};
+pub(crate) use search::ServerSearch;
 pub(crate) use server_answer::ServerAnswer;
 pub(crate) use settings::quoted;
-
-/// What the administrator says about the servers.
-pub(crate) struct ServerSearch<'a> {
-    /// Configurations, or directories that contain configurations.
-    pub(crate) paths: &'a [PathBuf],
-    pub(crate) pki: Option<&'a Path>,
-    /// The private key of the PKI's CA, if it is not in a usual place.
-    pub(crate) ca_key: Option<&'a Path>,
-    pub(crate) template: Option<&'a Path>,
-    /// Where the links are. Clients connect to this host if no template says otherwise.
-    pub(crate) host: &'a str,
-    pub(crate) port: u16,
-    /// The host that VPN clients connect to. It overrides the template.
-    pub(crate) vpn_host: Option<&'a str>,
-    /// The port that VPN clients connect to, if it is not the port of the first server.
-    pub(crate) vpn_port: Option<u16>,
-    /// Whether each device gets a certificate. The caller then creates the CA.
-    pub(crate) issues: bool,
-    /// The lifetime of such a certificate; `None` leaves the default.
-    pub(crate) certificate_days: Option<u32>,
-    pub(crate) devices: DevicesWish,
-}
+pub(crate) use template_choice::ProfileTargets;
 
 /// OpenVPN servers whose profiles can be served.
 pub(crate) struct FoundServer {
@@ -115,14 +96,6 @@ pub(crate) struct FoundServer {
     pub(crate) authority: Option<NewAuthority>,
     /// What was chosen, and why.
     pub(crate) remarks: Vec<String>,
-}
-
-/// Where profiles connect.
-pub(crate) struct ProfileTargets {
-    /// The addresses in new profiles.
-    pub(crate) addresses: Vec<VpnAddress>,
-    /// The host in existing profiles, if a generated template does not use it.
-    pub(crate) other_host: Option<String>,
 }
 
 impl std::fmt::Debug for FoundServer {

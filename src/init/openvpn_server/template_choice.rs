@@ -21,7 +21,7 @@ use super::instances::Instances;
 use super::remotes::{self, RemoteTargets};
 use super::template::ClientTemplate;
 use super::tls_key::{KeySupply, is_in_a_home};
-use super::{ProfileTargets, ServerAnswer, ServerSearch};
+use super::{ServerAnswer, ServerSearch};
 
 /// The name of a new template in the directory of jeton.toml.
 pub(super) const TEMPLATE: &str = "client-template.txt";
@@ -131,6 +131,14 @@ fn inherit(template: &mut ClientTemplate, existing: ExistingOptions, remarks: &m
         remarks
             .push(format!("Profiles get these options from {source}:\n  {}", lines.join("\n  ")));
     }
+}
+
+/// Where profiles connect.
+pub(crate) struct ProfileTargets {
+    /// The addresses in new profiles.
+    pub(crate) addresses: Vec<VpnAddress>,
+    /// The host in existing profiles, if a generated template does not use it.
+    pub(crate) other_host: Option<String>,
 }
 
 impl ProfileTargets {

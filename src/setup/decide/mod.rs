@@ -9,19 +9,17 @@ mod links;
 mod offer;
 #[cfg(test)]
 mod tests;
+mod web_ports;
 
 use std::collections::BTreeMap;
 
 pub(super) use links::{LinkFacts, PortHolder, ShareTarget, spare_ports};
 use offer::OfferLog;
 pub(crate) use offer::{Consents, Offer, SetupAnswers};
+pub(super) use web_ports::{HTTP, HTTPS};
 
 use crate::host::firewall::OpenablePort;
 use crate::server_edit::link_route::{LinkRoute, LinkTarget};
-
-/// The ports on which an ACME server validates a host. Source: RFC 8555 and RFC 8737.
-pub(super) const HTTP: u16 = 80;
-pub(super) const HTTPS: u16 = 443;
 
 /// Everything about a machine that the decision depends on.
 #[derive(Clone, Debug, Default)]

@@ -18,9 +18,7 @@ use jeton_openvpn::findings::some_of;
 use jeton_service::node::config::{AS_EXPORTED, Config, ProfilesConfig};
 
 use self::matching::{ExportMatch, UserExport};
-use super::observe::real;
-use super::plan::changes::{NodeChanges, path_value, write_keeping_old};
-use super::request::SetupRequest;
+use super::changes::{NodeChanges, path_value, real, write_keeping_old};
 use crate::host::layout::Layout;
 use crate::host::plan_step::StepTopic;
 use crate::host::wording::indented;
@@ -49,11 +47,12 @@ impl ExportPlan {
     /// Reads the file or directory `source`, and compares it with the copies of earlier runs.
     pub(crate) fn new(
         source: &Path,
-        request: &SetupRequest<'_>,
+        layout: &Layout,
+        config: Option<&Config>,
         now: UnixSeconds,
         confirm: ConfirmReplacement<'_>,
     ) -> Result<Self, Failure> {
-        let root = store::choose_root(source, &request.layout, request.existing()?.as_ref())?;
+        let root = store::choose_root(source, layout, config)?;
         let listing = reading::list(source, &real(&root))?;
         let ignored = listing.others.iter().map(|path| label(path, source)).collect();
         let mut plan = Self { root, ignored, ..Self::default() };

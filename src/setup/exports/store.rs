@@ -10,7 +10,7 @@ use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::matching::StoredExports;
 use crate::host::layout::Layout;
-use crate::setup::observe::real;
+use crate::setup::changes::real;
 
 /// Returns the directory for the copies of `source`. Rejects an installation whose users would lose
 /// their profiles, or whose devices jeton could no longer revoke.

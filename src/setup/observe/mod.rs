@@ -7,7 +7,7 @@ pub(crate) mod proxy;
 pub(crate) mod surroundings;
 
 use std::net::Ipv4Addr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
@@ -18,6 +18,7 @@ use jeton_service::node::config::{Config, ProfilesConfig, with_value};
 use self::surroundings::Surroundings;
 use super::ca::former_ca::{self, RetirableCa};
 use super::ca::new_ca;
+use super::changes::real;
 use super::decide::{AcmeUse, HTTP, MachineFacts, Offer, spare_ports};
 use super::request::{SERVERS, SetupRequest, suggest_exports};
 use crate::diagnose::check::is_self_signed;
@@ -161,10 +162,6 @@ fn server_files(request: &SetupRequest<'_>, config: &Config) -> Result<Vec<PathB
 pub(super) const fn needs_no_server(config: &Config) -> bool {
     config.openvpn.config.is_empty()
         && matches!(config.profiles, Some(ProfilesConfig::Directory { .. }))
-}
-
-pub(super) fn real(path: &Path) -> PathBuf {
-    path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
 
 /// Returns the offer to replace a self-signed certificate although ACME was switched off. `--yes`

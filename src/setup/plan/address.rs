@@ -5,16 +5,16 @@ use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::client::VpnAddress;
 use jeton_service::node::config::Config;
 
-use super::AskOffer;
-use super::changes::{NodeChanges, whole};
 use crate::host::layout::Layout;
 use crate::host::plan_step::PlanStep;
 use crate::server_edit::address_move::{AddressMove, NatUnit};
 use crate::server_edit::server_plan::ServerPlan;
+use crate::setup::changes::{NodeChanges, whole};
 use crate::setup::decide::Offer;
 use crate::setup::decide::address::{AddressChange, propose};
 use crate::setup::observe::address::{AddressObserver, in_local, in_template};
 use crate::setup::observe::profile_fit::ProfilePaths;
+use crate::setup::request::AskOffer;
 
 /// The answers about addresses, and the changes that they need outside of jeton's own files.
 #[derive(Default)]

@@ -13,7 +13,6 @@ use jeton_service::net::tls::{CertificateFault, fault_of_file};
 use jeton_service::node::config::Config;
 use jeton_service::peers::node_files::{LINKS_CERTIFICATE, LINKS_KEY};
 
-use super::changes::{NodeChanges, path_value, whole};
 use crate::diagnose::check::is_self_signed;
 use crate::host::layout::Layout;
 use crate::host::plan_step::{PlanStep, StepTopic};
@@ -24,6 +23,7 @@ use crate::init::openvpn_server::shared_port;
 use crate::init::staging::Staging;
 use crate::server_edit::additions;
 use crate::server_edit::link_route::LinkRoute;
+use crate::setup::changes::{NodeChanges, path_value, whole};
 use crate::setup::decide::SetupDecision;
 use crate::setup::decide::address::url_at;
 use crate::setup::observe::MachineState;

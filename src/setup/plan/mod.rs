@@ -2,7 +2,6 @@
 
 mod address;
 pub(super) mod advice;
-pub(crate) mod changes;
 mod link_settings;
 pub(crate) mod node;
 pub(super) mod option_settings;
@@ -18,11 +17,11 @@ use jeton_service::node::config::Config;
 use self::address::AddressPlan;
 use self::node::NodePlan;
 use super::ca::former_ca::RetirableCa;
-use super::decide::{Offer, SetupAnswers, SetupDecision, decide};
+use super::decide::{SetupAnswers, SetupDecision, decide};
 use super::observe::address::AddressObserver;
 use super::observe::surroundings::{RealSurroundings, Surroundings};
 use super::observe::{MachineState, needs_no_server, observe, ports};
-use super::request::SetupRequest;
+use super::request::{AskOffer, SetupRequest};
 use crate::diagnose::check::is_needed_by;
 use crate::diagnose::start_problems;
 use crate::grant;
@@ -35,9 +34,6 @@ use crate::server_edit::server_plan::ServerPlan;
 
 /// The unit with which systemd listens in jeton's place, whatever `public.listen` says.
 pub(super) const SOCKET_UNIT: &str = "jeton.socket";
-
-/// Returns the administrator's answer to an offer; `None` if nobody can be asked.
-pub(crate) type AskOffer<'a> = &'a dyn Fn(&Offer) -> Result<Option<bool>, Failure>;
 
 /// The steps from the machine as it is to a link that works.
 pub(crate) struct SetupPlan<'a> {

@@ -11,7 +11,6 @@ use jeton_service::certificates::acme;
 use jeton_service::node::config::{Config, Environment, source};
 use serde_json::Value;
 
-use super::changes::{NodeChanges, path_value, write_keeping_old};
 use super::link_settings::{OutdatedCertificate, WantedListener, order_step};
 use super::profile_refit::ProfileRefit;
 use super::{address, option_settings, pki_offer};
@@ -25,6 +24,7 @@ use crate::server_edit::ca_directory::DeviceCa;
 use crate::server_edit::link_route::LinkRoute;
 use crate::server_edit::node_needs::NodeNeeds;
 use crate::setup::ca::new_ca;
+use crate::setup::changes::{NodeChanges, path_value, write_keeping_old};
 use crate::setup::decide::SetupDecision;
 use crate::setup::observe::{Installation, MachineState};
 use crate::setup::request::SetupRequest;

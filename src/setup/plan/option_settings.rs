@@ -7,9 +7,9 @@ use jeton_openvpn::findings::is_of_pivpn;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::node::config::{Config, Environment, ProfilesConfig, with_setting};
 
-use super::changes::NodeChanges;
 use crate::host::plan_step::{PlanStep, StepTopic};
 use crate::init::openvpn_server::{DevicesAtOnce, needs_device_names};
+use crate::setup::changes::NodeChanges;
 use crate::setup::request::SetupRequest;
 
 const ORGANIZATION: &str = "share.name";

@@ -8,10 +8,10 @@ use jeton_core::os::input;
 use jeton_core::token::url::PublicUrl;
 use jeton_service::node::config::{Config, ControlKey};
 
-use super::changes::{NodeChanges, changed_lines, whole};
 use crate::host::plan_step::StepTopic;
 use crate::init::openvpn_server::FoundServer;
 use crate::setup::certificate_choice::CertificateChoice;
+use crate::setup::changes::{NodeChanges, changed_lines, whole};
 use crate::setup::observe::profile_fit::{ProfilePaths, is_gone};
 use crate::setup::request::SetupRequest;
 

@@ -44,7 +44,10 @@ fn export(sample: &str, name: &str) -> String {
 
 impl ModelMachine {
     fn read_exports(&self, source: &str, answer: bool) -> Result<ExportPlan, Failure> {
-        ExportPlan::new(&self.machine.path(source), &self.request(), NOW, &|_, _| Ok(answer))
+        let (source, request) = (self.machine.path(source), self.request());
+        ExportPlan::new(&source, &request.layout, request.existing()?.as_ref(), NOW, &|_, _| {
+            Ok(answer)
+        })
     }
 
     /// Runs setup for `source`, and returns its notes and steps.

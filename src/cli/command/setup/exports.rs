@@ -15,7 +15,8 @@ pub(super) fn plan(
     request: &SetupRequest<'_>,
     may_ask: bool,
 ) -> Result<ExportPlan, Failure> {
-    let plan = ExportPlan::new(source, request, SystemClock.now(), &|reason, text| {
+    let (config, now) = (request.existing()?, SystemClock.now());
+    let plan = ExportPlan::new(source, &request.layout, config.as_ref(), now, &|reason, text| {
         if !may_ask {
             return Ok(false);
         }

@@ -7,35 +7,13 @@
 //!
 //! A ledger that begins from it needs the members only to ask whether they are gone.
 
-use std::io;
-use std::path::Path;
-
 use jeton_core::text::format_version::NewerFormat;
 
-use super::restore::LedgerCopy;
-use crate::raft::node::RaftLedger;
-use crate::raft::types::SnapshotMeta;
+use crate::State;
 use crate::snapshot::{self, SnapshotError};
-use crate::{State, StateAt, Unavailable};
 
 const FIRST_LINE: &str = "jeton ledger backup 1\n";
 const MEMBER: &str = "member ";
-
-impl RaftLedger {
-    /// Applies the rest of the log to a copy of the state. The applied state alone may lack
-    /// revocations, because a restarted node stays at its last snapshot until it hears from a majority.
-    pub(crate) fn state_after_whole_log(&self) -> io::Result<State> {
-        self.applied.read(|_state| ()).map_err(|_| io::Error::other(Unavailable::DamagedState))?;
-        // Copy the log before the state, so that a compaction in between leaves no gap.
-        let entries = self.writer.state().entries().clone();
-        let StateAt { applied, state } = self.applied.copy();
-        let own = Some(self.identity.node_id);
-        let (mut copy, _) =
-            LedgerCopy::from_snapshot(Path::new("log"), own, state, &SnapshotMeta::default());
-        copy.apply_log(own, &entries, applied.saturating_add(1)).map_err(io::Error::other)?;
-        Ok(copy.state().clone())
-    }
-}
 
 /// Returns the backup of a state that the nodes at these addresses share.
 #[must_use]

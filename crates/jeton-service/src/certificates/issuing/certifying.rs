@@ -3,31 +3,24 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jeton_core::profile::AuthorityId;
-use jeton_core::token::VerifiedToken;
-use jeton_ledger::{NodeId, RequestId};
+use jeton_ledger::NodeId;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::{APPLIED_WITHIN, IssuedKey, Issuing, IssuingAnswer, IssuingError, IssuingQuestion};
+use super::{
+    APPLIED_WITHIN, CountedDownload, IssuedKey, Issuing, IssuingAnswer, IssuingError,
+    IssuingQuestion,
+};
 use crate::digest_cache::KeyDigest;
 
 /// How long to wait before asking again if no signer has answered.
 const ASKED_AGAIN: Duration = Duration::from_millis(250);
 
-/// A download whose use the ledger has counted.
-#[derive(Clone, Copy)]
-pub(crate) struct CountedDownload<'a> {
-    /// The text of `token`, which another node verifies for itself.
-    pub(crate) text: &'a str,
-    pub(crate) token: &'a VerifiedToken,
-    pub(crate) request_id: RequestId,
-    /// The number of the use.
-    pub(crate) number: u32,
-    /// The CA that must sign.
-    pub(crate) authority: Option<AuthorityId>,
-}
-
 impl Issuing {
+    /// Returns `true` if this node has the CA's key.
+    pub(crate) fn can_sign(&self) -> bool {
+        self.issuer.load().is_some()
+    }
+
     /// Gets the certificate of a download whose use was spent for `key`, and keeps trying until
     /// `deadline`. If an earlier request with the same ID had another key, returns that key.
     pub(crate) async fn certify(
@@ -85,7 +78,7 @@ impl Issuing {
         CountedDownload { text, token, number, authority, .. }: CountedDownload<'_>,
         key: &IssuedKey,
     ) -> Result<Result<Arc<str>, IssuingError>, IssuingError> {
-        if self.issuer.load().is_some() {
+        if self.can_sign() {
             return Ok(self.sign(token, number, key.public(), authority).await);
         }
         let (token, public_key) = (text.to_owned().into(), key.public().der().to_vec());

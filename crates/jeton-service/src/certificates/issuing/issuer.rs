@@ -2,7 +2,6 @@
 
 use std::num::NonZeroU32;
 
-use super::Issuing;
 use crate::certificates::ca::CertificateAuthority;
 
 /// A CA, and how it names its certificates.
@@ -15,11 +14,4 @@ pub struct Issuer {
     pub duplicate_cn: bool,
     /// For how many days a certificate is valid at most, whatever another node asks for.
     pub days_max: NonZeroU32,
-}
-
-impl Issuing {
-    /// Returns `true` if this node has the CA's key.
-    pub(crate) fn can_sign(&self) -> bool {
-        self.issuer.load().is_some()
-    }
 }

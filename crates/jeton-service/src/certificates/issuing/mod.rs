@@ -15,6 +15,7 @@
 
 mod adoption;
 mod certifying;
+mod counted_download;
 mod crl;
 mod dating;
 mod error;
@@ -49,7 +50,7 @@ use crate::digest_cache::{DigestCache, KeyDigest};
 
 pub use adoption::adopt_rules;
 pub use adoption::{adoption_of_list, adoption_of_rules};
-pub(crate) use certifying::CountedDownload;
+pub(crate) use counted_download::CountedDownload;
 pub use error::IssuingError;
 pub use issuer::Issuer;
 pub use key::IssuedKey;

@@ -1,22 +1,11 @@
-//! Finds the owner of the service's files, and notices a user who has no access to them, as after a
-//! forgotten `sudo`.
+//! Notices a user who has no access to the files of the service, as after a forgotten `sudo`.
 
-use std::io::ErrorKind::{NotFound, PermissionDenied};
-use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
-use std::{fs, io};
+use std::fs;
+use std::io::ErrorKind::PermissionDenied;
 
 use jeton_core::failure::{Failure, SUDO};
-use jeton_core::os::durable;
 
 use super::Config;
-
-/// Returns the owner of the ledger in `dir`. If `dir` is missing, as on a wiped node that is about to
-/// join again, returns the owner of the directory above it.
-pub(crate) fn ledger_owner(dir: &Path) -> io::Result<u32> {
-    let is_missing = dir.symlink_metadata().is_err_and(|error| error.kind() == NotFound);
-    Ok(fs::metadata(if is_missing { durable::parent(dir) } else { dir })?.uid())
-}
 
 impl Config {
     /// Fails if this user cannot get to the ledger. Such a user cannot tell who runs the service
@@ -29,24 +18,5 @@ impl Config {
             return Err(Failure::say(what, SUDO));
         }
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::Environment;
-    use super::*;
-
-    #[test]
-    fn a_missing_ledger_has_the_user_of_its_directory_but_a_dangling_link_has_none() {
-        let state = tempfile::tempdir().unwrap();
-        let owner = state.path().metadata().unwrap().uid();
-        std::os::unix::fs::symlink("unmounted", state.path().join("link")).unwrap();
-        for (dir, expected) in [("ledger", Some(owner)), ("link", None), ("gone/ledger", None)] {
-            let (text, file) =
-                (format!("[ledger]\ndir = '{dir}'"), state.path().join("jeton.toml"));
-            let (config, _) = Config::parse(&text, &Environment::default(), &file);
-            assert_eq!(config.service_user().ok(), expected, "{dir}");
-        }
     }
 }

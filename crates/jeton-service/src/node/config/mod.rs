@@ -22,6 +22,7 @@ mod log;
 mod mail;
 mod openvpn;
 mod optional;
+mod owner;
 mod profiles;
 mod setting;
 mod share;
@@ -50,7 +51,6 @@ use crate::texts::share::ShareConfig;
 use document::Settings;
 use setting::{HostNames, Switchable};
 
-pub(super) use access::ledger_owner;
 pub use cluster::{ClusterAddresses, ClusterConfig, PEERS_MAX};
 pub use document::Environment;
 pub use editing::{with_setting, with_value, without_setting};
@@ -60,6 +60,7 @@ pub use limits::Limits;
 pub use local::LocalSettings;
 pub use log::{LogConfig, LogFormat, LogLevel};
 pub use openvpn::OpenVpnConfig;
+pub(super) use owner::ledger_owner;
 pub use profiles::{AS_EXPORTED, ControlKey, ProfilesConfig};
 pub use signing_dir::{Keys, NODE_KEY_DIR};
 

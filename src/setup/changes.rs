@@ -64,6 +64,11 @@ impl NodeChanges {
     }
 }
 
+/// Resolves the links in `path`, if it exists.
+pub(super) fn real(path: &Path) -> PathBuf {
+    path.canonicalize().unwrap_or_else(|_| path.to_owned())
+}
+
 pub(crate) fn whole(path: &Path) -> PathBuf {
     absolute(path).unwrap_or_else(|_| path.to_owned())
 }
