@@ -20,7 +20,7 @@ use jeton_ledger::{
 use rustls::client::ResolvesClientCert;
 use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, SignatureScheme};
-use tokio::io::AsyncReadExt as _;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::sync::Notify;
 use tokio_rustls::TlsConnector;
@@ -630,18 +630,18 @@ async fn idle_unauthenticated_connections_keep_out_neither_nodes_nor_invited_one
 #[tokio::test(flavor = "multi_thread")]
 async fn connections_over_the_rate_are_closed_before_the_handshake() {
     let node = TestNode::new();
-    let begun = std::time::Instant::now();
-    let mut streams = Vec::new();
-    for _ in 0..SLOTS {
-        streams.push(TcpStream::connect(node.address.as_str()).await.unwrap());
-    }
-    // Admitted connections stay open for three seconds, the others are closed at once.
-    loop {
-        for stream in streams.iter_mut().rev() {
-            if is_closed(stream).await {
-                return;
-            }
+    assert!(gets_tls_alert(&node).await);
+    for _ in 0..10 * SLOTS {
+        if !gets_tls_alert(&node).await {
+            return;
         }
-        assert!(begun.elapsed() < 2 * SECOND, "no connection is rejected");
     }
+    panic!("no connection is rejected");
+}
+
+/// Sends a malformed handshake record, which only an admitted connection answers.
+async fn gets_tls_alert(node: &TestNode) -> bool {
+    let mut stream = TcpStream::connect(node.address.as_str()).await.unwrap();
+    let empty_client_hello = b"\x16\x03\x01\x00\x04\x01\x00\x00\x00";
+    stream.write_all(empty_client_hello).await.is_ok() && stream.read_u8().await.is_ok()
 }
