@@ -8,6 +8,9 @@ TEST = $(CARGO) test --locked --no-fail-fast
 SAME_FEATURES = -p jeton-benches
 # Tests of the ledger, optimized.
 TEST_OPTIMIZED = $(TEST) --profile simulation -p jeton-ledger
+# The tests of the ledger's engine that `make test` runs, and those that even `make test-engine` skips.
+ENGINE_QUICK = $(patsubst %,raft::tests::%::,copies damage deadlines disks formats idle messages registry seeds trace upgrade world)
+ENGINE_SLOW = $(shell grep '^[a-z]' xtask/slow-engine-tests.txt)
 # With an example beside it, the program has the dependencies that `cargo test` builds.
 BUILD_TESTED = $(CARGO) build --locked --bin jeton --bin jeton-mint --example inspect
 # `release` builds quickly. `dist` gives the fastest program.
@@ -64,8 +67,7 @@ test: ## the Rust tests; needs Rust, gcc and openssl. Select with T=part_of_a_na
 ifeq ($(T)$(F)$(P),)
 	$(TEST) --tests -- --skip raft::tests
 	$(TEST) --doc
-	@# test-long has the other tests of the ledger's engine.
-	$(TEST) --lib -- raft::tests::damage raft::tests::formats raft::tests::upgrade
+	$(TEST) --lib -- $(ENGINE_QUICK) $(ENGINE_SLOW:%=--skip %)
 else
 	$(TEST) $(if $(P),-p $(P) $(SAME_FEATURES)) $(if $(F),--test $(F),$(if $(P),--lib,--tests)) -- $(T)
 endif
@@ -103,7 +105,7 @@ lint: ## run clippy on the binary and on the library without features, then lint
 	$(CARGO) clippy --locked -p jeton --lib --no-default-features -- -D warnings
 	$(MAKE) lint-layout lint-docs
 
-check: fmt-check test lint lint-scripts deny check-licenses check-core check-features doc simulate-short e2e-short fuzz-short
+check: fmt-check test lint lint-scripts deny check-licenses check-core check-features doc test-engine simulate-short e2e-short fuzz-short
 check: ## the checks that CI runs; needs root and test-deps
 
 check-release: ## all other checks, which take hours; needs root, and installs their tools

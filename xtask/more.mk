@@ -57,6 +57,11 @@ test-dist: dist ## run the end-to-end tests with the static binary
 	$(MAKE) old
 	JETON=target/dist/jeton $(E2E)
 
+SIMULATIONS = simulated_faults_never with_the_shipped_sizes
+
+test-engine: ## the tests of the ledger's engine that `make test` leaves out, except for xtask/slow-engine-tests.txt
+	$(TEST) --lib -- raft::tests $(patsubst %,--skip %,$(ENGINE_QUICK) $(ENGINE_SLOW) $(SIMULATIONS))
+
 test-ledger: ## all tests of the ledger's engine, optimized, and the bugs that its models must find
 	@# With fewer seeds, the simulation does not check that each kind of fault has happened.
 	JETON_SEEDS=1000 $(TEST_OPTIMIZED) --lib raft::tests
@@ -64,7 +69,7 @@ test-ledger: ## all tests of the ledger's engine, optimized, and the bugs that i
 	$(MAKE) simulate-short
 
 simulate-short: ## 10 simulated runs, unoptimized, so that openraft checks itself at each step
-	JETON_SEEDS=10 $(TEST) --lib -- simulated_faults_never with_the_shipped_sizes
+	JETON_SEEDS=10 $(TEST) --lib -- $(SIMULATIONS)
 
 simulate: ## 3,000 simulated runs with failing nodes, disks, networks and clocks: make simulate FIRST=10000 SEEDS=50000
 	JETON_FIRST_SEED=$(or $(FIRST),0) JETON_SEEDS=$(or $(SEEDS),3000) \
