@@ -93,7 +93,8 @@ mod samples;
 mod server_edit;
 #[cfg(feature = "server")]
 mod setup;
-#[cfg(all(test, feature = "server"))]
+#[cfg(test)]
+#[cfg(feature = "server")]
 mod test_machine;
 
 mod old_paths;

@@ -32,11 +32,19 @@ pub struct ExportedProfile {
 
 impl ExportedProfile {
     /// Reads the file at `path`, up to 1 MiB.
+    ///
+    /// # Errors
+    ///
+    /// [`ProfileError`] if the file cannot be read or parsed.
     pub fn read(path: &Path) -> Result<Self, ProfileError> {
         Self::from_text(file::read_options(path)?, path)
     }
 
     /// Parses the content of `path`. It may be UTF-16, which `>` writes in Windows PowerShell.
+    ///
+    /// # Errors
+    ///
+    /// [`ProfileError`] if the encoding or the certificate is invalid.
     pub fn parse(bytes: &[u8], path: &Path) -> Result<Self, ProfileError> {
         let converted = from_utf16(bytes);
         let text = file::normalize(converted.as_ref().map_or(bytes, |text| text.as_bytes()));
@@ -83,6 +91,10 @@ impl ExportedProfile {
 
     /// Returns the profile for `user`. Rejects a file that is incomplete or that no client accepts,
     /// and a certificate that is not a client certificate of `user` or is not valid at `now`.
+    ///
+    /// # Errors
+    ///
+    /// [`ProfileError`] if the file is rejected.
     pub fn check(&self, user: &UserName, now: UnixSeconds) -> Result<Profile, ProfileError> {
         let document = OvpnDocument::parse(&self.text);
         let findings = findings(&self.text, &document).deny_fatal().map_err(|findings| {

@@ -207,6 +207,7 @@ impl Rule {
 
     /// Returns what is wrong and how to fix it.
     #[must_use]
+    #[expect(clippy::too_many_lines, reason = "a table with one entry for each rule")]
     pub const fn advice(self) -> &'static str {
         match self {
             Self::ProfileTooLong => "the profile must not exceed 260000 bytes",

@@ -38,6 +38,7 @@ pub(super) fn check(
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "jeton's own format")]
 fn is_readable(backup: &Path) -> bool {
     fs::read(backup).is_ok_and(|bytes| decode_backup(&bytes).is_ok())
 }
