@@ -42,6 +42,8 @@ class Start(Case):
             for port in (world.port, world.admin_port):
                 text = text.replace(f":{port}", f":{free_port()}")
             other.write_text(text)
+            # The running node saves the results of its address checks there. `status` waits for them.
+            world.jeton("status")
             before = tree(world.dir / "ledger")
             done = jeton("serve", "--config", other)
             self.assert_failed(done, world.dir / "ledger")
