@@ -30,7 +30,9 @@ class Output(test_guides_tasks.Tasks):
         name = {"alice.4f3c2a10": phone["name"]}
         self.compare("links.md", "See what became of a link")
         self.compare("users.md", "See who has access")
-        self.compare("install.md", "Check that it works")
+        _, host, port = self.must("grep '^remote ' /etc/openvpn/server/client-template.txt").split()
+        address = {"vpn.example.com, UDP 1194": f"{host}, UDP {port}"}
+        self.compare("install.md", "Check that it works", **address)
         self.compare("revoke.md", "A lost device", **name)
         self.compare("users.md", "Set a last day")
 
