@@ -100,7 +100,7 @@ class Guide(Case):
                 said = " ".join(before.split())
                 self.assertIn("eplace `[public]` in `/etc/jeton/jeton.toml` with:", said)
                 self.replace_public(block)
-            else:
+            elif language != "text" or re.search(r"(?m)^# /", block):
                 path = re.search(r"(?m)^# (/\S+)$", block)[1]
                 with self.file(path).open("a" if "Add this to" in before else "w") as file:
                     file.write(block)
@@ -295,6 +295,8 @@ class Operation(Guide):
         self.must("jeton status")
 
     def test_a_damaged_ledger_is_repaired(self):
+        vpn.require_tunnel()
+        self.must("systemctl start openvpn-server@server")
         used = self.mint("--user", "alice")
         self.assertEqual(self.download(used["token"]), 200)
         self.must("systemctl stop jeton")
