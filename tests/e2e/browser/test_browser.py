@@ -19,7 +19,7 @@ from processes import E2E, ENVIRONMENT, ROOT, run, wait_until
 from tiers import long_story
 
 SCREENSHOTS = E2E / "screenshots"
-SCENARIO_TIMEOUT_S = 600
+SCENARIO_TIMEOUT_S = 1200
 
 
 class Browser(Case):

@@ -88,11 +88,11 @@ JOBS = int(os.environ.get("E2E_JOBS", os.cpu_count() + 1))
 
 
 def run_all(files):
-    """Runs each file in a process of its own, and returns the exit code. A file without a recorded
-    time counts as the slowest."""
+    """Runs each file in a process of its own, and returns the exit code. Files without a recorded
+    time count as one minute, and the largest of them are first."""
     started = time.monotonic()
     times = json.loads(TIMES.read_text())
-    files = sorted(files, key=lambda path: -times.get(path.stem, float("inf")))
+    files = sorted(files, key=lambda path: (-times.get(path.stem, 60), -path.stat().st_size))
 
     def run(path):
         began = time.monotonic()
