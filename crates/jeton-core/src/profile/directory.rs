@@ -9,6 +9,7 @@ use zeroize::Zeroizing;
 
 use super::certificate::Certificate;
 use super::document::OvpnDocument;
+#[cfg(feature = "program")]
 use super::exported::ExportedProfile;
 use super::file::file_stems;
 use super::lint::{Subject, lint_document, linted_profile};
@@ -63,6 +64,7 @@ impl Directory {
     /// Returns the source that delivers each file as it was exported, if `delivers_exports` is set.
     #[doc(hidden)]
     #[must_use]
+    #[cfg(feature = "program")]
     pub fn with_exports(self, delivers_exports: bool) -> Self {
         Self { delivers_exports, ..self }
     }
@@ -125,6 +127,7 @@ impl Directory {
 
     /// Loads an export. The default kind gets any file, and another kind only a file of that kind,
     /// so that a server-locked link never delivers a private key.
+    #[cfg(feature = "program")]
     fn load_export(
         &self,
         user: &UserName,
@@ -200,6 +203,7 @@ impl ProfileSource for Directory {
         kind: ProfileKind,
         now: UnixSeconds,
     ) -> Result<Profile, ProfileError> {
+        #[cfg(feature = "program")]
         if self.delivers_exports {
             return self.load_export(user, kind, now);
         }

@@ -6,8 +6,8 @@ use super::index::Index;
 use super::kind::{self, Passwords};
 use super::lint::{self, Subject};
 use super::render::{Material, render};
-use super::{Download, DownloadName, ExportedProfile, KeyMetadata, UseNumber, key_metadata};
-use crate::token::{ProfileKind, UnixSeconds, UserName};
+use super::{Download, DownloadName, KeyMetadata, UseNumber, key_metadata};
+use crate::token::{ProfileKind, UserName};
 
 /// PEM blocks without real content. The lint looks only at labels.
 const MATERIALS: [(&str, &str); 4] = [
@@ -48,8 +48,9 @@ pub fn profile_template(data: &[u8]) {
 
 /// Checks that any text can be linted, and that no finding shows more than a word.
 pub fn lint(data: &[u8]) {
-    if let Ok(export) = ExportedProfile::parse(data, "export.ovpn".as_ref())
-        && let Ok(profile) = export.check(&UserName::doctor(), UnixSeconds::default())
+    #[cfg(feature = "program")]
+    if let Ok(export) = super::ExportedProfile::parse(data, "export.ovpn".as_ref())
+        && let Ok(profile) = export.check(&UserName::doctor(), crate::token::UnixSeconds::default())
     {
         assert!(profile.text() == export.text(), "an export was changed");
     }

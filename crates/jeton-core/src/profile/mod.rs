@@ -19,6 +19,7 @@ mod document;
 mod download;
 mod easy_rsa;
 mod error;
+#[cfg(feature = "program")]
 mod exported;
 mod file;
 mod finding;
@@ -72,6 +73,7 @@ pub use download::{
 pub use easy_rsa::{EasyRsa, EasyRsaFiles};
 pub use error::ProfileError;
 #[doc(hidden)]
+#[cfg(feature = "program")]
 pub use exported::ExportedProfile;
 pub use file::Fingerprint;
 pub use finding::{Finding, Findings, Rule};
