@@ -42,6 +42,6 @@ fn a_list_of_peers_is_ignored_without_a_secret() {
     for name in ["JETON_CLUSTER_SECRET_FILE", "JETON_CLUSTER_EPHEMERAL"] {
         let done = jeton("mint --user alice", "node1 node2").env(name, "true").assert().code(1);
         let stderr = String::from_utf8_lossy(&done.get_output().stderr);
-        assert!(stderr.contains("`cluster.peers` contains"), "{stderr}");
+        assert!(stderr.contains("`cluster.peers`") && !stderr.contains("ignored"), "{stderr}");
     }
 }
