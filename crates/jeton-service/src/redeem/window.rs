@@ -26,12 +26,6 @@ const WINDOW_MAX: usize = 2_048;
 /// How long a finished download widens the window.
 const THROUGHPUT_PERIOD: Duration = Duration::from_secs(1);
 
-/// How long a download is under way before it counts as late.
-const LATE_AFTER: Duration = Duration::from_secs(2);
-
-/// How many late downloads close the window. Fewer may be late for reasons of their own.
-const LATE_MAX: usize = 8;
-
 /// The downloads that may count a use, and those that wait to do so.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DownloadWindow(Arc<Mutex<Inner>>);
@@ -77,16 +71,21 @@ impl DownloadWindow {
 }
 
 impl Inner {
+    /// Narrows the window if the oldest download is slow, without waiting for it to end.
+    fn note_delay(&mut self) {
+        let oldest = self.under_way.values().next();
+        self.is_slow |= oldest.is_some_and(|at| at.elapsed() > THROUGHPUT_PERIOD);
+    }
+
     /// Returns `true` if another download may begin. Only the end of a download makes room.
     fn has_room(&mut self) -> bool {
         let now = Instant::now();
         while self.finished.front().is_some_and(|at| now - *at >= THROUGHPUT_PERIOD) {
             self.finished.pop_front();
         }
-        let is_stalled =
-            self.under_way.values().nth(LATE_MAX - 1).is_some_and(|at| now - *at >= LATE_AFTER);
+        self.note_delay();
         let min = if self.is_slow { WINDOW_MIN_WHEN_SLOW } else { WINDOW_MIN };
-        !is_stalled && self.under_way.len() < WINDOW_MAX.min(min + self.finished.len())
+        self.under_way.len() < WINDOW_MAX.min(min + self.finished.len())
     }
 }
 
@@ -100,8 +99,8 @@ impl DownloadPermit {
 impl Drop for DownloadPermit {
     fn drop(&mut self) {
         let mut inner = self.window.0.lock();
-        let admitted_at = inner.under_way.remove(&self.number);
-        inner.is_slow |= admitted_at.is_some_and(|at| at.elapsed() > THROUGHPUT_PERIOD);
+        inner.note_delay();
+        inner.under_way.remove(&self.number);
         if self.is_finished {
             inner.finished.push_back(Instant::now());
         }
@@ -149,8 +148,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn closes_while_eight_downloads_are_late() {
-        for (count, age_ms, free) in [(8, 1_999, 24), (8, 2_000, 0), (7, 19_000, 25)] {
+    async fn narrows_as_soon_as_a_download_is_slow() {
+        for (count, age_ms, free) in [(8, 1_000, 24), (8, 1_001, 0), (1, 19_000, 3)] {
             let window = DownloadWindow::default();
             let mut permits = fill(&window);
             permits.truncate(count);
