@@ -219,8 +219,15 @@ class FailingDisk(Case):
             with self.subTest(call=call, fault=fault, when=when):
                 self.fail_at(call, fault, when)
 
-    def fail_at(self, call, fault, when):
+    def serve_with_reserve(self):
         node = self.world.serve()
+        # The node writes it soon after its start. If the fault hit that write, it would refuse uses.
+        reserve = self.world.dir / "ledger/log/reserve"
+        wait_until("the reserve", lambda: reserve.exists() and reserve.stat().st_size)
+        return node
+
+    def fail_at(self, call, fault, when):
+        node = self.serve_with_reserve()
         token = self.world.mint(uses=self.USES)
         with Faults(node, f"{call}:{fault}:when={when}", self.trace):
             statuses = [self.status(token.token) for _ in range(self.USES)]
@@ -236,10 +243,7 @@ class FailingDisk(Case):
         self.assert_counts_after_restart(token, profiles)
 
     def test_repeats_a_write_that_lacked_space(self):
-        node = self.world.serve()
-        # The node writes it soon after its start. If the fault hit that write, it would refuse uses.
-        reserve = self.world.dir / "ledger/log/reserve"
-        wait_until("the reserve", lambda: reserve.exists() and reserve.stat().st_size)
+        node = self.serve_with_reserve()
         for when in ("1", "2", "5", "1+"):
             with self.subTest(when=when):
                 token = self.world.mint(uses=self.USES)
