@@ -54,12 +54,26 @@ const MARKS: [(&[u8], SecretKind); 4] = [
     (b"-----BEGIN OpenVPN", SecretKind::TlsKey),
 ];
 
+/// The arcs of password-based encryption in PKCS #5 (1.2.840.113549.1.5) and in PKCS #12
+/// (1.2.840.113549.1.12.1), in DER.
+const PASSWORD_SCHEMES: [&[u8]; 2] =
+    [b"\x2a\x86\x48\x86\xf7\x0d\x01\x05", b"\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x01"];
+
 /// Recognizes PKCS #1, PKCS #8, PKCS #12 and SEC 1 in DER. Each is a SEQUENCE that begins with a
-/// small INTEGER, its version; a certificate or a CRL begins with another SEQUENCE.
+/// small INTEGER, its version. An encrypted PKCS #8 key begins with its encryption scheme instead.
 fn is_binary_key(content: &[u8]) -> bool {
-    let [0x30, length, rest @ ..] = content else { return false };
+    let Some(fields) = sequence_content(content) else { return false };
+    if let Some([0x06, _length, scheme @ ..]) = sequence_content(fields) {
+        return PASSWORD_SCHEMES.iter().any(|arc| scheme.starts_with(arc));
+    }
+    matches!(fields, [0x02, 0x01, 0..=3, ..])
+}
+
+/// Returns the bytes after the header of a SEQUENCE, even if it is truncated.
+fn sequence_content(der: &[u8]) -> Option<&[u8]> {
+    let [0x30, length, rest @ ..] = der else { return None };
     let length_bytes = usize::from(length.saturating_sub(0x80));
-    matches!(rest.get(length_bytes..), Some([0x02, 0x01, 0..=3, ..]))
+    rest.get(length_bytes..)
 }
 
 #[cfg(test)]
@@ -78,6 +92,11 @@ mod tests {
             (b"-----BEGIN OpenVPN Static key V1-----\n<pkcs12>\n", Some(PrivateKey)),
             (b"\x30\x82\x04\x00\x02\x01\x03\x30", Some(PrivateKey)),
             (b"\x30\x77\x02\x01\x01\x04", Some(PrivateKey)),
+            // Encrypted with PBES2, and with 3DES as in PKCS #12.
+            (b"\x30\x81\xec\x30\x57\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0d", Some(PrivateKey)),
+            (b"\x30\x7f\x30\x1c\x06\x0a\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x01\x03", Some(PrivateKey)),
+            // A public RSA key, and a certificate.
+            (b"\x30\x82\x01\x22\x30\x0d\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01", None),
             (b"\x30\x82\x04\x00\x30\x82", None),
             (b"-----BEGIN CERTIFICATE-----\n", None),
             (b"# KEEP YOUR PRIVATE KEY SECRET\n", None),
