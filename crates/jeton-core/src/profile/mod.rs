@@ -245,7 +245,7 @@ fn attribute_to_user(
 
 /// A profile that is ready to be sent. It contains private keys, so `Debug` shows only its length,
 /// and dropping the last copy wipes the text from memory.
-#[derive(Clone, Eq, PartialEq)]
+#[derive(Clone, Eq)]
 pub struct Profile {
     text: Arc<ProfileText>,
     not_after: Option<UnixSeconds>,
@@ -257,6 +257,18 @@ pub struct Profile {
     findings: Findings,
     /// Set if it was rendered from files that all users share.
     origin: Option<SharedOrigin>,
+}
+
+/// Compares what a client gets. It does not matter which files the text was rendered from.
+impl PartialEq for Profile {
+    fn eq(&self, other: &Self) -> bool {
+        let Self { text, not_after, server_key, certificates, findings, origin: _ } = self;
+        *text == other.text
+            && *not_after == other.not_after
+            && *server_key == other.server_key
+            && *certificates == other.certificates
+            && *findings == other.findings
+    }
 }
 
 /// Separates the part of a profile that all users share from the user's own.

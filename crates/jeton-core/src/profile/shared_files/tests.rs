@@ -153,6 +153,15 @@ fn a_changed_file_takes_effect_at_the_next_load() {
 }
 
 #[test]
+fn the_equality_of_profiles_ignores_their_origin() {
+    let server = ServerDirectory::new(TlsKeyKind::Crypt);
+    let profile = load_alice(&server.pki(None)).unwrap();
+    assert!(profile.shared_and_own().is_some());
+    assert_eq!(Profile { origin: None, ..profile.clone() }, profile);
+    assert_ne!(Profile { not_after: None, ..profile.clone() }, profile);
+}
+
+#[test]
 fn only_profiles_with_a_certificate_contain_intermediate_cas() {
     let server = ServerDirectory::new(TlsKeyKind::Crypt);
     let chain = fixture("pki/issued/server.crt") + &fixture("pki/ca.crt");
