@@ -7,10 +7,14 @@
 //!
 //! A ledger that begins from it needs the members only to ask whether they are gone.
 
+use std::fs;
+use std::path::Path;
+
 use jeton_core::text::format_version::NewerFormat;
 
-use crate::State;
+use crate::raft::store::OpenError;
 use crate::snapshot::{self, SnapshotError};
+use crate::{State, StateVersion};
 
 const FIRST_LINE: &str = "jeton ledger backup 1\n";
 const MEMBER: &str = "member ";
@@ -32,8 +36,22 @@ pub(super) fn write_backup(state: State, others: &[String], mut sink: impl FnMut
     snapshot::write(state, sink);
 }
 
-/// Reads what [`encode_backup`] wrote.
-pub(super) fn decode_backup(bytes: &[u8]) -> Result<(State, Vec<String>), SnapshotError> {
+/// Reads the backup at `path`, and returns its state and the addresses of the other nodes.
+#[expect(clippy::disallowed_methods, reason = "jeton's own format")]
+pub(super) fn read_backup(path: &Path) -> Result<(State, Vec<String>), OpenError> {
+    decode_backup(&fs::read(path).map_err(OpenError::io("read", path))?, path)
+}
+
+/// Decodes the `bytes` of [`encode_backup`], unless a newer release wrote them. Errors call them
+/// `path`.
+pub(super) fn decode_backup(bytes: &[u8], path: &Path) -> Result<(State, Vec<String>), OpenError> {
+    let (state, others) =
+        parse(bytes).map_err(|source| OpenError::Backup { path: path.to_owned(), source })?;
+    state.version().check(StateVersion::NEWEST)?;
+    Ok((state, others))
+}
+
+fn parse(bytes: &[u8]) -> Result<(State, Vec<String>), SnapshotError> {
     NewerFormat::check(FIRST_LINE, bytes)?;
     let mut rest = bytes.strip_prefix(FIRST_LINE.as_bytes()).ok_or(SnapshotError::Magic)?;
     let mut others = Vec::new();

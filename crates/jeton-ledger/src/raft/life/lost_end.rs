@@ -4,12 +4,11 @@
 //! entry only after it has synced it, so no crash leaves its log behind its own daily backup. With
 //! several voters, a node may apply an entry before its own disk has it, and the others detect a loss.
 
-use std::fs;
 use std::path::Path;
 
 use openraft::EntryPayload;
 
-use super::backup::decode_backup;
+use super::backup::read_backup;
 use super::daily::DailyBackups;
 use crate::NodeId;
 use crate::log::LogState;
@@ -28,7 +27,7 @@ pub(super) fn check(
     let snapshot_end = snapshot.last_log_id.map(|last| last.index());
     let end = snapshot_end.max(log.entries().keys().next_back().copied());
     let ahead = backups.list().into_iter().find(|backup| {
-        backup.node == node && end < Some(backup.index) && is_readable(&backup.path)
+        backup.node == node && end < Some(backup.index) && read_backup(&backup.path).is_ok()
     });
     match ahead {
         Some(backup) if voters(snapshot, log).iter().all(|voter| *voter == node) => {
@@ -36,11 +35,6 @@ pub(super) fn check(
         }
         Some(_) | None => Ok(()),
     }
-}
-
-#[expect(clippy::disallowed_methods, reason = "jeton's own format")]
-fn is_readable(backup: &Path) -> bool {
-    fs::read(backup).is_ok_and(|bytes| decode_backup(&bytes).is_ok())
 }
 
 /// Returns the voters of the newest membership.

@@ -9,7 +9,6 @@
 //! | `daily` | the backups that a node keeps by itself |
 //! | `lost_end` | detects a log that is behind those backups |
 //! | `salvage` | recovers such a copy from a damaged ledger |
-//! | `survivor` | reads the state of a node without a majority |
 
 mod backup;
 mod create;
@@ -18,7 +17,6 @@ mod lost_end;
 mod open;
 mod restore;
 mod salvage;
-mod survivor;
 
 pub use backup::encode_backup;
 pub use create::{create, create_from, create_joined};

@@ -5,21 +5,21 @@
 //! ledger refuses every link issued before it, and what was revoked stays revoked.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::{fmt, fs};
 
 use jeton_core::text::format_version::NewerFormat;
 use jeton_core::token::{KeyId, UnixSeconds};
 use openraft::EntryPayload;
 
-use super::backup::decode_backup;
+use super::backup::{decode_backup, read_backup};
 use super::daily::DailyBackups;
 use super::lost_end;
 use super::open::{check_permissions, last_state};
 use crate::log::{FileDisk, LedgerId, Log, LogError};
 use crate::raft::store::{Identity, OpenError, SnapshotFiles, check_clone_guard, log_store};
-use crate::raft::types::{Member, RaftEntry, SnapshotMeta};
+use crate::raft::types::{Member, SnapshotMeta};
 use crate::{
     AccessChange, Command, DownloadRule, Entry, NodeId, PkiDevice, Revocation, RevocationCause,
     State, StateVersion,
@@ -44,7 +44,7 @@ impl LedgerCopy {
     /// [`OpenError`] if the ledger is incomplete or damaged, or if a node serves it.
     pub fn read(path: &Path) -> Result<Self, OpenError> {
         if path.is_file() {
-            Self::read_backup(path)
+            Ok(Self::of_backup(path, read_backup(path)?))
         } else {
             Self::read_directory(path, &DailyBackups::beside(path))
         }
@@ -57,10 +57,8 @@ impl LedgerCopy {
         Self { dir: PathBuf::new(), state, others: Vec::new(), _locked: None }
     }
 
-    #[expect(clippy::disallowed_methods, reason = "jeton's own format")]
-    fn read_backup(path: &Path) -> Result<Self, OpenError> {
-        let bytes = fs::read(path).map_err(OpenError::io("read", path))?;
-        Self::from_backup(&bytes, path)
+    fn of_backup(path: &Path, (state, others): (State, Vec<String>)) -> Self {
+        Self { dir: path.to_owned(), state, others, _locked: None }
     }
 
     /// Decodes the `bytes` of [`encode_backup`](super::encode_backup). Errors call them `path`.
@@ -69,10 +67,7 @@ impl LedgerCopy {
     ///
     /// [`OpenError`] if the backup is incomplete, damaged or from a newer release.
     pub fn from_backup(bytes: &[u8], path: &Path) -> Result<Self, OpenError> {
-        let (state, others) = decode_backup(bytes)
-            .map_err(|source| OpenError::Backup { path: path.to_owned(), source })?;
-        state.version().check(StateVersion::NEWEST)?;
-        Ok(Self { dir: path.to_owned(), state, others, _locked: None })
+        Ok(Self::of_backup(path, decode_backup(bytes, path)?))
     }
 
     /// Reads the ledger in `dir`, which may have been renamed since it wrote these `backups`.
@@ -127,12 +122,9 @@ impl LedgerCopy {
         entries: &BTreeMap<u64, Arc<[u8]>>,
         mut next: u64,
     ) -> Result<u64, OpenError> {
-        for (index, bytes) in entries.range(next..) {
-            if *index != next {
-                break;
-            }
-            let entry: RaftEntry = log_store::decode(bytes)
-                .map_err(|_| OpenError::Newer(self.dir.clone(), NewerFormat::Content))?;
+        for entry in log_store::consecutive_entries(entries, next) {
+            let entry =
+                entry.map_err(|_| OpenError::Newer(self.dir.clone(), NewerFormat::Content))?;
             match entry.payload {
                 EntryPayload::Normal(entry) => drop(self.state.apply(&entry)),
                 EntryPayload::Membership(members) => self.set_members(own, members.nodes()),

@@ -9,6 +9,7 @@
 //! | `receive` | the server side: what it does with the messages of other nodes |
 //! | `reachability` | whether the other nodes reach this one |
 //! | `maintenance` | the maintenance task: what it does periodically |
+//! | `survivor` | its state after the cluster has lost its majority |
 
 mod announcement;
 mod maintenance;
@@ -16,6 +17,7 @@ mod membership;
 mod reachability;
 mod readiness;
 mod receive;
+mod survivor;
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -4,6 +4,7 @@
 //! The commit index is not stored. The log is applied again before the first read anyway, and
 //! storing the index would cost a second sync for each entry.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::io;
 use std::ops::RangeBounds;
@@ -283,6 +284,14 @@ fn encode(value: &impl Serialize) -> io::Result<Arc<[u8]>> {
 /// Decodes a value from the log.
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
     postcard::from_bytes(bytes).map_err(io::Error::other)
+}
+
+/// Decodes the `entries` from the index `first` up to the first gap.
+pub(crate) fn consecutive_entries(
+    entries: &BTreeMap<u64, Arc<[u8]>>,
+    first: u64,
+) -> impl Iterator<Item = io::Result<RaftEntry>> {
+    (first..=u64::MAX).map_while(|index| entries.get(&index)).map(|bytes| decode(bytes))
 }
 
 #[cfg(test)]
