@@ -105,6 +105,12 @@ class InstalledServer(Case):
         link = self.must(f"jeton mint --user {user} --format share").strip()
         self.must(f"curl -fsSL -d '' -o {profile}.ovpn {link}")
 
+    def reboot(self):
+        """Returns once `jeton enforce` has reported. systemd does not wait for that."""
+        self.machine.reboot()
+        log = "journalctl --output cat _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID jeton-enforce)"
+        wait_until("jeton enforce", lambda: "all revocations are written" in self.machine.run(log).stdout)
+
     def assert_vpn_is_healthy(self):
         self.assert_connects("olga")
         broken = "systemctl list-units --no-legend --state failed,auto-restart"

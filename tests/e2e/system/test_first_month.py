@@ -66,7 +66,7 @@ class FirstMonth:
         self.block("noor", of_noor)
         self.assert_all_is_healthy()
 
-        self.machine.reboot()
+        self.reboot()
         self.assert_all_is_healthy()
         self.download("dora", "dora")
         self.assert_connects("dora")

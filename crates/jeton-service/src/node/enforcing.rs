@@ -4,6 +4,7 @@
 use std::future::pending;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
@@ -29,7 +30,8 @@ use crate::wake::Waiter;
 
 const LOG_TARGET: &str = "jeton::node::enforcing";
 
-/// How long after its start the node reports no fault: a `jeton enforce` may be about to report.
+/// The minimum time after its start in which the node reports no fault, because `jeton enforce` may
+/// be about to report.
 const GRACE: Duration = Duration::from_secs(1);
 
 impl Runner {
@@ -100,6 +102,7 @@ impl Runner {
             node_rules: self.config.gate_rules.clone(),
             management: self.config.openvpn.management.clone(),
             started_at: Instant::now(),
+            has_reported: AtomicBool::new(false),
             last_fault: Mutex::default(),
         };
         let waiter = self.waiter(stop);
@@ -151,6 +154,7 @@ struct NodeSource {
     node_rules: Option<PathBuf>,
     management: ManagementSettings,
     started_at: Instant,
+    has_reported: AtomicBool,
     last_fault: Mutex<Option<ServerFault>>,
 }
 
@@ -190,10 +194,10 @@ impl StateSource for NodeSource {
             // No server has anything to confirm.
             return Ok(ReportDelivery::Done);
         }
-        let is_early_fault = report.facts.fault.is_some() && self.started_at.elapsed() <= GRACE;
-        if is_early_fault || self.is_paused() {
+        if (report.facts.fault.is_some() && self.expects_enforcer()) || self.is_paused() {
             return Ok(ReportDelivery::Postponed);
         }
+        self.has_reported.store(true, Ordering::Relaxed);
         self.log_new_fault(report);
         self.node
             .wait_for(self.node.coordinator.store_report(None, report))
@@ -210,6 +214,14 @@ impl StateSource for NodeSource {
 }
 
 impl NodeSource {
+    /// Returns `true` while `jeton enforce` may be starting. After a boot, systemd starts it after
+    /// the service, whose lack of permissions must not replace root's last report in the meantime.
+    fn expects_enforcer(&self) -> bool {
+        let is_first_report = !self.has_reported.load(Ordering::Relaxed);
+        self.started_at.elapsed() <= GRACE
+            || (is_first_report && self.node.coordinator.was_healthy_at_start(&self.target_name))
+    }
+
     fn log_new_fault(&self, report: &EnforcementReport) {
         let mut last_fault = self.last_fault.lock();
         if *last_fault == report.facts.fault {

@@ -82,6 +82,17 @@ impl Coordinator {
         Ok(probed.schedule.disconnect_since.take())
     }
 
+    /// Returns `true` if the node has just started, and the last report of its server with this
+    /// `file` has no fault.
+    pub(crate) fn was_healthy_at_start(&self, file: &str) -> bool {
+        if !self.has_just_started() {
+            return false;
+        }
+        let state = self.ledger.copy().state;
+        let stored = state.servers().iter().find(|(name, _)| self.local_file(name) == Some(file));
+        stored.and_then(|(_, report)| parse_facts(report)).is_some_and(|it| it.fault.is_none())
+    }
+
     /// Returns `true` if a repeated report need not be written.
     fn may_skip_entry(&self) -> bool {
         let status = self.ledger.status();

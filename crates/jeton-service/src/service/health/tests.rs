@@ -14,6 +14,7 @@ use jeton_ledger::{
 };
 use jeton_openvpn::findings::{FindingName, VpnFinding};
 use jeton_openvpn::probe::{ControlFailure, FailureStage};
+use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 use tokio::time::{sleep, timeout};
 
 use super::survey::Survey;
@@ -318,6 +319,19 @@ async fn a_device_that_has_connected_also_ends_a_warning_about_the_test_device()
     let report = ConnectionReport { server: "server.conf".into(), tunnels, ..Default::default() };
     service.people_sources.connections.store(report, day(0));
     assert!(!surveyed(&service).await.contains(&"test-device-refused"));
+}
+
+#[tokio::test]
+async fn a_starting_service_waits_for_root_only_at_a_server_whose_last_report_had_no_fault() {
+    let fault = ServerFault::new(ServerFaultKind::Passing, "cause", "remedy");
+    for (node, fault, is_expected) in [(1, None, true), (1, Some(fault), false), (2, None, false)] {
+        let site = Site::new();
+        site.report(NodeId(node), |facts| facts.fault = fault).await;
+        let coordinator = service(&site, None).coordinator;
+        coordinator.expect_reports(vec!["server.conf".to_owned()], Vec::new());
+        assert_eq!(coordinator.was_healthy_at_start("server.conf"), is_expected);
+        assert!(!coordinator.was_healthy_at_start("other.conf"));
+    }
 }
 
 #[tokio::test]
