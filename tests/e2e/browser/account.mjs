@@ -6,6 +6,9 @@ import { setTimeout } from 'node:timers/promises';
 import { addDevice, download, newPhone, signInAs } from './company_account.mjs';
 import { runScenario } from './scenario.mjs';
 
+// jeton repeats a failed handshake after 5, 10 and 20 seconds.
+const VERDICT_WITHIN_MS = 60_000;
+
 await runScenario(async (browser, options) => {
   const secrets = new Set();
   for (const journey of [manageDevices, operate]) {
@@ -60,8 +63,12 @@ async function manageDevices(page, options) {
   await change(page, 'Revoke');
   // A busy machine may not finish the handshake in time. The page judges again when it is reloaded.
   const verdict = page.getByText(/The device is revoked|revocation is recorded/);
-  for (let left = 10; left > 0 && (await verdict.innerText()).includes('recorded'); left -= 1) await page.reload();
-  await page.getByText('The device is revoked').waitFor();
+  const deadline = Date.now() + VERDICT_WITHIN_MS;
+  while ((await verdict.innerText()).includes('recorded') && Date.now() < deadline) {
+    await setTimeout(500);
+    await page.reload();
+  }
+  assert.match(await verdict.innerText(), /The device is revoked/);
   assert.deepEqual(await labels(), []);
   await pause(options, 'revoked');
 }

@@ -102,7 +102,8 @@ class Journey(Case):
     def manage_devices(self, *others):
         site = self.site
         old, new = site.dir / "old.ovpn", site.dir / "new.ovpn"
-        site.start("enforce", site.program, "enforce", "--config", self.world.config)
+        # Run it in the nodes' process namespace, or they would not recognize the server in its report.
+        site.background("enforce", [site.program, "enforce", "--config", self.world.config])
         with self.scenario("account"):
             with self.after("added"):
                 tunnel = self.connect(old)
