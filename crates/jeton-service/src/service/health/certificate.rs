@@ -51,7 +51,9 @@ impl CertificateState {
             let cause = "the HTTPS certificate is self-signed, so browsers show recipients a \
                          security warning, and VPN apps may refuse the link";
             let problem = Problem::warning(cause).named("links-certificate-self-signed");
-            problems.push(problem.with_remedy("`jeton setup` gets a trusted certificate"));
+            let remedy = "`jeton setup` gets a trusted certificate. In a cluster, run it on the first \
+                          node, and then on the others";
+            problems.push(problem.with_remedy(remedy));
         }
         problems
     }
