@@ -3,6 +3,7 @@
 use std::future::pending;
 use std::io;
 
+use futures_util::future::LocalBoxFuture;
 use jeton_core::failure::Failure;
 use sd_notify::NotifyState;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -53,7 +54,7 @@ impl Signals {
         end: impl Future<Output = T>,
     ) -> Result<Option<T>, Failure> {
         let Self { stop, force, hangup: signal } = self;
-        let (mut reloads, mut stops) = match hangup {
+        let (reloads, mut stops) = match hangup {
             Hangup::Reloads => (Some(signal), None),
             Hangup::Stops => (None, Some(signal)),
         };
@@ -68,7 +69,7 @@ impl Signals {
             }
             stopping.cancel();
         };
-        let serving = Box::pin(node.serve(stopping.clone(), async || received(&mut reloads).await));
+        let serving = serve_node(node, stopping.clone(), reloads);
         let served = async { tokio::join!(serving, watching).0 };
         let forced = async {
             force.next().await;
@@ -85,6 +86,17 @@ impl Signals {
             }
         }
     }
+}
+
+/// Serves `node` until `stopping` is canceled. Rust compiles a future in the crate that polls it, so
+/// without this box each command would get its own, unoptimized copy of the listeners.
+#[inline(never)]
+fn serve_node(
+    node: Node,
+    stopping: CancellationToken,
+    mut reloads: Option<&mut Signal>,
+) -> LocalBoxFuture<'_, Result<(), Failure>> {
+    Box::pin(node.serve(stopping, async move || received(&mut reloads).await))
 }
 
 /// Completes at the next `signal`, and never if there is none.
