@@ -89,7 +89,7 @@ impl Signals {
 }
 
 /// Serves `node` until `stopping` is canceled. Rust compiles a future in the crate that polls it, so
-/// without this box each command would get its own, unoptimized copy of the listeners.
+/// without this box each command would get its own copy of the listeners.
 #[inline(never)]
 fn serve_node(
     node: Node,
