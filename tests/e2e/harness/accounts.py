@@ -199,8 +199,10 @@ class SignInCase(Case):
 
 def assert_no_secrets(world, secrets):
     """Stops the node, and asserts that neither its logs nor its ledger have one of `secrets`."""
-    world.node.terminate()
-    world.node.wait_for_exit()
+    # A skipped test has started none.
+    if world.node:
+        world.node.terminate()
+        world.node.wait_for_exit()
     for path in filter(Path.is_file, [world.log, world.audit_file, *world.dir.glob("ledger/**/*")]):
         content = path.read_bytes().rstrip(b"\0")
         found = [secret for secret in secrets if secret.encode() in content]

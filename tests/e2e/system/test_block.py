@@ -10,7 +10,7 @@ from typing import Any
 
 import installers
 from clocks import LIBRARY
-from processes import wait_until
+from processes import require_dynamic, wait_until
 from sites import TEMPLATE, Done, Process, Site, Word, each, said
 from test_enforce import link
 from test_setup import Installed
@@ -318,6 +318,7 @@ def one_device_and_then_the_last_day(site: Site) -> None:
 
 
 def a_last_day_in_a_leap_needs_a_confirmation(site: Site) -> None:
+    require_dynamic()
     start(site, revokes=True)
     until = time.strftime("%FT%TZ", time.gmtime(time.time() + 2 * 86_400))
     said(site.jeton("user", "set", "mira", "--until", until), 0)
