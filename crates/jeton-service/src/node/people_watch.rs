@@ -61,7 +61,8 @@ impl Runner {
     async fn follow_people(&self) {
         let mut entries = self.service.ledger.watch(Topic::All);
         let mut lists = self.service.people_sources.connections.watch();
-        let mut settings = self.vpn_watch.compared.subscribe();
+        // Each comparison may give the view of users other settings.
+        let mut settings = self.service.compared_files.subscribe();
         let mut files = FileEvents::default();
         let mut took_before = Duration::ZERO;
         let mut watch = ViewWatch::default();

@@ -16,7 +16,7 @@ use jeton_openvpn::findings::{
 };
 use jeton_openvpn::server::process::ProcessWatch;
 use parking_lot::Mutex;
-use tokio::sync::{Notify, watch};
+use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -114,8 +114,6 @@ pub(super) struct VpnWatch {
     first: Mutex<Option<Compared>>,
     /// Wakes `keep` for a new configuration, or for new findings about users.
     pub(super) outdated: Notify,
-    /// Changes after each comparison, which may give the view of users other settings.
-    pub(super) compared: watch::Sender<()>,
 }
 
 /// A comparison, and what it was made for.
@@ -166,7 +164,6 @@ impl VpnWatch {
             config: ArcSwap::from_pointee(config.clone()),
             first: Mutex::default(),
             outdated: Notify::new(),
-            compared: watch::Sender::default(),
         }
     }
 
@@ -217,14 +214,32 @@ impl VpnWatch {
         let mut known = last.result.findings.clone();
         for _ in 0..REVOCATIONS_AWAITED {
             let mut new = next.result.findings.iter().filter(|finding| !known.contains(finding));
-            if !new.any(|finding| finding.name == FindingName::PkiRevocationsMissing) {
+            if !new.any(is_missing_revocation) {
                 break;
             }
-            known = next.result.findings;
-            sleep(REVOKED_WITHIN).await;
-            next = self.compare(service).await;
+            known.clone_from(&next.result.findings);
+            next = self.wait_for_crl(service, next).await;
         }
         next
+    }
+
+    /// Compares after each change, until the CRL is complete or `REVOKED_WITHIN` has passed.
+    async fn wait_for_crl(&self, service: &Service, mut last: Compared) -> Compared {
+        let deadline = Instant::now() + REVOKED_WITHIN;
+        let mut files = FileEvents::default();
+        while last.result.findings.iter().any(is_missing_revocation) {
+            let pause = files.watch(|| last.time_left(&self.config.load()));
+            let time_left = deadline.saturating_duration_since(Instant::now());
+            if time_left.is_zero() {
+                return self.compare(service).await;
+            }
+            if pause.is_zero() {
+                last = self.compare(service).await;
+            } else {
+                files.changed(pause.min(time_left)).await;
+            }
+        }
+        last
     }
 
     /// Keeps the findings of `service` and its stops current. Never returns.
@@ -235,14 +250,12 @@ impl VpnWatch {
             None => self.compare(service).await,
         };
 
-        configure_people(service, &last.config, &last.result);
-        self.compared.send_replace(());
+        publish(service, &last);
 
         let mut files = FileEvents::default();
         let mut processes = pin!(next_process_change(ProcessWatch::default()));
         loop {
-            let people = service.people_sources.summary.load_full();
-            show(service, last.result.findings.iter().chain(&people.findings).cloned().collect());
+            show(service, all_findings(service, &last));
             let pause = files.watch(|| last.time_left(&self.config.load()));
             if !pause.is_zero() {
                 tokio::select! {
@@ -269,10 +282,26 @@ impl VpnWatch {
                 service.coordinator.work.announce();
             }
             last = next;
-            configure_people(service, &last.config, &last.result);
-            self.compared.send_replace(());
+            publish(service, &last);
         }
     }
+}
+
+fn is_missing_revocation(finding: &VpnFinding) -> bool {
+    finding.name == FindingName::PkiRevocationsMissing
+}
+
+/// Returns the findings of a comparison, and the latest ones about users.
+fn all_findings(service: &Service, compared: &Compared) -> Vec<VpnFinding> {
+    let people = service.people_sources.summary.load_full();
+    compared.result.findings.iter().chain(&people.findings).cloned().collect()
+}
+
+/// Hands a comparison to `service`, and then wakes those who wait for one.
+fn publish(service: &Service, compared: &Compared) {
+    configure_people(service, &compared.config, &compared.result);
+    show(service, all_findings(service, compared));
+    service.compared_files.send_replace(Some(compared.files.clone()));
 }
 
 /// Returns `processes` when an OpenVPN process has started or ended. No event tells that.

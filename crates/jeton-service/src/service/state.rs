@@ -4,10 +4,12 @@ use std::fmt::Debug;
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use jeton_core::os::file_version::FileWatch;
 use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::raft::DailyBackups;
 use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
+use tokio::sync::watch;
 
 use super::health::links::checks::LinkChecks;
 use super::health::survey::Surveys;
@@ -48,6 +50,8 @@ pub struct Service {
     pub(crate) access: Access,
     /// How the profiles and the VPN servers of this machine disagree.
     pub findings: ArcSwap<Vec<VpnFinding>>,
+    /// The versions of the files from which `findings` were made. Sent after each comparison.
+    pub(crate) compared_files: watch::Sender<Option<FileWatch>>,
     pub(crate) coordinator: Arc<Coordinator>,
     pub(crate) people_sources: Arc<PeopleSources>,
     pub sign_in: Arc<SignIn>,
@@ -140,6 +144,7 @@ impl Service {
             mailer: ArcSwapOption::empty(),
             backups: OnceLock::new(),
             findings: ArcSwap::default(),
+            compared_files: watch::Sender::default(),
             reloads: ReloadRequests::default(),
             coordinator,
             people_sources,

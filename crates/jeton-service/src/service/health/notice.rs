@@ -26,7 +26,7 @@ impl Service {
 
     /// Returns that problem for a command, which may just have fixed it.
     pub(crate) async fn notice(&self) -> ServiceNotice {
-        self.links.refresh(LinkInquiry::InPassing).await;
+        tokio::join!(self.links.refresh(LinkInquiry::InPassing), self.wait_for_current_findings());
         if self.surveys.latest.load().user_problems.iter().any(Problem::is_fault) {
             self.renew_survey().await;
         }

@@ -6,11 +6,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::os::file_version::FileWatch;
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
 use jeton_ledger::Topic;
+use jeton_openvpn::findings::VpnFinding;
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::disks;
 use super::survey::Survey;
@@ -27,6 +29,10 @@ const PAUSE_MAX: Duration = Duration::from_secs(600);
 /// Within these bounds, a pause is this many times as long as a survey, because downloads come first.
 const PAUSE_FACTOR: u32 = 200;
 
+/// How long a request waits for changed files to be compared. A command gives up on the notice after
+/// one second.
+const COMPARED_WITHIN: Duration = Duration::from_millis(500);
+
 impl Service {
     /// Returns a survey for an administrator, for whom the sign-in provider was asked, too.
     pub(crate) async fn full_survey(
@@ -34,10 +40,24 @@ impl Service {
         people: &People,
         provider_error: Option<String>,
     ) -> Survey {
+        self.wait_for_current_findings().await;
         let people_findings =
             Some(check_people(people, &self.people_sources.settings.load().ignore));
         let faults = self.access.problems(people).await;
         Survey { people_findings, provider_error, ..self.survey(people, faults).await }
+    }
+
+    /// Waits for the next comparison if a file has changed since an error was found, because that
+    /// change may have fixed it.
+    pub(super) async fn wait_for_current_findings(&self) {
+        if !self.findings.load().iter().any(VpnFinding::is_fault) {
+            return;
+        }
+        let mut compared = self.compared_files.subscribe();
+        let current =
+            compared.wait_for(|files| !files.as_ref().is_some_and(FileWatch::has_changed));
+        // After that time, the last findings are the best answer.
+        let _ = timeout(COMPARED_WITHIN, current).await;
     }
 
     /// Repeats the survey in the background after each change. Never returns.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use jeton_core::os::file_version::FileWatch;
 use jeton_core::problem::Problem;
 use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::raft::PeerAddress;
@@ -15,7 +16,7 @@ use jeton_ledger::{
 use jeton_openvpn::findings::{FindingName, VpnFinding};
 use jeton_openvpn::probe::{ControlFailure, FailureStage};
 use jeton_openvpn::server::{ServerFault, ServerFaultKind};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::survey::Survey;
 use crate::access::tests::site::{NoMembers, Site};
@@ -136,6 +137,38 @@ async fn a_device_that_has_connected_outweighs_a_refused_test_device() {
             ConnectionReport { server: "server.conf".into(), tunnels, ..Default::default() };
         service.people_sources.connections.store(report, day(0));
         assert_eq!(surveyed(&service).await.contains(&"test-device-refused"), is_problem, "{name}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_error_is_not_repeated_once_a_changed_file_has_fixed_it() {
+    const COMPARING: Duration = Duration::from_millis(300);
+    for (has_changed, is_compared, is_reported, waits_ms) in
+        [(false, false, true, 0), (true, true, false, 300), (true, false, true, 500)]
+    {
+        let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
+        let (service, crl) = (service(&site, None), dir.path().join("crl.pem"));
+        let publish = |findings| {
+            service.findings.store(Arc::new(findings));
+            service.compared_files.send_replace(Some(FileWatch::new([&crl])));
+        };
+        publish(vec![VpnFinding::fault(FindingName::CrlExpired, "cause", "remedy")]);
+        if has_changed {
+            std::fs::write(&crl, "renewed").unwrap();
+        }
+        let comparison = async {
+            if is_compared {
+                sleep(COMPARING).await;
+                publish(Vec::new());
+            }
+        };
+
+        let begun = Instant::now();
+        let (notice, names, ()) = tokio::join!(service.notice(), surveyed(&service), comparison);
+
+        assert_eq!(notice.problem.is_some(), is_reported);
+        assert_eq!(names.contains(&"crl-expired"), is_reported);
+        assert_eq!(begun.elapsed(), Duration::from_millis(waits_ms));
     }
 }
 
