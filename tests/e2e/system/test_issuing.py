@@ -75,9 +75,10 @@ class Devices(Beside):
         return process
 
     def connected(self):
-        """Returns the common names of the clients that the server reports."""
-        lines = (self.dir / "status").read_text().splitlines()
-        return sorted(line.split(",")[1] for line in lines if line.startswith("CLIENT_LIST,"))
+        """Returns the common names of the clients that have an address in the VPN. The server also
+        lists the unfinished handshakes of jeton's probe, for a minute."""
+        rows = [line.split(",") for line in self.status().splitlines()]
+        return sorted(row[1] for row in rows if row[0] == "CLIENT_LIST" and row[3])
 
     def test_three_devices_connect_at_the_same_time_and_one_is_ended(self):
         vpn.require_tunnel()
