@@ -12,7 +12,7 @@ from processes import HARNESS, wait_until
 
 ADDRESS = "192.0.2.1"
 UP = "Initialization Sequence Completed"
-REFUSAL = "certificate revoked|is revoked|TLS CRYPT V2 VERIFY SCRIPT ERROR"
+REFUSAL = "VERIFY ERROR.*certificate revoked|TLS CRYPT V2 VERIFY SCRIPT ERROR"
 
 
 class Device:
@@ -23,11 +23,12 @@ class Device:
     def __init__(self, machine, profile):
         number = next(self.numbers) % 250 + 2
         self.machine, self.name = machine, f"device{number}"
+        self.address = f"192.0.2.{number}"
         self.log = machine.file(f"/root/{self.name}.log")
         machine.must(
             f"ip netns add {self.name}\n"
             f"ip link add {self.name} master lan up type veth peer eth0 netns {self.name}\n"
-            f"ip -n {self.name} address add 192.0.2.{number}/24 dev eth0\n"
+            f"ip -n {self.name} address add {self.address}/24 dev eth0\n"
             f"ip -n {self.name} link set eth0 up\n"
             f"ip netns exec {self.name} openvpn --cd /root --config {profile}.ovpn --daemon"
             f" --log {self.name}.log --writepid {self.name}.pid --route-nopull"
@@ -90,15 +91,15 @@ class InstalledServer(Case):
         self.connect(profile).__exit__()
 
     def assert_is_refused(self, profile):
-        """A slow server is silent too, so this waits for the reason in the server's log."""
+        """A slow server is silent too, so this waits for the reason in the server's log. Only the
+        device's address tells it from the refusals of jeton's test device."""
 
-        def refusals():
+        def has_refused(device):
             log = self.must(f"journalctl --output cat --unit {self.unit}")
-            return len(re.findall(REFUSAL, log))
+            return re.search(rf"{re.escape(device.address)}:\d+ ({REFUSAL})", log)
 
-        before = refusals()
         with Device(self.machine, profile) as device:
-            wait_until("a refusal", lambda: refusals() > before or device.has_connected())
+            wait_until("a refusal", lambda: has_refused(device) or device.has_connected())
             self.assertFalse(device.has_connected(), profile)
 
     def download(self, user, profile):

@@ -48,7 +48,7 @@ def client_sends_no_chain(site: Site) -> None:
     mira = without_chain(first_profile(site))
     assert site.connects(mira)
     said(site.jeton("revoke", "--downloads", "--user", "mira"), 0)
-    assert_refused(site, mira, "depth=0, error=certificate revoked")
+    assert_refused(site, mira, "depth=0, error=certificate revoked: CN=mira")
     assert site.connects(site.by_hand("noor"))
     assert site.connects(without_chain(site.download("noor")))
 

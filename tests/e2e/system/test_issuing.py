@@ -112,7 +112,8 @@ class Devices(Beside):
         wait_until("the refusal", lambda: "TLS handshake failed" in log.read_text())
         names.remove(common_name(profiles[1]))
         wait_until("the other two", lambda: self.connected() == names)
-        self.assertIn("certificate revoked", " ".join(server_logs(self.dir)))
+        refusal = f"certificate revoked: CN={common_name(profiles[1])}"
+        self.assertIn(refusal, " ".join(server_logs(self.dir)))
         # The list of the PKI is still there: its own certificates can be revoked, too.
         self.assertIn("cn_h8G7f6E5d4C3b2A1", vpn.crl_text(self.crl))
 

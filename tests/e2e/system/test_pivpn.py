@@ -14,7 +14,9 @@ from processes import ENVIRONMENT, file_contents, must, wait_until
 from sites import Site, Word, said
 from terminal import converse
 
-KEY_REFUSED = "TLS CRYPT V2 VERIFY SCRIPT ERROR|tls-crypt-v2-verify.*exited with error"
+# The server refuses the key of jeton's test device too, and logs no name for either.
+CLIENT_ADDRESS = "127.0.0.7"
+KEY_REFUSED = rf"{re.escape(CLIENT_ADDRESS)}:\d+ TLS CRYPT V2 VERIFY SCRIPT ERROR"
 
 VERIFY = """\
 #!/bin/bash
@@ -76,7 +78,9 @@ class PiVpn:
         """A slow server is silent too, so this waits for the reason in the server's log."""
         server = self.site.servers["server"]
         start = len(server.log)
-        client = self.site.start("refused", "openvpn", "--config", profile, "--ifconfig-noexec")
+        bound = profile.read_text().replace("\nnobind\n", f"\nlocal {CLIENT_ADDRESS}\nlport 0\n")
+        config = self.site.write(self.site.dir / "refused.ovpn", bound, 0o600)
+        client = self.site.start("refused", "openvpn", "--config", config, "--ifconfig-noexec")
         wait_until(reason, lambda: re.search(reason, server.log[start:]) or client.has_logged(sites.UP))
         client.kill()
         assert not client.has_logged(sites.UP), client.log
@@ -103,8 +107,8 @@ def old_and_new_users_side_by_side(site: Site) -> None:
         # An idle client may not learn that it was disconnected.
         assert site.servers["server"].logs(rf"{user}\S* SIGTERM\[soft,")
         tunnel.client.kill()
-    pivpn.assert_refused(profile, "is revoked|certificate revoked")
-    pivpn.assert_refused(olga, "certificate revoked")
+    pivpn.assert_refused(profile, "of ines is revoked")
+    pivpn.assert_refused(olga, "certificate revoked: CN=olga")
 
     paul = pivpn.add("paul")
     tunnel = site.dial(paul)
@@ -113,7 +117,7 @@ def old_and_new_users_side_by_side(site: Site) -> None:
     pivpn.revoke("paul")
     pivpn.assert_refused(paul, KEY_REFUSED)
     assert site.connects(site.download("jana"))
-    pivpn.assert_refused(profile, "is revoked|certificate revoked")
+    pivpn.assert_refused(profile, "of ines is revoked")
 
 
 def the_script_stays_in_force_without_jeton(site: Site) -> None:
