@@ -58,4 +58,5 @@ mod paths;
 mod profile;
 mod since_0_2;
 mod since_0_3;
+mod since_0_7;
 mod token;
