@@ -87,9 +87,8 @@ def build():
     for crate in "crates/jeton-ledger/src", "openraft/src":
         with open(COPY / crate / "lib.rs", "a") as lib:
             lib.write(SWITCH.read_text())
-    manifest, patches = COPY / "Cargo.toml", "[patch.crates-io]\n"
-    patch = 'openraft = { path = "openraft" }\n'
-    manifest.write_text(manifest.read_text().replace(patches, patches + patch))
+    with open(COPY / "Cargo.toml", "a") as manifest:
+        manifest.write('[patch.crates-io]\nopenraft = { path = "openraft" }\n')
     keep_dates_if_unchanged()
     # The patch changes the lock file, and nothing else in it.
     command = "cargo test --offline --profile simulation -p jeton-ledger --lib"

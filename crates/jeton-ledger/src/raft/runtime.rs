@@ -19,9 +19,10 @@ use openraft::type_config::async_runtime::AsyncRuntime;
 
 #[cfg(test)]
 pub(crate) use super::tests::{
+    ordered_watch::OrderedWatch as Watch,
     processor::{Elapsed, Instant, Instant as EngineInstant, Sleep, Timeout},
     processor::{off_thread, sleep, spawn, timeout, timeout_at},
-    seeded::{Rng, Watch, rng},
+    seeded::{Rng, rng},
 };
 #[cfg(not(test))]
 pub(crate) use tokio::{

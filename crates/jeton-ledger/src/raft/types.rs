@@ -26,12 +26,7 @@ pub(crate) type StoredMembership = openraft::type_config::alias::StoredMembershi
 pub(crate) type SnapshotMeta = openraft::type_config::alias::SnapshotMetaOf<TypeConfig>;
 
 pub(crate) type AppendEntriesRequest = openraft::raft::AppendEntriesRequest<TypeConfig>;
-pub(crate) type AppendEntriesResponse = openraft::raft::AppendEntriesResponse<TypeConfig>;
 pub(crate) type SnapshotResponse = openraft::raft::SnapshotResponse<TypeConfig>;
-pub(crate) type TransferLeaderRequest = openraft::raft::TransferLeaderRequest<TypeConfig>;
-pub(crate) type TransferLeaderResponse = openraft::raft::TransferLeaderResponse<TypeConfig>;
-pub(crate) type VoteRequest = openraft::raft::VoteRequest<TypeConfig>;
-pub(crate) type VoteResponse = openraft::raft::VoteResponse<TypeConfig>;
 
 pub(crate) type RaftMetrics = openraft::RaftMetrics<TypeConfig>;
 pub(crate) type MetricsWatch = openraft::alias::WatchReceiverOf<TypeConfig, RaftMetrics>;

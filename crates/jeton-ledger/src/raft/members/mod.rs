@@ -366,7 +366,12 @@ fn not_changed(error: WriteError) -> MembershipError {
     match error {
         RaftError::Fatal(_) => MembershipError::OutcomeUnknown(OutcomeUnknown::Stopped),
         RaftError::APIError(error) => match error {
-            ClientWriteError::ForwardToLeader(_) => unavailable(ChangeUnavailable::LeaderChanged),
+            // A new leader changes the members only once a majority has stored its first entry. In
+            // both cases, the caller asks the leader again.
+            ClientWriteError::ForwardToLeader(_)
+            | ClientWriteError::ChangeMembershipError(
+                ChangeMembershipError::UncommittedLeaderLog(_),
+            ) => unavailable(ChangeUnavailable::LeaderChanged),
             ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(_)) => {
                 MembershipError::InProgress
             }

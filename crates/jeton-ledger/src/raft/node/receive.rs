@@ -4,15 +4,18 @@ use std::io;
 use std::sync::Arc;
 
 use jeton_core::token::UnixSeconds;
+use openraft::errors::RaftError;
+use openraft::raft;
 
 use super::RaftLedger;
 use crate::raft::peers::{
-    Envelope, MemberChange, PeerRefusal, Request, Response, SnapshotPiece, SnapshotProgress,
-    decode_body, decode_head, encode,
+    AppendRequest, AppendResponse, Envelope, MemberChange, PeerRefusal, Request, Response,
+    SnapshotPiece, SnapshotProgress, TransferRequest, VoteRequest, decode_body, decode_head,
+    encode,
 };
 use crate::raft::runtime::Instant;
 use crate::raft::store::{Snapshot, SnapshotSource};
-use crate::raft::types::{AppendEntriesResponse, LogId, SnapshotResponse, Vote};
+use crate::raft::types::{AppendEntriesRequest, LogId, SnapshotResponse, TypeConfig, Vote};
 use crate::{Command, NodeId};
 
 impl RaftLedger {
@@ -82,7 +85,7 @@ impl RaftLedger {
         match request {
             Request::Append(rpc) => is_by(&rpc.vote, from),
             Request::Snapshot(piece) => is_by(&piece.vote, from),
-            Request::TransferLeader(rpc) => is_by(rpc.from_leader(), from),
+            Request::TransferLeader(rpc) => is_by(&rpc.vote, from),
             Request::Vote(rpc) | Request::PreVote(rpc) if !is_member && rpc.last_log_id < known => {
                 Err(PeerRefusal::NotMember)
             }
@@ -115,38 +118,53 @@ impl RaftLedger {
             | Request::Snapshot(_) => self.announcement.done().await,
             Request::Forward(..) | Request::Change(_) | Request::Members => {}
         }
-        let arrived = Instant::now();
         match request {
-            Request::Append(rpc) => {
-                let answer = self.raft.append_entries(rpc).await;
-                if let Ok(
-                    AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_),
-                ) = answer
-                {
-                    self.peers.note_membership();
-                    self.applied.freshness().leader_heard(arrived);
-                }
-                answer.map_or_else(failed, Response::Append)
+            Request::Append(request) => self.append(request).await,
+            Request::Vote(request) => self.vote(request).await.unwrap_or_else(failed),
+            Request::PreVote(request) => {
+                // A leader's successor skips the pre-vote.
+                let request = raft::VoteRequest::new(request.vote, request.last_log_id);
+                let response = self.raft.pre_vote(request).await;
+                response.map_or_else(failed, |response| Response::Vote(response.into()))
             }
-            Request::Vote(rpc) => self.raft.vote(rpc).await.map_or_else(failed, Response::Vote),
-            Request::PreVote(rpc) => {
-                self.raft.pre_vote(rpc).await.map_or_else(failed, Response::Vote)
-            }
-            Request::TransferLeader(rpc) => {
-                if *rpc.to_node_id() == self.identity.node_id
-                    && let Some(why) = self.peers.why_not_lead()
-                {
-                    return Response::Failed(format!("{why}: it cannot lead"));
-                }
-                let answer = self.raft.handle_transfer_leader(rpc).await;
-                answer.map_or_else(failed, Response::TransferLeader)
-            }
+            Request::TransferLeader(request) => self.follow_transfer(request).await,
             Request::Snapshot(piece) => self.take_piece(piece).await,
             Request::Forward(since, commands) => self.carry_out(since, commands).await,
             Request::Change(_) | Request::Members if !self.is_leader() => Response::NotLeader,
             Request::Change(change) => Response::Change(self.change_here(from, change).await),
             Request::Members => self.members_response(),
         }
+    }
+
+    async fn append(&self, request: AppendRequest) -> Response {
+        let arrived = Instant::now();
+        let request = AppendEntriesRequest::from(request);
+        let last = request.last_log_id();
+        let result = match self.raft.append_entries(request).await {
+            Ok(result) => result,
+            Err(error) => return failed(error),
+        };
+        if result.is_ok() {
+            self.peers.note_membership();
+            self.applied.freshness().leader_heard(arrived);
+        }
+        Response::Append(AppendResponse::new(&result, last))
+    }
+
+    async fn vote(&self, request: VoteRequest) -> Result<Response, RaftError<TypeConfig>> {
+        // The metrics would show a new vote only once it is on the disk.
+        let own = self.raft.with_raft_state(|state| *state.vote_ref()).await?;
+        Ok(Response::Vote(self.raft.vote(request.for_voter(own)).await?.into()))
+    }
+
+    async fn follow_transfer(&self, request: TransferRequest) -> Response {
+        if request.successor == self.identity.node_id
+            && let Some(why) = self.peers.why_not_lead()
+        {
+            return Response::Failed(format!("{why}: it cannot lead"));
+        }
+        let response = self.raft.handle_transfer_leader(request.into()).await;
+        response.map_or_else(failed, |result| Response::TransferLeader(result.map_err(Into::into)))
     }
 
     async fn take_piece(&self, piece: SnapshotPiece) -> Response {

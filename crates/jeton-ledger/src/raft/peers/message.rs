@@ -14,12 +14,11 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::echoes::Confirmation;
+use super::raft_messages::{
+    AppendRequest, AppendResponse, TransferRefusal, TransferRequest, VoteRequest, VoteResponse,
+};
 use super::snapshot_transfer::{SnapshotPiece, SnapshotProgress};
 use crate::raft::store::{Acknowledged, History, PeerRecord, ReplicaHash};
-use crate::raft::types::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
-};
 use crate::{
     Command, LedgerError, MemberStatus, MemberTraits, MembershipError, NodeId, Outcome,
     OutcomeUnknown, StateVersion, Unavailable, UnknownStateVersion,
@@ -99,13 +98,13 @@ impl Envelope {
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) enum Request {
     /// Raft: entries, or none as a heartbeat.
-    Append(AppendEntriesRequest),
+    Append(AppendRequest),
     /// Raft: asks for a vote.
     Vote(VoteRequest),
     /// Raft: asks whether the receiver would vote for the sender.
     PreVote(VoteRequest),
     /// Raft: names the node that is to lead.
-    TransferLeader(TransferLeaderRequest),
+    TransferLeader(TransferRequest),
     /// A piece of a snapshot.
     Snapshot(SnapshotPiece),
     /// Asks the leader to carry out commands. The time is the log's, as the sender knew it when it
@@ -146,9 +145,9 @@ pub(crate) struct RoleChange {
 /// `Vote` also answers [`Request::PreVote`].
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) enum Response {
-    Append(AppendEntriesResponse),
+    Append(AppendResponse),
     Vote(VoteResponse),
-    TransferLeader(TransferLeaderResponse),
+    TransferLeader(Result<(), TransferRefusal>),
     Snapshot(SnapshotProgress),
     /// Has one outcome for each command.
     Forward(Vec<Result<Outcome, ForwardError>>),

@@ -3,6 +3,7 @@
 //! | file | what it holds |
 //! |---|---|
 //! | `message` | the messages and their bytes |
+//! | `raft_messages` | Raft's own messages, and their conversion to and from openraft's types |
 //! | `transport` | the interface to the network: bytes to a node, bytes back |
 //! | `formats` | which message format to use with each node |
 //! | `exchange` | [`Peers`]: sends requests, checks what arrives, remembers what it says |
@@ -26,6 +27,7 @@ pub mod fuzzing;
 mod message;
 mod pauses;
 mod peer_errors;
+mod raft_messages;
 mod raft_network;
 mod reports;
 mod snapshot_transfer;
@@ -40,6 +42,9 @@ pub(crate) use message::{
     encode,
 };
 pub use message::{MESSAGE_FORMAT, MESSAGE_FORMATS};
+pub(crate) use raft_messages::{AppendRequest, AppendResponse, TransferRequest, VoteRequest};
+#[cfg(test)]
+pub(crate) use raft_messages::{TransferRefusal, VoteResponse};
 pub(crate) use raft_network::RaftConnections;
 pub(crate) use reports::is_off;
 #[cfg(test)]

@@ -11,19 +11,21 @@ use openraft::OptionalSend;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
-use openraft::raft::StreamAppendResult;
+use openraft::raft::{
+    AppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+};
 
 use super::append_stream::{merge_commits, pace};
 use super::exchange::{CallError, Peers};
 use super::message::{Request, Response};
+use super::raft_messages::AppendRequest;
 use super::snapshot_transfer::{SnapshotPiece, SnapshotProgress};
 use super::transport::PeerAddress;
 use crate::NodeId;
 use crate::raft::runtime::{off_thread, sleep};
 use crate::raft::store::{Snapshot, SnapshotSource};
 use crate::raft::types::{
-    AppendEntriesRequest, AppendEntriesResponse, Member, RaftEntry, SnapshotResponse,
-    TransferLeaderRequest, TransferLeaderResponse, TypeConfig, Vote, VoteRequest, VoteResponse,
+    AppendEntriesRequest, Member, RaftEntry, SnapshotResponse, TypeConfig, Vote,
 };
 
 /// How long to wait for a response before the same request is sent again, on another connection.
@@ -45,7 +47,7 @@ type RpcResult<T> = Result<T, RPCError<TypeConfig>>;
 
 /// The responses to a stream of entries, in openraft's types.
 type AppendResponses<'s> =
-    BoxFuture<'s, RpcResult<BoxStream<'s, RpcResult<StreamAppendResult<TypeConfig>>>>>;
+    BoxFuture<'s, RpcResult<BoxStream<'s, RpcResult<AppendResult<TypeConfig>>>>>;
 
 /// Makes connections for openraft.
 #[derive(Clone)]
@@ -103,6 +105,16 @@ impl RaftConnection {
         }
     }
 
+    async fn ask_for_vote(
+        &self,
+        request: &Request,
+        within: Duration,
+    ) -> RpcResult<VoteResponse<TypeConfig>> {
+        let answer = self.ask_twice(request, within).await?;
+        let Response::Vote(response) = answer else { return Err(unexpected(answer)) };
+        Ok(response.into())
+    }
+
     /// Sends the pieces of a snapshot that the other node does not have yet.
     async fn send_snapshot(
         &self,
@@ -112,12 +124,8 @@ impl RaftConnection {
     ) -> RpcResult<Vote> {
         // openraft tries five times a second, and a snapshot may be large. A node that is down answers
         // no heartbeat, nor does one that waits for space to install another snapshot.
-        let heartbeat = AppendEntriesRequest {
-            vote,
-            prev_log_id: None,
-            entries: Vec::new(),
-            leader_commit: None,
-        };
+        let heartbeat =
+            AppendRequest { vote, prev_log_id: None, entries: Vec::new(), leader_commit: None };
         let answer = self.ask(&Request::Append(heartbeat), self.append_within()).await?;
         let Response::Append(_) = answer else { return Err(unexpected(answer)) };
         let read = move || snapshot.read(meta).map(|read| (crc32fast::hash(&read.1), read));
@@ -150,17 +158,18 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
         &mut self,
         rpc: AppendEntriesRequest,
         option: RPCOption,
-    ) -> RpcResult<AppendEntriesResponse> {
+    ) -> RpcResult<AppendResult<TypeConfig>> {
         let within = if rpc.entries.is_empty() { option.hard_ttl() } else { self.append_within() };
         let is_short = encoded_len(&rpc.entries) <= RESEND_LEN_MAX;
-        let request = Request::Append(rpc);
+        let (previous, last) = (rpc.prev_log_id, rpc.last_log_id());
+        let request = Request::Append(rpc.into());
         let answer = if is_short {
             self.ask_twice(&request, within).await?
         } else {
             self.ask(&request, within).await?
         };
-        let Response::Append(answer) = answer else { return Err(unexpected(answer)) };
-        Ok(answer)
+        let Response::Append(response) = answer else { return Err(unexpected(answer)) };
+        response.into_result(previous, last).ok_or_else(|| unexpected(answer))
     }
 
     fn stream_append<'s, S>(&'s mut self, input: S, option: RPCOption) -> AppendResponses<'s>
@@ -174,14 +183,20 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
         stream_append_sequential(self, requests, option)
     }
 
-    async fn vote(&mut self, rpc: VoteRequest, option: RPCOption) -> RpcResult<VoteResponse> {
-        let answer = self.ask_twice(&Request::Vote(rpc), option.hard_ttl()).await?;
-        if let Response::Vote(answer) = answer { Ok(answer) } else { Err(unexpected(answer)) }
+    async fn vote(
+        &mut self,
+        rpc: VoteRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> RpcResult<VoteResponse<TypeConfig>> {
+        self.ask_for_vote(&Request::Vote(rpc.into()), option.hard_ttl()).await
     }
 
-    async fn pre_vote(&mut self, rpc: VoteRequest, option: RPCOption) -> RpcResult<VoteResponse> {
-        let answer = self.ask_twice(&Request::PreVote(rpc), option.hard_ttl()).await?;
-        if let Response::Vote(answer) = answer { Ok(answer) } else { Err(unexpected(answer)) }
+    async fn pre_vote(
+        &mut self,
+        rpc: VoteRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> RpcResult<VoteResponse<TypeConfig>> {
+        self.ask_for_vote(&Request::PreVote(rpc.into()), option.hard_ttl()).await
     }
 
     async fn full_snapshot(
@@ -200,12 +215,12 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
 
     async fn transfer_leader(
         &mut self,
-        rpc: TransferLeaderRequest,
+        rpc: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
-    ) -> RpcResult<TransferLeaderResponse> {
-        let answer = self.ask(&Request::TransferLeader(rpc), option.soft_ttl()).await?;
+    ) -> RpcResult<TransferLeaderResponse<TypeConfig>> {
+        let answer = self.ask(&Request::TransferLeader(rpc.into()), option.soft_ttl()).await?;
         let Response::TransferLeader(answer) = answer else { return Err(unexpected(answer)) };
-        Ok(answer)
+        Ok(answer.map_err(Into::into))
     }
 }
 

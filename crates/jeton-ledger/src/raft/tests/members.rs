@@ -5,11 +5,12 @@ use std::time::Duration;
 use openraft::type_config::async_runtime::watch::WatchReceiver as _;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::super::peers::VoteRequest;
 use super::super::peers::{
     Envelope, MESSAGE_FORMATS, PeerAddress, PeerRefusal, Request, Response, decode_body,
     decode_head, encode,
 };
-use super::super::types::{Vote, VoteRequest};
+use super::super::types::Vote;
 use super::network::NetworkFaults;
 use super::world::{World, simulate};
 use super::{nodes, spend, token_of, *};

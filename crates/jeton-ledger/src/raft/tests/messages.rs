@@ -6,11 +6,12 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use tokio::time::sleep;
 
+use super::super::peers::VoteRequest;
 use super::super::peers::{
     Envelope, MESSAGE_FORMATS, PeerAddress, Request, Response, decode_body, decode_head, encode,
 };
 use super::super::store::{History, PeerRecord};
-use super::super::types::{Vote, VoteRequest};
+use super::super::types::Vote;
 use super::world::{World, simulate};
 use super::{nodes, spend, token_of, *};
 use crate::{Command, Membership as _, NodeId, Revocation};

@@ -1,6 +1,7 @@
 //! `RaftLedger`: openraft's own test suite, restarts, refusals.
 
 mod autopilot;
+mod bytes;
 mod churn;
 mod clocks;
 mod copies;
@@ -20,6 +21,7 @@ mod messages;
 #[expect(clippy::cast_possible_truncation, reason = "the numbers of the model are small")]
 mod model;
 mod network;
+pub(super) mod ordered_watch;
 mod peers;
 pub(super) mod processor;
 mod protocol;

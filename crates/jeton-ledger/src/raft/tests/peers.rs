@@ -4,9 +4,10 @@ use openraft::ChangeMembers;
 use openraft::vote::RaftLeaderId as _;
 use tokio::time::sleep;
 
+use super::super::peers::VoteRequest;
 use super::super::peers::{Envelope, PeerAddress, PeerRefusal, Request, Response};
 use super::super::store::{Acknowledged, PeerRecord};
-use super::super::types::{Member, Vote, VoteRequest};
+use super::super::types::{Member, Vote};
 use super::messages::deliver;
 use super::world::{World, simulate};
 use super::*;

@@ -11,9 +11,6 @@ thread_local! {
 
 pub(crate) type Rng = SmallRng;
 
-/// tokio's watch channel wakes its waiters in a random order.
-pub(crate) type Watch = openraft_rt_sim::SimWatch;
-
 /// Seeds the random numbers that openraft draws on this thread.
 pub(crate) fn set_seed(seed: u64) {
     RNG.set(Some(SmallRng::seed_from_u64(seed)));

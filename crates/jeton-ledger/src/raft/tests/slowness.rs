@@ -3,7 +3,8 @@
 use super::processor::DiskDelays;
 use super::world::{LogRetention, simulate};
 use super::*;
-use crate::Membership as _;
+use crate::raft::peers::{MemberChange, RoleChange};
+use crate::{ChangeUnavailable, Membership as _, MembershipError};
 
 #[test]
 fn a_leader_keeps_its_learner_fresh_while_a_small_file_hangs() {
@@ -76,5 +77,33 @@ fn a_lost_piece_of_a_small_snapshot_is_sent_again_within_seconds() {
         world.heal();
         wait_secs(5).await;
         assert!(lagging.applied.index() >= applied);
+    });
+}
+
+/// openraft refuses such a change until a majority has stored the first entry of the leader.
+#[test]
+fn a_change_of_the_members_waits_for_the_first_entry_of_a_new_leader() {
+    simulate(1, |world| async move {
+        world.create_cluster(3).await;
+        world.add_learner(4).await;
+        let successor = 1 + world.leader().await % 3;
+        for node in world.ids() {
+            let log = Duration::from_millis(50);
+            world.slow_down_disks(node, DiskDelays { log, ..DiskDelays::default() });
+        }
+        let ledger = world.node(successor);
+        let transfer = ledger.transfer_leader(Some(NodeId(successor)));
+        let removal = async {
+            ledger.raft.wait(None).current_leader(NodeId(successor), "elected").await.unwrap();
+            let change = RoleChange { remove: nodes([4]), ..RoleChange::default() };
+            let at_once = ledger.change_here(NodeId(successor), MemberChange::Roles(change)).await;
+            assert_eq!(
+                at_once,
+                Err(MembershipError::Unavailable(ChangeUnavailable::LeaderChanged))
+            );
+            ledger.remove(nodes([4])).await
+        };
+        assert_eq!(tokio::join!(biased; transfer, removal), (Ok(()), Ok(())));
+        assert_eq!(world.members(), [1, 2, 3].into());
     });
 }
