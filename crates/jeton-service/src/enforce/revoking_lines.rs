@@ -6,6 +6,7 @@
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use jeton_ledger::RevocationPosition;
@@ -47,12 +48,12 @@ impl RevokingLines {
     ) -> Result<(), ServerFault> {
         let server = &inspection.server;
         let gate = server.gate.command.as_ref().filter(|_| server.asks_gate());
-        // The progress file stores this digest.
-        let text = format!("{:?} {:?}{process}", server.crl_file(), gate.map(|gate| &gate.value));
-        let lines = server_identity::short_digest(&text);
+        let gate_command = gate.map(|gate| gate.value.as_slice());
+        let lines = lines_digest(server.crl_file().map(PathBuf::as_path), gate_command, process);
 
         let restart = inspection.restart();
         let is_visible = inspection.started_at.is_some();
+        // The lines were confirmed for this process before, or its start proves that it has them.
         if *known_lines == lines || (is_visible && !may_lack_lines(server, &restart)) {
             *known_lines = lines;
             return Ok(());
@@ -61,6 +62,8 @@ impl RevokingLines {
         let is_pending = matches!(restart, Restart::Pending(_));
         let Some(edited_at) = edited_at(server, is_pending) else { return Ok(()) };
         let question = LinesQuestion { lines, edited_at, position };
+        // Repeat the last answer. A visible process that restarts changes the question, whereas an
+        // invisible one has to be asked from time to time.
         if let Some((asked, at)) = &self.0
             && *asked == question
             && (is_visible || at.elapsed() < ASK_EVERY)
@@ -73,7 +76,9 @@ impl RevokingLines {
         let loaded_at = Management::open(server).and_then(|mut socket| socket.started_at());
         let is_older = match loaded_at.map(|at| at.get().cast_signed()) {
             Ok(loaded_at) if loaded_at != edited_at => loaded_at < edited_at,
+            // Another program holds the socket, so there is no evidence against the server.
             Err(ManagementError::Busy) if !is_visible => return Ok(()),
+            // Without an answer, or within the second of the edit, only the files' dates can decide.
             Ok(_) | Err(_) => is_pending || (inspection.is_config_newer && is_edited_since_start),
         };
         if !is_older {
@@ -84,6 +89,11 @@ impl RevokingLines {
         self.0 = Some((question, Instant::now()));
         Err(fault())
     }
+}
+
+/// Returns the digest of the values of a server's revoking lines, and of its `process`.
+fn lines_digest(crl_file: Option<&Path>, gate_command: Option<&[String]>, process: &str) -> String {
+    server_identity::short_digest(&format!("{crl_file:?} {gate_command:?}{process}"))
 }
 
 fn may_lack_lines(server: &VpnServer, restart: &Restart) -> bool {
@@ -107,4 +117,17 @@ fn fault() -> ServerFault {
     let cause = "the running server started before its configuration was last changed, so it may \
                  be missing the `crl-verify` or gate line";
     ServerFault::new(ServerFaultKind::Restart, cause, "restart the OpenVPN server")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The digest covers `Debug` output, and the progress file stores it.
+    #[test]
+    fn the_lines_have_the_same_digest_in_every_release() {
+        let (crl, gate) = (Path::new("/etc/openvpn/crl.pem"), ["jeton", "gate"].map(String::from));
+        assert_eq!(lines_digest(Some(crl), Some(&gate), "0123"), "2028edbba622eb6e");
+        assert_eq!(lines_digest(None, None, ""), "6b5a7708ea515827");
+    }
 }

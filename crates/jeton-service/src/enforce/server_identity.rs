@@ -1,6 +1,5 @@
 //! Says what has to stay the same for a handshake with a server to remain valid.
 
-use std::fmt::Debug;
 use std::path::PathBuf;
 
 use jeton_core::os::file_version::FileStamp;
@@ -20,8 +19,8 @@ pub(super) fn short_digest(text: &str) -> String {
     digest
 }
 
-fn digest(value: &impl Debug) -> String {
-    short_digest(&format!("{value:?}"))
+fn files_digest(stamps: &[FileStamp]) -> String {
+    short_digest(&format!("{stamps:?}"))
 }
 
 /// Returns a digest that identifies the process of `server`, if it runs on this machine.
@@ -40,7 +39,7 @@ pub(super) fn read(inspection: &ServerInspection, process: Option<String>) -> Se
     let max_clients = server.max_clients.as_ref().map(|line| line.value);
     ServerIdentity {
         process,
-        files: digest(&stamps),
+        files: files_digest(&stamps),
         crl_restorations: 0,
         ports: server.listeners.iter().map(VpnListener::public_port).collect(),
         max_clients: if has_udp { max_clients } else { None },
@@ -72,4 +71,22 @@ fn deciding_files(server: &VpnServer) -> Vec<PathBuf> {
         files.retain(|file| file.canonicalize().ok().as_ref() != Some(&crl));
     }
     files
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// The digest covers `Debug` output, and the ledger stores it with each probe.
+    #[test]
+    fn files_have_the_same_digest_in_every_release() {
+        let stamps = json!([
+            {"path": "/etc/openvpn/server.conf", "version": [1, 2, 3, 4]},
+            {"path": "/missing", "version": null},
+        ]);
+        let stamps: Vec<FileStamp> = serde_json::from_value(stamps).unwrap();
+        assert_eq!(files_digest(&stamps), "b088c24a8ac1ba48");
+    }
 }

@@ -217,6 +217,12 @@ fn unix_ms(ticks: i64) -> Option<i64> {
 mod tests {
     use super::*;
 
+    /// The digest covers `Debug` output, and the ledger and the progress file store it.
+    #[test]
+    fn a_process_has_the_same_digest_in_every_release() {
+        assert_eq!(ProcessId { start_ticks: 1_234, pid: 56 }.digest(), "333363a99c40c558");
+    }
+
     #[test]
     fn only_the_children_of_a_kernel_thread_are_left_out_of_a_search() {
         let proc = tempfile::tempdir().unwrap();

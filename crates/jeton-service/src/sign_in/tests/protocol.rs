@@ -238,3 +238,11 @@ fn gives_the_highest_role_and_explains_missing_groups() {
     let overage = account(&settings, &json!({ "_claim_names": { "groups": "src1" } }));
     assert_eq!(overage.not_admitted(), SignInRefusal::TooManyGroups);
 }
+
+/// The hash covers `Debug` output, and a command compares its own with that of a service which may
+/// not have restarted since an upgrade.
+#[test]
+fn settings_have_the_same_hash_in_every_release() {
+    let hash = jeton_core::text::hex::lower(&example_settings().content_hash());
+    assert_eq!(hash, "41c6c76b2a546f4d90765fd942419fef884b476b3c923db01eecca4ff01d5d2c");
+}
