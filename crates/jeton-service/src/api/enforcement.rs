@@ -142,6 +142,19 @@ pub struct ServerFacts {
     /// Set by the node that receives the report, whatever the sender says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub probe: Option<ProbeStatus>,
+    /// Also set by the receiving node. `None` in the reports that jeton 0.7.0 or older has stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub writer: Option<ReportWriter>,
+}
+
+/// The process that writes a server's files, and reports on them.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ReportWriter {
+    /// The service itself.
+    Service,
+    /// `jeton enforce`, on this machine or another.
+    Enforce,
 }
 
 impl ServerFacts {
@@ -198,5 +211,8 @@ mod tests {
             "fault": null, "alarm": "a", "uncut": "b",
             "cuts": [{"position": 7, "tunnels": 1, "is_partial": false}],
         }));
+        assert_round_trip::<ServerFacts>(
+            &json!({"fault": null, "alarm": null, "uncut": null, "cuts": [], "writer": "enforce"}),
+        );
     }
 }

@@ -4,8 +4,6 @@
 use std::future::pending;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
 use jeton_openvpn::probe::ProbeObstacle;
@@ -18,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Runner;
 use crate::api::enforcement::{
-    AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport,
+    AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport, ReportWriter,
 };
 use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 use crate::enforce::coordinator::{Coordinator, EnforcementError, ProberKind, StateScope};
@@ -29,10 +27,6 @@ use crate::enforce::{
 use crate::wake::Waiter;
 
 const LOG_TARGET: &str = "jeton::node::enforcing";
-
-/// The minimum time after its start in which the node reports no fault, because `jeton enforce` may
-/// be about to report.
-const GRACE: Duration = Duration::from_secs(1);
 
 impl Runner {
     /// Makes revocations wait for the configured servers and files from now on.
@@ -101,8 +95,6 @@ impl Runner {
             servers: self.config.openvpn.config.clone(),
             node_rules: self.config.gate_rules.clone(),
             management: self.config.openvpn.management.clone(),
-            started_at: Instant::now(),
-            has_reported: AtomicBool::new(false),
             last_fault: Mutex::default(),
         };
         let waiter = self.waiter(stop);
@@ -153,8 +145,6 @@ struct NodeSource {
     servers: Vec<PathBuf>,
     node_rules: Option<PathBuf>,
     management: ManagementSettings,
-    started_at: Instant,
-    has_reported: AtomicBool,
     last_fault: Mutex<Option<ServerFault>>,
 }
 
@@ -194,14 +184,15 @@ impl StateSource for NodeSource {
             // No server has anything to confirm.
             return Ok(ReportDelivery::Done);
         }
-        if (report.facts.fault.is_some() && self.expects_enforcer()) || self.is_paused() {
+        let coordinator = &self.node.coordinator;
+        let is_premature_fault = report.facts.fault.is_some()
+            && coordinator.awaits_enforcer(&self.target_name, geteuid().is_root());
+        if is_premature_fault || self.is_paused() {
             return Ok(ReportDelivery::Postponed);
         }
-        self.has_reported.store(true, Ordering::Relaxed);
         self.log_new_fault(report);
-        self.node
-            .wait_for(self.node.coordinator.store_report(None, report))
-            .map(ReportDelivery::from)
+        let stored = coordinator.store_report(ReportWriter::Service, None, report);
+        self.node.wait_for(stored).map(ReportDelivery::from)
     }
 
     fn is_paused(&self) -> bool {
@@ -214,14 +205,6 @@ impl StateSource for NodeSource {
 }
 
 impl NodeSource {
-    /// Returns `true` while `jeton enforce` may be starting. After a boot, systemd starts it after
-    /// the service, whose lack of permissions must not replace root's last report in the meantime.
-    fn expects_enforcer(&self) -> bool {
-        let is_first_report = !self.has_reported.load(Ordering::Relaxed);
-        self.started_at.elapsed() <= GRACE
-            || (is_first_report && self.node.coordinator.was_healthy_at_start(&self.target_name))
-    }
-
     fn log_new_fault(&self, report: &EnforcementReport) {
         let mut last_fault = self.last_fault.lock();
         if *last_fault == report.facts.fault {

@@ -42,6 +42,7 @@ mod remote_schedule;
 mod repeated_reports;
 mod reports;
 mod runs;
+mod startup;
 mod state;
 mod verdict;
 mod work;

@@ -5,6 +5,7 @@ use jeton_openvpn::probe::{ControlFailure, ProbeObstacle, ProbeOutcome};
 use jeton_openvpn::server::ServerFaultKind;
 
 use super::confirmation::parse_facts;
+use super::startup;
 use super::state::Coordinator;
 use crate::api::enforcement::ServerFacts;
 use crate::api::servers::{Proof, ServerInfo, ServerState};
@@ -113,7 +114,7 @@ impl Coordinator {
     fn may_admit_revoked_devices(&self, server: &ServerInfo, facts: &ServerFacts) -> bool {
         match server.state {
             ServerState::Confirmed | ServerState::Pending => false,
-            ServerState::Silent => !self.has_just_started(),
+            ServerState::Silent => !startup::excuses_silence(facts.writer, self.uptime()),
             ServerState::Failed => {
                 // The node reports the findings of its own servers, unless `openvpn.ignore` has them.
                 let kind = facts.fault.as_ref().map(|fault| fault.kind);

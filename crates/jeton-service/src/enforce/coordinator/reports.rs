@@ -13,8 +13,9 @@ use jeton_openvpn::probe::ProbeOutcome;
 use super::confirmation::{SILENT_AFTER_S, parse_facts};
 use super::error::{EnforcementError, INSTANCES_MAX};
 use super::machines::{machine_and_file, servers_on_machine};
+use super::startup;
 use super::state::Coordinator;
-use crate::api::enforcement::{EnforcementReport, ServerFacts};
+use crate::api::enforcement::{EnforcementReport, ReportWriter, ServerFacts};
 use crate::api::servers::MachineName;
 
 impl Coordinator {
@@ -23,6 +24,7 @@ impl Coordinator {
     /// disconnected again, if any.
     pub(crate) async fn store_report(
         &self,
+        writer: ReportWriter,
         machine: Option<(&MachineName, IpAddr)>,
         report: &EnforcementReport,
     ) -> Result<Option<RevocationPosition>, EnforcementError> {
@@ -62,6 +64,7 @@ impl Coordinator {
         let was_reporting = last_report.is_some_and(|at| at.elapsed().as_secs() < SILENT_AFTER_S);
         probed.address = machine.map(|(_, address)| address);
         probed.facts.clone_from(&report.facts);
+        probed.facts.writer = Some(writer);
         probed.facts.probe = Some(probed.status(obstacle, remotes, &state));
         let is_repeat = state.servers().get(&server).is_some_and(|stored| {
             stored.position == report.position
@@ -82,15 +85,13 @@ impl Coordinator {
         Ok(probed.schedule.disconnect_since.take())
     }
 
-    /// Returns `true` if the node has just started, and the last report of its server with this
-    /// `file` has no fault.
-    pub(crate) fn was_healthy_at_start(&self, file: &str) -> bool {
-        if !self.has_just_started() {
-            return false;
-        }
+    /// Returns `true` if the service must not report a fault of its own at the local server with this
+    /// `file`, because `jeton enforce` may be about to report.
+    pub(crate) fn awaits_enforcer(&self, file: &str, is_root: bool) -> bool {
         let state = self.ledger.copy().state;
         let stored = state.servers().iter().find(|(name, _)| self.local_file(name) == Some(file));
-        stored.and_then(|(_, report)| parse_facts(report)).is_some_and(|it| it.fault.is_none())
+        let writer = stored.and_then(|(_, report)| parse_facts(report)?.writer);
+        startup::awaits_enforcer(writer, is_root, self.uptime())
     }
 
     /// Returns `true` if a repeated report need not be written.

@@ -21,9 +21,6 @@ use crate::redeem::ProfileStore;
 /// takes over at its next re-check, before the server counts as silent.
 const TAKEOVER_AFTER: Duration = Duration::from_secs(20);
 
-/// How long after the start of a node the silence of a server raises no alarm.
-const STARTUP_GRACE: Duration = Duration::from_secs(5);
-
 /// Serves the enforcement loops of the node and of `jeton enforce`, and collects their reports.
 #[derive(Debug)]
 pub(crate) struct Coordinator {
@@ -89,9 +86,9 @@ impl Coordinator {
         self.started_at.get_or_init(Instant::now);
     }
 
-    /// Returns `true` while `jeton enforce` may not have noticed that the node runs.
-    pub(super) fn has_just_started(&self) -> bool {
-        self.started_at.get().is_some_and(|at| at.elapsed() < STARTUP_GRACE)
+    /// Returns the time since the node began to expect reports, or the maximum if it expects none.
+    pub(super) fn uptime(&self) -> Duration {
+        self.started_at.get().map_or(Duration::MAX, Instant::elapsed)
     }
 
     /// Records that `jeton enforce` on this machine has reported for `server`.

@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 
 use crate::api::connections::{ConnectionOrders, ConnectionReport};
 use crate::api::enforcement::{
-    DesiredState, ENFORCE_PATH, EnforcementReport, GATE_PATH, LOCAL_CREDENTIAL,
+    DesiredState, ENFORCE_PATH, EnforcementReport, GATE_PATH, LOCAL_CREDENTIAL, ReportWriter,
 };
 use crate::api::probe::ProbeJob;
 use crate::api::servers::MachineName;
@@ -135,7 +135,9 @@ async fn report(
         listener.service.coordinator.note_external_enforcer(&report.server);
     }
     let sender = machine.as_ref().map(|machine| (machine, client_address(&request)));
-    Ok(Json(listener.service.coordinator.store_report(sender, &report).await?))
+    Ok(Json(
+        listener.service.coordinator.store_report(ReportWriter::Enforce, sender, &report).await?,
+    ))
 }
 
 async fn probe_jobs(

@@ -29,7 +29,7 @@ pub(super) mod survey;
 mod surveying;
 mod test_device;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use jeton_core::problem::{Problem, Topic};
 use jeton_ledger::MemberList;

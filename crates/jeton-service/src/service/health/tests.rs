@@ -15,13 +15,12 @@ use jeton_ledger::{
 };
 use jeton_openvpn::findings::{FindingName, VpnFinding};
 use jeton_openvpn::probe::{ControlFailure, FailureStage};
-use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::survey::Survey;
 use crate::access::tests::site::{NoMembers, Site};
 use crate::api::connections::{ConnectionReport, Tunnel};
-use crate::api::enforcement::{EnforcementReport, ServerFacts};
+use crate::api::enforcement::{EnforcementReport, ReportWriter, ServerFacts};
 use crate::api::probe::ServerIdentity;
 use crate::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 use crate::people::sources::PeopleSettings;
@@ -46,7 +45,7 @@ impl ServedCertificate for Overdue {
     }
 }
 
-pub(super) fn service(site: &Site, certificate: Option<Arc<dyn ServedCertificate>>) -> Service {
+pub(crate) fn service(site: &Site, certificate: Option<Arc<dyn ServedCertificate>>) -> Service {
     let (ledger, cluster) = (site.ledger.clone(), Arc::new(NoMembers));
     Service::new(site.redeemer(), ledger, cluster, Arc::default(), Arc::default(), certificate)
 }
@@ -355,15 +354,18 @@ async fn a_device_that_has_connected_also_ends_a_warning_about_the_test_device()
 }
 
 #[tokio::test]
-async fn a_starting_service_waits_for_root_only_at_a_server_whose_last_report_had_no_fault() {
-    let fault = ServerFault::new(ServerFaultKind::Passing, "cause", "remedy");
-    for (node, fault, is_expected) in [(1, None, true), (1, Some(fault), false), (2, None, false)] {
+async fn a_restarted_service_knows_who_wrote_the_last_report() {
+    for (writer, waits) in [(ReportWriter::Enforce, true), (ReportWriter::Service, false)] {
         let site = Site::new();
-        site.report(NodeId(node), |facts| facts.fault = fault).await;
-        let coordinator = service(&site, None).coordinator;
-        coordinator.expect_reports(vec!["server.conf".to_owned()], Vec::new());
-        assert_eq!(coordinator.was_healthy_at_start("server.conf"), is_expected);
-        assert!(!coordinator.was_healthy_at_start("other.conf"));
+        // The sender cannot choose the writer.
+        let facts = ServerFacts { writer: Some(ReportWriter::Enforce), ..ServerFacts::default() };
+        let report =
+            EnforcementReport { server: "server.conf".into(), position: Default::default(), facts };
+        service(&site, None).coordinator.store_report(writer, None, &report).await.unwrap();
+
+        let restarted = service(&site, None);
+        assert_eq!(restarted.coordinator.awaits_enforcer("server.conf", false), waits);
+        assert!(!restarted.coordinator.awaits_enforcer("other.conf", false));
     }
 }
 
@@ -381,7 +383,11 @@ async fn a_server_that_ran_before_the_service_started_is_probed_without_a_proces
                 position: Default::default(),
                 facts: ServerFacts::default(),
             };
-            service(&site, None).coordinator.store_report(None, &report).await.unwrap();
+            service(&site, None)
+                .coordinator
+                .store_report(ReportWriter::Service, None, &report)
+                .await
+                .unwrap();
             let state = site.ledger.copy().state;
             let stored: ServerFacts =
                 serde_json::from_str(&state.servers().values().next().unwrap().facts).unwrap();
