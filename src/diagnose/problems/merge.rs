@@ -64,7 +64,9 @@ pub(super) fn merge(lists: ProblemLists) -> Vec<KnownProblem> {
 
 /// Returns `true` if a command cannot find the problem with this name by comparing the files.
 fn needs_service(name: &str) -> bool {
-    name == PROFILES_UNREADABLE || FindingName::parse(name).is_none_or(FindingName::is_about_people)
+    name == PROFILES_UNREADABLE
+        || name == FindingName::ComparisonFailed.as_str()
+        || FindingName::parse(name).is_none_or(FindingName::is_about_people)
 }
 
 /// Puts `problems` in front of `all`, except those that it already has by name and at least as severe.

@@ -33,6 +33,7 @@ macro_rules! names {
 }
 
 names! {
+    ComparisonFailed "comparison-failed",
     ServerUnreadable "server-unreadable",
     ServerNotRestarted "server-not-restarted",
     ProfilesUnreadable "profiles-unreadable",

@@ -132,8 +132,10 @@ fn the_unchanged_site_has_no_findings() {
 
 #[test]
 fn each_finding_has_a_case_that_raises_it_and_one_that_does_not() {
-    // The findings about people need a ledger, and have their tests in `people.rs`.
-    for name in FindingName::ALL.iter().filter(|name| !name.is_about_people()) {
+    // The service raises and tests the findings about people, and the one about a failed comparison.
+    let is_of_service =
+        |name: FindingName| name.is_about_people() || name == FindingName::ComparisonFailed;
+    for name in FindingName::ALL.iter().filter(|name| !is_of_service(**name)) {
         let cases = TABLES.iter().copied().flatten().filter(|case| case.name == *name);
         let outcomes: Vec<_> = cases.map(|case| case.outcome).collect();
         assert!(outcomes.iter().any(|outcome| *outcome != Outcome::Absent), "none raises {name:?}");

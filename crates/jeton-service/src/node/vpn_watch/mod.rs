@@ -1,5 +1,9 @@
 //! Compares the profiles with the VPN servers, again whenever one of the files changes.
 
+mod crl_wait;
+#[cfg(test)]
+mod tests;
+
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,6 +24,7 @@ use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
+use self::crl_wait::CrlWait;
 use crate::access::{AccessSettings, Limitation};
 use crate::api::problem_names::VPN_ADDRESS_UNREACHABLE;
 use crate::node::config::{Config, ControlKey, ProfilesConfig, source};
@@ -47,11 +52,6 @@ const PAUSE_FACTOR: u32 = 4;
 
 /// How long new findings wait until earlier refusals of the test device are withdrawn.
 const RETRY_WITHIN: Duration = Duration::from_secs(1);
-
-/// How long a revocation gets to move from the PKI's index to the server's CRL, and how often that
-/// time starts again because of a further revocation.
-const REVOKED_WITHIN: Duration = Duration::from_secs(3);
-const REVOCATIONS_AWAITED: usize = 3;
 
 /// How long the first comparison may delay the start.
 const START_DELAY_MAX: Duration = Duration::from_secs(3);
@@ -106,10 +106,14 @@ fn granted_service(config: &Config) -> Option<Account> {
     (user != 0 && was_granted).then(|| Account::with_groups(user))
 }
 
+/// Compares the profiles in use with the servers. Tests replace it.
+type Examine = Arc<dyn Fn(&Config, &dyn ProfileSource) -> Examination + Send + Sync>;
+
 /// The watch of a running node.
 pub(super) struct VpnWatch {
     /// The configuration from which the profiles in use were opened.
     config: ArcSwap<Config>,
+    examine: Examine,
     /// The comparison before the first request, until `keep` takes it.
     first: Mutex<Option<Compared>>,
     /// Wakes `keep` for a new configuration, or for new findings about users.
@@ -123,14 +127,18 @@ struct Compared {
     files: FileWatch,
     ended: Instant,
     took: Duration,
-    /// Whether there is no error, and no event or process has hinted at a change that the files'
+    /// Whether there is an error, or an event or a process has hinted at a change that the files'
     /// versions do not show.
-    is_settled: bool,
+    may_change_unseen: bool,
 }
 
 /// Returns the pause before a comparison that no changed file has caused.
-fn refresh_pause(took: Duration, is_settled: bool) -> Duration {
-    if is_settled { REFRESH_MAX } else { (took * REFRESH_FACTOR).clamp(REFRESH_MIN, REFRESH_MAX) }
+fn refresh_pause(took: Duration, may_change_unseen: bool) -> Duration {
+    if may_change_unseen {
+        (took * REFRESH_FACTOR).clamp(REFRESH_MIN, REFRESH_MAX)
+    } else {
+        REFRESH_MAX
+    }
 }
 
 impl Compared {
@@ -149,7 +157,7 @@ impl Compared {
             return Duration::ZERO;
         }
 
-        let left = refresh_pause(self.took, self.is_settled).saturating_sub(age);
+        let left = refresh_pause(self.took, self.may_change_unseen).saturating_sub(age);
         // The remedy may be a copy from root that does not exist yet, and so cannot be watched.
         if self.result.findings.iter().any(|finding| finding.stops_downloads) {
             return left.min(PAUSE_MIN);
@@ -162,6 +170,10 @@ impl VpnWatch {
     pub(super) fn new(config: &Config) -> Self {
         Self {
             config: ArcSwap::from_pointee(config.clone()),
+            // The VPN server goes by the clock of this machine, whatever the ledger says.
+            examine: Arc::new(|config, source| {
+                examine_source(config, Ok(source), Sampling::HEALTH, SystemClock.now())
+            }),
             first: Mutex::default(),
             outdated: Notify::new(),
         }
@@ -176,70 +188,36 @@ impl VpnWatch {
     /// Compares before the first request, unless that takes long, as listing a large PKI does.
     pub(super) async fn begin(&self, service: &Service) {
         configure_people(service, &self.config.load(), &Examination::default());
-        if let Ok(first) = timeout(START_DELAY_MAX, self.compare(service)).await {
+        if let Ok(first) = timeout(START_DELAY_MAX, self.compare(service, None)).await {
             show(service, first.result.findings.clone());
             *self.first.lock() = Some(first);
         }
     }
 
-    /// Compares once, and lets downloads follow the result.
-    async fn compare(&self, service: &Service) -> Compared {
+    /// Compares once, and lets downloads follow the result. After a panic, the `previous` result
+    /// stays in force.
+    async fn compare(&self, service: &Service, previous: Option<&Compared>) -> Compared {
         let config = self.config.load_full();
         let begun = Instant::now();
         let examining = spawn_blocking({
-            let config = Arc::clone(&config);
+            let (config, examine) = (Arc::clone(&config), Arc::clone(&self.examine));
             let profiles = Arc::clone(&service.redeemer.profiles);
-            // The VPN server goes by the clock of this machine, whatever the ledger says.
-            let now = SystemClock.now();
-            move || {
-                profiles.with_source(|source| {
-                    examine_source(&config, Ok(source), Sampling::HEALTH, now)
-                })
-            }
+            move || profiles.with_source(|source| examine(&config, source))
         });
 
-        let mut result = examining.await.unwrap_or_default();
-        let is_settled = !result.findings.iter().any(VpnFinding::is_fault);
-        service.redeemer.profiles.replace_stops(std::mem::take(&mut result.stops));
-        service.redeemer.issuing.replace_curve(result.curve);
-        service.links.aim_at_vpn(vpn_target(&config, &result));
+        let (mut result, may_change_unseen) = match examining.await {
+            Ok(mut result) => {
+                service.redeemer.profiles.replace_stops(std::mem::take(&mut result.stops));
+                service.redeemer.issuing.replace_curve(result.curve);
+                service.links.aim_at_vpn(vpn_target(&config, &result));
+                let has_error = result.findings.iter().any(VpnFinding::is_fault);
+                (result, has_error)
+            }
+            Err(_) => (after_panic(previous.map(|previous| &previous.result)), true),
+        };
         let files = FileWatch::from_stamps(std::mem::take(&mut result.stamps));
-        Compared { config, result, files, ended: Instant::now(), took: begun.elapsed(), is_settled }
-    }
-
-    /// Compares, and does so again if a revocation may be in progress. Both jeton and easy-rsa write
-    /// the index first, so the CRL is briefly missing the revocation.
-    async fn compare_after_revocations(&self, service: &Service, last: &Compared) -> Compared {
-        let mut next = self.compare(service).await;
-        let mut known = last.result.findings.clone();
-        for _ in 0..REVOCATIONS_AWAITED {
-            let mut new = next.result.findings.iter().filter(|finding| !known.contains(finding));
-            if !new.any(is_missing_revocation) {
-                break;
-            }
-            known.clone_from(&next.result.findings);
-            next = self.wait_for_crl(service, next).await;
-        }
-        next
-    }
-
-    /// Compares after each change, until the CRL is complete or `REVOKED_WITHIN` has passed.
-    async fn wait_for_crl(&self, service: &Service, mut last: Compared) -> Compared {
-        let deadline = Instant::now() + REVOKED_WITHIN;
-        let mut files = FileEvents::default();
-        while last.result.findings.iter().any(is_missing_revocation) {
-            let pause = files.watch(|| last.time_left(&self.config.load()));
-            let time_left = deadline.saturating_duration_since(Instant::now());
-            if time_left.is_zero() {
-                return self.compare(service).await;
-            }
-            if pause.is_zero() {
-                last = self.compare(service).await;
-            } else {
-                files.changed(pause.min(time_left)).await;
-            }
-        }
-        last
+        let (ended, took) = (Instant::now(), begun.elapsed());
+        Compared { config, result, files, ended, took, may_change_unseen }
     }
 
     /// Keeps the findings of `service` and its stops current. Never returns.
@@ -247,60 +225,84 @@ impl VpnWatch {
         let first = self.first.lock().take();
         let mut last = match first {
             Some(first) => first,
-            None => self.compare(service).await,
+            None => self.compare(service, None).await,
         };
-
         publish(service, &last);
 
+        // These lag behind `last` while `crl_wait` holds its result back.
+        let mut published_findings = last.result.findings.clone();
+        let mut published_config = Arc::clone(&last.config);
+        let mut crl_wait = CrlWait::default();
         let mut files = FileEvents::default();
         let mut processes = pin!(next_process_change(ProcessWatch::default()));
         loop {
-            show(service, all_findings(service, &last));
             let pause = files.watch(|| last.time_left(&self.config.load()));
+            let pause = crl_wait.time_left(Instant::now()).map_or(pause, |left| left.min(pause));
             if !pause.is_zero() {
                 tokio::select! {
-                    has_event = files.changed(pause) => last.is_settled &= !has_event,
+                    has_event = files.changed(pause) => last.may_change_unseen |= has_event,
                     known = &mut processes => {
                         processes.set(next_process_change(known));
-                        last.is_settled = false;
+                        last.may_change_unseen = true;
                     }
                     () = self.outdated.notified() => {}
                 }
+                // The findings about users may have changed.
+                show(service, all_findings(service, &published_findings));
                 continue;
             }
 
             let has_new_files = last.files.has_changed();
-            let next = self.compare_after_revocations(service, &last).await;
-            if next.result.findings != last.result.findings
-                || !Arc::ptr_eq(&next.config, &last.config)
-            {
-                // If the ledger does not take this in time, the next report of a server has it.
-                let _ = timeout(RETRY_WITHIN, service.coordinator.retry_failed_controls()).await;
-            }
+            last = self.compare(service, Some(&last)).await;
             if has_new_files {
                 // Other profiles may be revoked in another way.
                 service.coordinator.work.announce();
             }
-            last = next;
+            if crl_wait.holds_back(&published_findings, &last.result.findings, Instant::now()) {
+                continue;
+            }
+
+            if last.result.findings != published_findings
+                || !Arc::ptr_eq(&last.config, &published_config)
+            {
+                // If the ledger does not take this in time, the next report of a server has it.
+                let _ = timeout(RETRY_WITHIN, service.coordinator.retry_failed_controls()).await;
+            }
+            published_findings.clone_from(&last.result.findings);
+            published_config = Arc::clone(&last.config);
             publish(service, &last);
         }
     }
 }
 
-fn is_missing_revocation(finding: &VpnFinding) -> bool {
-    finding.name == FindingName::PkiRevocationsMissing
+/// Returns what stands in for a comparison that has panicked: the `previous` findings, and a warning.
+///
+/// It watches no file, so the next attempt comes after [`REFRESH_MIN`] at the earliest.
+fn after_panic(previous: Option<&Examination>) -> Examination {
+    let warning = VpnFinding::warning(
+        FindingName::ComparisonFailed,
+        "jeton could not compare the profiles with the VPN server because of a bug, so the other \
+         problems at the server may be out of date",
+        "report this with the panic message in the service's log",
+    );
+    let mut findings = previous.map(|previous| previous.findings.clone()).unwrap_or_default();
+    if !findings.contains(&warning) {
+        findings.push(warning);
+    }
+    let requires_tls_crypt_v2 = previous.is_some_and(|previous| previous.requires_tls_crypt_v2);
+    Examination { findings, requires_tls_crypt_v2, ..Examination::default() }
 }
 
 /// Returns the findings of a comparison, and the latest ones about users.
-fn all_findings(service: &Service, compared: &Compared) -> Vec<VpnFinding> {
+fn all_findings(service: &Service, compared: &[VpnFinding]) -> Vec<VpnFinding> {
     let people = service.people_sources.summary.load_full();
-    compared.result.findings.iter().chain(&people.findings).cloned().collect()
+    compared.iter().chain(&people.findings).cloned().collect()
 }
 
 /// Hands a comparison to `service`, and then wakes those who wait for one.
 fn publish(service: &Service, compared: &Compared) {
     configure_people(service, &compared.config, &compared.result);
-    show(service, all_findings(service, compared));
+    show(service, all_findings(service, &compared.result.findings));
     service.compared_files.send_replace(Some(compared.files.clone()));
 }
 
@@ -382,21 +384,4 @@ fn show(service: &Service, findings: Vec<VpnFinding>) {
         );
     }
     service.findings.store(Arc::new(findings));
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn compares_rarely_if_that_is_slow_or_events_announce_each_finding() {
-        for (took_ms, is_settled, seconds) in
-            [(4, false, 10), (40, false, 20), (400, false, 60), (4, true, 60)]
-        {
-            assert_eq!(
-                refresh_pause(Duration::from_millis(took_ms), is_settled).as_secs(),
-                seconds
-            );
-        }
-    }
 }
