@@ -1,5 +1,32 @@
 //! The keyring: key files, their directories, and sets of keys.
 //!
+//! ```
+//! # use jeton_core as jeton;
+//! use jeton::keyring::{self, Keyring, SigningKeys};
+//! use jeton::token::{KeyPurpose, SigningKey};
+//!
+//! # #[cfg(unix)] {
+//! let home = tempfile::tempdir()?;
+//! let (trusted, signing) = (home.path().join("trusted"), home.path().join("signing"));
+//!
+//! // Store a new key without a passphrase. Use fresh random bytes for the seed.
+//! let key = SigningKey::from_seed(&[7; 32]);
+//! keyring::write_new(&trusted, &signing, KeyPurpose::Profile, &key, None)?;
+//!
+//! // A minter loads the private keys, and signs with the newest one.
+//! let private_keys = SigningKeys::load(&signing, None)?;
+//! let newest = private_keys.choose(KeyPurpose::Profile, None)?;
+//! assert_eq!(newest.key.verifying_key().id(), key.verifying_key().id());
+//!
+//! // A node loads only the public keys, and passes them to `token::verify`.
+//! let public_keys = Keyring::load(&trusted)?;
+//! assert!(public_keys.has(KeyPurpose::Profile) && !public_keys.has(KeyPurpose::Admin));
+//! # }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! # The files
+//!
 //! ```text
 //! <trusted>/profile/*.pem          public keys (SPKI) that verify profile tokens
 //! <trusted>/admin/*.pem            public keys that verify admin tokens

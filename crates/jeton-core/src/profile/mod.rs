@@ -1,5 +1,29 @@
 //! Profiles: where a user's OpenVPN profile comes from and what it must contain.
 //!
+//! ```
+//! # use jeton_core as jeton;
+//! use jeton::profile::{Directory, ProfileSource, Subject, lint};
+//! use jeton::token::{ProfileKind, UnixSeconds, UserName};
+//!
+//! // A directory with a profile for alice, who signs in with a password.
+//! let fingerprint = ["AB"; 32].join(":");
+//! let text = format!("client\ndev tun\nremote vpn.example.com\npeer-fingerprint {fingerprint}\n");
+//! let root = tempfile::tempdir()?;
+//! std::fs::write(root.path().join("alice.ovpn"), text)?;
+//!
+//! // Loading renders the profile as the requested kind, and checks it.
+//! let source = Directory::open(root.path())?;
+//! let now = UnixSeconds::new(1_800_000_000);
+//! let profile = source.load(&UserName::new("alice")?, ProfileKind::ServerLocked, now)?;
+//! assert!(profile.text().contains("auth-user-pass"));
+//! assert!(source.load(&UserName::new("bob")?, ProfileKind::ServerLocked, now).is_err());
+//!
+//! // `lint` finds the lines that OpenVPN clients reject.
+//! let findings = lint("client\nup update-dns.sh\n", Subject::Template);
+//! assert!(findings.0.iter().any(|finding| finding.line == Some(2)));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! This module reads files and renders text. It knows users and profile kinds, but no tokens,
 //! ledgers or HTTP. It issues no certificates and changes no files.
 //!

@@ -1,5 +1,39 @@
 //! The token: a signed statement of who may download which profile, how often, and until when.
 //!
+//! ```
+//! # use jeton_core as jeton;
+//! use jeton::keyring::Keyring;
+//! use jeton::token::{
+//!     Batch, Claims, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, TrustedKey,
+//!     UnixSeconds, UseLimit, UserName, sign, verify,
+//! };
+//!
+//! // Mint a token. Use fresh random bytes for the seed and for the nonce.
+//! let key = SigningKey::from_seed(&[7; 32]);
+//! let now = UnixSeconds::new(1_800_000_000);
+//! let claims = Claims {
+//!     purpose: Purpose::Profile(ProfileKind::UserLocked),
+//!     nonce: Nonce::new(Batch([1; 4]), [2; 12]),
+//!     issued_at: now,
+//!     lifetime: Lifetime::HOUR,
+//!     uses: UseLimit::ONCE,
+//!     user: UserName::new("alice")?,
+//!     network: None,
+//! };
+//! let token = sign(&claims, &key)?;
+//!
+//! // Verify it with the public key.
+//! let trusted = TrustedKey { purpose: KeyPurpose::Profile, key: *key.verifying_key() };
+//! let keys = Keyring::new([("profile.pem".into(), trusted)])?;
+//! let verified = verify(token.as_str(), &keys)?;
+//! assert_eq!(verified.claims().user.as_str(), "alice");
+//!
+//! // `verify` reads no clock, so the time is a second check.
+//! verified.claims().validate_time(now)?;
+//! assert!(verified.claims().validate_time(now.plus(2 * 3_600)).is_err());
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! `docs/reference/token.md` is the specification of the format. This module is pure: it reads no
 //! clock, draws no randomness and does no I/O. It does not know files, ledgers or HTTP. Time, random
 //! bytes and keys are arguments.
