@@ -6,6 +6,9 @@ RELEASE = 403e0056
 TEST = $(CARGO) test --locked --no-fail-fast
 # Selecting this package builds nothing more, and gives one crate the features of the whole workspace.
 SAME_FEATURES = -p jeton-benches
+# The files in tests/ are modules of one program, whereas each file in a crate's tests/ is a program.
+SELECTED = $(if $(wildcard tests/$(F).rs tests/$(F)/mod.rs),--test main -- $(F)::$(T), \
+    $(if $(F),--test $(F),$(if $(P),--lib,--tests)) -- $(T))
 # Tests of the ledger, optimized.
 TEST_OPTIMIZED = $(TEST) --profile simulation -p jeton-ledger
 # The tests of the ledger's engine that `make test` runs, and those that even `make test-engine` skips.
@@ -69,7 +72,7 @@ ifeq ($(T)$(F)$(P),)
 	$(TEST) --doc
 	$(TEST) --lib -- $(ENGINE_QUICK) $(ENGINE_SLOW:%=--skip %)
 else
-	$(TEST) $(if $(P),-p $(P) $(SAME_FEATURES)) $(if $(F),--test $(F),$(if $(P),--lib,--tests)) -- $(T)
+	$(TEST) $(if $(P),-p $(P) $(SAME_FEATURES)) $(SELECTED)
 endif
 
 test-e2e: ## end-to-end tests with curl, easy-rsa and Chromium; no root. Select with T=test_uses, T=test_uses.Races, T=a_test

@@ -1,6 +1,4 @@
 //! `jeton backup` and `jeton restore` as commands, on a machine with two VPN servers.
-#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
-#![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
@@ -12,10 +10,7 @@ use std::process::{Command, Output};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-#[path = "support/process.rs"]
-#[expect(dead_code, reason = "other test files use the rest")]
-mod process;
-use process::{Running, fetch, free_port, jeton, link_in, run, text};
+use crate::support::process::{Running, fetch, free_port, jeton, link_in, run, text};
 
 /// The VPN servers are in `vpn`, jeton is in `node`, and its audit log is in `logs`.
 struct Machine {

@@ -1,7 +1,5 @@
 //! The command line as a user sees it: stdout, stderr and exit codes. `SNAPSHOTS=overwrite` updates
 //! the expected output in `tests/cmd/`; read the diff before you commit it.
-#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
-#![expect(clippy::unwrap_used, reason = "a fixture that cannot be made fails its test")]
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
@@ -11,9 +9,7 @@ use snapbox::cmd::Command;
 use snapbox::{Assert, Data, Redactions};
 use tempfile::TempDir;
 
-#[path = "support/footprint.rs"]
-mod footprint;
-use footprint::footprints;
+use crate::support::footprint::footprints;
 
 /// A working directory, and the redactions of every snapshot.
 struct Terminal {

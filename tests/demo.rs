@@ -1,7 +1,4 @@
 //! `jeton demo` as `make run` starts it: links are minted, downloaded and refused, and stay spent.
-#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
-#![cfg(feature = "server")]
-#![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
@@ -9,9 +6,7 @@ use std::path::PathBuf;
 
 use rustix::process::Signal;
 
-#[path = "support/process.rs"]
-mod process;
-use process::{Running, fetch, free_port, jeton, link_in, mint};
+use crate::support::process::{Running, fetch, free_port, jeton, link_in, mint};
 
 /// Runs the demo until its last line of output; returns the process, its output and its directory.
 fn demo(arguments: &[&str]) -> (Running, String, PathBuf) {
@@ -87,8 +82,8 @@ mod with_tools {
     use std::os::unix::fs::PermissionsExt as _;
     use std::process::Command;
 
-    use super::process::text;
     use super::*;
+    use crate::support::process::text;
 
     #[test]
     #[ignore = "needs curl: make test-e2e"]

@@ -1,7 +1,5 @@
 //! Runs the seeds of all fuzz targets, including crashes that were found, and random bytes through
 //! the functions that the targets call. Needs no fuzzer and no nightly toolchain.
-#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
-#![allow(clippy::unwrap_used, reason = "clippy allows it in tests, but not in their helpers")]
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,6 +1,4 @@
 //! `jeton cluster invite` and `jeton setup` with two nodes on loopback, and without a VPN server.
-#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
-#![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
 use std::fs;
 use std::io::Write as _;
@@ -12,10 +10,7 @@ use jeton_service::node::config::{with_value, without_setting};
 use serde_json::Value;
 use tempfile::TempDir;
 
-#[path = "support/process.rs"]
-#[expect(dead_code, reason = "these tests fetch no link themselves")]
-mod process;
-use process::{Running, free_port, jeton, run, text};
+use crate::support::process::{Running, free_port, jeton, run, text};
 
 const SETUP: &str = "setup --dir . --yes";
 

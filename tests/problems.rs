@@ -1,8 +1,5 @@
 //! Every command gets the same broken machines, and none contradicts another. `jeton restore` ends by
 //! running `jeton setup`.
-#![cfg(feature = "server")]
-#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
-#![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
@@ -12,10 +9,7 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-#[expect(dead_code, reason = "this file downloads nothing")]
-#[path = "support/process.rs"]
-mod process;
-use process::{Running, TIMEOUT, free_port, jeton, text};
+use crate::support::process::{Running, TIMEOUT, free_port, jeton, text};
 
 const CONFIG: &str = "node/jeton.toml";
 

@@ -1,7 +1,5 @@
 //! No message has a part of a damaged secret file: not as text, and not as a list of numbers, which
 //! is how some parsers quote their input.
-#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
-#![expect(clippy::unwrap_used, reason = "a fixture that cannot be made fails its test")]
 
 use std::fs;
 use std::path::Path;

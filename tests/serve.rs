@@ -1,6 +1,4 @@
 //! `jeton serve` as a process: how it starts, reloads and stops, and how it fails.
-#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
-#![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
 use std::fs::{self, Permissions};
 use std::io::{BufRead as _, BufReader};
@@ -12,12 +10,8 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-#[path = "support/footprint.rs"]
-mod footprint;
-#[path = "support/process.rs"]
-mod process;
-use footprint::footprints;
-use process::{Running, TIMEOUT, fetch, free_port, jeton, mint, run, text};
+use crate::support::footprint::footprints;
+use crate::support::process::{Running, TIMEOUT, fetch, free_port, jeton, mint, run, text};
 
 /// Initializes a node with the demo's PKI in a new directory; returns it and the public port.
 fn init() -> (TempDir, u16) {

@@ -1,7 +1,4 @@
 //! Nodes that join by the shared secret, as processes on loopback.
-#![cfg(feature = "server")]
-#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
-#![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -16,10 +13,7 @@ use rustix::process::Signal;
 use serde_json::Value;
 use tempfile::TempDir;
 
-#[path = "support/process.rs"]
-#[expect(dead_code, reason = "these tests start their nodes with variables")]
-mod process;
-use process::{Running, TIMEOUT, fetch, free_port, jeton, link_in, text};
+use crate::support::process::{Running, TIMEOUT, fetch, free_port, jeton, link_in, text};
 
 const SECRET: &str = "0123456789abcdef0123456789abcdef";
 

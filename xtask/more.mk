@@ -93,7 +93,7 @@ mutants: ## list the changes of a file or directory that no test notices (needs 
 	    $(foreach path,$(F:%/=%),--file '$(path)' --file '$(path)/**')
 
 coverage: ## measure what the Rust tests reach of token, ledger and redeem (needs cargo-llvm-cov, and llvm-cov of rustc's LLVM)
-	JETON_SEEDS=20 $(CARGO) llvm-cov --locked --workspace --lib --test 'ledger_*' --test 'token_*' --test fuzz_seeds \
+	JETON_SEEDS=20 $(CARGO) llvm-cov --locked --workspace --lib --test 'ledger_*' --test 'token_*' --test main \
 	    --json --skip-functions --output-path target/coverage.json
 	python3 -B xtask/planted/regions.py target/coverage.json
 
@@ -137,7 +137,7 @@ fmt-check: ## check the format of the sources
 	$(CARGO) fmt --all --check
 
 lint-layout: ## check the source tree: layers, import cycles, sizes, and the locations of planted bugs
-	$(TEST) --test architecture
+	$(TEST) --test main -- architecture::
 	python3 -B xtask/planted/run.py --check
 
 lint-docs: ## check that docs/reference is current, that no link is dead, and that examples can be pasted
@@ -196,7 +196,7 @@ package: ## pack the crates, build each from its archive, and document the part 
 ## Generated files
 
 snapshots: ## accept the current output of the commands and the current OpenAPI document
-	SNAPSHOTS=overwrite $(CARGO) test --locked --test cli
+	SNAPSHOTS=overwrite $(CARGO) test --locked --test main -- cli::
 	SNAPSHOTS=overwrite $(CARGO) test --locked --lib -- the_copy_in_docs the_seeds_of_the_fuzzer
 	$(MAKE) reference
 

@@ -22,7 +22,7 @@ find "$old/source/src" -type f -exec touch {} +
 # The build directory is shared, and the finished programs are not. The first setting is the
 # present one, so that cargo takes the same dependencies. With the second, it tells this package
 # from the present one even if both have the same version.
-CARGO_BUILD_BUILD_DIR=$PWD/target "${CARGO:-cargo}" build --locked --bin jeton --test cli \
+CARGO_BUILD_BUILD_DIR=$PWD/target "${CARGO:-cargo}" build --locked --bin jeton --example inspect \
     --manifest-path "$old/source/Cargo.toml" --target-dir "$old/built" \
     --config profile.dev.debug=false \
     --config profile.dev.package.jeton.incremental=false

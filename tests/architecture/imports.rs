@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::source::{Names, Source};
+use super::source::{Names, Source};
 
 /// The names that one file imports from another, by the importer and the other.
 pub(crate) struct Imports<'a>(BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a str>>>);
@@ -120,7 +120,7 @@ impl<'a> Modules<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::source::planted;
+    use crate::architecture::source::planted;
 
     fn imported<'a>(imports: &Imports<'a>, from: &str) -> Vec<(&'a str, Vec<&'a str>)> {
         let all = imports.0.get(from).into_iter().flatten();

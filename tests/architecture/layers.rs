@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::imports::Imports;
-use crate::source::{CRATES, Source, planted};
+use super::imports::Imports;
+use super::source::{CRATES, Source, planted};
 
 /// Modules by layer, the lowest first. A module may import from lower layers, and from the modules
 /// of its own layer that are named after it.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::source::all_sources;
+use super::source::all_sources;
 
 const RELEASED: &str = include_str!("../compat/log-targets.txt");
 

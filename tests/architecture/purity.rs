@@ -1,7 +1,7 @@
 //! Pure files read no clock, draw no randomness, start no thread and do no I/O. A file is pure if a
 //! sentence of its head comment is `Pure`, or if it is in the core's `token/` or the ledger's `state/`.
 
-use crate::source::{CRATES, Source, planted};
+use super::source::{CRATES, Source, planted};
 
 /// The beginnings of the paths that a pure file does not name.
 const IMPURE: [&str; 15] = [

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::source::{CRATES, Place, Source, all_sources, planted};
+use super::source::{CRATES, Place, Source, all_sources, planted};
 
 /// The share of types that have the name of another type must stay below this.
 const SHARED_NAMES_PERCENT: usize = 3;

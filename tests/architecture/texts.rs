@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::source::all_sources;
+use super::source::all_sources;
 
 /// Returns the files below `dir` with one of the `extensions`, but for what is installed or built.
 fn files(dir: &str, extensions: &[&str]) -> Vec<PathBuf> {

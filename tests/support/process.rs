@@ -31,7 +31,7 @@ pub(crate) fn text(bytes: &[u8]) -> String {
     String::from_utf8(bytes.to_vec()).unwrap()
 }
 
-/// Returns a port without a listener. No other test in this file gets it, and it is below the range
+/// Returns a port without a listener. No other test gets it, and it is below the range
 /// that Linux uses for outgoing connections.
 pub(crate) fn free_port() -> u16 {
     static NEXT: AtomicU16 = AtomicU16::new(20_000);

@@ -493,7 +493,7 @@ mod tests {
         assert_eq!(date(NOW + 1), NOW);
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_limit_of_two_allows_two_uses_and_looking_spends_none() {
         let world = world();
         let token = text(&claims(1));
@@ -511,7 +511,7 @@ mod tests {
     }
 
     /// Otherwise the time of the response could show whether the user exists.
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn looks_up_no_user_for_a_forged_token() {
         let world = world();
         for user in ["alice", "absent"] {
@@ -525,7 +525,7 @@ mod tests {
         }
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn does_not_count_an_unlimited_token() {
         let world = world();
         let token = text(&Claims { uses: UseLimit::Unlimited, ..claims(1) });
@@ -537,7 +537,7 @@ mod tests {
         assert!(world.listed(NOW).is_empty());
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn each_download_of_an_unlimited_token_has_a_name_of_its_own() {
         let world = world();
         let token = text(&Claims { uses: UseLimit::Unlimited, ..claims(1) });
@@ -550,7 +550,7 @@ mod tests {
         assert_eq!(names[1], names[2]);
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_repeated_download_does_not_get_a_renewed_key_for_the_same_use() {
         let world = world();
         let token = text(&Claims { uses: UseLimit::ONCE, ..claims(1) });
@@ -561,7 +561,7 @@ mod tests {
         }
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_download_that_was_begun_is_refused_once_its_link_is_revoked() {
         let world = world();
         let token = text(&Claims { uses: UseLimit::Unlimited, ..claims(1) });
@@ -572,7 +572,7 @@ mod tests {
         assert!(matches!(refused.refusal, Refusal::Revoked));
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn spends_nothing_when_a_check_fails() {
         let world = world();
         let no_profile = Claims { user: UserName::new("absent").unwrap(), ..claims(1) };
@@ -603,7 +603,7 @@ mod tests {
         assert!(world.listed(0).is_empty());
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_use_is_spent_only_for_files_that_were_just_looked_at() {
         let (world, file) = (world(), tempfile::NamedTempFile::new().unwrap());
         let profiles = FakeProfiles { files: vec![file.path().into()], ..FakeProfiles::default() };
@@ -635,7 +635,7 @@ mod tests {
         assert_eq!(date(99, 0, None), 99);
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_permission_change_applies_to_the_next_attempt() {
         let world = world();
         let token =
@@ -648,7 +648,7 @@ mod tests {
         assert!(matches!(world.refusal(&token).await, Refusal::AutologinDenied));
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_cached_token_is_refused_after_revocation_expiry_or_key_removal() {
         let world = world();
         let revoked = claims(1);
@@ -679,7 +679,7 @@ mod tests {
         }
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn setting_the_clock_back_does_not_revive_an_expired_token() {
         let world = world();
         let short = text(&Claims {
@@ -694,7 +694,7 @@ mod tests {
         assert!(matches!(world.refusal(&short).await, Refusal::Expired(_)));
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_clock_that_may_be_wrong_refuses_no_good_token_for_good() {
         let world = world();
         let alice = UserName::new("alice").unwrap();
@@ -711,7 +711,7 @@ mod tests {
         assert!(world.spend(&text(&Claims { lifetime: long, ..claims(2) })).await.is_ok());
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_failing_ledger_refuses_without_spending() {
         let world = world();
         let token = text(&claims(1));
@@ -730,7 +730,7 @@ mod tests {
         assert_eq!(world.spend(&token).await.unwrap().uses_left, Some(1));
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn renders_a_profile_once_until_its_certificate_expires() {
         let world = world();
         let token = text(&Claims { uses: UseLimit::Unlimited, ..claims(1) });
@@ -743,7 +743,7 @@ mod tests {
         assert_eq!(world.loads.load(Ordering::SeqCst), 2);
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn caches_a_token_for_one_use_only_if_it_is_looked_at_or_tried_again() {
         let world = world();
         let [used, seen] = [1, 2].map(|n| text(&Claims { uses: UseLimit::ONCE, ..claims(n) }));
@@ -757,7 +757,7 @@ mod tests {
         assert_eq!(world.redeemer.keys.cache_lookups(), Lookups { hits: 3, misses: 3 });
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn decides_the_same_without_caches() {
         let mut world = world();
         let sizes = CacheSizes { verified_tokens: 0, dead_tokens: 0, profiles: 0 };

@@ -185,7 +185,7 @@ mod tests {
         assert!(timed.standing(&token).is_err());
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn times_changes_and_counts_failures() {
         let clock = Arc::new(ManualClock::at(UnixSeconds::new(1_790_000_000)));
         let ledger = Arc::new(VolatileLedger::new(UnixSeconds::new(0), clock));

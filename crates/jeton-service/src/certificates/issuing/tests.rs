@@ -129,7 +129,7 @@ fn issued(world: &World) -> Vec<DownloadRecord> {
     world.ledger.downloads(&DownloadQuery::default(), NOW).downloads
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_race_for_one_use_has_one_certificate() {
     let world = world();
     let token = token(1, 1);
@@ -142,7 +142,7 @@ async fn a_race_for_one_use_has_one_certificate() {
     assert!(issued(&world)[0].not_after == NOW.plus(100 * DAY), "as long as the authority");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_client_that_repeats_its_request_gets_the_same_file_from_each_node() {
     let world = world();
     let token = token(1, 3);
@@ -162,7 +162,7 @@ async fn a_client_that_repeats_its_request_gets_the_same_file_from_each_node() {
 }
 
 /// A node that does not lead applies a spend a round trip after the leader has confirmed it.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn without_tls_keys_only_the_issuer_waits_until_it_has_applied_a_download() {
     let world = world();
     assert!(redeem(&world.nodes[1], &token(1, 1), request(1)).await.is_ok());
@@ -170,7 +170,7 @@ async fn without_tls_keys_only_the_issuer_waits_until_it_has_applied_a_download(
 }
 
 /// Otherwise requests for a used-up link push out other keys, and a repetition wastes a use.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn only_a_granted_request_keeps_its_key() {
     let world = world();
     let (node, text) = (&world.nodes[0], token(1, 1));
@@ -181,7 +181,7 @@ async fn only_a_granted_request_keeps_its_key() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn without_an_issuer_nothing_is_spent() {
     let world = world();
     world.nodes[0].issuing.replace_issuer(None);
@@ -203,7 +203,7 @@ async fn without_an_issuer_nothing_is_spent() {
     assert!(issued(&world).is_empty());
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn nothing_is_spent_while_the_date_of_a_certificate_is_uncertain() {
     let (world, token) = (world(), token(1, 2));
     world.clock.set(NOW.plus(3_000));
@@ -214,7 +214,7 @@ async fn nothing_is_spent_while_the_date_of_a_certificate_is_uncertain() {
     assert_eq!(issued(&world).len(), 1);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_issuer_limits_the_lifetime_that_another_node_asks_for() {
     let world = world();
     let delivery = redeem(&world.nodes[1], &token(1, 1), request(1)).await.unwrap();
@@ -224,7 +224,7 @@ async fn an_issuer_limits_the_lifetime_that_another_node_asks_for() {
     assert!(validity.not_after.to_unix_duration().as_secs() <= NOW.plus(30 * DAY).get());
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_client_with_its_own_key_gets_no_other() {
     let world = world();
     let (_key, request) = certificate_request().unwrap();
@@ -247,7 +247,7 @@ async fn a_client_with_its_own_key_gets_no_other() {
     assert_eq!(issued(&world).len(), 1);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_issuer_signs_only_what_was_spent_for_that_key() {
     let world = world();
     let (issuer, token) = (&world.nodes[0], token(1, 2));
@@ -270,7 +270,7 @@ async fn an_issuer_signs_only_what_was_spent_for_that_key() {
     assert!(matches!(answer, IssuingAnswer::Failed(_)));
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_issuer_signs_no_download_that_a_stolen_node_has_invented() {
     // The ledger gets two uses of an honest link. The thief's link has the same id.
     let is_signed = async |change: fn(&mut Claims), made_at| {
@@ -305,7 +305,7 @@ async fn an_issuer_signs_no_download_that_a_stolen_node_has_invented() {
 }
 
 /// Otherwise another node spends a use, and gets no certificate for it.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_issuer_that_is_cut_off_is_not_ready_for_other_nodes() {
     let world = world();
     for (seconds, is_ready) in [(60, false), (0, true)] {
@@ -316,7 +316,7 @@ async fn an_issuer_that_is_cut_off_is_not_ready_for_other_nodes() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_list_of_revoked_certificates_has_what_is_ended() {
     let world = world();
     let token = token(1, 2);
@@ -329,7 +329,7 @@ async fn the_list_of_revoked_certificates_has_what_is_ended() {
     assert!(after.len() > before.len());
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_download_that_is_ended_in_advance_gets_no_certificate() {
     let world = world();
     let [issuer, second] = &world.nodes[..] else { panic!() };
@@ -347,7 +347,7 @@ async fn a_download_that_is_ended_in_advance_gets_no_certificate() {
     );
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn spends_no_use_while_the_issuer_does_not_trust_the_key_of_the_link() {
     let world = world();
     let other = *SigningKey::from_seed(&[2; 32]).verifying_key();
@@ -370,7 +370,7 @@ fn reads_the_questions_of_older_nodes() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn spends_no_use_while_the_issuer_has_another_authority_than_the_profile() {
     let (world, elsewhere) = (world(), tempfile::tempdir().unwrap());
     world.nodes[0].issuing.replace_issuer(Some(new_issuer(elsewhere.path())));
@@ -383,7 +383,7 @@ async fn spends_no_use_while_the_issuer_has_another_authority_than_the_profile()
 }
 
 /// The profile would have the chain of the new CA and a certificate of the old CA.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn spends_no_use_between_a_new_authority_and_the_reload() {
     let world = world();
     new_issuer(world.dir.path());
@@ -402,7 +402,7 @@ async fn lists_around_a_revocation(world: &World) -> [Arc<str>; 2] {
     [before, node.issuing.crl().await.unwrap()]
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_new_list_has_a_later_date_although_the_time_stands_still() {
     let [before, after] = lists_around_a_revocation(&world()).await.map(|pem| {
         let list: CertificateList = CertificateList::from_pem(&*pem).unwrap();
@@ -411,7 +411,7 @@ async fn a_new_list_has_a_later_date_although_the_time_stands_still() {
     assert!(before < after);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_new_authority_signs_the_next_list() {
     let world = world();
     let issuing = &world.nodes[0].issuing;
@@ -437,7 +437,7 @@ impl IssuingPeers for Lagging {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_list_of_revoked_certificates_is_as_new_as_the_node_that_returns_it() {
     let world = world();
     let [issuer, second] = &world.nodes[..] else { panic!() };

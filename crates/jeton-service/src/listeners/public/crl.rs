@@ -55,7 +55,7 @@ mod tests {
 
     use super::*;
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_long_list_is_sent_in_pieces_and_not_copied() {
         let pem: Arc<str> = "x".repeat(2 * PIECE + 1).into();
         let mut body = pin!(in_pieces(Arc::clone(&pem)));

@@ -403,7 +403,7 @@ mod tests {
     use crate::net::connection_limit::ConnectionLimit;
 
     /// On a connection that stays open, a corked response would arrive 200 ms late.
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn corks_only_the_last_response() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();

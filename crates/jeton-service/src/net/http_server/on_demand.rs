@@ -54,7 +54,7 @@ mod tests {
 
     use super::*;
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn builds_a_service_again_only_after_it_has_been_idle() {
         tokio::time::pause();
         let built = Cell::new(0);

@@ -160,7 +160,7 @@ mod tests {
         }
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn nothing_waits_in_a_short_round_or_after_a_pause() {
         tokio::time::pause();
         let pacer = Rc::new(Pacer::default());
@@ -172,7 +172,7 @@ mod tests {
         }
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn requests_go_before_health_checks_and_handshakes_but_starve_neither() {
         let (pacer, order) = (Rc::new(Pacer::default()), Rc::new(RefCell::new(String::new())));
         pacer.saturate().await;

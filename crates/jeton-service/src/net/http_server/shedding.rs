@@ -145,7 +145,7 @@ mod tests {
         }
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_long_handshake_time_extends_the_wait_only_in_a_short_queue() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let _client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
@@ -161,7 +161,7 @@ mod tests {
         }
     }
 
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_full_queue_turns_away_everyone_but_health_checkers() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[cfg(target_os = "linux")]
-    #[actix_web::test]
+    #[tokio::test(flavor = "local")]
     async fn a_handshake_stops_waiting_when_its_client_leaves() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();

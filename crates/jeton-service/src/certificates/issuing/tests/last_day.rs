@@ -4,7 +4,7 @@ use jeton_ledger::RegistryChange;
 
 use super::*;
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_signed_certificate_expires_with_the_access_and_later_requests_spend_nothing() {
     let world = world();
     let until = NOW.plus(600);

@@ -51,7 +51,7 @@ async fn a_burst_of_revocations_does_not_date_a_list_in_the_future() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_ledger_that_takes_no_date_keeps_no_revocation_from_the_list() {
     let world = world();
     assert!(redeem(&world.nodes[0], &token(1, 1), request(1)).await.is_ok());
@@ -62,7 +62,7 @@ async fn a_ledger_that_takes_no_date_keeps_no_revocation_from_the_list() {
     assert_eq!((after.date, after.serials.len()), (before.date.plus(1), 1));
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn any_node_has_the_issuer_adopt_the_unexpired_serials_of_a_list() {
     let world = world();
     let revoked = [(0x40, NOW.minus(100)), (0x41, NOW.plus(DAY))].map(|(byte, not_after)| {
@@ -79,7 +79,7 @@ async fn any_node_has_the_issuer_adopt_the_unexpired_serials_of_a_list() {
     assert_eq!(world.ledger.copy().state.access().loss().adopted, 1);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn only_rules_that_the_ledger_lacks_are_an_alarm() {
     let world = world();
     let [known, lost] = [1, 2].map(|byte| DownloadRule::Token(Nonce([byte; 16])));

@@ -30,7 +30,7 @@ async fn auth_token(world: &World) -> String {
     login["auth_token"].as_str().unwrap().to_owned()
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_login_or_a_limit_gets_the_import_link_alone() {
     let world = minting_world();
     let (logged_in, plain) = (auth_token(&world).await, admin(AdminRole::Operator));
@@ -49,7 +49,7 @@ async fn a_login_or_a_limit_gets_the_import_link_alone() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn other_requests_get_the_responses_of_jeton() {
     let (world, plain) = (minting_world(), admin(AdminRole::Operator));
     let (status, minted) =
@@ -59,7 +59,7 @@ async fn other_requests_get_the_responses_of_jeton() {
     assert_eq!((status, failure.get("reason")), (400, None));
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_failure_has_a_reason() {
     let world = minting_world();
     let logged_in = auth_token(&world).await;
@@ -81,7 +81,7 @@ async fn a_failure_has_a_reason() {
 }
 
 /// Access Server's clients take 401 for a request to enter a one-time code.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_login_fails_with_403_unless_the_password_is_an_admin_token_that_may_mint() {
     let world = minting_world();
     let operator = claims(Purpose::Admin(AdminRole::Operator));
@@ -99,7 +99,7 @@ async fn a_login_fails_with_403_unless_the_password_is_an_admin_token_that_may_m
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_login_ends_with_its_admin_token() {
     let world = minting_world();
     let logged_in = auth_token(&world).await;

@@ -8,7 +8,7 @@ use super::*;
 use crate::listeners::admin::api::ROUTES;
 use crate::listeners::admin::listener::Changeable;
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn admits_only_an_admin_token_that_is_valid_now() {
     let world = world();
     let profile = token(&claims(Purpose::Profile(ProfileKind::UserLocked)));
@@ -28,7 +28,7 @@ async fn admits_only_an_admin_token_that_is_valid_now() {
     assert_eq!(world.get("/api/v1/status", &admin(AdminRole::Viewer)).await.0, StatusCode::OK);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_wrong_clock_is_an_alarm_and_does_not_lock_out_the_command_line() {
     let world = world();
     let revocation = json!({ "batch": "0a0b0c0d" });
@@ -52,7 +52,7 @@ async fn a_wrong_clock_is_an_alarm_and_does_not_lock_out_the_command_line() {
     assert_eq!(revoke(token(&longer)).await, StatusCode::UNAUTHORIZED);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn rejects_a_revoked_admin_token_at_once() {
     let world = world();
     let bearer = admin(AdminRole::Admin);
@@ -65,7 +65,7 @@ async fn rejects_a_revoked_admin_token_at_once() {
 }
 
 /// Revoking a user revokes profile tokens only. Otherwise any operator could lock out the admins.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn admits_an_operator_whose_name_is_revoked() {
     let world = world();
     let request = json!({ "user": "root" });
@@ -75,7 +75,7 @@ async fn admits_an_operator_whose_name_is_revoked() {
 }
 
 /// The handler is dropped when its client disconnects.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn records_a_change_whose_caller_is_gone() {
     let world = world();
     let request = test::TestRequest::default()
@@ -93,7 +93,7 @@ async fn records_a_change_whose_caller_is_gone() {
 
 /// An operator must see why the node delivers nothing. Its revocations may be out of date, so it
 /// allows nothing else.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_node_that_is_cut_off_shows_the_state_of_the_nodes_and_nothing_else() {
     let world = world();
     *world.ledger.cut_off.lock().unwrap() = Duration::from_secs(12);

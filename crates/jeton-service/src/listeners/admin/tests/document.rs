@@ -131,7 +131,7 @@ fn resolved(document: &Value, schema: &Value) -> Value {
 }
 
 /// The names and notes hold characters in and around the set that steers a display.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_node_accepts_the_names_and_notes_that_the_document_allows() {
     let (world, document) = (minting_world(), document());
     let allows = |schema: &str, text: &str| {

@@ -15,7 +15,7 @@ async fn world_with_five_downloads() -> World {
     world
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn downloads_are_filtered_and_come_in_pages() {
     let world = world_with_five_downloads().await;
     let viewer = admin(AdminRole::Viewer);
@@ -46,7 +46,7 @@ async fn downloads_are_filtered_and_come_in_pages() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_download_has_the_name_in_its_file_and_the_serial_of_its_certificate() {
     let world = world_with_five_downloads().await;
     let (_, list) = world.get("/api/v1/downloads?ended=true", &admin(AdminRole::Viewer)).await;
@@ -72,7 +72,7 @@ async fn a_download_has_the_name_in_its_file_and_the_serial_of_its_certificate()
     assert_eq!(list["downloads"][3], ended);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_invalid_filter_is_rejected_by_its_name() {
     let world = world();
     for query in [
@@ -94,7 +94,7 @@ async fn an_invalid_filter_is_rejected_by_its_name() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_list_says_when_a_download_last_connected_if_that_is_known() {
     let world = world_with_five_downloads().await;
     let token = TokenId { key_id: KeyId([1; 4]), nonce: Nonce::new(Batch([b'a'; 4]), [1; 12]) };

@@ -4,7 +4,7 @@ use actix_web::http::header;
 
 use super::*;
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_message_names_the_invalid_field() {
     let world = minting_world();
     let request = |name: &str, value: Value| {
@@ -98,7 +98,7 @@ async fn send(sent: Sent) -> (StatusCode, Value) {
     (status, test::read_body_json(response).await)
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_body_is_one_json_object_of_at_most_16_kib() {
     let json = Some("application/json");
     let large = format!("{{\"user\":\"{}\"}}", "a".repeat(16 * 1024));
@@ -124,7 +124,7 @@ async fn a_body_is_one_json_object_of_at_most_16_kib() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_body_is_not_judged_before_admission() {
     for bearer in [String::new(), admin(AdminRole::Viewer)] {
         let sent = Sent { content_type: None, body: b"{".to_vec(), bearer };
@@ -134,7 +134,7 @@ async fn the_body_is_not_judged_before_admission() {
 }
 
 /// A repaired name would be another name.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_user_in_the_path_is_decoded_exactly() {
     let world = world();
     for (path, expected) in [
@@ -155,7 +155,7 @@ async fn a_user_in_the_path_is_decoded_exactly() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn unknown_paths_and_methods_are_answered_in_json() {
     let world = world();
     let app = test::init_service(App::new().configure(|app| configure(app, &world.listener))).await;
@@ -177,7 +177,7 @@ async fn unknown_paths_and_methods_are_answered_in_json() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn health_checks_need_no_token() {
     let world = world();
     let app = test::init_service(App::new().configure(|app| configure(app, &world.listener))).await;

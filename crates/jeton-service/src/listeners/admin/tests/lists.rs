@@ -19,7 +19,7 @@ async fn world_with_six_tokens() -> World {
     world
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_list_is_filtered_and_comes_in_pages() {
     let world = world_with_six_tokens().await;
     let viewer = admin(AdminRole::Viewer);
@@ -61,7 +61,7 @@ async fn record(world: &World, numbers: Range<u32>) {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_small_ledger_counts_for_each_page_and_a_large_one_for_each_list() {
     let world = world();
     let app = test::init_service(App::new().configure(|app| configure(app, &world.listener))).await;
@@ -93,7 +93,7 @@ async fn a_small_ledger_counts_for_each_page_and_a_large_one_for_each_list() {
     assert_eq!((&uncounted["total"], &uncounted["tokens"]), (&Value::Null, &first["tokens"]));
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_token_has_these_fields() {
     let world = world_with_six_tokens().await;
     let (_, list) = world.get("/api/v1/tokens?limit=1", &admin(AdminRole::Viewer)).await;
@@ -106,7 +106,7 @@ async fn a_token_has_these_fields() {
     );
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn session_and_status_describe_the_token_and_the_node() {
     let world = world();
     let bearer = admin(AdminRole::Operator);

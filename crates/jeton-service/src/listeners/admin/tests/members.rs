@@ -139,7 +139,7 @@ async fn change(request: Value) -> (StatusCode, Value) {
     world().change(request).await
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_viewer_sees_the_members_and_their_alarms() {
     let (status, answer) = world().get("/api/v1/cluster", &admin(AdminRole::Viewer)).await;
     assert_eq!(status, StatusCode::OK);
@@ -160,7 +160,7 @@ async fn a_viewer_sees_the_members_and_their_alarms() {
 }
 
 /// A replacement with swapped nodes must not remove the new node.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_change_reports_what_was_done() {
     for (request, changed) in [
         (json!({ "promote": [TWO, TWO] }), format!("promoted {TWO}")),
@@ -178,7 +178,7 @@ async fn a_change_reports_what_was_done() {
     assert_eq!(swapped["error"]["code"], "replacement_is_voter");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn nodes_that_are_as_requested_are_neither_changed_nor_logged() {
     let world = world();
     for (request, changed) in [
@@ -198,7 +198,7 @@ async fn nodes_that_are_as_requested_are_neither_changed_nor_logged() {
     assert_eq!(*world.cluster.done.lock().unwrap(), [format!("promote {{{TWO}}}")]);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_outdated_list_does_not_show_that_nothing_is_to_change() {
     let world = world();
     world.cluster.is_outdated.store(true, Ordering::Relaxed);
@@ -226,7 +226,7 @@ impl World {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_change_with_an_unknown_outcome_is_recorded_as_perhaps_done() {
     let world = world();
     let (status, answer) = world.change(json!({ "remove": [TWO] })).await;
@@ -236,7 +236,7 @@ async fn a_change_with_an_unknown_outcome_is_recorded_as_perhaps_done() {
 }
 
 /// The handler is dropped when its client disconnects.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_change_is_recorded_after_its_client_disconnects() {
     let world = world();
     let response = world.change(json!({ "replace": ONE, "by": TWO }));
@@ -248,7 +248,7 @@ async fn a_change_is_recorded_after_its_client_disconnects() {
     assert_eq!(*world.cluster.done.lock().unwrap(), ["replace 1 2"]);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn rejects_changes_that_name_no_node() {
     for request in [
         json!({}),
@@ -267,7 +267,7 @@ async fn rejects_changes_that_name_no_node() {
 }
 
 /// The first route takes the key of the CA, and the second returns the TLS key.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn no_admin_token_opens_the_routes_of_the_local_socket() {
     let bearer = admin(AdminRole::Admin);
     for path in [INVITATION_PATH, COMPARISON_PATH, RELOAD_PATH, KEYS_PATH] {
@@ -287,7 +287,7 @@ async fn no_admin_token_opens_the_routes_of_the_local_socket() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_invitation_expires_after_15_minutes() {
     let world = world();
     let bearer = admin(AdminRole::Admin);

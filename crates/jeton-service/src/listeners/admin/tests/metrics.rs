@@ -17,7 +17,7 @@ fn metric_names(text: &str) -> BTreeSet<&str> {
         .collect()
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn metrics_are_open_documented_and_free_of_personal_data() {
     let world = world();
     world.permit("alice", true).await;
@@ -63,7 +63,7 @@ async fn metrics_are_open_documented_and_free_of_personal_data() {
     assert!(in_dashboard.len() > 8, "{in_dashboard:?}");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn other_machines_need_a_token_for_the_metrics() {
     let world = world();
     let app = App::new().app_data(Exposed).configure(|app| configure(app, &world.listener));
@@ -79,7 +79,7 @@ async fn other_machines_need_a_token_for_the_metrics() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn only_a_change_of_its_sources_calls_for_a_new_view_of_all_users() {
     let world = world();
     let sources = &world.listener.service.people_sources;

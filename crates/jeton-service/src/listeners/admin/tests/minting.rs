@@ -14,7 +14,7 @@ async fn all(world: &World) -> Value {
     world.get("/api/v1/tokens?state=all", &admin(AdminRole::Viewer)).await.1
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_minted_token_verifies_and_is_listed() {
     let world = minting_world();
     let request = json!({
@@ -48,7 +48,7 @@ async fn a_minted_token_verifies_and_is_listed() {
     assert!(listed.get("token").is_none(), "a list has no tokens");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_defaults_are_one_use_one_hour_and_user_locked() {
     let world = minting_world();
     for request in [
@@ -65,7 +65,7 @@ async fn the_defaults_are_one_use_one_hour_and_user_locked() {
     assert_eq!(answer["uses"], Value::Null);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_token_that_would_give_no_profile_is_not_minted() {
     let world = minting_world();
     for (request, status, code, message) in [
@@ -103,7 +103,7 @@ async fn a_token_that_would_give_no_profile_is_not_minted() {
     assert_eq!(all(&world).await["tokens"], json!([]));
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn mints_autologin_for_a_user_with_permission() {
     let world = minting_world();
     let alice = UserName::new("alice").unwrap();
@@ -113,7 +113,7 @@ async fn mints_autologin_for_a_user_with_permission() {
 }
 
 /// A new link is made in the second in which the user's links were revoked.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_token_minted_after_a_revocation_is_valid() {
     let world = minting_world();
     let (_, old) = mint(&world, json!({ "user": "alice" })).await;
@@ -134,7 +134,7 @@ async fn a_token_minted_after_a_revocation_is_valid() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn returns_no_token_that_the_ledger_did_not_record() {
     let world = minting_world();
     let fault = LedgerError::Unavailable(Unavailable::NoLeader);
@@ -144,7 +144,7 @@ async fn returns_no_token_that_the_ledger_did_not_record() {
     assert!(answer.get("token").is_none(), "{answer}");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_node_without_a_signing_key_does_not_mint() {
     let world = world();
     let (status, answer) = mint(&world, json!({ "user": "alice" })).await;
@@ -160,7 +160,7 @@ async fn a_node_without_a_signing_key_does_not_mint() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_record_is_listed_before_its_first_use() {
     let world = world();
     let operator = admin(AdminRole::Operator);
@@ -193,7 +193,7 @@ async fn a_record_is_listed_before_its_first_use() {
     assert_eq!(world.post("/api/v1/records", &operator, request).await.0, StatusCode::CONFLICT);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn one_token_gives_one_record_and_a_list_gives_a_list() {
     let (world, operator) = (world(), admin(AdminRole::Operator));
     let link = token(&claims(Purpose::Profile(ProfileKind::UserLocked)));

@@ -15,7 +15,7 @@ pub(super) async fn add_pki_device(world: &World, user: &str, serial: &str) {
     world.ledger.register(vec![change]).await.unwrap();
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_viewer_sees_no_mail_address() {
     let world = world();
     let body = json!({ "email": "private@example.com" });
@@ -33,7 +33,7 @@ async fn a_viewer_sees_no_mail_address() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_request_changes_only_the_settings_that_it_names() {
     let world = world();
     let bearer = admin(AdminRole::Admin);
@@ -56,7 +56,7 @@ async fn a_request_changes_only_the_settings_that_it_names() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn sets_all_last_days_of_a_request_or_none() {
     let world = world();
     let bearer = admin(AdminRole::Admin);

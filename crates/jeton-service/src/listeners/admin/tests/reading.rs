@@ -5,7 +5,7 @@ use jeton_core::token::{KeyId, TokenId};
 use super::*;
 use crate::activity::{Event, EventKind, Reason, TokenSeen};
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn users_have_their_permission() {
     let world = world();
     world.permit("b%40example.com", true).await;
@@ -25,7 +25,7 @@ async fn users_have_their_permission() {
 }
 
 /// A name that older rules allowed must remain deniable.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_name_with_steering_characters_can_be_denied_and_not_allowed() {
     let world = world();
     for (allowed, expected) in [(true, StatusCode::CONFLICT), (false, StatusCode::OK)] {
@@ -34,7 +34,7 @@ async fn a_name_with_steering_characters_can_be_denied_and_not_allowed() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn inspecting_reports_the_outcome_and_spends_nothing() {
     let world = world();
     let bearer = admin(AdminRole::Viewer);
@@ -58,7 +58,7 @@ async fn inspecting_reports_the_outcome_and_spends_nothing() {
     assert_eq!(answer["reason"], "the user lacks the autologin privilege");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_state_hash_changes_with_the_state() {
     let world = world();
     let bearer = admin(AdminRole::Admin);
@@ -72,7 +72,7 @@ async fn the_state_hash_changes_with_the_state() {
     assert!(hash(&after).len() == 64 && hash(&after).bytes().all(|b| b.is_ascii_hexdigit()));
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn viewers_see_changes_newest_first() {
     let world = world();
     for allowed in [true, false] {
@@ -97,7 +97,7 @@ async fn viewers_see_changes_newest_first() {
     assert_eq!(status, StatusCode::BAD_REQUEST);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_activity_of_a_user_has_each_change_to_that_user() {
     let world = minting_world();
     let admin = admin(AdminRole::Admin);
@@ -124,7 +124,7 @@ async fn the_activity_of_a_user_has_each_change_to_that_user() {
     assert_eq!(own["events"].as_array().unwrap().len(), 8, "{own}");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn only_admins_see_that_an_admin_token_was_used_as_a_link() {
     let world = world();
     let id = TokenId { key_id: KeyId([1; 4]), nonce: Nonce::new(Batch([7; 4]), [7; 12]) };

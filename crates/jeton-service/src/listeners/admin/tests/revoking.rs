@@ -5,7 +5,7 @@ use jeton_ledger::{LedgerError, Note, OutcomeUnknown, TokenQuery, TokenRecord};
 use super::*;
 
 /// A script that uses the wrong time zone must not bring a token back.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_wrong_expiry_does_not_end_a_revocation() {
     let world = world();
     let bearer = admin(AdminRole::Admin);
@@ -21,7 +21,7 @@ async fn a_wrong_expiry_does_not_end_a_revocation() {
     assert!(world.ledger.standing(&verified).unwrap().revoked);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_revocation_with_an_unknown_outcome_is_recorded_as_perhaps_done() {
     let world = world();
     let fault = LedgerError::OutcomeUnknown(OutcomeUnknown::TimedOut);
@@ -32,7 +32,7 @@ async fn a_revocation_with_an_unknown_outcome_is_recorded_as_perhaps_done() {
     assert_eq!(world.last_done().await, "perhaps revoked batch 0a0b0c0d");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn rejects_a_revocation_that_does_not_name_exactly_one_thing() {
     let world = world();
     let bearer = admin(AdminRole::Admin);
@@ -58,7 +58,7 @@ async fn rejects_a_revocation_that_does_not_name_exactly_one_thing() {
 }
 
 /// The ids and batches of admin tokens are not in the ledger.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_operator_revokes_only_what_the_node_lists() {
     let world = world();
     let operator = admin(AdminRole::Operator);
@@ -88,7 +88,7 @@ async fn an_operator_revokes_only_what_the_node_lists() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_operator_revokes_a_batch_at_the_end_of_a_long_list() {
     let world = world();
     let link = claims(Purpose::Profile(ProfileKind::UserLocked));
@@ -104,7 +104,7 @@ async fn an_operator_revokes_a_batch_at_the_end_of_a_long_list() {
     assert_eq!(status, StatusCode::OK);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn downloads_that_share_a_tls_key_cannot_be_ended() {
     let world = world();
     let operator = admin(AdminRole::Operator);

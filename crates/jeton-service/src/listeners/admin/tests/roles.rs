@@ -13,7 +13,7 @@ fn matches_route(uri: &str, route: &str) -> bool {
 }
 
 /// The table covers all routes. A profile token opens none.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn each_role_may_do_what_the_table_says() {
     let world = minting_world();
     add_pki_device(&world, "mira", "0A").await;
@@ -110,7 +110,7 @@ async fn each_role_may_do_what_the_table_says() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn only_an_admin_revokes_keys_except_the_key_in_use() {
     let world = world();
     let other = json!({ "key": "00000000" });

@@ -13,7 +13,7 @@ async fn newest(world: &World, uri: &str, cookie: &str) -> String {
     cell.split("</span>").next().unwrap().to_owned()
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn each_event_says_who_did_what() {
     let (world, cookie) = signed_in(AdminRole::Viewer).await;
     let user = UserName::new("alice").unwrap();
@@ -66,7 +66,7 @@ async fn each_event_says_who_did_what() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn changes_through_the_api_are_shown_in_the_words_of_the_pages() {
     let world = minting_world();
     let (cookie, bearer) = (world.signed_in(AdminRole::Admin).await, admin(AdminRole::Admin));

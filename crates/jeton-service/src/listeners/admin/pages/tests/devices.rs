@@ -15,7 +15,7 @@ async fn world_with_devices() -> World {
     world
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_filters_select_valid_expiring_and_revoked_devices() {
     let world = world_with_devices().await;
     let cookie = world.signed_in(AdminRole::Viewer).await;
@@ -40,7 +40,7 @@ async fn the_filters_select_valid_expiring_and_revoked_devices() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn only_operators_can_revoke_devices_and_renew_them() {
     let world = world_with_devices().await;
     for role in [AdminRole::Viewer, AdminRole::Operator] {
@@ -53,7 +53,7 @@ async fn only_operators_can_revoke_devices_and_renew_them() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_used_link_leads_to_its_devices() {
     let world = world_with_devices().await;
     let cookie = world.signed_in(AdminRole::Viewer).await;

@@ -24,7 +24,7 @@ fn users_in(body: &str) -> Vec<&str> {
     rows.split("\"><bdi>").skip(1).map(|rest| rest.split('<').next().unwrap()).collect()
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn each_list_is_searched_by_a_part_and_sorted() {
     let world = office().await;
     let cookie = world.signed_in(AdminRole::Viewer).await;
@@ -50,7 +50,7 @@ async fn each_list_is_searched_by_a_part_and_sorted() {
     assert_eq!(too_long.status, StatusCode::BAD_REQUEST);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn headers_pages_and_the_form_keep_what_the_reader_has_chosen() {
     let (world, cookie) = signed_in(AdminRole::Viewer).await;
     for number in 0..101 {
@@ -73,7 +73,7 @@ async fn headers_pages_and_the_form_keep_what_the_reader_has_chosen() {
 }
 
 /// Otherwise a viewer could guess an address letter by letter.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_search_finds_a_mail_address_only_for_those_who_may_see_it() {
     let world = world();
     let email = "secret@example.com".parse().ok();
@@ -94,7 +94,7 @@ async fn a_search_finds_a_mail_address_only_for_those_who_may_see_it() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_search_for_a_whole_batch_offers_to_revoke_it() {
     let (world, cookie) = signed_in(AdminRole::Operator).await;
     world.record("bob", "02020202").await;
@@ -105,7 +105,7 @@ async fn a_search_for_a_whole_batch_offers_to_revoke_it() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_list_of_links_offers_a_new_one_to_those_who_can_mint() {
     for (world, role, can_mint, says_why_not) in [
         (minting_world(), AdminRole::Operator, true, false),

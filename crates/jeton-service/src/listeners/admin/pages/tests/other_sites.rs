@@ -2,7 +2,7 @@
 
 use super::*;
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_change_by_cookie_must_come_from_the_same_origin() {
     let (world, cookie) = signed_in(AdminRole::Admin).await;
     let bearer = format!("Bearer {}", admin(AdminRole::Admin));
@@ -40,7 +40,7 @@ async fn a_change_by_cookie_must_come_from_the_same_origin() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn refuses_sign_in_and_sign_out_from_another_site() {
     let world = world();
     let token = admin(AdminRole::Viewer);

@@ -2,7 +2,7 @@
 
 use super::*;
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn pages_have_a_strict_policy_and_are_not_stored() {
     let (world, cookie) = signed_in(AdminRole::Admin).await;
     for uri in [
@@ -26,7 +26,7 @@ async fn pages_have_a_strict_policy_and_are_not_stored() {
 }
 
 /// Names and notes are untrusted.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn hostile_names_and_notes_are_escaped() {
     let world = world();
     let hostile = r#""><img src=x onerror=alert(1)>'&"#;
@@ -66,7 +66,7 @@ async fn hostile_names_and_notes_are_escaped() {
 }
 
 /// The policy would block it in browsers, but it must not get that far.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn no_template_has_inline_styles_or_scripts() {
     let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/templates/admin");
     let mut checked = 0;
@@ -95,7 +95,7 @@ async fn no_template_has_inline_styles_or_scripts() {
     assert!(checked > 4);
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn assets_are_revalidated_with_their_etag() {
     let world = world();
     for (uri, content_type) in [

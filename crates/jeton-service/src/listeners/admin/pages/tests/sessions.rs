@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::*;
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_sign_in_opens_a_session_and_a_sign_out_ends_it() {
     let world = world();
     for pasted in [
@@ -33,7 +33,7 @@ async fn a_sign_in_opens_a_session_and_a_sign_out_ends_it() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_sign_out_is_logged_only_if_it_ends_a_session() {
     let (world, cookie) = signed_in(AdminRole::Viewer).await;
     let bearer = format!("Bearer {}", admin(AdminRole::Viewer));
@@ -46,7 +46,7 @@ async fn a_sign_out_is_logged_only_if_it_ends_a_session() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_failed_sign_in_says_why() {
     let world = world();
     let profile = token(&claims(Purpose::Profile(ProfileKind::UserLocked)));
@@ -68,7 +68,7 @@ async fn a_failed_sign_in_says_why() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_session_ends_with_its_token_and_with_the_trust_in_its_key() {
     let ends: [fn(&World); 2] = [
         |world| world.clock.set(UnixSeconds::new(NOW + 60)),
@@ -90,7 +90,7 @@ async fn a_session_ends_with_its_token_and_with_the_trust_in_its_key() {
     assert!(answer.body.contains("This admin token was revoked"));
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_sign_in_page_says_that_a_cookie_was_not_kept() {
     let world = world();
     let answer = world.page("/?next=%2Ftokens&signed-in=1", "").await;
@@ -100,7 +100,7 @@ async fn the_sign_in_page_says_that_a_cookie_was_not_kept() {
     assert!(answer.body.contains(r#"name="next" value="/tokens""#));
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_sign_in_leads_back_to_the_requested_page() {
     let world = world();
     for (asked, location) in [
@@ -121,7 +121,7 @@ async fn a_sign_in_leads_back_to_the_requested_page() {
     assert_eq!(answer.header("location"), "/?signed-in=1#top");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_invalid_form_is_answered_with_the_form() {
     let world = world();
     let long = "x".repeat(40_000);
@@ -138,7 +138,7 @@ async fn an_invalid_form_is_answered_with_the_form() {
 }
 
 /// A single token cannot evict the sessions of others or fill the log.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn one_token_opens_at_most_eight_sessions_a_minute() {
     let world = world();
     let mut cookies = Vec::new();
@@ -154,7 +154,7 @@ async fn one_token_opens_at_most_eight_sessions_a_minute() {
     assert_eq!(status, StatusCode::OK, "existing sessions stay");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_stale_node_allows_signing_in_and_shows_only_the_nodes_page() {
     let world = world();
     *world.ledger.cut_off.lock().unwrap() = Duration::from_secs(12);

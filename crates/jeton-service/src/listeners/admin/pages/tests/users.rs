@@ -7,7 +7,7 @@ use super::*;
 use crate::activity::TokenSeen;
 use crate::listeners::admin::pages::link::HasPage as _;
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_overview_shows_invited_users_and_expiring_devices() {
     let world = minting_world();
     world.issue("dora", 10).await;
@@ -25,7 +25,7 @@ async fn the_overview_shows_invited_users_and_expiring_devices() {
     assert!(!body.contains("erik"), "{body}");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn each_name_has_its_own_page_and_an_unknown_name_has_none() {
     let (world, cookie) = signed_in(AdminRole::Viewer).await;
     for name in ["a+b", "a b", "a%20b", "a?b#c", "j\u{fc}rgen"] {
@@ -38,7 +38,7 @@ async fn each_name_has_its_own_page_and_an_unknown_name_has_none() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_page_of_a_user_offers_each_role_its_own_actions() {
     let world = minting_world();
     world.issue("alice", 365).await;
@@ -54,7 +54,7 @@ async fn the_page_of_a_user_offers_each_role_its_own_actions() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_activity_names_a_device_as_its_list_does() {
     let (world, cookie) = signed_in(AdminRole::Viewer).await;
     world.issue("alice", 10).await;
@@ -71,7 +71,7 @@ async fn the_activity_names_a_device_as_its_list_does() {
 }
 
 /// In the list, the doctor's name looks like a break-in.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_doctor_is_listed_only_on_request() {
     let (world, cookie) = signed_in(AdminRole::Admin).await;
     let user = UserName::doctor();
@@ -95,7 +95,7 @@ async fn the_doctor_is_listed_only_on_request() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_expired_invitation_stays_on_each_page_and_can_be_sent_again() {
     let world = minting_world();
     world.record("alice", "").await;
@@ -121,7 +121,7 @@ async fn an_expired_invitation_stays_on_each_page_and_can_be_sent_again() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_connection_shows_its_addresses_and_its_traffic() {
     let (world, cookie) = signed_in(AdminRole::Viewer).await;
     world.issue("alice", 100).await;

@@ -2,7 +2,7 @@
 
 use super::*;
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn each_role_sees_only_the_buttons_it_may_use() {
     let world = minting_world();
     world.record("alice", "").await;
@@ -22,7 +22,7 @@ async fn each_role_sees_only_the_buttons_it_may_use() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_node_that_cannot_mint_says_why() {
     let (world, cookie) = signed_in(AdminRole::Operator).await;
     let users = world.page("/users", &cookie).await.body;
@@ -33,7 +33,7 @@ async fn a_node_that_cannot_mint_says_why() {
     assert!(users.contains("does not trust its own signing key"), "{users}");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn long_lists_are_paged_and_show_each_token_once() {
     let world = world();
     for number in 0..250 {
@@ -57,7 +57,7 @@ async fn long_lists_are_paged_and_show_each_token_once() {
 }
 
 /// Such a name is refused when a link is minted, but older links may have it.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_name_that_looks_like_another_has_its_own_links_and_escapes() {
     let (world, cookie) = signed_in(AdminRole::Operator).await;
     world.record("alice", "").await;
@@ -69,7 +69,7 @@ async fn a_name_that_looks_like_another_has_its_own_links_and_escapes() {
     assert!(other.contains("\"revokeUserLinks\" data-user=\"alice \""), "{other}");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_nodes_page_shows_members_and_alarms() {
     let world = world();
     let nodes = world.page("/nodes", &world.signed_in(AdminRole::Viewer).await).await.body;
@@ -84,7 +84,7 @@ async fn the_nodes_page_shows_members_and_alarms() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn a_single_machine_has_a_page_server_and_no_word_of_a_cluster() {
     let (world, cookie) = signed_in(AdminRole::Admin).await;
     world.cluster.is_alone.store(true, std::sync::atomic::Ordering::Relaxed);
@@ -98,7 +98,7 @@ async fn a_single_machine_has_a_page_server_and_no_word_of_a_cluster() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_server_page_says_where_profiles_connect() {
     use crate::service::health::links::VpnTarget;
     let (world, cookie) = signed_in(AdminRole::Viewer).await;
@@ -109,7 +109,7 @@ async fn the_server_page_says_where_profiles_connect() {
     assert!(page.contains("<code>a.test, TCP 443</code>") && !page.contains("<host>"), "{page}");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn the_nodes_page_shows_faults_and_warnings_about_the_vpn_server() {
     use jeton_openvpn::findings::{FindingName, VpnFinding};
     let world = world();
@@ -121,7 +121,7 @@ async fn the_nodes_page_shows_faults_and_warnings_about_the_vpn_server() {
     assert!(!nodes.contains("<port>"), "{nodes}");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_unknown_address_gives_browsers_a_page_and_programs_none() {
     let world = world();
     let browser = [("Accept", "text/html,*/*;q=0.8")];
@@ -137,7 +137,7 @@ async fn an_unknown_address_gives_browsers_a_page_and_programs_none() {
 }
 
 /// Ignoring the filter would show too much.
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn refuses_an_invalid_filter() {
     let (world, cookie) = signed_in(AdminRole::Viewer).await;
     for (uri, status) in [
@@ -150,7 +150,7 @@ async fn refuses_an_invalid_filter() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_invalid_query_is_explained_on_a_page() {
     let (world, cookie) = signed_in(AdminRole::Viewer).await;
     for (uri, what) in [
@@ -168,7 +168,7 @@ async fn an_invalid_query_is_explained_on_a_page() {
     }
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_empty_list_offers_only_useful_actions() {
     let (world, cookie) = signed_in(AdminRole::Operator).await;
     let ghost = world.page("/tokens?user=ghost", &cookie).await.body;
@@ -192,7 +192,7 @@ async fn an_empty_list_offers_only_useful_actions() {
     assert!(all.contains("No live links"), "{all}");
 }
 
-#[actix_web::test]
+#[tokio::test(flavor = "local")]
 async fn an_empty_log_shows_no_last_entry() {
     let (world, cookie) = signed_in(AdminRole::Viewer).await;
     let nodes = world.page("/nodes", &cookie).await.body;

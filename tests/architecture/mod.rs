@@ -3,8 +3,7 @@
 //! arguments.
 //!
 //! Each rule has a test that shows that it can fail.
-#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a failing test panics")]
+#![allow(clippy::indexing_slicing, reason = "a failing test panics")]
 #![allow(clippy::wildcard_enum_match_arm, reason = "few of syn's many kinds of items matter")]
 
 mod banned_calls;

@@ -1,0 +1,30 @@
+//! The tests of the binary, of compatibility and of the source tree.
+//!
+//! They are one program, because linking each file on its own would take a minute longer.
+#![allow(
+    clippy::disallowed_methods,
+    reason = "the tests read their own files, which need no limit"
+)]
+#![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
+
+mod architecture;
+#[cfg(feature = "server")]
+mod backup;
+#[cfg(feature = "server")]
+mod cli;
+mod compat;
+#[cfg(feature = "server")]
+mod demo;
+mod fuzz_seeds;
+#[cfg(feature = "server")]
+mod join;
+#[cfg(feature = "server")]
+mod problems;
+#[cfg(feature = "server")]
+mod secret_files;
+#[cfg(feature = "server")]
+mod serve;
+#[cfg(feature = "server")]
+mod shared_secret;
+#[cfg(feature = "server")]
+mod support;
