@@ -133,6 +133,16 @@ class Upgrade(ClusterCase):
             self.install(upgraded, self.old)
             self.assert_each_serves()
 
+    def test_the_leadership_passes_between_the_releases_in_both_directions(self):
+        old, new = self.nodes[0], self.nodes[2]
+        with self.downloads_all_the_time():
+            # The third voter runs the old release in the first round, and the new one in the second.
+            for upgraded in new, self.nodes[1]:
+                self.install(upgraded, JETON)
+                for leader in old, new, old:
+                    take_the_lead(leader)
+                    self.assert_each_serves()
+
     def test_a_rolling_upgrade_serves_throughout_and_ends_with_the_newest_state_version(self):
         with self.downloads_all_the_time():
             for number, world in enumerate(self.nodes):
