@@ -16,8 +16,8 @@
 //!
 //! This package is the top of jeton's six crates, which `ARCHITECTURE.md` maps. It contains the
 //! command line: `cli` parses arguments and prints output, and the other modules do the work.
-//! From the top, they are `backup`, `cluster`, `setup`, `diagnose`, `server_edit`, `init`, `recovery`,
-//! `grant`, `host` and `client`. Start reading at `cli/command/mod.rs`.
+//! From the top, they are `backup`, `setup_run`, `cluster`, `setup`, `dialog`, `diagnose`,
+//! `server_edit`, `init`, `recovery`, `grant`, `host` and `client`. Start reading at `cli/command/mod.rs`.
 
 #![cfg_attr(
     test,
@@ -40,6 +40,8 @@ pub mod cluster;
 #[cfg(feature = "server")]
 mod diagnose;
 #[cfg(feature = "server")]
+mod dialog;
+#[cfg(feature = "server")]
 mod grant;
 #[cfg(feature = "server")]
 mod host;
@@ -54,6 +56,8 @@ mod samples;
 mod server_edit;
 #[cfg(feature = "server")]
 mod setup;
+#[cfg(feature = "server")]
+mod setup_run;
 #[cfg(test)]
 #[cfg(feature = "server")]
 mod test_machine;

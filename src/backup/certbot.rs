@@ -8,9 +8,11 @@
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::durable;
+use jeton_core::problem::{Problem, Topic};
 use jeton_core::text::shell;
 
 use super::archive::{ArchiveItems, ItemContent};
+use crate::host::plan::problem_names;
 
 /// The versions of one certificate, which certbot calls a lineage.
 pub(super) struct Lineage {
@@ -50,14 +52,14 @@ impl Lineage {
     }
 
     /// Returns a warning if the `saved` files omit certbot's settings, as those of 0.6.0 do.
-    pub(super) fn warning(&self, saved: &ArchiveItems) -> Option<String> {
-        (!saved.contains_key(&self.renewal)).then(|| {
-            format!(
-                "the backup does not contain certbot's settings, so nothing will renew the HTTPS \
-                 certificate. After the restore, move {} and {} away, and request it again",
-                shell::path(&self.live),
-                shell::path(&self.archive)
-            )
-        })
+    pub(super) fn warning(&self, saved: &ArchiveItems) -> Option<Problem> {
+        let cause = format!(
+            "the backup does not contain certbot's settings, so nothing will renew the HTTPS \
+             certificate. After the restore, move {} and {} away, and request it again",
+            shell::path(&self.live),
+            shell::path(&self.archive)
+        );
+        let warning = Problem::warning(cause).named(problem_names::CERTBOT_MISSING);
+        (!saved.contains_key(&self.renewal)).then(|| warning.about(Topic::File(self.live.clone())))
     }
 }

@@ -16,6 +16,9 @@ use super::merging::{self, IndexRelation};
 use super::network::{self, RULE_FILES, SubnetChange};
 use super::placing::HostFiles;
 use super::saving::PIVPN;
+use crate::host::plan::problem_names::about_server;
+use crate::host::plan::{ChangeKind, PlanStep, RunPlan, problem_names};
+use crate::host::wording;
 
 const UNCHANGED: &str = "nothing was changed. Fix that, and run this again";
 
@@ -32,9 +35,8 @@ pub(super) struct RestoredFiles {
     removed: Vec<PathBuf>,
     written: ArchiveItems,
     replaced: usize,
-    /// The steps in which the result differs from the backup.
-    adjustments: Vec<String>,
-    pub(super) warnings: Vec<String>,
+    /// The steps in which the result differs from the backup, and the warnings.
+    deviations: RunPlan,
 }
 
 impl RestoredFiles {
@@ -59,7 +61,7 @@ impl RestoredFiles {
             if lineage.is_renewed_here() {
                 plan.written.retain(|path, _| !lineage.contains(path));
             } else {
-                plan.warnings.extend(lineage.warning(&plan.written));
+                plan.deviations.problems.extend(lineage.warning(&plan.written));
             }
         }
         for (path, item) in std::mem::take(&mut plan.written) {
@@ -83,7 +85,8 @@ impl RestoredFiles {
             && *present != saved
             && let Some(merged) = merging::with_present_revocations(&present, saved)
         {
-            self.adjustments.push(format!("keep the later revocations in {}", path.display()));
+            let text = format!("keep the later revocations in {}", path.display());
+            self.adjust(ChangeKind::KeepLaterRevocations, path, text);
             item.content = file_with(merged);
         }
         if let Some(present) = host.read(path)? {
@@ -133,10 +136,9 @@ impl RestoredFiles {
                 self.written
                     .entry(index.to_owned())
                     .and_modify(|item| item.content = file_with(merged));
-                self.adjustments.push(format!(
-                    "keep the files in {}, which are newer than the backup",
-                    pki.display()
-                ));
+                let text =
+                    format!("keep the files in {}, which are newer than the backup", pki.display());
+                self.adjust(ChangeKind::KeepNewerPki, pki, text);
             }
         }
     }
@@ -158,28 +160,42 @@ impl RestoredFiles {
             } else {
                 "Run your OpenVPN install script first".to_owned()
             };
-            return self.warnings.push(format!(
+            let cause = format!(
                 "this machine has no {name}. {remedy}, because a backup does not contain \
                  forwarding, NAT or firewall rules"
+            );
+            return self.deviations.add_problem(about_server(
+                problem_names::SERVER_NOT_INSTALLED,
+                file,
+                cause,
             ));
         };
         let (present_port, port) = (network::port(&present), network::port(saved));
         if present_port != port {
-            self.warnings.push(format!("{name} will use {port} instead of {present_port}, so open that port in your firewall"));
+            let cause = format!(
+                "{name} will use {port} instead of {present_port}, so open that port in your firewall"
+            );
+            self.deviations.add_problem(about_server(problem_names::PORT_CHANGES, file, cause));
         }
         let subnet = SubnetChange::between(&present, saved);
         if let Some(text) = network::with_present_address(&present, saved) {
             self.written.entry(file.to_owned()).and_modify(|item| item.content = file_with(text));
-            self.adjustments.push(format!("keep this machine's `local` address in {name}"));
+            let text = format!("keep this machine's `local` address in {name}");
+            self.adjust(ChangeKind::KeepLocalAddress, file, text);
         }
         if let Some(change) = subnet {
             // Install scripts create one server, in this directory.
             let is_installed = manifest.made_by.id == 0 && file.starts_with("/etc/openvpn");
             if !(is_installed && self.subnets.is_empty() && self.fit_firewall(host, &change)) {
                 let SubnetChange { from, to } = change;
-                return self.warnings.push(format!(
+                let cause = format!(
                     "{name} will use the subnet {to} instead of {from}. Check that your NAT and \
                      firewall rules cover it, or clients will reach nothing"
+                );
+                return self.deviations.add_problem(about_server(
+                    problem_names::SUBNET_CHANGES,
+                    file,
+                    cause,
                 ));
             }
             self.subnets.push(change);
@@ -195,47 +211,56 @@ impl RestoredFiles {
                 self.firewall
                     .insert(path.to_owned(), ArchiveItem { content: file_with(text), ..item });
                 let SubnetChange { from, to } = change;
-                self.adjustments.push(format!(
+                let text = format!(
                     "change {from} to the backup's subnet {to} in {} and in the active rules",
                     path.display()
-                ));
+                );
+                self.adjust(ChangeKind::ChangeSubnet, path, text);
             }
         }
         !self.firewall.is_empty()
     }
 
-    pub(super) fn steps(
-        &self,
-        manifest: &BackupManifest,
-        kept: &Path,
-        details: bool,
-    ) -> Vec<String> {
-        let mut steps = Vec::new();
-        let mut counts = BTreeMap::<_, usize>::new();
-        for (path, _) in
-            self.written.iter().filter(|(_, item)| item.content != ItemContent::Directory)
-        {
-            match manifest.trees.iter().filter(|tree| !details && path.starts_with(tree)).min() {
-                Some(tree) => *counts.entry(tree).or_default() += 1,
-                None => steps.push(format!("restore {}", path.display())),
+    fn adjust(&mut self, kind: ChangeKind, path: &Path, text: String) {
+        self.deviations.add(PlanStep::new(kind, text).about(path.display()));
+    }
+
+    /// Returns the plan for the files. The replaced ones go to the directory `kept`.
+    pub(super) fn run_plan(&self, manifest: &BackupManifest, kept: &Path) -> RunPlan {
+        let mut plan = RunPlan::default();
+        let mut by_tree = BTreeMap::<_, Vec<_>>::new();
+        for (path, item) in &self.written {
+            let name = path.display().to_string();
+            match manifest.trees.iter().filter(|tree| path.starts_with(tree)).min() {
+                _ if item.content == ItemContent::Directory => {}
+                Some(tree) => by_tree.entry(tree).or_default().push(name),
+                None => plan.add(
+                    PlanStep::new(ChangeKind::RestoreFiles, format!("restore {name}")).about(name),
+                ),
             }
         }
-        for (tree, count) in counts {
-            steps.push(format!("restore {} in {}", counted(count, "file"), tree.display()));
+        // A PKI has thousands of files, so the short plan only counts those of a directory.
+        for (tree, files) in by_tree {
+            let brief = format!("restore {} in {}", counted(files.len(), "file"), tree.display());
+            let text = format!("{brief}:{}", wording::indented(files));
+            plan.add(
+                PlanStep::new(ChangeKind::RestoreFiles, text).about(tree.display()).briefly(brief),
+            );
         }
-        if details {
-            steps.extend(self.removed.iter().map(|path| format!("remove {}", path.display())));
+        if !self.removed.is_empty() {
+            let files = wording::indented(self.removed.iter().map(|path| path.to_string_lossy()));
+            let text = format!("remove the certificates and keys of the former CA:{files}");
+            // The step about the replaced files counts them, too.
+            plan.add(PlanStep::new(ChangeKind::RemoveFiles, text).only_in_detail());
         }
-        steps.extend_from_slice(&self.adjustments);
+
+        plan.append(self.deviations.clone());
         let replaced = self.replaced + self.removed.len() + self.firewall.len();
         if replaced > 0 {
-            steps.push(format!(
-                "keep {} in {}",
-                counted(replaced, "replaced file"),
-                kept.display()
-            ));
+            let text = format!("keep {} in {}", counted(replaced, "replaced file"), kept.display());
+            plan.add(PlanStep::new(ChangeKind::KeepReplacedFiles, text));
         }
-        steps
+        plan
     }
 
     /// Makes the changes. The firewall and the removals come before the files, because a repeated

@@ -8,6 +8,8 @@ use jeton_core::failure::Failure;
 use jeton_core::text::{counted, shell};
 use jeton_openvpn::server::{VpnListener, VpnProtocol, VpnServer};
 
+use crate::host::plan::{ChangeKind, PlanStep, StepOffer, TaskKind};
+
 /// Something that only one server of a machine can use.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) enum Contested {
@@ -62,8 +64,6 @@ pub(super) struct ServerConflict {
     pub(super) is_running: bool,
     /// The number of its connected users, if jeton can tell.
     pub(super) connected: Option<usize>,
-    /// Whether the administrator has agreed to disable it.
-    pub(super) may_disable: bool,
 }
 
 impl ServerConflict {
@@ -73,7 +73,7 @@ impl ServerConflict {
         format!("this machine's server {file} {verb} {contested}, which a restored server needs")
     }
 
-    pub(super) fn remedy(&self) -> String {
+    fn remedy(&self) -> String {
         let Some(unit) = &self.unit else {
             return format!("stop the server of {} for good", self.file.display());
         };
@@ -84,26 +84,43 @@ impl ServerConflict {
         format!("run `{}`", commands.join(" && "))
     }
 
-    /// Offers to disable the server; `ask` gets the question and the recommended answer. Fails if
-    /// the restore `starts_servers`, and one of them could not start.
-    pub(super) fn settle(
-        &mut self,
-        starts_servers: bool,
-        ask: impl FnOnce(&str, bool) -> Result<bool, Failure>,
-    ) -> Result<(), Failure> {
-        if let Some(unit) = &self.unit {
-            let question = format!("Disable {unit}? {}", connected_users(self.connected));
-            self.may_disable = ask(&question, self.connected == Some(0))?;
-        }
+    /// Returns the step that disables the server; `None` if it has no unit.
+    pub(super) fn step(&self) -> Option<PlanStep> {
+        let unit = self.unit.as_ref()?;
+        Some(PlanStep::new(ChangeKind::DisableServer, format!("disable {unit}")).about(unit))
+    }
+
+    /// Returns the offer to disable the server, in a restore that `starts_servers` or not.
+    pub(super) fn offer(&self, starts_servers: bool) -> Option<StepOffer> {
+        Some(StepOffer {
+            question: format!(
+                "Disable {}? {}",
+                self.unit.as_ref()?,
+                connected_users(self.connected)
+            ),
+            step: self.step()?,
+            // The plan has a warning with the reason.
+            reason: String::new(),
+            is_recommended: self.connected == Some(0),
+            if_declined: self.refusal(starts_servers),
+        })
+    }
+
+    /// Returns the error for a restore that `starts_servers`, if this server keeps one of them from
+    /// starting.
+    pub(super) fn refusal(&self, starts_servers: bool) -> Option<Failure> {
         let holds_port = self.is_running && matches!(self.contested, Contested::Port(..));
-        if starts_servers && holds_port && !self.may_disable {
-            let hint = format!(
-                "nothing was changed. If nobody needs that server, {}, and run this again",
-                self.remedy()
-            );
-            return Err(Failure::say(self.cause(), hint));
-        }
-        Ok(())
+        let remedy = self.remedy();
+        let hint = format!(
+            "nothing was changed. If nobody needs that server, {remedy}, and run this again"
+        );
+        (starts_servers && holds_port).then(|| Failure::say(self.cause(), hint))
+    }
+
+    /// Returns the task that remains if jeton does not disable the server.
+    pub(super) fn task(&self) -> PlanStep {
+        let text = format!("To free {}, {}.", self.contested, self.remedy());
+        PlanStep::new(TaskKind::DisableServer, text).about(self.file.display())
     }
 }
 
@@ -149,7 +166,6 @@ mod tests {
             contested: PORT,
             is_running: true,
             connected: None,
-            may_disable: false,
         }
     }
 
@@ -174,9 +190,8 @@ mod tests {
     #[test]
     fn enter_disables_only_a_server_to_which_nobody_is_connected() {
         for (connected, expected) in [(Some(0), true), (Some(1), false), (None, false)] {
-            let mut conflict = ServerConflict { connected, ..conflict(Some("unit")) };
-            let settled = conflict.settle(true, |_, default| Ok(default));
-            assert_eq!((settled.is_ok(), conflict.may_disable), (expected, expected));
+            let conflict = ServerConflict { connected, ..conflict(Some("unit")) };
+            assert_eq!(conflict.offer(true).unwrap().is_recommended, expected);
         }
     }
 
@@ -188,9 +203,8 @@ mod tests {
             (true, false, PORT, true),
             (true, true, Contested::Subnet(String::new()), true),
         ] {
-            let mut conflict = ServerConflict { contested, is_running, ..conflict(Some("unit")) };
-            assert_eq!(conflict.settle(starts_servers, |_, _| Ok(false)).is_ok(), goes_on);
-            assert!(!conflict.may_disable);
+            let conflict = ServerConflict { contested, is_running, ..conflict(Some("unit")) };
+            assert_eq!(conflict.offer(starts_servers).unwrap().if_declined.is_none(), goes_on);
         }
     }
 
@@ -201,7 +215,7 @@ mod tests {
             (Some("openvpn@a"), "`systemctl disable --now openvpn@a && systemctl mask openvpn@a`"),
             (None, "stop the server of /a.conf"),
         ] {
-            let failure = conflict(unit).settle(true, |_, _| Ok(false)).unwrap_err();
+            let failure = conflict(unit).refusal(true).unwrap();
             assert!(failure.hint().contains(words), "{}", failure.hint());
         }
     }

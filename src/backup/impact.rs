@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::durable;
+use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::client::VpnAddress;
@@ -20,6 +21,7 @@ use super::conflict::{Contested, ServerConflict, connected_users};
 use super::network;
 use super::preview::RestorePreview;
 use super::summary::valid_certificates;
+use crate::host::plan::problem_names::{self, about_server};
 use crate::host::systemd;
 use crate::init::openvpn_server::servers_in;
 
@@ -38,7 +40,7 @@ pub(super) struct RestoreImpact {
     pub(super) has_server: bool,
     /// Whether one of those servers gets another CA.
     pub(super) replaces_ca: bool,
-    pub(super) warnings: Vec<String>,
+    pub(super) warnings: Vec<Problem>,
 }
 
 /// The machine before and after the restore.
@@ -95,12 +97,13 @@ impl RestoreImpact {
         } else {
             return;
         };
-        self.warnings.push(format!(
+        let cause = format!(
             "the restore replaces the {what} of this machine's server {}: {}. {}",
             server.file.display(),
             lost_profiles(server, machine.now),
             connected_users(connected(before, server))
-        ));
+        );
+        self.warnings.push(about_server(problem_names::KEYS_REPLACED, &server.file, cause));
     }
 
     /// Notes whether `server`, which the restore leaves in place, is in the way of a restored one.
@@ -124,30 +127,35 @@ impl RestoreImpact {
             contested,
             is_running,
             connected: connected(before, server),
-            may_disable: false,
         };
         let effect = if share_a_key(&before.trust_anchors(server), &after.trust_anchors(restored)) {
             "repeat the revocations that only it has".to_owned()
         } else {
             lost_profiles(server, machine.now)
         };
-        self.warnings.push(format!("{}. Once it is disabled, {effect}.", conflict.cause()));
+        let cause = format!("{}. Once it is disabled, {effect}.", conflict.cause());
+        self.warnings.push(about_server(problem_names::SERVER_CONFLICTS, &server.file, cause));
         self.conflicts.push(conflict);
     }
 
     /// Warns if a port of `restored` is in use, and not by one of the `known` VPN servers.
     fn check_other_programs(&mut self, restored: &VpnServer, known: &[&VpnListener]) {
+        let mut taken = Vec::new();
         for needed in &restored.listeners {
             let (protocol, port) = (needed.protocol, needed.port);
             let is_known =
                 known.iter().any(|one| one.protocol == protocol && one.public_port() == port);
             if !is_known && is_in_use(needed) {
-                self.warnings.push(format!(
-                    "another program holds {}, so {} cannot start. `ss -lnptu` shows which one.",
-                    Contested::Port(protocol, port),
-                    restored.file.display()
-                ));
+                taken.push(Contested::Port(protocol, port).to_string());
             }
+        }
+        if !taken.is_empty() {
+            let cause = format!(
+                "another program holds {}, so {} cannot start. `ss -lnptu` shows which one.",
+                taken.join(" and "),
+                restored.file.display()
+            );
+            self.warnings.push(about_server(problem_names::PORT_TAKEN, &restored.file, cause));
         }
     }
 }

@@ -4,6 +4,7 @@
 //! archive     the format, and its checks; `owners` maps users and groups by name
 //! saving      which files belong in a backup, and where it is written
 //! collecting  reads those files, and follows their links
+//! restoring   one run of `jeton restore`, which ends with `jeton setup`
 //! plan        what a restore will change, and doing it; `changes` has the part about files
 //! impact      what it will break; `preview` reads the machine as it will be afterwards
 //! conflict    a server of the machine that has the port or the subnet of a restored one
@@ -32,11 +33,13 @@ mod owners;
 mod placing;
 mod plan;
 mod preview;
+mod restoring;
 mod saving;
 pub(crate) mod services;
 mod summary;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use plan::{RestoreOptions, RestorePlan};
+pub(crate) use plan::RestoreOptions;
+pub(crate) use restoring::restore;
 pub(crate) use saving::{MachineBackup, destination};

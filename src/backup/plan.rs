@@ -22,13 +22,16 @@ use rustix::process::geteuid;
 use super::archive::{ArchiveItem, BackupArchive, BackupManifest};
 use super::changes::RestoredFiles;
 use super::collecting::{KEPT_PREFIX, RESTORE_MARK};
+use super::conflict::ServerConflict;
 use super::impact::{RestoreImpact, is_own_address};
 use super::owners::IdTable;
 use super::placing::HostFiles;
 use super::preview::RestorePreview;
 use super::{services, summary};
 use crate::cluster::automatic::check_no_other_ledger;
+use crate::dialog::{Consent, RunResult};
 use crate::host::layout::Layout;
+use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, TaskKind};
 use crate::recovery::damaged_ledger;
 use crate::recovery::restore::{self, Restored};
 use crate::recovery::unprivileged::{as_controller_of, first_foreign};
@@ -41,7 +44,7 @@ pub(crate) struct RestoreOptions {
 }
 
 /// The steps from this machine to the one in a backup.
-pub(crate) struct RestorePlan {
+pub(super) struct RestorePlan {
     archive: BackupArchive,
     host: HostFiles,
     options: RestoreOptions,
@@ -57,7 +60,7 @@ pub(crate) struct RestorePlan {
 
 impl RestorePlan {
     /// Reads and checks the backup at `path`, or on stdin for `-`. Changes nothing.
-    pub(crate) fn new(path: &Path, options: RestoreOptions) -> Result<Self, Failure> {
+    pub(super) fn new(path: &Path, options: RestoreOptions) -> Result<Self, Failure> {
         let mut archive = read_archive(path)?;
         let copy = LedgerCopy::from_backup(&archive.ledger, path)
             .map_err(|error| explain_ledger(&error))?;
@@ -136,17 +139,36 @@ impl RestorePlan {
     }
 
     /// Returns the path of the restored `jeton.toml`.
-    pub(crate) fn config_file(&self) -> &Path {
+    pub(super) fn config_file(&self) -> &Path {
         &self.archive.manifest.config
     }
 
-    /// Says what the restore will break, and what it cannot bring back.
-    pub(crate) fn warnings(&self) -> impl Iterator<Item = &String> {
-        self.impact.warnings.iter().chain(&self.changes.warnings)
+    pub(super) fn run_plan(&self) -> RunPlan {
+        let manifest = &self.archive.manifest;
+        let mut plan = RunPlan { steps: Vec::new(), problems: self.impact.warnings.clone() };
+        plan.append(self.changes.run_plan(manifest, &self.kept));
+        plan.add(match &self.ledger {
+            Some(copy) => {
+                let time = copy.log_time();
+                let text = format!("restore the ledger as of {time}; all older links stop working");
+                PlanStep::new(ChangeKind::RestoreLedger, text)
+            }
+            None => PlanStep::new(ChangeKind::FinishRestore, "finish the interrupted restore"),
+        });
+        if !manifest.servers.is_empty() {
+            let restart = if self.starts_servers() { "restart OpenVPN, and " } else { "" };
+            plan.add(PlanStep::new(
+                ChangeKind::RunSetup,
+                format!("{restart}finish with `jeton setup`"),
+            ));
+        }
+        plan.extend(self.destination());
+        plan.extend(self.impact.conflicts.iter().map(ServerConflict::task));
+        plan
     }
 
     /// Says where the restored profiles connect.
-    pub(crate) fn destination(&self) -> Option<String> {
+    fn destination(&self) -> Option<PlanStep> {
         let addresses = &self.impact.addresses;
         let advice = match addresses.first()?.host.parse() {
             _ if self.archive.manifest.servers.is_empty() => "",
@@ -158,70 +180,61 @@ impl RestorePlan {
             Err(_) => " Point that name, or your router, at this machine.",
         };
         let all: Vec<_> = addresses.iter().map(ToString::to_string).collect();
-        Some(format!("Profiles connect to {}.{advice}", all.join(" or ")))
+        let text = format!("Profiles connect to {}.{advice}", all.join(" or "));
+        Some(PlanStep::new(TaskKind::PointHostHere, text).due(Due::Before))
     }
 
-    /// Offers to disable each server that is in the way; `ask` gets the question and the
-    /// recommended answer. Fails if a restored server could not start. Changes nothing.
-    pub(crate) fn settle_conflicts(
-        &mut self,
-        ask: impl Fn(&str, bool) -> Result<bool, Failure>,
-    ) -> Result<(), Failure> {
-        let starts_servers = services::are_managed(self.config_file());
-        self.impact.conflicts.iter_mut().try_for_each(|one| one.settle(starts_servers, &ask))
+    pub(super) fn starts_servers(&self) -> bool {
+        services::are_managed(self.config_file())
     }
 
-    /// Says how to disable the servers that are in the way, unless jeton does that.
-    pub(crate) fn open_conflicts(&self) -> Vec<String> {
-        let open = self.impact.conflicts.iter().filter(|conflict| !conflict.may_disable);
-        open.map(|one| format!("To free {}, {}.", one.contested, one.remedy())).collect()
+    /// Returns the servers of this machine that are in the way of restored ones.
+    pub(super) fn conflicts(&self) -> &[ServerConflict] {
+        &self.impact.conflicts
     }
 
     /// Returns the result of a restore that has led to `config`, and what the backup cannot know.
-    pub(crate) fn summary(&self, config: &Config) -> String {
+    pub(super) fn summary(&self, config: &Config) -> Vec<PlanStep> {
         let counts = summary::counts(&self.state, &config.pki_places(), SystemClock.now());
-        let then = if self.state.access().loss().gap.is_some() || self.state.holds_bindings() {
-            " Then run `jeton ledger acknowledge-loss`."
-        } else {
-            ""
-        };
-        let mut text = format!(
-            "Restored the backup of {}: {counts}.\n\
-             Repeat later blocks and changes, and replace links and admin tokens.{then}\n",
-            self.archive.manifest.made_at
-        );
-        if !self.impact.counterparts.is_empty() {
-            text += "Add and revoke users only with jeton, because your install script may manage another server.\n";
-        }
-        text
-    }
+        let text = format!("Restored the backup of {}: {counts}.", self.archive.manifest.made_at);
+        let mut steps = vec![PlanStep::new(NoteKind::Restored, text)];
 
-    /// Describes the plan. With `details`, it names each file.
-    pub(crate) fn steps(&self, details: bool) -> Vec<String> {
-        let manifest = &self.archive.manifest;
-        let mut steps = self.changes.steps(manifest, &self.kept, details);
-        if let Some(copy) = &self.ledger {
-            steps.push(format!(
-                "restore the ledger as of {}; all older links stop working",
-                copy.log_time()
-            ));
+        let mut text =
+            "Repeat later blocks and changes, and replace links and admin tokens.".to_owned();
+        if self.state.access().loss().gap.is_some() || self.state.holds_bindings() {
+            text += " Then run `jeton ledger acknowledge-loss`.";
         }
-        if !manifest.servers.is_empty() {
-            let restart =
-                if services::are_managed(&manifest.config) { "restart OpenVPN, and " } else { "" };
-            steps.push(format!("{restart}finish with `jeton setup`"));
+        steps.push(PlanStep::new(TaskKind::RepeatLaterChanges, text).due(Due::Later));
+        if !self.impact.counterparts.is_empty() {
+            let text = "Add and revoke users only with jeton, because your install script may manage \
+                        another server.";
+            steps.push(PlanStep::new(TaskKind::UseOnlyJeton, text).due(Due::Later));
         }
         steps
     }
 
+    /// Disables each server in the way for which there is `consent`. Adds a task for the others.
+    pub(super) fn disable_conflicts(
+        &self,
+        consent: &Consent,
+        result: &mut RunResult,
+    ) -> Result<(), Failure> {
+        for conflict in &self.impact.conflicts {
+            match &conflict.unit {
+                Some(unit) if conflict.step().is_some_and(|step| consent.covers(step.id())) => {
+                    services::disable_server(unit)?;
+                }
+                _ => result.add(conflict.task()),
+            }
+        }
+        Ok(())
+    }
+
     /// Restores the files and the ledger. Returns no ledger if an earlier run has restored it.
-    pub(crate) fn carry_out(&mut self) -> Result<(Config, Option<Restored>), Failure> {
+    pub(super) fn carry_out(&mut self) -> Result<(Config, Option<Restored>), Failure> {
         let manifest = &self.archive.manifest;
         if services::are_managed(&manifest.config) {
             services::stop()?;
-        }
-        for conflict in self.impact.conflicts.iter().filter(|conflict| conflict.may_disable) {
-            conflict.unit.as_deref().map_or(Ok(()), services::disable_server)?;
         }
         self.changes.carry_out(&self.host, &self.kept)?;
         let config = Config::load(Some(&manifest.config))?;
@@ -260,14 +273,14 @@ impl RestorePlan {
     }
 
     /// Returns the time from which the restored ledger accepts links.
-    pub(crate) fn start_time(&self) -> Result<UnixSeconds, Failure> {
+    pub(super) fn start_time(&self) -> Result<UnixSeconds, Failure> {
         let dir = &self.archive.manifest.ledger;
         let identity = as_controller_of(dir, || Identity::read(dir))?;
         Ok(identity.map_err(|error| explain_ledger(&error.into()))?.born_at)
     }
 
     /// Ends the restore, so that another run refuses to replace the ledger.
-    pub(crate) fn finish(self) -> Result<(), Failure> {
+    pub(super) fn finish(self) -> Result<(), Failure> {
         let (mark, _) = mark(&self.archive.manifest);
         fs::remove_file(&mark)
             .and_then(|()| durable::sync_name(&mark))

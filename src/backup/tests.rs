@@ -17,7 +17,9 @@ use super::collecting::is_version_of;
 use super::merging::{IndexRelation, compare_indexes, with_present_revocations};
 use super::network::{SubnetChange, with_present_address};
 use super::owners::{IdTable, NamedId};
+use super::plan::RestorePlan;
 use super::*;
+use crate::host::plan::Due;
 use crate::recovery::ledger;
 use crate::test_machine::{EASY_RSA, Machine, NOW, OPENVPN, assert_has};
 
@@ -299,7 +301,7 @@ fn edit_backup(machine: &Machine, edit: impl FnOnce(&mut BackupArchive)) {
 }
 
 fn warnings(machine: &Machine) -> String {
-    plan(machine).unwrap().warnings().cloned().collect()
+    plan(machine).unwrap().run_plan().problems.into_iter().map(|problem| problem.cause).collect()
 }
 
 #[test]
@@ -386,7 +388,8 @@ fn says_where_the_saved_profiles_connect_and_what_that_needs() {
         back_up(&machine);
         machine.remove("node");
         machine.write("src/template", "remote other.example.com\n");
-        let line = plan(&machine).unwrap().destination().unwrap();
+        let line =
+            plan(&machine).unwrap().run_plan().tasks(Due::Before).next().unwrap().text().to_owned();
         assert!(line.contains(host) && line.ends_with(end), "{line}");
     }
 }
@@ -416,7 +419,7 @@ fn restores_version_1() {
     });
     let mut plan = plan(&machine).unwrap();
     let (config, _) = plan.carry_out().unwrap();
-    assert_has(&plan.summary(&config), "2027-01-01T10:39:37Z");
+    assert_has(plan.summary(&config)[0].text(), "2027-01-01T10:39:37Z");
     assert_has(&machine.read("srv/jeton/audit.jsonl"), "mira");
     assert!(machine.path("srv/jeton/profiles").is_dir() && config.ledger.dir.is_dir());
 }

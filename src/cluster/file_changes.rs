@@ -21,6 +21,7 @@ use zeroize::Zeroizing;
 
 use super::setting_changes::{SensitiveChange, SettingChanges};
 use crate::host::layout::Layout;
+use crate::host::plan::{ChangeKind, PlanStep, RunPlan, TaskKind};
 use crate::host::settings_file::{SettingChange, describe};
 use crate::setup::changes::{changed_lines, write_keeping_old};
 use crate::setup::observe::proxy;
@@ -30,9 +31,9 @@ use crate::setup::observe::proxy;
 pub(super) struct FileChanges {
     files: Vec<(PathBuf, Zeroizing<Vec<u8>>)>,
     pub(super) settings: Vec<SettingChange>,
-    pub(super) steps: Vec<String>,
+    /// The changes, and a task for each difference that jeton cannot remove.
+    pub(super) plan: RunPlan,
     pub(super) unconfirmed: Vec<SensitiveChange>,
-    pub(super) left: Vec<String>,
     /// Whether a reload would not apply all changes.
     pub(super) needs_restart: bool,
 }
@@ -72,7 +73,6 @@ impl FileChanges {
         confirmed: &[SensitiveTopic],
     ) {
         let other = &reference.address;
-        let other_profiles = format!("[profiles] differs from that of {other}.");
         match difference {
             Difference::MissingKeys(_) | Difference::ExtraKeys(_) => {}
             Difference::File { own, wanted } => {
@@ -80,7 +80,7 @@ impl FileChanges {
                 if node.may_replace(file) && self.take_file(node, reference, *own, *wanted) {
                     self.needs_restart |= needs_restart(file.setting);
                 } else {
-                    self.left.push(format!("The {} differs from that of {other}.", file.title));
+                    self.leave(&format!("The {}", file.title), other);
                 }
             }
             Difference::Settings(names) => {
@@ -88,16 +88,24 @@ impl FileChanges {
                 let new = SettingChanges::new(names, values, confirmed, node.follows_profiles());
                 new.taken.into_iter().for_each(|(name, value)| self.set(&name, value));
                 self.unconfirmed = new.unconfirmed;
-                self.left.extend(new.keeps_profiles.then_some(other_profiles));
+                if new.keeps_profiles {
+                    self.leave("[profiles]", other);
+                }
             }
-            Difference::Source => self.left.push(other_profiles),
+            Difference::Source => self.leave("[profiles]", other),
         }
+    }
+
+    /// Leaves it to the administrator that `subject` differs from that of the node at `other`.
+    fn leave(&mut self, subject: &str, other: &str) {
+        let text = format!("{subject} differs from that of {other}. Make them equal by hand.");
+        self.plan.add(PlanStep::new(TaskKind::MakeEqual, text).about(subject));
     }
 
     fn set(&mut self, name: &str, value: Option<Value>) {
         let change = (name.to_owned(), value);
         self.needs_restart |= needs_restart(name);
-        self.steps.push(describe(&change));
+        self.plan.add(PlanStep::new(ChangeKind::TakeSetting, describe(&change)).about(name));
         self.settings.push(change);
     }
 
@@ -155,7 +163,8 @@ impl FileChanges {
         let lines =
             if *wanted == TEMPLATE { changed_lines(named, &content) } else { String::new() };
         let (title, other) = (wanted.title, &reference.address);
-        self.steps.push(format!("write the {title} of {other} to {}{lines}", path.display()));
+        let text = format!("write the {title} of {other} to {}{lines}", path.display());
+        self.plan.add(PlanStep::new(ChangeKind::TakeFile, text).about(path.display()));
 
         if let Some(own) = own.filter(|own| *own != wanted) {
             self.set(own.setting, None);
@@ -165,7 +174,8 @@ impl FileChanges {
             self.set(wanted.setting, value.map(Into::into));
         }
         if *wanted == CA_CERTIFICATE && has_other_key(node.config, &content) {
-            self.steps.push("no longer sign here: this node has the key of another CA".to_owned());
+            let text = "no longer sign here: this node has the key of another CA";
+            self.plan.add(PlanStep::new(ChangeKind::StopSigning, text));
             self.set("profiles.ca_key", None);
         }
         self.files.push((path, content));
@@ -201,11 +211,7 @@ impl FileChanges {
                 [key, chain]
             }
             // A program such as certbot renews them, and would replace what jeton writes.
-            Some(_) => {
-                return self
-                    .left
-                    .push(format!("The HTTPS certificate differs from that of {other}."));
-            }
+            Some(_) => return self.leave("The HTTPS certificate", other),
             None => [&LINKS_KEY, &LINKS_CERTIFICATE].map(|file| {
                 self.set(file.setting, Some(file.place.into()));
                 node.layout.path(file.place)
@@ -216,8 +222,8 @@ impl FileChanges {
             return;
         }
         let dir = durable::parent(&chain_path).display();
-        self.steps
-            .push(format!("write the HTTPS certificate of {other}, and its private key, to {dir}"));
+        let text = format!("write the HTTPS certificate of {other}, and its private key, to {dir}");
+        self.plan.add(PlanStep::new(ChangeKind::TakeCertificate, text).about(dir));
         // The key is first, so that a repeated run still finds the old certificate.
         self.files.extend([(key_path, key), (chain_path, chain)]);
     }

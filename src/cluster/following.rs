@@ -9,6 +9,7 @@ use std::time::Duration;
 use jeton_core::failure::Failure;
 use jeton_core::keyring::{self, Keyring};
 use jeton_core::os::durable;
+use jeton_core::problem::Problem;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyId, KeyPurpose, TrustedKey, VerifyingKey};
 use jeton_openvpn::probe::routes::wait;
@@ -24,6 +25,7 @@ use super::setting_changes::SensitiveChange;
 use super::starting::NodeStart;
 use crate::client::other_nodes;
 use crate::host::layout::Layout;
+use crate::host::plan::{ChangeKind, PlanStep, RunPlan, TaskKind, problem_names};
 use crate::host::settings_file::{SettingsEdit, restart_service};
 use crate::host::systemd;
 
@@ -129,9 +131,13 @@ impl<'a> FollowPlan<'a> {
         self.comparison.reference.as_ref().map(|node| node.address.as_str())
     }
 
-    /// Returns a sentence for each node that could not be asked.
-    pub(crate) fn unanswered(&self) -> &[String] {
-        &self.comparison.unanswered
+    /// Returns the warning that some nodes could not be asked.
+    pub(crate) fn unanswered(&self) -> Option<Problem> {
+        let reasons = &self.comparison.unanswered;
+        let files = if reasons.len() == 1 { "its files" } else { "their files" };
+        let cause = format!("{}, so jeton could not compare {files}", reasons.join("; "));
+        (!reasons.is_empty())
+            .then(|| Problem::warning(cause).named(problem_names::NODE_NOT_COMPARED))
     }
 
     /// Returns `true` if there are other nodes, and none could be asked. Each node trusts a key.
@@ -139,47 +145,69 @@ impl<'a> FollowPlan<'a> {
         !self.comparison.unanswered.is_empty() && self.comparison.keys.is_empty()
     }
 
-    /// Returns the differences that stay, in sentences.
-    pub(crate) fn left(&self) -> Vec<String> {
+    /// Returns a task for each difference that stays.
+    pub(crate) fn differences(&self) -> Vec<PlanStep> {
         let other = self.followed().unwrap_or_default();
-        let unconfirmed = self.keys.unconfirmed.iter().map(|key| {
-            format!(
-                "{other} trusts the key {}, whose links this node refuses. If the key is yours, take \
-                 its id from the machine that made it: jeton setup --trust-key ID",
-                key.id()
-            )
-        });
-        let only_here = self.keys.only_here.iter().map(|key| {
-            let id = key.id();
-            if NodeStart::is_unfinished(self.layout) {
-                return format!(
-                    "{other} does not trust the key {id}. If you retired it after the backup, do that \
+        let mut tasks = Vec::new();
+        for id in self.keys.unconfirmed.iter().map(VerifyingKey::id) {
+            let text = format!(
+                "{other} trusts the key {id}, whose links this node refuses. If the key is yours, take \
+                 its id from the machine that made it: jeton setup --trust-key ID"
+            );
+            tasks.push(PlanStep::new(TaskKind::ConfirmKey, text).about(id));
+        }
+        for id in self.keys.only_here.iter().map(VerifyingKey::id) {
+            // A machine from a backup may have brought back a key that the cluster has retired.
+            let (kind, text) = if NodeStart::is_unfinished(self.layout) {
+                (
+                    TaskKind::RetireKey,
+                    format!(
+                        "{other} does not trust the key {id}. If you retired it after the backup, do that \
                      here, too: jeton key retire {id}"
-                );
-            }
-            format!("The key {id} was made here. On each other node: jeton setup --trust-key {id}")
-        });
-        let settings = self.files.unconfirmed.iter();
-        let settings = settings.map(|one| format!("{}\n{}", one.describe(other), one.remedy()));
-        let by_hand = self.files.left.iter().map(|text| format!("{text} Make them equal by hand."));
-        unconfirmed.chain(only_here).chain(settings).chain(by_hand).collect()
+                    ),
+                )
+            } else {
+                (
+                    TaskKind::SpreadKey,
+                    format!(
+                        "The key {id} was made here. On each other node: jeton setup --trust-key {id}"
+                    ),
+                )
+            };
+            tasks.push(PlanStep::new(kind, text).about(id));
+        }
+        for change in &self.files.unconfirmed {
+            let text = format!("{}\n{}", change.describe(other), change.remedy());
+            tasks.push(PlanStep::new(TaskKind::ConfirmSettings, text).about(change.subject()));
+        }
+        tasks.extend(self.files.plan.tasks_afterwards().cloned());
+        tasks
     }
 
-    pub(crate) fn steps(&self) -> Vec<String> {
+    pub(crate) fn run_plan(&self) -> RunPlan {
         let other = self.followed().unwrap_or_default();
-        let added = self.keys.add.iter().map(|key| {
-            format!("trust the key {} for links\n  (SHA-256 {})", key.id(), key.sha256())
-        });
-        let removed = self.keys.remove.iter().map(|key| {
-            format!("refuse the links of the key {}, which {other} does not trust", key.id())
-        });
-
-        let mut steps: Vec<_> = added.chain(removed).chain(self.files.steps.clone()).collect();
-        if !steps.is_empty() || self.is_outdated {
-            let restarts = self.needs_restart() && self.is_packaged();
-            steps.push(if restarts { "restart jeton" } else { "reload jeton" }.to_owned());
+        let mut plan = RunPlan::default();
+        for key in &self.keys.add {
+            let text =
+                format!("trust the key {} for links\n  (SHA-256 {})", key.id(), key.sha256());
+            plan.add(PlanStep::new(ChangeKind::TrustKey, text).about(key.sha256()));
         }
-        steps
+        for key in &self.keys.remove {
+            let text =
+                format!("refuse the links of the key {}, which {other} does not trust", key.id());
+            plan.add(PlanStep::new(ChangeKind::DistrustKey, text).about(key.sha256()));
+        }
+        plan.extend(self.files.plan.changes().cloned());
+
+        if plan.has_changes() || self.is_outdated {
+            plan.add(if self.needs_restart() && self.is_packaged() {
+                PlanStep::new(ChangeKind::RestartNode, "restart jeton")
+            } else {
+                PlanStep::new(ChangeKind::ReloadNode, "reload jeton")
+            });
+        }
+        plan.extend(self.differences());
+        plan
     }
 
     pub(super) const fn needs_restart(&self) -> bool {
@@ -240,7 +268,7 @@ impl<'a> FollowPlan<'a> {
     pub(super) fn is_in_effect(&self, now: &NodeComparison, awaits_restart: bool) -> bool {
         let kept = self.known.own.iter().filter(|key| !self.keys.remove.contains(key));
         let keys: BTreeSet<_> = kept.chain(&self.keys.add).map(|key| key.sha256()).collect();
-        let may_differ = awaits_restart || !self.left().is_empty() || self.trusts_more();
+        let may_differ = awaits_restart || !self.differences().is_empty() || self.trusts_more();
         now.trusted == keys && (may_differ || !now.differs)
     }
 

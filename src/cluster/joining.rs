@@ -19,8 +19,10 @@ use super::local_servers::LocalServers;
 use super::node_settings::{CA_KEY, NodeSettings};
 use super::secret_choice::{SECRET_FILE, SecretChoice};
 use super::starting::{NodeStart, TEST_LINK, UNFINISHED};
+use crate::dialog::RunResult;
 use crate::host::firewall;
 use crate::host::layout::Layout;
+use crate::host::plan::{ChangeKind, NoteKind, PlanStep, RunPlan};
 use crate::host::settings_file::listener_changes;
 use crate::setup::SetupRequest;
 use crate::setup::observe::proxy;
@@ -94,20 +96,32 @@ impl<'a> JoinPlan<'a> {
         &self.url
     }
 
-    /// Returns what was chosen and why, and what a firewall needs.
-    pub(crate) fn notes(&self) -> Vec<String> {
-        let mut notes = self.servers.notes.clone();
-        if self.settings.is_behind_web_server {
-            notes.push("Another program uses the public port, so jeton runs behind it.".into());
-        } else {
-            notes.extend(firewall::remedies(self.url.host(), self.config.public.listen.port()));
+    pub(crate) fn run_plan(&self) -> RunPlan {
+        let mut plan = RunPlan::from_iter(self.node_steps());
+        plan.extend(self.secret.step(self.layout));
+        if let Some(acme) = &self.config.acme {
+            let text =
+                format!("share the certificate from {}, and accept its terms", acme.directory);
+            plan.add(PlanStep::new(ChangeKind::ShareCertificate, text));
         }
-        notes.extend(firewall::remedies(self.address.host(), self.address.port()));
-        notes
+        // The node cannot start before the administrator has copied the users' keys.
+        if self.terms.to_copy.is_empty() {
+            plan.extend(NodeStart::steps_for(self.layout, self.terms.has_test_link));
+        }
+        plan.append(self.servers.run_plan());
+
+        if self.settings.is_behind_web_server {
+            let text = "Another program uses the public port, so jeton runs behind it.";
+            plan.add(PlanStep::new(NoteKind::BehindProxy, text));
+        } else {
+            plan.extend(firewall::preparation(self.url.host(), self.config.public.listen.port()));
+        }
+        plan.extend(firewall::preparation(self.address.host(), self.address.port()));
+        plan
     }
 
-    /// Returns what will change. It names each secret.
-    pub(crate) fn steps(&self) -> Vec<String> {
+    /// Returns the steps that create the node. They name each secret.
+    fn node_steps(&self) -> [PlanStep; 5] {
         let (secret, public): (Vec<_>, Vec<_>) = self
             .settings
             .files
@@ -126,35 +140,33 @@ impl<'a> JoinPlan<'a> {
                 ",\n  and the key of the CA, whose holder can connect to the VPN as any user";
         }
 
-        let mut steps = vec![
-            format!("join the cluster of {}, as the node {}", self.line.address, self.address),
-            format!(
-                "store in {}: the settings, the trusted keys{}",
-                self.layout.dir.display(),
-                titles(public)
+        let (inviter, dir) = (&self.line.address, self.layout.dir.display());
+        let (url, listen) = (&self.url, self.config.public.listen);
+        [
+            (
+                ChangeKind::Join,
+                format!("join the cluster of {inviter}, as the node {}", self.address),
             ),
-            format!("store these secrets there: {secrets}"),
-            "create an admin key that only this node trusts".to_owned(),
-            format!("serve the links of {} on {}", self.url, self.config.public.listen),
-        ];
-        steps.extend(self.secret.step(self.layout));
-        if let Some(acme) = &self.config.acme {
-            let server = &acme.directory;
-            steps.push(format!("share the certificate from {server}, and accept its terms"));
-        }
-        if self.terms.to_copy.is_empty() {
-            steps.extend(NodeStart::steps_for(self.layout, self.terms.has_test_link));
-        }
-        steps.extend(self.servers.steps());
-        steps
+            (
+                ChangeKind::StoreSettings,
+                format!("store in {dir}: the settings, the trusted keys{}", titles(public)),
+            ),
+            (ChangeKind::StoreSecrets, format!("store these secrets there: {secrets}")),
+            (
+                ChangeKind::CreateAdminKey,
+                "create an admin key that only this node trusts".to_owned(),
+            ),
+            (ChangeKind::ServeClusterLinks, format!("serve the links of {url} on {listen}")),
+        ]
+        .map(|(kind, text)| PlanStep::new(kind, text))
     }
 
     /// Joins the cluster and creates the node. Returns what starts it.
-    pub(crate) fn carry_out(self, report: impl Fn(&str)) -> Result<NodeStart<'a>, Failure> {
+    pub(crate) fn carry_out(self, result: &mut RunResult) -> Result<NodeStart<'a>, Failure> {
         let applicant = Applicant::persistent(self.line, &self.address, &self.terms, &self.config);
         let target = JoinTarget::New { layout: self.layout, names: &self.names() };
         join(&applicant, target, |admitted| self.contents(admitted.supplies()?))?;
-        self.secret.advice(self.layout).iter().for_each(|advice| report(advice));
+        result.extend(self.secret.task(self.layout));
 
         let config = Config::load(Some(&self.layout.path("jeton.toml")))?;
         Ok(NodeStart::new(self.layout, config).with_origins(self.terms.to_copy))

@@ -11,6 +11,7 @@ use jeton_openvpn::server::VpnServer;
 use jeton_service::enforce::pki::check_can_revoke;
 use serde_json::Value;
 
+use crate::host::plan::{ChangeKind, NoteKind, PlanStep, RunPlan};
 use crate::host::settings_file::SettingChange;
 use crate::host::wording;
 use crate::init::openvpn_server::{servers_at, servers_in};
@@ -25,7 +26,7 @@ pub(crate) struct LocalServers {
     /// The PKIs in which root is to revoke.
     pkis: Vec<PathBuf>,
     /// What is left out, and why.
-    pub(crate) notes: Vec<String>,
+    left_out: Vec<PlanStep>,
 }
 
 impl LocalServers {
@@ -61,14 +62,15 @@ impl LocalServers {
 
             if !cas.is_empty() && !share_a_key(cas, &certificates_at(server.ca.as_ref())) {
                 let file = server.file.display();
-                found.notes.push(format!("{file} is left out, because it trusts another CA."));
+                let text = format!("{file} is left out, because it trusts another CA.");
+                found.left_out.push(PlanStep::new(NoteKind::ServerLeftOut, text).about(file));
                 continue;
             }
             let pki = pki::find(&server).filter(|pki| revokes_in_pki && !found.pkis.contains(pki));
             if let Some(pki) = pki {
                 match check_can_revoke(&pki, SystemClock.now()) {
                     Ok(()) => found.pkis.push(pki),
-                    Err(failure) => found.notes.push(pki_offer::refusal(&failure)),
+                    Err(failure) => found.left_out.push(pki_offer::refusal(&pki, &failure)),
                 }
             }
             found.files.push(server.file);
@@ -88,18 +90,19 @@ impl LocalServers {
         all.map(|(name, value)| (name.to_owned(), Some(value))).collect()
     }
 
-    pub(crate) fn steps(&self) -> Vec<String> {
-        let mut steps = Vec::new();
+    pub(crate) fn run_plan(&self) -> RunPlan {
+        let mut plan = RunPlan::from_iter(self.left_out.clone());
         if !self.is_empty() {
             let files = wording::paths(&self.files);
-            steps.push(format!("enforce revocations at {files}; the plan for that server follows"));
+            let text = format!("enforce revocations at {files}; the plan for that server follows");
+            plan.add(PlanStep::new(ChangeKind::AddServers, text).about(files));
         }
         if !self.pkis.is_empty() {
             let pkis = wording::paths(&self.pkis);
-            steps.push(format!(
-                "let jeton revoke blocked users in {pkis} (--no-revoke-in-pki declines)"
-            ));
+            let text =
+                format!("let jeton revoke blocked users in {pkis} (--no-revoke-in-pki declines)");
+            plan.add(PlanStep::new(ChangeKind::AllowRevokingInPki, text).about(pkis));
         }
-        steps
+        plan
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! inviting          opens the cluster listener, and reads the secrets of an invitation
-//! sequence          the stages of `jeton setup` on a node; `dialog` asks the administrator
+//! sequence          the stages of `jeton setup` on a node
 //! join              the one way in which a node that keeps its ledger joins
 //! joining           plans that for a new machine; `node_settings` writes its jeton.toml
 //! rejoining         plans that for a machine that was restored, wiped or removed
@@ -14,12 +14,13 @@
 //! restored_pki      applies the cluster's blocks to the PKI of such a machine
 //! starting          starts the node, and downloads a profile from it
 //! following         gives a member the keys, files and settings of the node that it follows
+//! confirming        asks about the keys and settings that a stolen node could offer
 //! key_changes       which trusted keys change for that; see also `file_changes`, `setting_changes`
 //! ```
 
 pub(crate) mod automatic;
 mod bare_node;
-mod dialog;
+mod confirming;
 mod file_changes;
 mod following;
 mod inviting;
@@ -38,10 +39,9 @@ mod starting;
 mod tests;
 
 pub(crate) use bare_node::join_bare;
-pub(crate) use dialog::NodeDialog;
 pub(crate) use inviting::{CLUSTER_PORT, invite};
 pub(crate) use key_changes::KeyName;
-pub(crate) use sequence::{ClusterNotes, ClusterSetup};
+pub(crate) use sequence::{ClusterOptions, ClusterSetup, NextStage};
 
 // In earlier releases, `jeton::cluster` is the cluster listener. See `old_paths`.
 pub use jeton_service::listeners::cluster::{

@@ -17,8 +17,10 @@ use super::join::{JoinTarget, join};
 use super::joining;
 use super::secret_choice::SecretChoice;
 use super::starting::{NodeStart, TEST_LINK, UNFINISHED};
+use crate::dialog::RunResult;
 use crate::host::firewall;
 use crate::host::layout::Layout;
+use crate::host::plan::{ChangeKind, PlanStep, RunPlan};
 use crate::host::settings_file::{SettingsEdit, listener_changes};
 use crate::setup::SetupRequest;
 
@@ -72,26 +74,32 @@ impl<'a> RejoinPlan<'a> {
         Ok(Self { layout, line, config, terms, address: new.address, secret, edit })
     }
 
-    pub(crate) fn notes(&self) -> Vec<String> {
-        firewall::remedies(self.address.host(), self.address.port())
-    }
-
-    pub(crate) fn steps(&self) -> Vec<String> {
+    pub(crate) fn run_plan(&self) -> RunPlan {
+        let (inviter, address) = (&self.line.address, &self.address);
+        let (dir, ledger) = (self.layout.dir.display(), &self.config.ledger.dir);
         let mut steps = vec![
-            format!("join the cluster of {}, as the new node {}", self.line.address, self.address),
-            format!("keep the settings and keys in {}", self.layout.dir.display()),
-            format!("create {}, with the key of the cluster", self.config.ledger.dir.display()),
+            (ChangeKind::Join, format!("join the cluster of {inviter}, as the new node {address}")),
+            (ChangeKind::KeepSettings, format!("keep the settings and keys in {dir}")),
+            (
+                ChangeKind::CreateLedger,
+                format!("create {}, with the key of the cluster", ledger.display()),
+            ),
         ];
-        if has_ledger(&self.config.ledger.dir, None) {
-            steps.push("keep the former ledger as ledger.removed".to_owned());
+        if has_ledger(ledger, None) {
+            let text = "keep the former ledger as ledger.removed".to_owned();
+            steps.push((ChangeKind::KeepFormerLedger, text));
         }
-        steps.extend(self.secret.step(self.layout));
-        steps.extend(NodeStart::steps_for(self.layout, self.layout.path(TEST_LINK).exists()));
-        steps
+
+        let mut plan: RunPlan =
+            steps.into_iter().map(|(kind, text)| PlanStep::new(kind, text)).collect();
+        plan.extend(self.secret.step(self.layout));
+        plan.extend(NodeStart::steps_for(self.layout, self.layout.path(TEST_LINK).exists()));
+        plan.extend(firewall::preparation(address.host(), address.port()));
+        plan
     }
 
     /// Joins the cluster and creates the ledger. Returns what starts the node.
-    pub(crate) fn carry_out(self, report: impl Fn(&str)) -> Result<NodeStart<'a>, Failure> {
+    pub(crate) fn carry_out(self, result: &mut RunResult) -> Result<NodeStart<'a>, Failure> {
         let (config, file) = (&self.config, &self.layout.path("jeton.toml"));
         let applicant = Applicant::persistent(self.line, &self.address, &self.terms, config);
         join(&applicant, JoinTarget::Existing { config, file }, |admitted| {
@@ -101,7 +109,7 @@ impl<'a> RejoinPlan<'a> {
             self.secret.add_to(&mut contents, &admitted.supplies()?.enclosures)?;
             Ok(contents)
         })?;
-        self.secret.advice(self.layout).iter().for_each(|advice| report(advice));
+        result.extend(self.secret.task(self.layout));
         Ok(NodeStart::new(self.layout, Config::load(Some(file))?))
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::PkiDevice;
@@ -19,6 +20,7 @@ use jeton_service::node::config::Config;
 use crate::client::AdminClient;
 use crate::client::enforcement::EnforcementClient;
 use crate::grant::local_pki::{self, LocalPki};
+use crate::host::plan::{ChangeKind, PlanStep, RunPlan, TaskKind, problem_names};
 use crate::host::wording;
 
 /// The PKIs of this machine, and the certificates in them that must not be valid.
@@ -53,29 +55,32 @@ impl<'a> RestoredPki<'a> {
     }
 
     /// Names each user, because root revokes on the administrator's word, not on that of the service.
-    pub(crate) fn steps(&self) -> Vec<String> {
+    pub(crate) fn run_plan(&self) -> RunPlan {
         if self.targets.is_empty() || !self.config.openvpn.revoke_in_pki {
-            return Vec::new();
+            return RunPlan::default();
         }
         let lines =
             self.targets.iter().map(|PkiTarget { serial, user }| format!("{user} ({serial})"));
         let lines = wording::indented(lines);
-        vec![format!("revoke in {} what the cluster has blocked or revoked:{lines}", self.name)]
+        let text =
+            format!("revoke in {} what the cluster has blocked or revoked:{lines}", self.name);
+        RunPlan::from_iter([PlanStep::new(ChangeKind::ApplyBlocks, text).about(&self.name)])
     }
 
-    pub(crate) fn warning(&self) -> String {
-        format!(
-            "warning: if {} is from a backup, revocations that were made there without jeton since \
-             then are lost. Repeat them.",
+    pub(crate) fn warning(&self) -> Problem {
+        let cause = format!(
+            "if {} is from a backup, revocations that were made there without jeton since then are \
+             lost. Repeat them.",
             self.name
-        )
+        );
+        Problem::warning(cause).named(problem_names::PKI_MAY_BE_OLD)
     }
 
     /// Revokes the certificates. Returns what the administrator has to do if some stay valid.
     pub(crate) fn apply_blocks(
         &self,
         passphrase: &PassphraseArgs,
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<Option<PlanStep>, Failure> {
         if self.targets.is_empty() {
             return Ok(None);
         }
@@ -92,12 +97,13 @@ impl<'a> RestoredPki<'a> {
         };
         let all = if left.is_empty() { users_of(&self.targets) } else { left };
         let names: Vec<_> = all.iter().map(|user| shell::operand(user.as_str())).collect();
-        Ok(Some(format!(
+        let text = format!(
             "{} may still connect with certificates of {}: {why}.\n`jeton status` prints the commands \
              that revoke them. Then run `jeton setup` again.",
             names.join(", "),
             self.name
-        )))
+        );
+        Ok(Some(PlanStep::new(TaskKind::RevokeInPki, text).about(&self.name)))
     }
 }
 
@@ -159,12 +165,16 @@ mod tests {
             config.openvpn.revoke_in_pki = may_revoke;
             let targets = vec![certificate("mira", "01", 200).into(); count];
             let pki = RestoredPki { config: &config, name: "/old/pki".to_owned(), targets };
-            let named: Vec<_> = pki.steps().iter().map(|step| step.contains("mira")).collect();
+            let named: Vec<_> =
+                pki.run_plan().changes().map(|step| step.text().contains("mira")).collect();
             assert_eq!(named, vec![true; if may_revoke { count } else { 0 }]);
-            assert!(pki.warning().contains("/old/pki"));
+            assert!(pki.warning().cause.contains("/old/pki"));
             if !may_revoke {
                 let left = pki.apply_blocks(&PassphraseArgs::default()).unwrap();
-                assert_eq!(left.map(|text| text.contains("mira")), (count > 0).then_some(true));
+                assert_eq!(
+                    left.map(|task| task.text().contains("mira")),
+                    (count > 0).then_some(true)
+                );
             }
         }
     }

@@ -8,6 +8,7 @@ use serde_json::json;
 use super::join::applicant::bad_answer;
 use super::join::contents::NodeContents;
 use crate::host::layout::Layout;
+use crate::host::plan::{ChangeKind, Due, PlanStep, TaskKind};
 use crate::host::settings_file::SettingChange;
 
 /// Where an invited node keeps the shared secret.
@@ -54,14 +55,15 @@ impl SecretChoice {
         ]
     }
 
-    pub(super) fn step(&self, layout: &Layout) -> Option<String> {
+    pub(super) fn step(&self, layout: &Layout) -> Option<PlanStep> {
         let Self::Take(peers) = self else { return None };
-        Some(format!(
+        let text = format!(
             "keep the shared secret in {}, to admit download nodes,\n  and to join again through {} \
              if this node is wiped or removed",
             layout.path(SECRET_FILE).display(),
             peers.join(", ")
-        ))
+        );
+        Some(PlanStep::new(ChangeKind::StoreSharedSecret, text))
     }
 
     pub(super) fn add_to(
@@ -76,15 +78,16 @@ impl SecretChoice {
     }
 
     /// Says what to copy if the node does not take the secret.
-    pub(super) fn advice(&self, layout: &Layout) -> Option<String> {
+    pub(super) fn task(&self, layout: &Layout) -> Option<PlanStep> {
         let Self::Leave(SecretSettings { path, peers }) = self else { return None };
-        Some(format!(
+        let text = format!(
             "This node did not take the shared secret, so it cannot admit download nodes or rejoin by \
              itself. For that, copy {path} from the inviting node to {} (mode 600), add these lines to \
              [cluster] in jeton.toml, and restart jeton:\n  secret_file = \"{SECRET_FILE}\"\n  peers = {}",
             layout.path(SECRET_FILE).display(),
             json!(peers)
-        ))
+        );
+        Some(PlanStep::new(TaskKind::CopySharedSecret, text).due(Due::Later))
     }
 }
 
@@ -118,7 +121,7 @@ mod tests {
             assert_eq!(choice.step(&layout).is_some(), is_taken);
             assert_eq!(choice.settings().pop().and_then(|(_, peers)| peers), taken_peers);
             assert_eq!(
-                choice.advice(&layout).is_some_and(|text| text.contains("/theirs")),
+                choice.task(&layout).is_some_and(|task| task.text().contains("/theirs")),
                 has_advice
             );
         }

@@ -62,13 +62,17 @@ impl SettingChanges {
 }
 
 impl SensitiveChange {
-    /// Says what following the node at `other` would change.
-    pub(crate) fn describe(&self, other: &str) -> String {
-        let what = match self.topic {
+    pub(crate) const fn subject(&self) -> &'static str {
+        match self.topic {
             SensitiveTopic::PublicUrl => "another public URL",
             SensitiveTopic::Proxies => "other settings for proxies",
             SensitiveTopic::SignIn => "other sign-in settings",
-        };
+        }
+    }
+
+    /// Says what following the node at `other` would change.
+    pub(crate) fn describe(&self, other: &str) -> String {
+        let what = self.subject();
         format!("{other} has {what}. Following it would change:{}", self.lines)
     }
 

@@ -20,6 +20,7 @@ use crate::client::health::{self, ProxyHeader};
 use crate::client::{AdminClient, members};
 use crate::diagnose::doctor;
 use crate::host::layout::Layout;
+use crate::host::plan::{ChangeKind, Due, PlanStep, TaskKind};
 use crate::host::settings_file::{SettingsEdit, restart_service};
 use crate::host::systemd;
 use crate::setup::observe::proxy;
@@ -46,11 +47,11 @@ pub(crate) struct NodeStart<'a> {
 /// What a start has come to.
 pub(crate) enum StartOutcome {
     /// The node does not run before the administrator has copied this.
-    LacksCopies(String),
+    LacksCopies(PlanStep),
     /// No service manager runs the node, so the administrator has to start it.
     NotStarted,
-    /// The node is ready. The administrator can do this next, in paragraphs.
-    Ready(Vec<String>),
+    /// The node is ready. The administrator can do this next.
+    Ready(Vec<PlanStep>),
 }
 
 fn has_systemd(layout: &Layout) -> bool {
@@ -113,15 +114,21 @@ impl<'a> NodeStart<'a> {
         Self { origins, ..self }
     }
 
-    pub(super) fn steps_for(layout: &Layout, has_test_link: bool) -> Vec<String> {
-        let start =
-            must_start(layout).then_some("enable and start the services jeton and jeton-grant");
-        let test = has_test_link.then_some("download a profile from this node, as a test");
-        start.into_iter().chain(test).map(str::to_owned).collect()
+    pub(super) fn steps_for(layout: &Layout, has_test_link: bool) -> Vec<PlanStep> {
+        let mut steps = Vec::new();
+        if must_start(layout) {
+            let text = "enable and start the services jeton and jeton-grant";
+            steps.push(PlanStep::new(ChangeKind::StartNode, text));
+        }
+        if has_test_link {
+            let text = "download a profile from this node, as a test";
+            steps.push(PlanStep::new(ChangeKind::TestDownload, text));
+        }
+        steps
     }
 
     /// Returns what is left of an earlier run.
-    pub(crate) fn steps(&self) -> Vec<String> {
+    pub(crate) fn steps(&self) -> Vec<PlanStep> {
         if self.missing_copies().is_some() {
             return Vec::new();
         }
@@ -146,7 +153,8 @@ impl<'a> NodeStart<'a> {
     ) -> Result<StartOutcome, Failure> {
         let option = self.layout.config_option();
         if let Some(copies) = self.missing_copies() {
-            return Ok(StartOutcome::LacksCopies(format!("{copies}Then run: jeton setup{option}")));
+            let text = format!("{copies}Then run: jeton setup{option}");
+            return Ok(StartOutcome::LacksCopies(PlanStep::new(TaskKind::CopyProfiles, text)));
         }
         if must_start(self.layout) {
             // A unit that has failed too often in a row would not be started.
@@ -255,27 +263,25 @@ impl<'a> NodeStart<'a> {
         Ok(untested)
     }
 
-    fn next_steps(&self, list: Option<&Members>) -> Vec<String> {
+    fn next_steps(&self, list: Option<&Members>) -> Vec<PlanStep> {
         let mut next = Vec::new();
         let public = &self.config.public;
         if let Some(url) = &self.config.public_url
             && public.plain_http
             && public.listen.ip().is_loopback()
         {
-            next.push(proxy::lines_for(
-                proxy::program_on(url.port()).as_deref(),
-                url,
-                public.listen,
-            ));
+            let program = proxy::program_on(url.port());
+            let lines = proxy::lines_for(program.as_deref(), url, public.listen);
+            next.push(PlanStep::new(TaskKind::ConfigureProxy, lines).due(Due::Later));
         }
 
         if let Some(list) = list {
             let servers: Vec<_> = list.servers.iter().map(|server| server.name.as_str()).collect();
-            next.extend(membership_advice(
-                &list.members,
-                &servers,
-                self.config.cluster.voters.is_some(),
-            ));
+            let advice =
+                membership_advice(&list.members, &servers, self.config.cluster.voters.is_some());
+            next.extend(
+                advice.map(|text| PlanStep::new(TaskKind::ChooseVoters, text).due(Due::Later)),
+            );
         }
         next
     }

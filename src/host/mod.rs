@@ -1,7 +1,7 @@
 //! This machine: where jeton's files are, and the tools that change its settings.
 //!
 //! [`layout`] locates the files, [`settings_file`] edits `jeton.toml`, and [`key_trust`] the trusted
-//! keys. [`systemd`], [`firewall`] and [`network`] talk to the system. [`plan_step`] and [`wording`]
+//! keys. [`systemd`], [`firewall`] and [`network`] talk to the system. [`plan`] and [`wording`]
 //! describe a change before it is made.
 
 pub(crate) mod config_block;
@@ -10,7 +10,7 @@ pub(crate) mod key_trust;
 pub(crate) mod layout;
 pub(crate) mod managed;
 pub(crate) mod network;
-pub(crate) mod plan_step;
+pub(crate) mod plan;
 pub(crate) mod program;
 pub(crate) mod public_host;
 pub(crate) mod restart;

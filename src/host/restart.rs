@@ -5,6 +5,7 @@ use jeton_core::profile::server::syntax::{ConfigOption, readable_options};
 use jeton_core::text::counted;
 
 use super::config_block;
+use crate::host::plan::{ChangeKind, PlanStep, StepId, StepOffer};
 
 /// After how many silent seconds a UDP client reconnects, unless the server pushes another time.
 /// Source: `PRE_PULL_INITIAL_PING_RESTART` in OpenVPN's `common.h`.
@@ -128,32 +129,24 @@ impl Outage {
     }
 }
 
-/// The restart that `jeton setup` offers.
-#[derive(Debug)]
-pub(crate) struct RestartOffer {
-    units: String,
-    outage: Outage,
-    /// Whether to recommend it.
-    pub(crate) is_needed: bool,
-    pub(crate) advice: Option<String>,
+/// Identifies the step that restarts the VPN servers.
+pub(crate) fn step_id() -> StepId {
+    StepId { kind: ChangeKind::RestartServers.into(), subject: String::new() }
 }
 
-impl RestartOffer {
-    /// Returns the offer to restart `units`; `None` if there are none.
-    pub(crate) fn new(units: &[(String, Outage)], reasons: &RestartReasons) -> Option<Self> {
-        let outage = units.iter().map(|(_, outage)| *outage).max()?;
-        let names: Vec<_> = units.iter().map(|(unit, _)| unit.as_str()).collect();
-        let (is_needed, advice) = (reasons.is_needed(), reasons.advice());
-        Some(Self { units: names.join(" and "), outage, is_needed, advice })
-    }
-
-    pub(crate) fn step(&self) -> String {
-        format!("restart {}, which disconnects users for {}", self.units, self.outage.text())
-    }
-
-    pub(crate) fn question(&self) -> String {
-        format!("Restart {} now? Users are disconnected for {}.", self.units, self.outage.text())
-    }
+/// Returns the offer to restart `units`; `None` if there are none.
+pub(crate) fn offer(units: &[(String, Outage)], reasons: &RestartReasons) -> Option<StepOffer> {
+    let outage = units.iter().map(|(_, outage)| *outage).max()?.text();
+    let names: Vec<_> = units.iter().map(|(unit, _)| unit.as_str()).collect();
+    let names = names.join(" and ");
+    let text = format!("restart {names}, which disconnects users for {outage}");
+    Some(StepOffer {
+        step: PlanStep::new(ChangeKind::RestartServers, text),
+        reason: reasons.advice().unwrap_or_default(),
+        question: format!("Restart {names} now? Users are disconnected for {outage}."),
+        is_recommended: reasons.is_needed(),
+        if_declined: None,
+    })
 }
 
 #[cfg(test)]
@@ -201,9 +194,9 @@ mod tests {
     #[test]
     fn an_offer_names_the_longest_outage() {
         let units = [("a".to_owned(), Outage::Timeout(120)), ("b".to_owned(), Outage::Brief)];
-        let offer = RestartOffer::new(&units, &RestartReasons::default()).unwrap();
+        let restart = offer(&units, &RestartReasons::default()).unwrap();
         let expected = "Restart a and b now? Users are disconnected for up to 2 minutes.";
-        assert_eq!(offer.question(), expected);
-        assert!(RestartOffer::new(&[], &RestartReasons::default()).is_none());
+        assert_eq!(restart.question, expected);
+        assert!(offer(&[], &RestartReasons::default()).is_none());
     }
 }

@@ -8,6 +8,9 @@ use jeton_core::failure::Failure;
 use jeton_core::keyring::Keyring;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
+use jeton_core::problem::{Problem, Topic};
+use jeton_core::text::plain_text::one_line;
+use jeton_core::text::shell;
 use jeton_core::token::{CLOCK_ALLOWANCE, KeyId, KeyPurpose, UnixSeconds};
 use jeton_ledger::raft::{DailyBackups, DailyCopy, LedgerCopy, OpenError, salvage};
 use jeton_ledger::{AccessChange, CLOCK_OFFSET_MAX, UserSettings};
@@ -19,6 +22,7 @@ use super::damaged_ledger;
 use super::ledger::{become_owner_above, create_from, explain};
 use super::takeover::{Takeover, take_over};
 use super::unprivileged::as_controller_of;
+use crate::host::plan::{Due, NoteKind, PlanStep, RunPlan, TaskKind, problem_names};
 
 /// Maximum size in bytes of a backup on stdin, which is enough for ten million links.
 const BACKUP_LEN_MAX: usize = 2 << 30;
@@ -40,6 +44,48 @@ pub(crate) struct Restored {
     pub(crate) damage: Option<OpenError>,
     /// The new name of the directory that was replaced.
     pub(crate) kept: Option<PathBuf>,
+}
+
+impl Restored {
+    /// Returns the results that most restores do not have, and that need the administrator's attention.
+    pub(crate) fn exceptions(&self) -> RunPlan {
+        let mut plan = RunPlan::default();
+        for error in self.audit.errors.iter().chain(&self.takeover.errors) {
+            plan.add_problem(Problem::warning(one_line(error)));
+        }
+        for (machine, credential) in self.copy.state().credentials() {
+            plan.add_problem(restored_credential(machine.as_str(), credential.added_at));
+        }
+        if let Some(kept) = &self.kept {
+            let text = format!("The old directory is now {}.", kept.display());
+            plan.add(PlanStep::new(NoteKind::FormerLedger, text));
+        }
+        if !self.copy.others().is_empty() {
+            let text =
+                "This is now a single node. The other nodes must join again with new directories.";
+            plan.add(PlanStep::new(TaskKind::RejoinOtherNodes, text).due(Due::Later));
+        }
+        if self.is_set_back {
+            let text = "All profile keys are revoked, because they may have signed links with dates in \
+                        the future. Run `jeton key new` before you start the service.";
+            plan.add(PlanStep::new(TaskKind::CreateProfileKey, text));
+        }
+        plan
+    }
+}
+
+/// Returns the warning that the credential of `machine` works, although it may have been removed.
+fn restored_credential(machine: &str, added_at: UnixSeconds) -> Problem {
+    let cause = format!(
+        "the copy brings back the credential of the machine {machine}, created at {added_at}"
+    );
+    let remedy = format!(
+        "if you removed or replaced that credential after the copy was made, start the service \
+         and run `jeton enforce remove {}`",
+        shell::word(machine)
+    );
+    let problem = Problem::warning(cause).named(problem_names::CREDENTIAL_RESTORED);
+    problem.about(Topic::Machine(machine.to_owned())).with_remedy(remedy)
 }
 
 /// Creates the ledger of `config` from the copy at `from`. The operator confirms that the nodes which

@@ -11,23 +11,22 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::os::acl::{ENTER, WRITE};
 use jeton_core::os::{durable, input};
+use jeton_core::problem::{Problem, Topic};
+use jeton_openvpn::findings::FindingName;
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::{ConfigLine, ControlChannelKind, GATE_SCRIPT, KeyHandover, VpnServer};
 
 use super::confinement::{self, Confinement, StartingUser};
-use super::left_out::{LeftOut, RUN, SHARED_MEMORY, unchangeable};
+use super::left_out::{LeftOut, OptionalLine, RUN, SHARED_MEMORY, unchangeable};
 use super::line_paths::{self, CRL, PEERS, home, plain};
 use super::named_file::NamedFile;
 use super::node_needs::NodeNeeds;
 use super::server_program::ProgramTitle;
 use super::{ca_directory, gate_script, own_lines};
 use crate::host::config_block::{LinePosition, ONLY_ROOT};
+use crate::host::plan::{RunPlan, problem_names};
 
 const SOCKETS: &str = "jeton-sockets";
-
-const CA_PATH: &str = "`capath` for jeton's CA";
-const WITHOUT_CA_PATH: &str = "So apps such as Passepartout cannot connect: see \"Clients that send \
-                               no chain\" in the manual.";
 
 /// The most bytes in the path of a Unix socket.
 const SOCKET_LEN_MAX: usize = 107;
@@ -85,12 +84,12 @@ pub(crate) fn peers_dir(server: &VpnServer) -> PathBuf {
 }
 
 /// Returns the lines that let the gate judge jeton's keys, on a server with a `tls-crypt-v2-verify`
-/// of its own. If they cannot be added, a new node fails, and an existing one gets a note.
+/// of its own. If they cannot be added, a new node fails, and an existing one gets a warning.
 pub(crate) fn beside_own_key_check(
     server: &VpnServer,
     confinement: &Confinement,
     needs: &NodeNeeds,
-    notes: &mut Vec<String>,
+    remarks: &mut RunPlan,
 ) -> Result<Vec<Addition>, Failure> {
     let is_needed = needs.makes_keys
         && server.control_key(ControlChannelKind::CryptV2).is_some()
@@ -112,44 +111,46 @@ pub(crate) fn beside_own_key_check(
                     with `metadata_type` 1, begin with `jeton init`";
         return Err(Failure::say(what, hint));
     }
-    notes.push(format!("warning: {what}."));
+    let problem = Problem::warning(what).named(FindingName::OwnKeyCheck.as_str());
+    remarks.add_problem(problem.about(Topic::Server(server.file.clone())));
     Ok(Vec::new())
 }
 
-/// Returns the other lines that `server` lacks. Adds a note for each line that is left out.
+/// Returns the other lines that `server` lacks. Adds a warning for each line that is left out.
 pub(crate) fn missing(
     server: &VpnServer,
     confinement: &Confinement,
     needs: &NodeNeeds,
-    notes: &mut Vec<String>,
+    remarks: &mut RunPlan,
 ) -> Vec<Addition> {
-    if let Some(note) = unchangeable(server) {
-        notes.push(note);
+    if let Some(why) = unchangeable(server) {
+        let problem = Problem::warning(why).named(problem_names::SERVER_OUT_OF_REACH);
+        remarks.add_problem(problem.about(Topic::Server(server.file.clone())));
         return Vec::new();
     }
 
     let mut all = Vec::new();
-    let mut take = |chosen: Result<Vec<Addition>, LeftOut>, what: &str, loss: &str| match chosen {
+    let mut take = |chosen: Result<Vec<Addition>, LeftOut>, line: OptionalLine| match chosen {
         Ok(lines) => all.extend(lines),
-        Err(why) => notes.push(note_on(server, what, &why, loss)),
+        Err(why) => remarks.add_problem(line.left_out(server, &why)),
     };
+
     let chooser = LineChooser { server, confinement };
     let has_device_keys = server.control_key(ControlChannelKind::CryptV2).is_some();
 
     if needs.issues && server.crl.is_none() {
-        take(chooser.crl(), "`crl-verify`", "So the server does not refuse revoked devices.");
+        take(chooser.crl(), OptionalLine::Crl);
     }
     if needs.ca.as_ref().is_some_and(|ca| ca.is_missing_at(server))
         && ca_directory::own_directory(server).is_none()
     {
-        take(chooser.ca_directory(), CA_PATH, WITHOUT_CA_PATH);
+        take(chooser.ca_directory(), OptionalLine::CaDirectory);
     }
     // An outdated line of jeton's is removed.
     let has_no_command = server.gate.own_command.is_none()
         && (server.gate.command.is_none() || server.gate.handover.is_some());
     if !needs.issues && has_device_keys && has_no_command {
-        let loss = "So only revocations in the PKI take effect. See \"The gate\" in the manual.";
-        take(chooser.gate(), "gate", loss);
+        take(chooser.gate(), OptionalLine::Gate);
     }
     // jeton 0.2.0 added its gate without this line.
     if server.asks_gate()
@@ -158,23 +159,15 @@ pub(crate) fn missing(
         && server.directory.join(GATE_SCRIPT).exists()
         && chooser.check_can_run_gate().is_ok()
     {
-        take(
-            chooser.tmp_dir().map(Vec::from_iter),
-            "`tmp-dir`",
-            "So a full /tmp locks everyone out.",
-        );
+        take(chooser.tmp_dir().map(Vec::from_iter), OptionalLine::TmpDir);
     }
     if (needs.issues || has_device_keys) && server.management.is_none() {
-        take(chooser.socket(), "management socket", "So jeton cannot disconnect revoked devices.");
+        take(chooser.socket(), OptionalLine::Socket);
     }
     if needs.shares_port_of(server) && server.port_share_dir.is_none() {
-        take(chooser.port_share(needs.listen), "`port-share`", "So the links need another port.");
+        take(chooser.port_share(needs.listen), OptionalLine::PortShare);
     }
     all
-}
-
-fn note_on(server: &VpnServer, what: &str, why: &LeftOut, loss: &str) -> String {
-    format!("{} gets no {what}, because {why}. {loss}", server.name())
 }
 
 /// Takes the optional `capath` out of `additions`, because the server's user cannot enter `dir`.
@@ -182,11 +175,13 @@ pub(crate) fn leave_out_ca_path(
     additions: &mut Vec<Addition>,
     server: &VpnServer,
     dir: &Path,
-    notes: &mut Vec<String>,
+    remarks: &mut RunPlan,
 ) {
     let is_ca_path = |line: &mut Addition| matches!(line.file, Some(NamedFile::CaDirectory(_)));
     if additions.extract_if(.., is_ca_path).count() > 0 {
-        notes.push(note_on(server, CA_PATH, &LeftOut::Closed(dir.to_owned()), WITHOUT_CA_PATH));
+        remarks.add_problem(
+            OptionalLine::CaDirectory.left_out(server, &LeftOut::Closed(dir.to_owned())),
+        );
     }
 }
 

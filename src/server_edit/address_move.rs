@@ -11,7 +11,7 @@ use jeton_core::failure::Failure;
 
 use super::server_file::ServerFile;
 use crate::host::config_block::LineReplacement;
-use crate::host::plan_step::{PlanStep, StepTopic};
+use crate::host::plan::{ChangeKind, PlanStep};
 use crate::host::systemd;
 
 pub(crate) const NAT_UNIT: &str = "/etc/systemd/system/openvpn-iptables.service";
@@ -92,7 +92,7 @@ impl NatUnit {
         }
         self.replacements.extend(replacements);
         let text = format!("use {} for NAT in {}, and keep a copy", moved.new, self.path.display());
-        Some(PlanStep::new(StepTopic::Server, text))
+        Some(PlanStep::new(ChangeKind::MoveNatAddress, text).about(moved.old))
     }
 
     /// Edits the unit, and replaces its active rules.

@@ -10,7 +10,7 @@ use rustix::fs::{Access, access};
 
 use super::server_file::{ServerFile, WRITABLE};
 use crate::host::config_block::LinePosition;
-use crate::host::plan_step::{PlanStep, StepTopic};
+use crate::host::plan::{ChangeKind, PlanStep};
 use crate::host::program::output;
 use crate::host::wording;
 
@@ -87,10 +87,10 @@ impl LocalRules {
         let (file, rules) = (self.file.display(), wording::indented(rules));
         if self.enforced_profile.is_some() {
             let text = format!("add to {file}, and reload AppArmor's profile:{rules}");
-            return PlanStep::new(StepTopic::Server, text);
+            return PlanStep::new(ChangeKind::AddAppArmorRules, text);
         }
         let brief = format!("add rules to {file}, in case AppArmor confines OpenVPN later");
-        PlanStep::new(StepTopic::Server, format!("{brief}:{rules}")).briefly(brief)
+        PlanStep::new(ChangeKind::AddAppArmorRules, format!("{brief}:{rules}")).briefly(brief)
     }
 
     /// Adds `rules`, and loads an enforced profile again. Takes the rules out if it does not load.

@@ -3,10 +3,13 @@
 use std::path::PathBuf;
 
 use jeton_core::os::durable;
+use jeton_core::problem::{Problem, Topic};
+use jeton_openvpn::findings::FindingName;
 use jeton_openvpn::server::{PoolObstacle, VpnServer};
 use rustix::fs::{Access, access};
 
 use super::ca_directory::CaPathObstacle;
+use crate::host::plan::problem_names;
 use crate::init::openvpn_server::copy_warning;
 
 /// OpenVPN's packages create this directory at each boot, and SELinux allows sockets in it.
@@ -62,6 +65,53 @@ pub(crate) enum LeftOut {
     PortShareVersion,
     #[error("the server's command line has `--{0}`, and jeton does not override it")]
     CommandLine(&'static str),
+}
+
+/// A line that jeton adds only if the server can work with it.
+#[derive(Clone, Copy)]
+pub(super) enum OptionalLine {
+    Crl,
+    CaDirectory,
+    Gate,
+    TmpDir,
+    Socket,
+    PortShare,
+}
+
+impl OptionalLine {
+    /// Returns the warning that `server` does not get this line, with its consequence.
+    pub(super) fn left_out(self, server: &VpnServer, why: &LeftOut) -> Problem {
+        let (name, line, loss) = match self {
+            Self::Crl => (
+                FindingName::CrlVerifyMissing.as_str(),
+                "`crl-verify`",
+                "the server does not refuse revoked devices",
+            ),
+            Self::CaDirectory => (
+                problem_names::CA_PATH_MISSING,
+                "`capath` for jeton's CA",
+                "apps such as Passepartout cannot connect: see \"Clients that send no chain\" in the manual",
+            ),
+            Self::Gate => (
+                FindingName::GateMissing.as_str(),
+                "gate",
+                "only revocations in the PKI take effect. See \"The gate\" in the manual",
+            ),
+            Self::TmpDir => {
+                (problem_names::TMP_DIR_MISSING, "`tmp-dir`", "a full /tmp locks everyone out")
+            }
+            Self::Socket => (
+                problem_names::SOCKET_MISSING,
+                "management socket",
+                "jeton cannot disconnect revoked devices",
+            ),
+            Self::PortShare => {
+                (problem_names::PORT_SHARE_MISSING, "`port-share`", "the links need another port")
+            }
+        };
+        let cause = format!("{} gets no {line}, because {why}. So {loss}", server.name());
+        Problem::warning(cause).named(name).about(Topic::Server(server.file.clone()))
+    }
 }
 
 /// Returns why jeton adds no line at all to a server in a container.

@@ -1,6 +1,9 @@
 //! Moves a server's pool of addresses away from the fixed addresses of its users.
 
+use jeton_core::problem::{Problem, Topic};
+use jeton_openvpn::findings::FindingName;
 use jeton_openvpn::findings::{ServerInspection, fixed_addresses_in_pool, is_of_pivpn};
+use jeton_openvpn::server::VpnServer;
 use jeton_openvpn::server::{AddressPool, MovedPool};
 
 use super::left_out::LeftOut;
@@ -54,11 +57,14 @@ impl<'a> PoolMove<'a> {
     }
 
     /// Returns the warning for a plan that leaves the pool as it is.
-    pub(crate) fn warning(&self, server: &str) -> String {
+    pub(crate) fn warning(&self, server: &VpnServer) -> Problem {
         let remedy = match &self.target {
             Ok(_) => "--move-pool prevents that".to_owned(),
             Err(why) => format!("jeton cannot move the pool, because {why}"),
         };
-        format!("warning: {server}: {}. {remedy}.", self.cause)
+        Problem::warning(format!("{}: {}", server.name(), self.cause))
+            .with_remedy(remedy)
+            .named(FindingName::FixedAddressInPool.as_str())
+            .about(Topic::Server(server.file.clone()))
     }
 }

@@ -6,6 +6,7 @@ mod template_lines;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
+use jeton_core::problem::{Problem, Topic};
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::{GATE_SCRIPT, KeyHandover, Restart, VpnServer};
 use jeton_service::enforce::ClosedCrl;
@@ -26,6 +27,7 @@ use super::server_file::ServerFile;
 use super::task_limit::TaskLimitDropIn;
 use super::{ca_directory, line_paths, own_lines};
 use crate::host::config_block::{self, LineReplacement};
+use crate::host::plan::{RunPlan, problem_names};
 use crate::host::restart::{RestartReasons, WaitingCost};
 use crate::host::systemd::{self, ServerStart};
 
@@ -58,11 +60,11 @@ pub(crate) struct ServerPlan {
 }
 
 impl ServerPlan {
-    /// Plans for the server that is started with `path`. Adds to `notes` what is left out.
+    /// Plans for the server that is started with `path`. Adds to `remarks` what is left out.
     pub(crate) fn new(
         path: &Path,
         needs: &NodeNeeds,
-        notes: &mut Vec<String>,
+        remarks: &mut RunPlan,
         detect: impl FnOnce(&VpnServer) -> Confinement,
     ) -> Result<Self, Failure> {
         // The text is read first, so that any edit after the parsing is noticed.
@@ -77,9 +79,9 @@ impl ServerPlan {
             drop_unfit_lines(&kept, &facts.server, &confinement, needs, &mut superseded);
         kept.retain(|line| !superseded.contains(line));
         let mut additions =
-            additions::beside_own_key_check(&remaining, &confinement, needs, notes)?;
-        additions.extend(additions::missing(&remaining, &confinement, needs, notes));
-        notes.extend(password_only_warning(&facts.server, needs));
+            additions::beside_own_key_check(&remaining, &confinement, needs, remarks)?;
+        additions.extend(additions::missing(&remaining, &confinement, needs, remarks));
+        remarks.problems.extend(password_only_warning(&facts.server, needs));
 
         let mut plan = Self {
             has_block: block.is_some(),
@@ -107,11 +109,11 @@ impl ServerPlan {
         if needs.pool != PoolChoice::Ignore
             && let Some(needed) = PoolMove::needed(&facts)
         {
-            plan.plan_pool(needed, needs.pool, &block, notes);
+            plan.plan_pool(needed, needs.pool, &block, remarks);
         }
         plan.task_limit =
             TaskLimitDropIn::missing(&plan.server, &confinement, plan.will_have_gate());
-        plan.plan_paths(notes)?;
+        plan.plan_paths(remarks)?;
 
         let lines = kept.iter().chain(plan.additions.iter().map(|addition| &addition.line));
         let rules = own_lines::missing_apparmor_rules(lines, &plan.server, &confinement);
@@ -148,7 +150,7 @@ impl ServerPlan {
     }
 
     /// Plans what the server needs to reach jeton's files from any directory, and to read its CRL.
-    fn plan_paths(&mut self, notes: &mut Vec<String>) -> Result<(), Failure> {
+    fn plan_paths(&mut self, remarks: &mut RunPlan) -> Result<(), Failure> {
         let server = &self.server;
         let new_crl = self.named_files().find(|file| matches!(file, NamedFile::Crl(_)));
         let closed = ClosedDirectories::before_crl(server, new_crl.map(NamedFile::path));
@@ -164,7 +166,7 @@ impl ServerPlan {
         let is_opened = |dir: &&PathBuf| closed.as_ref().is_some_and(|all| all.contains(dir));
         if let Some(dir) = on_the_way.iter().find(|dir| !is_opened(dir)) {
             // A relative path works here, and an absolute path would not.
-            additions::leave_out_ca_path(&mut self.additions, server, dir, notes);
+            additions::leave_out_ca_path(&mut self.additions, server, dir, remarks);
         } else {
             let mut lines = self.file.own_lines()?;
             lines.retain(|line| !self.superseded.contains(line));
@@ -181,7 +183,7 @@ impl ServerPlan {
         mut needed: PoolMove<'_>,
         choice: PoolChoice,
         block: &[String],
-        notes: &mut Vec<String>,
+        remarks: &mut RunPlan,
     ) {
         let (option, place) = (needed.pool.option(), &needed.pool.place);
         // That pool is going away, and the next run looks at the administrator's new one.
@@ -194,7 +196,6 @@ impl ServerPlan {
             needed.target = Err(LeftOut::Container);
         }
 
-        let name = self.server.name();
         let step = needed.step();
         if choice == PoolChoice::Move
             && let Ok(target) = needed.target
@@ -205,7 +206,7 @@ impl ServerPlan {
             self.superseded
                 .extend(block.iter().filter(|old| config_block::option(old) == option).cloned());
         } else {
-            notes.push(needed.warning(&name));
+            remarks.add_problem(needed.warning(&self.server));
         }
     }
 
@@ -322,12 +323,8 @@ impl ServerPlan {
         self.file.check_unchanged()
     }
 
-    /// Changes the lines and restarts the server. Returns what is left to the administrator.
-    pub(crate) fn carry_out(
-        &self,
-        config: &Config,
-        may_restart: bool,
-    ) -> Result<Option<String>, Failure> {
+    /// Changes the lines, and restarts the server if it needs that and jeton `may_restart` it.
+    pub(crate) fn carry_out(&self, config: &Config, may_restart: bool) -> Result<(), Failure> {
         if let Some((file, rules)) = &self.apparmor {
             file.install(rules)?;
         }
@@ -353,23 +350,15 @@ impl ServerPlan {
         {
             return Err(Failure::say(format!("{unit} IS STILL DOWN"), systemd::see_log(unit)));
         }
-        let Some(advice) = self.restart.advice() else { return Ok(None) };
-        let Some(unit) = &self.unit else {
-            let name = self.server.file.display();
-            return Ok(Some(format!(
-                "Restart the VPN server for the new lines in {name}.\n{advice}"
-            )));
+        let Some(unit) = self.unit.as_ref().filter(|_| may_restart && !self.restart.is_empty())
+        else {
+            return Ok(());
         };
-        if !may_restart {
-            return Ok(Some(format!(
-                "Restart the VPN server for its new lines: systemctl restart {unit}\n{advice}"
-            )));
-        }
 
         // The handshake of `jeton doctor` shows whether a silent server accepts clients.
         let restart = || systemd::restart_server(unit);
         if restart() != ServerStart::Down {
-            return Ok(None);
+            return Ok(());
         }
         let report = recover(&self.server, unit, edited.as_ref(), restart)?;
         Err(Failure::say(report, systemd::see_log(unit)))
@@ -430,15 +419,19 @@ fn drop_unfit_lines(
 }
 
 /// Warns that requiring certificates, which revocations need, locks out the existing users.
-fn password_only_warning(server: &VpnServer, needs: &NodeNeeds) -> Option<String> {
-    (needs.issues && server.login.ignores_certificates).then(|| {
-        format!(
-            "warning: {} asks for no certificate, so a revoked device can still connect with its \
-             password.\n`verify-client-cert require` fixes that, but LOCKS OUT every existing profile \
-             without a certificate.\nSo setup does not add that line: send everyone a new link first.",
-            server.name()
-        )
-    })
+fn password_only_warning(server: &VpnServer, needs: &NodeNeeds) -> Option<Problem> {
+    if !needs.issues || !server.login.ignores_certificates {
+        return None;
+    }
+    let cause = format!(
+        "{} asks for no certificate, so a revoked device can still connect with its password",
+        server.name()
+    );
+    let remedy = "`verify-client-cert require` fixes that, but LOCKS OUT every existing profile without \
+                  a certificate.\nSo setup does not add that line: send everyone a new link first";
+    let problem =
+        Problem::warning(cause).with_remedy(remedy).named(problem_names::PASSWORD_IS_ENOUGH);
+    Some(problem.about(Topic::Server(server.file.clone())))
 }
 
 #[cfg(test)]

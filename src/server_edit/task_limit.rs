@@ -12,7 +12,7 @@ use rustix::process::geteuid;
 
 use super::confinement::Confinement;
 use super::server_file::WRITABLE;
-use crate::host::plan_step::{PlanStep, StepTopic};
+use crate::host::plan::{ChangeKind, PlanStep};
 use crate::host::{systemd, wording};
 
 /// jeton's drop-in file for the unit of a VPN server.
@@ -41,8 +41,11 @@ impl TaskLimitDropIn {
     pub(crate) fn step(&self) -> PlanStep {
         let line = format!("{TASK_LIMIT_SETTING}  # OpenVPN exits if it cannot start a script");
         let path = self.path.display();
-        PlanStep::new(StepTopic::Server, format!("create {path}:{}", wording::indented([line])))
-            .briefly(format!("raise OpenVPN's task limit in {path}"))
+        PlanStep::new(
+            ChangeKind::RaiseTaskLimit,
+            format!("create {path}:{}", wording::indented([line])),
+        )
+        .briefly(format!("raise OpenVPN's task limit in {path}"))
     }
 
     /// Writes the file. It takes effect when the server restarts.

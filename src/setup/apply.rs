@@ -15,15 +15,16 @@ use jeton_service::node::config::Config;
 use super::ca::former_ca;
 use super::exports::ExportPlan;
 use super::observe::{needs_no_server, ports};
-use super::outcome::{Promise, SetupOutcome};
 use super::plan::{SOCKET_UNIT, SetupPlan, are_services_up, services};
-use crate::client::health::{self, ProxyHeader};
+use crate::client::health;
 use crate::client::{AdminClient, confirmation};
 use crate::diagnose::check::collide;
-use crate::diagnose::doctor;
+use crate::dialog::{Consent, Dialog, Promise, SetupProof};
 use crate::grant;
 use crate::host::firewall::opened::OpenedPorts;
-use crate::host::systemd;
+use crate::host::key_trust::is_joined;
+use crate::host::plan::{NoteKind, PlanStep, TaskKind};
+use crate::host::{restart, systemd};
 use crate::server_edit::ca_directory;
 use crate::server_edit::server_plan::ServerPlan;
 
@@ -38,15 +39,65 @@ const APPLIANCE: &str =
     "jeton has not tested the profiles at your VPN server, and cannot revoke them there.";
 
 impl SetupPlan<'_> {
+    /// Carries out the plan, checks the machine, and adds both to the result of the `dialog`.
+    pub(crate) fn carry_out(
+        &mut self,
+        consent: &Consent,
+        dialog: &mut Dialog<'_>,
+    ) -> Result<(), Failure> {
+        let (plan, began) = (self.run_plan(), SystemClock.now());
+        let is_finished = !plan.has_changes() && self.restart_reasons().is_empty();
+        let may_restart = consent.covers(&restart::step_id());
+        let config = self.apply(may_restart)?;
+        dialog.result.extend(self.restart_tasks(may_restart));
+
+        let service = self.start(&config, is_finished)?;
+        dialog.result.extend(service.task(&config, &self.request.layout.config_option()));
+        let awaits_template = self.servers.iter().any(|server| server.template_task().is_some());
+        // While a task is open, the ACME server would only fail to reach this machine.
+        if let Some(acme) = &config.acme
+            && service.answers()
+            && !awaits_template
+            && !dialog.result.has_required_tasks()
+        {
+            wait_for_certificate(acme, dialog);
+        }
+
+        let is_url_validated = service.answers() && is_url_validated(&config, began);
+        // A run that changes nothing must not create and revoke a test device either.
+        let is_passive = is_finished && !is_url_validated;
+        let mut proof =
+            SetupProof { is_passive, is_url_validated, ..self.unchecked_proof(&config) };
+        // The checks would only report the lines that the template still lacks.
+        if service.can_be_checked() && !awaits_template {
+            let passphrase = (!is_passive).then_some(self.request.passphrase);
+            proof.checks = self.surroundings.diagnose(&config, passphrase);
+        }
+
+        dialog.result.extend(self.network_tasks(&config));
+        dialog.result.extend(plan.tasks_afterwards().cloned());
+        dialog.result.extend(self.request.exports.and_then(ExportPlan::reminder));
+        if config.has_appliance() {
+            dialog.result.add(PlanStep::new(NoteKind::ExportsUntested, APPLIANCE));
+        }
+        // An open task is the likelier reason why links do not work.
+        if proof.doubts_links() && !dialog.result.has_required_tasks() {
+            dialog.result.extend(self.url_task());
+        }
+        dialog.result.proof = Some(proof);
+        Ok(())
+    }
+
     /// Changes the files and the firewall, and restarts VPN servers if it `may_restart`. Returns the new
-    /// configuration, and what is left to the administrator.
-    pub(super) fn apply(&mut self, may_restart: bool) -> Result<(Config, SetupOutcome), Failure> {
+    /// configuration.
+    pub(super) fn apply(&mut self, may_restart: bool) -> Result<Config, Failure> {
         self.servers.iter().try_for_each(ServerPlan::check_unchanged)?;
         let config = self.node.carry_out(self.request)?;
         self.addresses.change_nat_rules()?;
         for rule in self.firewall_rules() {
             OpenedPorts::read(&self.request.layout)?.open(&rule)?;
         }
+        // jeton has to release its port before the VPN server can restart on it.
         if self.gives_up_socket_unit() {
             systemd::run(&["disable", "--now"], &[SOCKET_UNIT])?;
         }
@@ -54,34 +105,55 @@ impl SetupPlan<'_> {
             systemd::run(&["stop"], &["jeton"])?;
         }
 
-        let outcome = self.change_servers(&config, may_restart);
-        if outcome.is_err() && self.gives_way() {
+        let changed = self.change_servers(&config, may_restart);
+        if changed.is_err() && self.gives_way() {
             // Blocks need the service, too. The first failure is the one to report.
             let _ = start_services(&config, true);
         }
-        Ok((config, outcome?))
+        changed.map(|()| config)
     }
 
-    fn change_servers(&self, config: &Config, may_restart: bool) -> Result<SetupOutcome, Failure> {
+    fn change_servers(&self, config: &Config, may_restart: bool) -> Result<(), Failure> {
         let old_ca = self.node.old_config.as_ref().and_then(Config::ca_cert);
-        let mut outcome =
-            SetupOutcome { left: self.lines_for_templates(), ..SetupOutcome::default() };
         for plan in &self.servers {
             match old_ca {
                 Some(file) if self.decision.replaces_ca => {
                     ca_directory::remove(&plan.server, &read_certificates(file))?;
                 }
+                // An earlier `--undo` may have recorded that this CA has no devices, which can change now.
                 Some(file) => former_ca::mark_as_used(file, &plan.server)?,
                 None => {}
             }
-            let list =
-                if plan.restart.is_needed() { &mut outcome.left } else { &mut outcome.later };
-            list.extend(plan.carry_out(config, may_restart)?);
+            plan.carry_out(config, may_restart)?;
         }
         for ca in self.cas_to_retire() {
             ca.retire(&self.state.server_files, &self.request.passphrase.read()?)?;
         }
-        Ok(outcome)
+        Ok(())
+    }
+
+    /// Starts or restarts the services if systemd runs them, and returns the state of the service.
+    fn start(&self, config: &Config, is_finished: bool) -> Result<ServiceState, Failure> {
+        if !self.has_services {
+            return Ok(
+                match (self.surroundings.has_service(&config.public), self.restarts_services) {
+                    (false, _) => ServiceState::NotStarted,
+                    (true, true) => ServiceState::HasOldSettings,
+                    (true, false) => ServiceState::Running,
+                },
+            );
+        }
+        if self.awaits_port(config) {
+            return Ok(ServiceState::AwaitsPort);
+        }
+        if self.request.exports.is_some() && !self.restarts_services && !is_finished {
+            // `jeton-grant` may not notice the new files before the checks.
+            grant::grant(config)?;
+        }
+        start_services(config, self.restarts_services)?;
+        self.wait_for_reports(config);
+        let answers = self.surroundings.has_service(&config.public);
+        Ok(if answers { ServiceState::Running } else { ServiceState::Silent })
     }
 
     /// Returns `true` if a VPN server keeps jeton's new port until it restarts.
@@ -91,81 +163,22 @@ impl SetupPlan<'_> {
         of_vpn.iter().any(|socket| collide(socket.address, config.public.listen))
     }
 
-    /// Carries out the plan, and checks the result. Restarts VPN servers only if it `may_restart`.
-    pub(crate) fn carry_out(
-        &mut self,
-        may_restart: bool,
-        report: impl Fn(&str),
-    ) -> Result<SetupOutcome, Failure> {
-        let is_finished = self.steps().is_empty() && self.restart_reasons().is_empty();
-        let is_changed = self.restarts_services;
-        let began = SystemClock.now();
-        let awaits_template = !self.lines_for_templates().is_empty();
-        let (config, SetupOutcome { mut left, mut later, .. }) = self.apply(may_restart)?;
-        let awaits_port = self.has_services && self.awaits_port(&config);
-        if awaits_port {
-            let port = config.public.listen.port();
-            left.push(format!(
-                "Once the VPN server has released port {port}: systemctl restart jeton"
-            ));
-        } else if self.has_services {
-            if self.request.exports.is_some() && !is_changed && !is_finished {
-                // `jeton-grant` may not notice the new files before the checks below.
-                grant::grant(&config)?;
-            }
-            start_services(&config, is_changed)?;
-            self.wait_for_reports(&config);
-        }
-
-        let url = health::local(&config.public);
-        let answers =
-            !awaits_port && health::ask(&url, ProxyHeader::expected_by(&config.public)).is_ok();
+    /// Returns what the checks have to prove for `config`, and the commands to go on with.
+    fn unchecked_proof(&self, config: &Config) -> SetupProof {
         let option = self.request.layout.config_option();
-        if !answers && !self.has_services {
-            left.push(start_advice(&config, &option));
+        let mut mint =
+            format!("jeton mint{option} {} --qr", shell::option("--user", &self.node.user));
+        if self.node.old_config.as_ref().is_some_and(is_joined) {
+            mint += "    # on a node that can mint links";
         }
-        let has_old_settings = answers && is_changed && !self.has_services;
-        if has_old_settings {
-            left.push(format!(
-                "Restart `jeton serve` for its new settings. Then check it all: jeton doctor{option}"
-            ));
-        }
-        if let Some(acme) = &config.acme
-            && answers
-            && left.is_empty()
-        {
-            wait_for_certificate(acme, &report);
-        }
-
-        let is_url_validated = answers && is_url_validated(&config, began);
-        let is_passive = is_finished && !is_url_validated;
-        let is_started = (answers || self.has_services) && !has_old_settings && !awaits_port;
-        // The checks would only report the lines that the template still lacks.
-        let checks = (is_started && !awaits_template).then(|| {
-            if is_passive {
-                doctor::diagnose_without_changes(&config)
-            } else {
-                doctor::diagnose(&config, self.request.passphrase)
-            }
-        });
-        later.extend(self.request.exports.and_then(ExportPlan::reminder));
-        later.extend(config.has_appliance().then(|| APPLIANCE.to_owned()));
-
-        let mut outcome = SetupOutcome {
-            checks: checks.unwrap_or_default(),
-            left,
-            later,
-            mint: format!("jeton mint{option} {} --qr", shell::option("--user", &self.node.user)),
+        SetupProof {
+            mint,
             admin_link: config.admin.listen.map(|_| format!("jeton admin-link{option}")),
-            impossible: self.impossible_promises(&config),
+            impossible: self.impossible_promises(config),
             issues: self.node.needs.issues,
-            is_passive,
-            is_url_validated,
-            renewal_advice: None,
             has_appliance: config.has_appliance(),
-        };
-        self.add_advice(&config, &mut outcome);
-        Ok(outcome)
+            ..SetupProof::default()
+        }
     }
 
     /// Waits until `jeton-enforce` has reported on each server. Before that, the checks would take the
@@ -190,15 +203,56 @@ impl SetupPlan<'_> {
     }
 }
 
-/// Says how to start jeton without systemd. `option` names its configuration.
-fn start_advice(config: &Config, option: &str) -> String {
-    let mut text = format!("Start jeton, and keep it running: jeton serve{option}\n");
-    if !needs_no_server(config) {
-        text += &format!(
-            "It needs the right to write the VPN server's files, or `jeton enforce{option}` as root.\n"
-        );
+/// The state of jeton's service once the plan is carried out.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum ServiceState {
+    Running,
+    /// systemd has started it, but it does not answer. The checks say why.
+    Silent,
+    /// It cannot start until a VPN server has released its port.
+    AwaitsPort,
+    /// No service manager runs it, and neither does the administrator yet.
+    NotStarted,
+    /// The administrator runs it, and has to restart it.
+    HasOldSettings,
+}
+
+impl ServiceState {
+    const fn answers(self) -> bool {
+        matches!(self, Self::Running | Self::HasOldSettings)
     }
-    format!("{text}Then check it all: jeton doctor{option}")
+
+    const fn can_be_checked(self) -> bool {
+        matches!(self, Self::Running | Self::Silent)
+    }
+
+    /// Returns what the administrator has to do. `option` names the configuration in a command.
+    fn task(self, config: &Config, option: &str) -> Option<PlanStep> {
+        let check = format!("Then check it all: jeton doctor{option}");
+        Some(match self {
+            Self::Running | Self::Silent => return None,
+            Self::AwaitsPort => {
+                let port = config.public.listen.port();
+                let text = format!(
+                    "Once the VPN server has released port {port}: systemctl restart jeton"
+                );
+                PlanStep::new(TaskKind::RestartService, text)
+            }
+            Self::NotStarted => {
+                let mut text = format!("Start jeton, and keep it running: jeton serve{option}\n");
+                if !needs_no_server(config) {
+                    text += &format!(
+                        "It needs the right to write the VPN server's files, or `jeton enforce{option}` as root.\n"
+                    );
+                }
+                PlanStep::new(TaskKind::StartService, text + &check)
+            }
+            Self::HasOldSettings => {
+                let text = format!("Restart `jeton serve` for its new settings. {check}");
+                PlanStep::new(TaskKind::RestartService, text)
+            }
+        })
+    }
 }
 
 /// Starts the services. Restarts them if the configuration `is_changed`, or has an `[acme]` of which
@@ -238,14 +292,14 @@ fn has_failed(acme: &AcmeSettings) -> bool {
 }
 
 /// Waits until the node has a certificate, or has failed and pauses.
-fn wait_for_certificate(acme: &AcmeSettings, report: &impl Fn(&str)) {
+fn wait_for_certificate(acme: &AcmeSettings, dialog: &Dialog<'_>) {
     let is_pending = || {
         let now = SystemClock.now();
         acme.stored_status(now).is_ok_and(|status| status.is_pending(now))
     };
     let began = Instant::now();
     if is_pending() || acme.stored_status(SystemClock.now()).is_ok_and(|it| it.can_retry_now()) {
-        report("Waiting for the certificate...");
+        dialog.say("Waiting for the certificate...");
         // A reload takes a moment to reach the node.
         sleep(POLL * 5);
     }

@@ -6,6 +6,7 @@ use jeton_openvpn::pki::{ca_certificate_file, read_certificates};
 use jeton_openvpn::server::{ConfigLine, VpnServer};
 use jeton_service::certificates::ca::CaError;
 
+use crate::host::plan::{NoteKind, PlanStep};
 use crate::init::openvpn_server::{FoundServer, SearchError};
 
 /// Where the certificates in profiles come from.
@@ -29,13 +30,14 @@ pub(super) fn choose(
         None => {}
     }
 
-    let from_pki = |reason: &str| {
-        let mut found = search(false)?;
-        found.remarks.push(format!(
+    let from_pki =
+        |reason: &str| {
+            let mut found = search(false)?;
+            found.remarks.add(PlanStep::new(NoteKind::PkiCertificates, format!(
             "Profiles get the PKI's own certificates, so each user needs one there: {reason}."
-        ));
-        Ok::<_, SearchError>(found)
-    };
+        )));
+            Ok::<_, SearchError>(found)
+        };
     let mut found = match search(true) {
         Ok(found) if found.ca_key.is_none() => return search(false),
         Ok(found) => found,
@@ -53,7 +55,10 @@ pub(super) fn choose(
     // Such a script may limit the depth of the chain, or look the serial number up in the PKI.
     let doubt = format!("`tls-verify` at {place} may refuse certificates from jeton's CA");
     from_pki(&format!("{doubt}. If it accepts them, add `--certificates device`")).or_else(|_| {
-        found.remarks.push(format!("{doubt}. Try a link yourself before you send one."));
+        found.remarks.add(PlanStep::new(
+            NoteKind::VerifyingScript,
+            format!("{doubt}. Try a link yourself before you send one."),
+        ));
         Ok(found)
     })
 }

@@ -4,11 +4,12 @@ use std::path::{Path, PathBuf, absolute};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
+use jeton_service::node::config::Config;
 use serde_json::Value;
 use zeroize::Zeroizing;
 
 use crate::host::layout::Layout;
-use crate::host::plan_step::{PlanStep, StepTopic};
+use crate::host::plan::{ChangeKind, Due, PlanStep, RunPlan, StepKind, TaskKind};
 use crate::host::settings_file::{SettingChange, describe};
 use crate::init::openvpn_server::quoted;
 
@@ -20,9 +21,7 @@ const LINES_SHOWN: usize = 40;
 pub(crate) struct NodeChanges {
     pub(crate) settings: Vec<SettingChange>,
     pub(crate) files: Vec<(PathBuf, Zeroizing<String>)>,
-    pub(crate) steps: Vec<PlanStep>,
-    /// What was chosen, and why.
-    pub(crate) notes: Vec<String>,
+    pub(crate) plan: RunPlan,
     /// Whether an option or an answer has asked for one of the changes.
     pub(crate) is_requested: bool,
 }
@@ -42,8 +41,13 @@ impl NodeChanges {
     /// Sets or removes a setting, with a step that shows the change.
     pub(crate) fn show_and_set(&mut self, name: &str, value: Option<Value>) {
         let change = (name.to_owned(), value);
-        self.step(StepTopic::Keys, describe(&change));
+        self.describe_setting(name, describe(&change));
         self.settings.push(change);
+    }
+
+    /// Adds the step for a change of the setting `name`.
+    pub(crate) fn describe_setting(&mut self, name: &str, text: impl Into<String>) {
+        self.plan.add(PlanStep::new(ChangeKind::ChangeSetting, text).about(name));
     }
 
     /// Changes the setting `name` from the `old` path to the `new` one, unless they are the same.
@@ -59,10 +63,20 @@ impl NodeChanges {
         Ok(())
     }
 
-    pub(crate) fn step(&mut self, topic: StepTopic, text: impl Into<String>) {
-        self.steps.push(PlanStep::new(topic, text));
+    pub(crate) fn step(&mut self, kind: impl Into<StepKind>, text: impl Into<String>) {
+        self.plan.add(PlanStep::new(kind, text));
+    }
+
+    /// Adds the task to repeat the run elsewhere, if `config` belongs to a cluster.
+    pub(crate) fn ask_for_other_nodes(&mut self, config: &Config, text: impl Into<String>) {
+        if config.cluster.listener.is_some() {
+            self.plan.add(PlanStep::new(TaskKind::SetUpOtherNodes, text).due(Due::Later));
+        }
     }
 }
+
+/// The task for the other nodes after most changes.
+pub(crate) const SET_UP_OTHER_NODES: &str = "Run `jeton setup` on each other node.";
 
 /// Resolves the links in `path`, if it exists.
 pub(super) fn real(path: &Path) -> PathBuf {

@@ -8,7 +8,6 @@
 //! decide   chooses the route of the links, and what to offer. It is a pure function
 //! plan     the difference between the machine and the decision, with the `changes` to jeton's files
 //! apply    makes these changes, and checks the result
-//! outcome  whether a run has proved that links and blocks work
 //! ca       replaces and retires jeton's CA; `certificate_choice` says if there is such a CA
 //! exports  copies the profiles of an appliance, for a machine without a VPN server
 //! undo     takes it all back, and says what stays
@@ -21,19 +20,17 @@ pub(crate) mod changes;
 mod decide;
 mod exports;
 pub(crate) mod observe;
-mod outcome;
 pub(crate) mod plan;
 pub(crate) mod request;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod undo;
 
 pub(crate) use certificate_choice::CertificateChoice;
 pub(crate) use decide::{Consents, Offer};
 pub(crate) use exports::ExportPlan;
-pub(crate) use outcome::SetupOutcome;
+pub(crate) use observe::surroundings::{RealSurroundings, Surroundings};
 pub(crate) use plan::SetupPlan;
-pub(crate) use plan::advice::known_errors;
 pub(crate) use plan::option_settings::parse_organization;
 pub(crate) use request::{AcmeOptions, SetupRequest};
 pub(crate) use undo::UndoPlan;

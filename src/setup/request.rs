@@ -64,7 +64,7 @@ pub(crate) struct SetupRequest<'a> {
 }
 
 /// The settings for `[acme]`.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct AcmeOptions<'a> {
     pub(crate) directory: Option<&'a str>,
     pub(crate) ca_file: Option<&'a Path>,
@@ -77,7 +77,41 @@ pub(super) fn suggest_exports(failure: &Failure) -> Failure {
     Failure::say(failure.reason(), format!("{}. {advice}", failure.hint()))
 }
 
-impl SetupRequest<'_> {
+impl<'a> SetupRequest<'a> {
+    /// Returns the request of `jeton setup --yes` without further options.
+    pub(crate) fn new(layout: Layout, passphrase: &'a PassphraseArgs) -> Self {
+        Self {
+            layout,
+            openvpn: &[],
+            exports: None,
+            pki: None,
+            certificates: None,
+            ca_key: None,
+            template: None,
+            revokes_in_pki: true,
+            devices: None,
+            is_interactive: false,
+            moves_pool: false,
+            vpn_host: None,
+            vpn_port: None,
+            acme: Some(AcmeOptions::default()),
+            may_mint: true,
+            organization: None,
+            consents: Consents::default(),
+            passphrase,
+        }
+    }
+
+    /// Declines whatever `config` does not have, so that a run switches nothing on.
+    pub(crate) fn keeping_choices_of(self, config: &Config) -> Self {
+        Self {
+            acme: config.acme.as_ref().map(|_| AcmeOptions::default()),
+            may_mint: config.admin.signing_key.is_some(),
+            revokes_in_pki: config.openvpn.revoke_in_pki,
+            ..self
+        }
+    }
+
     pub(crate) fn file(&self) -> PathBuf {
         self.layout.path("jeton.toml")
     }

@@ -83,15 +83,17 @@ const PROGRAM: &Layers = &[
     &[("init", &[])],
     &[("server_edit", &[])],
     &[("diagnose", &[])],
+    &[("dialog", &[])],
     &[("setup", &[])],
     &[("cluster", &[])],
+    &[("setup_run", &[])],
     &[("backup", &[])],
     &[("cli", &[])],
     &[("lib", &[])],
 ];
 
 const SETUP: &Layers = &[
-    &[("certificate_choice", &[]), ("changes", &[]), ("decide", &[]), ("outcome", &[])],
+    &[("certificate_choice", &[]), ("changes", &[]), ("decide", &[])],
     &[("exports", &[])],
     &[("request", &[])],
     &[("ca", &[])],

@@ -30,7 +30,7 @@ impl Level {
     }
 
     /// Returns the word that people read.
-    const fn label(self) -> &'static str {
+    pub const fn label(self) -> &'static str {
         match self {
             Self::Fault => "error",
             Self::Warning => "warning",
@@ -51,6 +51,11 @@ pub enum Topic {
     Section(&'static str),
     /// The VPN server with this configuration file.
     Server(PathBuf),
+    /// Any other file or directory.
+    File(PathBuf),
+    Port(u16),
+    /// A machine, by its name or address.
+    Machine(String),
 }
 
 impl fmt::Display for Topic {
@@ -58,7 +63,9 @@ impl fmt::Display for Topic {
         match self {
             Self::Setting(name) => write!(f, "`{name}`"),
             Self::Section(name) => write!(f, "[{name}]"),
-            Self::Server(file) => write!(f, "{}", file.display()),
+            Self::Server(file) | Self::File(file) => write!(f, "{}", file.display()),
+            Self::Port(port) => write!(f, "port {port}"),
+            Self::Machine(name) => f.write_str(name),
         }
     }
 }
@@ -66,7 +73,7 @@ impl fmt::Display for Topic {
 /// A fault or a warning. It holds no secret.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Problem {
-    /// The name under which `docs/reference/problems.md` explains the problem.
+    /// The permanent name. `docs/reference/problems.md` explains each one that is printed.
     pub name: Option<&'static str>,
     pub level: Level,
     pub subject: Option<Topic>,
@@ -113,6 +120,11 @@ impl Problem {
 
     pub fn is_fault(&self) -> bool {
         self.level == Level::Fault
+    }
+
+    /// Returns `true` if both have the same name and subject, whatever their words and levels.
+    pub fn is_same_as(&self, other: &Self) -> bool {
+        self.name.is_some() && self.name == other.name && self.subject == other.subject
     }
 
     /// Returns the text for a terminal: `warning: CAUSE`, and `hint: REMEDY` on a second line.

@@ -1,9 +1,7 @@
 //! `jeton doctor`: proves that a link gives a profile that connects.
 
-use std::fmt::Write as _;
 use std::path::PathBuf;
 
-use anstyle::{AnsiColor, Style};
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
@@ -16,6 +14,7 @@ use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::diagnose::doctor::{self, CheckResult, DoctorCheck};
+use crate::dialog::check_lines;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -56,7 +55,7 @@ pub(crate) struct DoctorArgs {
 pub(crate) fn run(args: &DoctorArgs, global: &Global) -> Result<(), Failure> {
     let checks = checks(args, global)?;
     output::show(&match args.format {
-        CheckFormat::Text => text(&checks),
+        CheckFormat::Text => check_lines(&checks),
         CheckFormat::Json => table::to_json(&json!({ "checks": checks }))?,
     })?;
     match checks.iter().filter(|check| check.is_fault()).count() {
@@ -101,24 +100,4 @@ fn checks(args: &DoctorArgs, global: &Global) -> Result<Vec<DoctorCheck>, Failur
         Some(path) => doctor::diagnose_profile(path, &config),
         None => Ok(doctor::run(&config, &args.passphrase)),
     }
-}
-
-pub(super) fn text(checks: &[DoctorCheck]) -> String {
-    let mut text = String::new();
-    for DoctorCheck { name, result, detail, hint, .. } in checks {
-        let (word, style) = match result {
-            CheckResult::Ok => ("ok", AnsiColor::Green.on_default()),
-            CheckResult::Warning => ("warning", AnsiColor::Yellow.on_default()),
-            CheckResult::Fault => ("error", AnsiColor::Red.on_default().bold()),
-            CheckResult::NotTested => ("not tested", Style::new().dimmed()),
-        };
-        // Programs know this check as `node`, a word that means nothing on one machine.
-        let name = if *name == "node" { "service" } else { *name };
-        // Writing to a string cannot fail.
-        let _ = writeln!(text, "{style}{word:<10}{style:#}  {name}: {detail}");
-        if let Some(hint) = hint {
-            let _ = writeln!(text, "{:<10}  hint: {hint}", "");
-        }
-    }
-    text
 }

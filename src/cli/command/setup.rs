@@ -1,9 +1,6 @@
 //! `jeton setup`: from a VPN server to a link that works.
 
-mod cluster;
-mod exports;
-mod questions;
-mod report;
+mod options;
 
 use std::path::PathBuf;
 
@@ -12,23 +9,18 @@ use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
-use self::report::{conclude, say, show_empty_plan, show_list};
+use self::options::{NodeOptions, OfferOptions};
 use crate::cli::global::Global;
-use crate::cli::terminal::{output, question};
-use crate::cluster::ClusterNotes;
-use crate::diagnose::doctor::DoctorCheck;
+use crate::cli::terminal::question::StandardStreams;
 use crate::diagnose::start_problems;
-use crate::host::key_trust::is_joined;
+use crate::dialog::{Dialog, DialogOptions};
 use crate::host::layout::Layout;
-use crate::host::plan_step;
-use crate::host::restart::RestartOffer;
-use crate::host::wording;
 use crate::init::openvpn_server::{DevicesAtOnce, parse_vpn_host};
-use crate::init::staging;
 use crate::setup::{
-    AcmeOptions, CertificateChoice, Offer, SetupOutcome, SetupPlan, SetupRequest, UndoPlan,
-    known_errors, parse_organization,
+    AcmeOptions, CertificateChoice, RealSurroundings, SetupRequest, Surroundings,
+    parse_organization,
 };
+use crate::setup_run::{self, SetupRun};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -187,14 +179,10 @@ pub(crate) struct SetupArgs {
     passphrase: PassphraseArgs,
 
     #[command(flatten)]
-    offers: questions::OfferOptions,
+    offers: OfferOptions,
 
     #[command(flatten)]
-    nodes: cluster::NodeOptions,
-
-    /// Whether a restore has just changed the machine, so that an empty plan is no news.
-    #[arg(skip)]
-    pub(super) follows_restore: bool,
+    nodes: NodeOptions,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -206,276 +194,74 @@ enum CertificatesArg {
 }
 
 pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
-    run_amended(args, global, |_| {})
-}
-
-/// Runs the command, and lets `amend` change the outcome before it is shown.
-pub(super) fn run_amended(
-    args: &SetupArgs,
-    global: &Global,
-    amend: impl FnOnce(&mut SetupOutcome),
-) -> Result<(), Failure> {
-    let beside_config = global.config.as_deref().and_then(|file| Some(file.parent()?.join(".")));
-    let mut request = SetupRequest {
-        layout: Layout::choose_as_root(args.dir.as_deref().or(beside_config.as_deref()))?,
-        openvpn: &args.openvpn,
-        exports: None,
-        pki: args.pki.as_deref(),
-        certificates: args.certificates.map(|source| match source {
-            CertificatesArg::Device => CertificateChoice::Device,
-            CertificatesArg::Pki => CertificateChoice::Pki,
-        }),
-        ca_key: args.ca_key.as_deref(),
-        template: args.template.as_deref(),
-        revokes_in_pki: !args.no_revoke_in_pki,
-        devices: (args.several_devices.then_some(DevicesAtOnce::Several))
-            .or_else(|| args.one_device.then_some(DevicesAtOnce::One)),
-        is_interactive: !args.yes && question::is_possible(),
-        moves_pool: args.move_pool,
-        vpn_host: args.vpn_host.as_deref(),
-        vpn_port: args.vpn_port,
-        acme: (!args.no_acme).then_some(AcmeOptions {
-            directory: args.acme_directory.as_deref(),
-            ca_file: args.acme_ca_file.as_deref(),
-            contact: args.acme_contact.as_deref(),
-        }),
-        may_mint: !args.no_minting,
-        organization: args.organization.clone(),
-        consents: args.offers.consents(),
-        passphrase: &args.passphrase,
-    };
-    if args.only_apparmor {
-        let report = request.existing()?.as_ref().map(start_problems::add_apparmor_rules);
-        report.transpose()?.iter().flatten().for_each(|line| say(line));
-        return Ok(());
-    }
-    if !args.dry_run {
-        staging::finish_interrupted(&request.layout)?;
-    }
-    if args.undo {
-        return args.undo(&request.layout);
-    }
-    let exports = args
-        .profiles
-        .as_deref()
-        .map(|path| exports::plan(path, &request, args.may_ask()))
-        .transpose()?;
-    request.exports = exports.as_ref();
-    let Some(cluster) = args.set_up_node(&request)? else { return Ok(()) };
-
-    let existing = request.existing()?;
-    let url = match &existing {
-        Some(config) => {
-            if cluster.keeps_certificate && config.acme.is_none() && args.acme_directory.is_none() {
-                request.acme = None;
-            }
-            args.public_url.clone()
-        }
-        None => Some(args.ask_about_new_node(&mut request)?),
-    };
-    let plan = SetupPlan::new(&request, url.as_ref(), &|offer| args.answer(offer))?;
-    let Some(mut outcome) = args.show_and_carry_out(plan)? else { return Ok(()) };
-    outcome.left.extend(cluster.left);
-    outcome.later.extend(cluster.later);
-    if existing.as_ref().is_some_and(is_joined) {
-        outcome.mint += "    # on a node that can mint links";
-    }
-    amend(&mut outcome);
-    conclude(&outcome, args.verbose)?;
-    cluster.difference.map_or(Ok(()), Err)
+    args.run(global, &RealSurroundings, &mut Dialog::new(&StandardStreams, args.dialog_options()))
 }
 
 impl SetupArgs {
-    /// Returns the answer to `offer`. A dry run on a terminal shows what Enter would do.
-    fn answer(&self, offer: &Offer) -> Result<Option<bool>, Failure> {
-        if self.yes || !question::is_possible() {
-            return Ok(None);
-        }
-        let (reason, mut text) = (offer.reason(), offer.question());
-        if self.dry_run {
-            say(&reason);
-            return Ok(Some(offer.is_recommended()));
-        }
-        if !reason.contains('\n') && wording::has_room(&reason, text.len() + "  [Y/n] ".len()) {
-            text = format!("{reason} {text}");
-        } else {
-            say(&reason);
-        }
-        question::yes_or_no(&text, offer.is_recommended()).map(Some)
+    pub(crate) const fn dialog_options(&self) -> DialogOptions {
+        let is_verbose = Some(self.verbose);
+        DialogOptions { assumes_yes: self.yes, is_dry_run: self.dry_run, is_verbose }
     }
 
-    /// Shows `plan`, and carries it out with consent. Returns `None` for a dry run.
-    fn show_and_carry_out(&self, mut plan: SetupPlan<'_>) -> Result<Option<SetupOutcome>, Failure> {
-        plan.notes().iter().for_each(|note| say(note));
-        let items = plan_step::items(&plan.steps(), self.shows_details());
-        let restart = plan.restart_offer();
-        let steps = self.show_plan(&items, restart.as_ref())?;
-        if self.dry_run && steps.is_empty() {
-            show_empty_plan(&plan.errors())?;
-        }
-
-        let mut advice = plan.preparations(self.dry_run || self.may_ask() && !items.is_empty());
-        if self.dry_run {
-            advice.extend(plan.foreseen_advice());
-            advice.extend(plan.restart_advice().filter(|_| !self.restart_openvpn));
-        }
-        advice.iter().for_each(|paragraph| say(paragraph));
-        if self.dry_run {
-            return Ok(None);
-        }
-
-        self.get_consent(&steps, plan.is_recommended())?;
-        let may_restart = self.may_restart(restart.as_ref())?;
-        let outcome = plan.carry_out(may_restart, output::remark)?;
-        // The result of the checks lists the errors, if they have found any.
-        let has_failed = outcome.checks.iter().any(DoctorCheck::is_fault);
-        let has_restarted = may_restart && restart.is_some();
-        if steps.is_empty() && !has_failed && !has_restarted && !self.follows_restore {
-            show_empty_plan(&plan.errors())?;
-        }
-        Ok(Some(outcome))
-    }
-
-    fn may_ask(&self) -> bool {
-        !self.yes && !self.dry_run && question::is_possible()
-    }
-
-    /// Does what a node of a cluster needs. Returns `None` if that is all.
-    fn set_up_node(&self, request: &SetupRequest<'_>) -> Result<Option<ClusterNotes>, Failure> {
-        if request.exports.is_some() {
-            let keeps_certificate = request.existing()?.as_ref().is_some_and(is_joined);
-            return Ok(Some(ClusterNotes { keeps_certificate, ..Default::default() }));
-        }
-        let agree = |steps: &[String]| -> Result<bool, Failure> {
-            if steps.is_empty() {
-                show_empty_plan(
-                    &request.existing()?.as_ref().map(known_errors).unwrap_or_default(),
-                )?;
-            }
-            show_list("The plan", steps)?;
-            if self.dry_run { Ok(false) } else { self.get_consent(steps, true).map(|()| true) }
-        };
-        let dialog = cluster::TerminalDialog { agree: &agree, may_ask: self.may_ask() };
-        self.nodes.run(request, self.public_url.as_ref(), &dialog)
-    }
-
-    const fn shows_details(&self) -> bool {
-        self.dry_run || self.verbose
-    }
-
-    /// Completes `request` with what only the administrator knows. Returns the address of the links.
-    fn ask_about_new_node(&self, request: &mut SetupRequest<'_>) -> Result<PublicUrl, Failure> {
-        if self.may_ask() && request.lacks_vpn_port() {
-            request.vpn_port = questions::ask_for_vpn_port()?;
-        }
-        let url = self.url(request)?;
-        if self.may_ask() && request.organization.is_none() {
-            request.organization = questions::ask_for_organization(&url)?;
-        }
-        Ok(url)
-    }
-
-    /// Returns the address of the links.
-    fn url(&self, request: &SetupRequest<'_>) -> Result<PublicUrl, Failure> {
-        if let Some(url) = &self.public_url {
-            return Ok(url.clone());
-        }
-        let proposed = request.proposed_url()?;
-        if self.may_ask()
-            && let Some(url) =
-                questions::ask_for_url(proposed.as_ref())?.or_else(|| proposed.clone())
-        {
-            return Ok(url);
-        }
-        let url = proposed.ok_or_else(|| {
-            Failure::say(
-                "the links need this machine's public host name, and jeton cannot find it",
-                "name it: --public-url https://HOST",
-            )
-        })?;
-        say(&format!("Links begin with {url}; --public-url changes that."));
-        Ok(url)
-    }
-
-    /// Shows the `steps`, with the restart that an option asks for, and returns what it has shown.
-    fn show_plan(
+    /// Runs the command on the machine that has these `surroundings`.
+    pub(crate) fn run(
         &self,
-        steps: &[String],
-        restart: Option<&RestartOffer>,
-    ) -> Result<Vec<String>, Failure> {
-        let mut steps = steps.to_vec();
-        if self.restart_openvpn {
-            steps.extend(restart.map(RestartOffer::step));
-        }
-        let is_whole = self.shows_details() || self.undo;
-        show_list(
-            if is_whole { "The plan" } else { "The plan (--verbose has the details)" },
-            &steps,
-        )?;
-        Ok(steps)
-    }
-
-    fn may_restart(&self, restart: Option<&RestartOffer>) -> Result<bool, Failure> {
-        let Some(restart) = restart.filter(|_| !self.restart_openvpn && self.may_ask()) else {
-            return Ok(self.restart_openvpn);
-        };
-        if let Some(advice) = &restart.advice {
-            say(advice);
-        }
-        question::yes_or_no(&restart.question(), restart.is_needed)
-    }
-
-    /// Fails unless the administrator agrees to `steps`.
-    fn get_consent(&self, steps: &[String], is_recommended: bool) -> Result<(), Failure> {
-        if steps.is_empty() || self.yes {
+        global: &Global,
+        surroundings: &dyn Surroundings,
+        dialog: &mut Dialog<'_>,
+    ) -> Result<(), Failure> {
+        let request = self.request(global)?;
+        if self.only_apparmor {
+            let report = request.existing()?.as_ref().map(start_problems::add_apparmor_rules);
+            report.transpose()?.iter().flatten().for_each(|line| dialog.say(line));
             return Ok(());
         }
-        if !self.may_ask() {
-            return Err(Failure::say(
-                "there is no terminal to ask, so nothing was changed",
-                "add --yes to carry out this plan",
-            ));
-        }
-        if question::yes_or_no("Go ahead?", is_recommended)? {
-            return Ok(());
-        }
-        Err(Failure::say("nothing was changed", "`jeton setup --help` has the options"))
-    }
 
-    fn undo(&self, layout: &Layout) -> Result<(), Failure> {
-        let Some(plan) = UndoPlan::new(layout, &self.passphrase)? else {
-            if self.only_warn {
-                return Ok(());
-            }
-            let file = layout.path("jeton.toml");
-            let what = format!("there is nothing to undo: {} is missing", file.display());
-            return Err(Failure::say(what, "name jeton's directory with --dir"));
-        };
-        // These warnings have commands on lines of their own, which `output::warn` would join.
-        for warning in &plan.warnings {
-            say(&format!("warning: {warning}"));
-        }
-
-        if self.only_warn {
-            plan.save_ca_certificates()?;
+        let stages = if self.only_warn {
+            setup_run::warn_before_removal(&request.layout, &self.passphrase, dialog)
+        } else if self.undo {
+            setup_run::undo(&request.layout, &self.passphrase, self.restart_openvpn, dialog)
         } else {
-            let restart = plan.restart_offer();
-            let steps = self.show_plan(&plan.steps(), restart.as_ref())?;
-            if steps.is_empty() {
-                show_empty_plan(&[])?;
-            }
-            if self.dry_run {
-                return Ok(());
-            }
-            self.get_consent(&steps, false)?;
-            let may_restart = self.may_restart(restart.as_ref())?;
-            plan.carry_out(may_restart)?.iter().for_each(|line| say(line));
-            say("jeton's keys, ledger and configuration stay, and `jeton setup` starts it again.");
-        }
+            let setup = SetupRun {
+                request,
+                exports: self.profiles.as_deref(),
+                public_url: self.public_url.as_ref(),
+                restarts_servers: self.restart_openvpn,
+                cluster: self.nodes.read()?,
+            };
+            setup.run(surroundings, dialog)
+        };
+        dialog.conclude(stages)
+    }
 
-        if let Some(leftovers) = plan.leftovers() {
-            say(&leftovers);
-        }
-        Ok(())
+    fn request(&self, global: &Global) -> Result<SetupRequest<'_>, Failure> {
+        let beside_config =
+            global.config.as_deref().and_then(|file| Some(file.parent()?.join(".")));
+        let layout = Layout::choose_as_root(self.dir.as_deref().or(beside_config.as_deref()))?;
+        Ok(SetupRequest {
+            openvpn: &self.openvpn,
+            pki: self.pki.as_deref(),
+            certificates: self.certificates.map(|source| match source {
+                CertificatesArg::Device => CertificateChoice::Device,
+                CertificatesArg::Pki => CertificateChoice::Pki,
+            }),
+            ca_key: self.ca_key.as_deref(),
+            template: self.template.as_deref(),
+            revokes_in_pki: !self.no_revoke_in_pki,
+            devices: (self.several_devices.then_some(DevicesAtOnce::Several))
+                .or_else(|| self.one_device.then_some(DevicesAtOnce::One)),
+            moves_pool: self.move_pool,
+            vpn_host: self.vpn_host.as_deref(),
+            vpn_port: self.vpn_port,
+            acme: (!self.no_acme).then_some(AcmeOptions {
+                directory: self.acme_directory.as_deref(),
+                ca_file: self.acme_ca_file.as_deref(),
+                contact: self.acme_contact.as_deref(),
+            }),
+            may_mint: !self.no_minting,
+            organization: self.organization.clone(),
+            consents: self.offers.consents(),
+            ..SetupRequest::new(layout, &self.passphrase)
+        })
     }
 }

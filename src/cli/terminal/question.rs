@@ -4,7 +4,8 @@ use std::io::{self, IsTerminal as _, Write as _};
 
 use jeton_core::failure::Failure;
 
-use super::output::for_terminal;
+use super::output::{self, for_terminal};
+use crate::dialog::{Console, parse_yes_or_no};
 
 /// Returns `true` if someone can see a question and answer it.
 pub(crate) fn is_possible() -> bool {
@@ -36,12 +37,27 @@ pub(crate) fn yes_or_no(question: &str, default: bool) -> Result<bool, Failure> 
     }
 }
 
-/// Returns whether `answer` is yes, `default` for no answer, and `None` for any other text.
-pub(crate) fn parse_yes_or_no(answer: &str, default: bool) -> Option<bool> {
-    match answer.to_ascii_lowercase().as_str() {
-        "y" | "yes" => Some(true),
-        "n" | "no" => Some(false),
-        "" => Some(default),
-        _ => None,
+/// The standard streams of this process.
+pub(crate) struct StandardStreams;
+
+impl Console for StandardStreams {
+    fn show(&self, text: &str) -> Result<(), Failure> {
+        output::show(text)
+    }
+
+    fn remark(&self, text: &str) {
+        output::remark(text);
+    }
+
+    fn can_ask(&self) -> bool {
+        is_possible()
+    }
+
+    fn ask(&self, question: &str) -> Result<String, Failure> {
+        ask(question)
+    }
+
+    fn yes_or_no(&self, question: &str, default: bool) -> Result<bool, Failure> {
+        yes_or_no(question, default)
     }
 }

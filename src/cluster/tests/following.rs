@@ -33,7 +33,8 @@ fn run(node: &TestNode, comparison: NodeComparison, confirmed: &[SensitiveTopic]
     plan.write().unwrap();
     let root = node.machine.path("").display().to_string();
     let text = |lines: Vec<String>| lines.join("; ").replace(&root, "@");
-    Run { steps: text(plan.steps()), left: text(plan.left()), needs_restart: plan.needs_restart() }
+    let left = text(plan.differences().iter().map(|task| task.text().to_owned()).collect());
+    Run { steps: text(plan.run_plan().items(true)), left, needs_restart: plan.needs_restart() }
 }
 
 fn follow(node: &TestNode, other: &TestNode) -> Run {
@@ -390,7 +391,7 @@ fn a_new_plan_lists_what_waits_for_the_administrator() {
     assert_eq!(plan.followed_url(), other.config().public_url);
     assert_eq!(plan.unconfirmed_keys(), [key(2)]);
     assert_eq!(plan.unconfirmed_settings()[0].topic, PublicUrl);
-    assert_eq!(plan.unanswered(), ["n3"]);
+    assert!(plan.unanswered().unwrap().cause.starts_with("n3, "));
     assert!(plan.is_in_effect(&node.compared_with(&other), false));
 }
 
@@ -401,7 +402,7 @@ fn a_node_may_keep_differing_by_a_key_that_the_administrator_has_named() {
     let mut plan =
         FollowPlan::from_comparison(&node.layout, &config, node.compared_with(&other)).unwrap();
     plan.confirm(&[key(2).sha256().parse().unwrap()], &[]).unwrap();
-    assert!(plan.left().is_empty() && plan.is_in_effect(&node.compared_with(&other), false));
+    assert!(plan.differences().is_empty() && plan.is_in_effect(&node.compared_with(&other), false));
 }
 
 #[test]

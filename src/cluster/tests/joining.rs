@@ -20,6 +20,7 @@ use crate::cluster::secret_choice::SecretChoice;
 use crate::cluster::starting::{NodeStart, earlier_attempts, membership_advice};
 use crate::host::key_trust::is_joined;
 use crate::host::layout::Layout;
+use crate::host::plan::{ChangeKind, PlanStep};
 use crate::init::staging::Staging;
 use crate::test_machine::{Machine, assert_has};
 
@@ -73,7 +74,7 @@ fn stores_a_secret_only_if_the_plan_has_named_it() {
         let layout = Layout::in_one(&machine.path("node"));
         let terms = json!({ "has_ca_key": has_ca_key, "has_test_link": has_test_link });
         let plan = plan(&layout, &line, &terms, LocalServers::default());
-        let steps = plan.steps().join("\n");
+        let steps = plan.run_plan().items(true).join("\n");
         assert_has(&steps, "these secrets there: the key of the cluster, the TLS key");
         assert_has(&steps, "the trusted keys, the CA certificate, the template\n");
         let named = ["the key of the CA", "one link for a test"].map(|text| steps.contains(text));
@@ -131,7 +132,7 @@ fn names_each_server_that_trusts_the_ca_of_the_cluster_once() {
         let found = servers(&machine, ca, false);
         assert_eq!(found.settings(), Vec::from_iter(is_named.then(|| named.clone())), "{ca}");
         assert_eq!(
-            (found.steps().len(), found.notes.len()),
+            (found.run_plan().changes().count(), found.run_plan().notes().count()),
             if is_named { (1, 0) } else { (0, 1) }
         );
     }
@@ -143,11 +144,14 @@ fn offers_to_revoke_in_the_pki_only_where_that_can_work() {
     let revoking = ("openvpn.revoke_in_pki".to_owned(), Some(json!(true)));
     let found = servers(&machine, "vpn/pki/ca.crt", true);
     assert!(found.settings().contains(&revoking), "{found:?}");
-    assert_has(&found.steps()[1], "--no-revoke-in-pki");
+    assert_has(&found.run_plan().items(true)[1], "--no-revoke-in-pki");
 
     machine.remove("vpn/pki/private/ca.key");
     let found = servers(&machine, "vpn/pki/ca.crt", true);
-    assert!(!found.settings().contains(&revoking) && found.notes.len() == 1, "{found:?}");
+    assert!(
+        !found.settings().contains(&revoking) && found.run_plan().notes().count() == 1,
+        "{found:?}"
+    );
 }
 
 #[test]
@@ -155,7 +159,7 @@ fn a_join_with_a_server_stays_unfinished_until_the_blocks_are_applied() {
     let (machine, line) = (Machine::with_server(), line());
     let layout = Layout::in_one(&machine.path("node"));
     let plan = plan(&layout, &line, &json!({}), servers(&machine, "vpn/pki/ca.crt", false));
-    assert_has(plan.steps().last().unwrap(), "vpn/server.conf");
+    assert_has(plan.run_plan().items(true).last().unwrap(), "vpn/server.conf");
     assert!(plan.names().contains(&"unfinished-join"));
 
     let staging = Staging::begin(&layout, &[]).unwrap();
@@ -243,11 +247,14 @@ fn a_node_does_not_start_before_the_administrator_has_copied_the_keys_of_users()
     let origins = [("profiles.root".to_owned(), "/srv/ovpn".to_owned())].into();
     let start = NodeStart::new(&node.layout, node.config()).with_origins(origins);
     assert_has(&start.missing_copies().unwrap(), "the profiles from /srv/ovpn to ");
-    assert_eq!(start.steps(), [""; 0]);
+    assert!(start.steps().is_empty());
 
     node.machine.create_dir("node/profiles");
     assert_eq!(start.missing_copies(), None);
-    assert_eq!(start.steps(), ["download a profile from this node, as a test"]);
+    assert_eq!(
+        Vec::from_iter(start.steps().iter().map(PlanStep::kind)),
+        [ChangeKind::TestDownload.into()]
+    );
 }
 
 /// Returns members for words such as `v:a`: a voter or learner at an address. This node is first, a
@@ -344,7 +351,8 @@ fn creates_an_https_certificate_only_if_the_node_needs_one_and_gets_none() {
 fn the_plan_names_the_acme_server_and_has_a_step_for_the_test_download() {
     let (machine, line) = (Machine::new(), line());
     let layout = Layout::in_one(&machine.path("node"));
-    let steps = |terms| plan(&layout, &line, &terms, LocalServers::default()).steps();
+    let steps =
+        |terms| plan(&layout, &line, &terms, LocalServers::default()).run_plan().items(true);
     assert_eq!(steps(json!({ "has_test_link": true })).len(), steps(json!({})).len() + 1);
     let settings = json!({
         "public_url": "https://vpn.example.com", "profiles.source": "issue",

@@ -37,12 +37,12 @@ fn waits_until_a_running_node_is_ready_and_then_gives_the_lines_for_its_web_serv
         let start = NodeStart::new(&node.layout, node.config());
         match start.carry_out(&PassphraseArgs::default(), |_| ()).unwrap() {
             StartOutcome::Ready(next) => {
-                assert_has(&next.concat(), &node.config().public.listen.to_string());
+                assert_has(next[0].text(), &node.config().public.listen.to_string());
                 let url = health::local(&node.config().public);
                 assert_eq!(health::ask(&url, ProxyHeader::default()).unwrap().0, 200);
             }
             StartOutcome::NotStarted => assert!(statuses.is_empty()),
-            StartOutcome::LacksCopies(text) => panic!("{text}"),
+            StartOutcome::LacksCopies(task) => panic!("{task:?}"),
         }
     }
 }

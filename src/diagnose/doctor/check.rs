@@ -5,6 +5,8 @@ use jeton_core::problem::{Level, Problem, Topic};
 use jeton_core::text::plain_text::one_line;
 use serde::Serialize;
 
+use crate::diagnose::problems::KnownProblem;
+
 /// How a check ended.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -29,6 +31,9 @@ pub(crate) struct DoctorCheck {
     /// Whether the check speaks against a working installation, even if it is only a warning.
     #[serde(skip)]
     pub(crate) is_obstacle: bool,
+    /// The problem of `jeton status` that this check reports, if any.
+    #[serde(skip)]
+    pub(crate) reports: Option<Box<KnownProblem>>,
 }
 
 impl From<Level> for CheckResult {
@@ -48,6 +53,7 @@ impl DoctorCheck {
             detail: one_line(detail.as_ref()),
             hint: None,
             is_obstacle: result == CheckResult::Fault,
+            reports: None,
         }
     }
 

@@ -29,7 +29,11 @@ pub(super) fn to_check(
     if IN_OTHER_CHECKS.contains(&name) || (has_acme && name == "links-certificate-overdue") {
         return None;
     }
-    let check = DoctorCheck { is_obstacle: known.is_obstacle(), ..known.to_problem().into() };
+    let check = DoctorCheck {
+        is_obstacle: known.is_obstacle(),
+        reports: Some(known.clone().into()),
+        ..known.to_problem().into()
+    };
     Some(match known.source {
         ProblemSource::Service => DoctorCheck { name: "service", ..check.into_warning() },
         ProblemSource::Machine if name == LINKS_PORT_CLOSED => {

@@ -105,7 +105,13 @@ fn describe(
     if let Some(known) =
         diagnosis.problems.iter().find(|known| names.contains(&known.name.as_str()))
     {
-        return DoctorCheck { name: NAME, is_obstacle: true, ..known.problem.clone().into() };
+        let reports = Some(known.clone().into());
+        return DoctorCheck {
+            name: NAME,
+            is_obstacle: true,
+            reports,
+            ..known.problem.clone().into()
+        };
     }
 
     let links = diagnosis.links.as_ref();

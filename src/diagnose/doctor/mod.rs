@@ -58,14 +58,9 @@ pub(crate) fn run(config: &Config, passphrase: &PassphraseArgs) -> Vec<DoctorChe
 }
 
 /// Does the same for `jeton setup`, to which an error that it leaves to the administrator, such as a
-/// missing proxy, is a warning.
-pub(crate) fn diagnose(config: &Config, passphrase: &PassphraseArgs) -> Vec<DoctorCheck> {
-    examine(config, Asker::Setup, Some(passphrase))
-}
-
-/// Does as much of [`diagnose`] as changes no file: it downloads and revokes nothing.
-pub(crate) fn diagnose_without_changes(config: &Config) -> Vec<DoctorCheck> {
-    examine(config, Asker::Setup, None)
+/// missing proxy, is a warning. Without `passphrase`, it downloads and revokes nothing.
+pub(crate) fn diagnose(config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCheck> {
+    examine(config, Asker::Setup, passphrase)
 }
 
 /// Signs no token without `passphrase`.

@@ -31,7 +31,7 @@ pub(crate) enum ProblemSource {
     Service,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct KnownProblem {
     pub(crate) source: ProblemSource,
     /// The permanent name. A newer service may send a name that this binary does not know.

@@ -45,10 +45,9 @@ pub(crate) struct Diagnosis {
 }
 
 impl Diagnosis {
-    /// Returns the cause of each problem that speaks against a working installation.
-    pub(crate) fn errors(&self) -> Vec<String> {
-        let obstacles = self.problems.iter().filter(|known| known.is_obstacle());
-        obstacles.map(|known| known.to_problem().cause).collect()
+    /// Returns the problems that speak against a working installation.
+    pub(crate) fn into_obstacles(self) -> Vec<KnownProblem> {
+        self.problems.into_iter().filter(KnownProblem::is_obstacle).collect()
     }
 }
 

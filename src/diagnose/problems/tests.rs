@@ -83,11 +83,9 @@ fn a_file_that_the_service_cannot_read_is_reported_once() {
 #[test]
 fn errors_and_silent_addresses_speak_against_an_installation_but_expiries_do_not() {
     let lists = from_service("?crl-expires ?links-unreachable ?vpn-address-unreachable disk-fault");
-    let errors = Diagnosis { problems: merge(lists), links: None }.errors();
-    assert_eq!(
-        errors,
-        ["disk-fault: service", "links-unreachable: service", "vpn-address-unreachable: service"]
-    );
+    let obstacles = Diagnosis { problems: merge(lists), links: None }.into_obstacles();
+    let names: Vec<_> = obstacles.into_iter().map(|known| known.name).collect();
+    assert_eq!(names, ["disk-fault", "links-unreachable", "vpn-address-unreachable"]);
 }
 
 #[test]

@@ -12,10 +12,12 @@ mod ufw;
 use std::net::IpAddr;
 
 use jeton_openvpn::server::IpFamily;
+use jeton_service::api::problem_names::LINKS_PORT_CLOSED;
 pub(crate) use rule::FirewallRule;
 
 use super::network;
 use super::program::output;
+use crate::host::plan::{Due, PlanStep, TaskKind};
 
 const NOT_SAVED: &str = "That lasts until the rules are loaded again: add it to their file, too.";
 
@@ -58,6 +60,11 @@ pub(crate) fn remedies(host: &str, port: u16) -> Vec<String> {
     Firewalls::read(host).remedies(port)
 }
 
+/// Returns the task to open `port` of `host` before a plan is carried out, if a firewall closes it.
+pub(crate) fn preparation(host: &str, port: u16) -> Option<PlanStep> {
+    Some(Firewalls::read(host).task(port)?.due(Due::Before))
+}
+
 impl Firewalls {
     /// Reads the rules for the address families that `host` may have.
     pub(crate) fn read(host: &str) -> Self {
@@ -87,6 +94,13 @@ impl Firewalls {
             }
         }
         paragraphs
+    }
+
+    /// Returns the task to open `port`, if a firewall closes it.
+    pub(crate) fn task(&self, port: u16) -> Option<PlanStep> {
+        let remedies = self.remedies(port);
+        let task = PlanStep::new(TaskKind::OpenFirewall, remedies.join("\n")).about(port);
+        (!remedies.is_empty()).then(|| task.fixing(LINKS_PORT_CLOSED))
     }
 
     /// Returns `true` if no client can reach `port` over the first address family.

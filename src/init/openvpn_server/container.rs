@@ -11,6 +11,7 @@ use jeton_openvpn::server::process::{container_configs, path_in_container};
 use jeton_openvpn::server::{IMAGE_SETTINGS, VpnListener, VpnServer};
 
 use super::error::SearchError;
+use crate::host::plan::{NoteKind, PlanStep, RunPlan};
 
 const USE_A_VOLUME: &str = "put the server's configuration and PKI on a volume, and name that with \
                             --openvpn; see \"OpenVPN in Docker\" in the manual";
@@ -91,7 +92,7 @@ pub(super) fn find_ports(server: &mut VpnServer) {
 pub(super) fn check_port(
     server: &VpnServer,
     host: &str,
-    remarks: &mut Vec<String>,
+    remarks: &mut RunPlan,
 ) -> Result<(), SearchError> {
     let Some(listener) = server.listeners.first() else { return Ok(()) };
     let is_direct = host.parse().is_ok_and(|host| addresses(server).contains(&host));
@@ -112,9 +113,9 @@ pub(super) fn check_port(
             "name the port that clients connect to with --vpn-port PORT; `docker ps` shows it",
         )));
     }
-    remarks.push(format!(
+    remarks.add(PlanStep::new(NoteKind::PublishedPort, format!(
         "{name} is for a container. If its port is not published as {port}, add --vpn-port PORT."
-    ));
+    )));
     Ok(())
 }
 

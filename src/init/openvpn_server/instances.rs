@@ -12,6 +12,7 @@ use super::container;
 use super::error::SearchError;
 use super::fitting::are_alike;
 use super::remotes::udp_listener;
+use crate::host::plan::{NoteKind, PlanStep, RunPlan};
 
 const NAME_THE_FILE: &str = "name the file that the server is started with, such as server.conf";
 
@@ -30,7 +31,7 @@ impl Instances {
     pub(super) fn find(
         paths: &[PathBuf],
         vpn_port: Option<u16>,
-        remarks: &mut Vec<String>,
+        remarks: &mut RunPlan,
     ) -> Result<Self, SearchError> {
         let mut named = Vec::new();
         let mut left_out = Vec::new();
@@ -116,22 +117,23 @@ impl Instances {
         ))
     }
 
-    fn remark_on(&self, other: &VpnServer) -> String {
+    fn remark_on(&self, other: &VpnServer) -> PlanStep {
         let file = other.file.display();
-        if trust_alike(&self.first, other) {
+        let text = if trust_alike(&self.first, other) {
             format!(
                 "{file} is left out, although it trusts the same CA. If that server runs, add it to \
                  `config` in [openvpn], so that jeton checks that it refuses revoked devices."
             )
         } else {
             format!("{file} is left out, because it trusts another CA.")
-        }
+        };
+        PlanStep::new(NoteKind::ServerLeftOut, text).about(file)
     }
 }
 
 /// Returns the servers that the options `--openvpn` stand for.
 pub(crate) fn servers_at(paths: &[PathBuf]) -> Result<Vec<VpnServer>, Failure> {
-    Ok(Instances::find(paths, None, &mut Vec::new())?.all().cloned().collect())
+    Ok(Instances::find(paths, None, &mut RunPlan::default())?.all().cloned().collect())
 }
 
 /// Returns the servers in `dir` that can be read.
@@ -187,7 +189,7 @@ fn split_by_ca(
 
 /// Returns the servers in `dir`. OpenVPN's packages have both /etc/openvpn and /etc/openvpn/server,
 /// so the other directory is searched if `dir` has no server.
-fn near(dir: &Path, remarks: &mut Vec<String>) -> Result<Vec<VpnServer>, SearchError> {
+fn near(dir: &Path, remarks: &mut RunPlan) -> Result<Vec<VpnServer>, SearchError> {
     let other = match dir.parent() {
         Some(parent) if dir.ends_with("server") => parent.to_owned(),
         Some(_) | None => dir.join("server"),
@@ -201,7 +203,12 @@ fn near(dir: &Path, remarks: &mut Vec<String>) -> Result<Vec<VpnServer>, SearchE
         if servers.is_empty() || error.is_permission_denied() {
             return Err(error.into());
         }
-        remarks.push(format!("A file is left out: {}.", Failure::from(error).reason()));
+        let reason = Failure::from(error).reason().to_owned();
+        // The error is all that is known of the file.
+        remarks.add(
+            PlanStep::new(NoteKind::ServerLeftOut, format!("A file is left out: {reason}."))
+                .about(reason),
+        );
     }
     Ok(servers)
 }

@@ -32,6 +32,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::{Problem, Topic};
 use jeton_core::text::plain_text::without_steering;
 use jeton_core::text::shell;
 use jeton_openvpn::client::{VpnAddress, login};
@@ -50,6 +51,7 @@ use super::authority::files::{CERTIFICATE, DIR};
 use super::authority::parent::Parent;
 use super::authority::{self, installed};
 use crate::host::layout::Layout;
+use crate::host::plan::{self, NoteKind, PlanStep, RunPlan, problem_names};
 
 pub(crate) use container::{copy_warning, suggest_container};
 pub(crate) use error::SearchError;
@@ -95,7 +97,7 @@ pub(crate) struct FoundServer {
     /// A new CA for `source = "issue"`.
     pub(crate) authority: Option<NewAuthority>,
     /// What was chosen, and why.
-    pub(crate) remarks: Vec<String>,
+    pub(crate) remarks: RunPlan,
 }
 
 impl std::fmt::Debug for FoundServer {
@@ -147,7 +149,8 @@ impl FoundServer {
             vec![format!("Profiles, as jeton.toml now has them:\n  {}", lines.join("\n  "))];
         let remotes: Vec<_> = self.targets.addresses.iter().map(remotes::line_for).collect();
         paragraphs.push(format!("Profiles connect to:\n  {}", remotes.join("\n  ")));
-        paragraphs.extend(self.remarks.iter().cloned());
+        paragraphs.extend(self.remarks.notes().map(|note| note.text().to_owned()));
+        paragraphs.extend(self.remarks.problems.iter().map(plan::paragraph));
         paragraphs.extend(self.port_remark.clone());
         paragraphs.extend(self.ca_remark(config));
 
@@ -189,13 +192,15 @@ fn find_with(
     layout: &Layout,
     answer: fn(&VpnAddress, &VpnServer) -> ServerAnswer,
 ) -> Result<FoundServer, SearchError> {
-    let mut remarks = Vec::new();
+    let mut remarks = RunPlan::default();
     let mut instances = Instances::find(search.paths, search.vpn_port, &mut remarks)?;
     let own_ca =
         Some(layout.path(DIR)).filter(|dir| search.issues && installed::is_installed_ca(dir));
     let named_pki = search.pki.or(own_ca.as_deref());
     let pki = pki::choose(&instances.first, named_pki, search.ca_key, search.issues)?;
-    remarks.extend(pki::remark_on_copies(&instances.first));
+    remarks.extend(
+        pki::remark_on_copies(&instances.first).map(|text| PlanStep::new(NoteKind::PkiInUse, text)),
+    );
     let found = template_choice::locate(&mut instances, search.template, &pki)?;
     let template = found.as_ref().map(|(_, template)| template);
     let remote_host = remote_host(&instances, template, search.host, &mut remarks)?;
@@ -239,7 +244,7 @@ fn find_with(
         has_server_files,
     };
     let section = settings.to_toml(&mut remarks)?;
-    remarks.extend(limitations(&instances));
+    remarks.append(limitations(&instances));
 
     let sharing = instances.all().find(|server| server.has_tcp_port(search.port));
     let shared_port = sharing.and_then(shared_port);
@@ -270,7 +275,7 @@ fn remote_host(
     instances: &Instances,
     template: Option<&ClientTemplate>,
     link_host: &str,
-    remarks: &mut Vec<String>,
+    remarks: &mut RunPlan,
 ) -> Result<Option<String>, SearchError> {
     if let Some(host) = template.and_then(remotes::first_host) {
         return Ok(Some(host));
@@ -299,28 +304,37 @@ fn new_files(
 }
 
 /// Returns a remark for each part of the servers that jeton cannot examine.
-fn limitations(instances: &Instances) -> Vec<String> {
-    let mut remarks = Vec::new();
+fn limitations(instances: &Instances) -> RunPlan {
+    let mut remarks = RunPlan::default();
     if instances.first.lacks_certificate_files() {
-        remarks.push(format!(
-            "This machine has neither the `ca` nor the `cert` of {}, so jeton does not compare \
+        remarks.add(PlanStep::new(
+            NoteKind::ServerNotCompared,
+            format!(
+                "This machine has neither the `ca` nor the `cert` of {}, so jeton does not compare \
              profiles with that server. If the server starts in another directory, name the \
              directory with `cd` in its configuration, and set `config` in [openvpn].",
-            instances.first.file.display()
+                instances.first.file.display()
+            ),
         ));
     }
-    for failure in instances.all().filter_map(|server| server.check_reach(server.crl_file()?).err())
-    {
-        remarks.push(format!(
-            "{}, so REVOKED DEVICES WILL STILL CONNECT. To change that, {}.",
-            failure.reason(),
-            failure.hint()
-        ));
+    for server in instances.all() {
+        if let Some(Err(failure)) = server.crl_file().map(|file| server.check_reach(file)) {
+            let cause = format!("{}, so REVOKED DEVICES WILL STILL CONNECT", failure.reason());
+            let problem = Problem::warning(cause).with_remedy(failure.hint());
+            let subject = Topic::Server(server.file.clone());
+            remarks.add_problem(problem.named(problem_names::SERVER_OUT_OF_REACH).about(subject));
+        }
     }
     for place in instances.all().filter_map(|server| server.unknown_options.first()) {
-        remarks.push(format!(
-            "OpenVPN 2.6 and 2.7 do not know the option in {place}, and jeton skips it."
-        ));
+        remarks.add(
+            PlanStep::new(
+                NoteKind::UnknownOption,
+                format!(
+                    "OpenVPN 2.6 and 2.7 do not know the option in {place}, and jeton skips it."
+                ),
+            )
+            .about(place),
+        );
     }
     remarks
 }
@@ -370,10 +384,11 @@ fn port_remark(server: &VpnServer, port: u16, target: Option<SocketAddr>) -> Str
     }
 }
 
-fn example_user(server: &VpnServer, remarks: &mut Vec<String>) -> String {
+fn example_user(server: &VpnServer, remarks: &mut RunPlan) -> String {
     let Some((prefix, place)) = names::prefix(server) else { return "alice".to_owned() };
-    remarks.push(format!(
-        "The server accepts only user names that begin with \"{prefix}\" ({place})."
+    remarks.add(PlanStep::new(
+        NoteKind::UserPrefix,
+        format!("The server accepts only user names that begin with \"{prefix}\" ({place})."),
     ));
     format!("{prefix}alice")
 }

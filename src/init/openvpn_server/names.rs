@@ -2,9 +2,12 @@
 //! common name, so the choice decides whether a user's phone disconnects her laptop.
 
 use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
 use jeton_openvpn::findings::{UserFiles, is_of_pivpn};
 use jeton_openvpn::server::{ConfigLine, NameRule, VpnServer};
 use jeton_service::node::config::{Config, ProfilesConfig};
+
+use crate::host::plan::{NoteKind, PlanStep, RunPlan, problem_names};
 
 const ONE_DEVICE: &str = "A user can connect only one device at a time";
 
@@ -144,7 +147,7 @@ impl<'a> NameFacts<'a> {
 pub(super) fn choose(
     servers: &[&VpnServer],
     wish: DevicesWish,
-    remarks: &mut Vec<String>,
+    remarks: &mut RunPlan,
 ) -> Result<&'static str, Failure> {
     let facts = NameFacts::read(servers.iter().copied());
     facts.check(wish, true)?;
@@ -153,26 +156,26 @@ pub(super) fn choose(
         Naming::PerDevice => {
             // On a terminal, this is a detail of the plan.
             if wish == DevicesWish::Cautious {
-                remarks.push(
+                remarks.add(PlanStep::new(
+                    NoteKind::DevicesAtOnce,
                     "A user can connect several devices at once. Each device has its own name in \
-                     OpenVPN's log, such as alice.4f3c2a10."
-                        .to_owned(),
-                );
+                     OpenVPN's log, such as alice.4f3c2a10.",
+                ));
             }
             Ok("common_name = \"per-download\"")
         }
         Naming::User => {
-            if is_chosen_by_jeton {
-                let level = if facts.rule.is_none() { "warning: " } else { "" };
-                remarks.push(format!("{level}{}", facts.one_device()));
+            // Without a rule that needs the user's name, the limit is probably unwanted.
+            if is_chosen_by_jeton && facts.rule.is_none() {
+                let problem = Problem::warning(facts.one_device());
+                remarks.add_problem(problem.named(problem_names::ONE_DEVICE_AT_A_TIME));
+            } else if is_chosen_by_jeton {
+                remarks.add(PlanStep::new(NoteKind::DevicesAtOnce, facts.one_device()));
             }
             Ok("common_name = \"user\"")
         }
         Naming::SharedUser => {
-            remarks.push(
-                "A user can connect several devices at once, because the server has `duplicate-cn`."
-                    .to_owned(),
-            );
+            remarks.add(PlanStep::new(NoteKind::DevicesAtOnce, "A user can connect several devices at once, because the server has `duplicate-cn`."));
             Ok("common_name = \"user\"\nduplicate_cn = true")
         }
     }

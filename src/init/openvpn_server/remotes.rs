@@ -6,6 +6,7 @@ use jeton_openvpn::client::{ClientRemote, Fit, HostKind, VpnAddress};
 use jeton_openvpn::server::{IpFamily, VpnListener, VpnProtocol, VpnServer};
 
 use super::template::ClientTemplate;
+use crate::host::plan::{NoteKind, PlanStep, RunPlan};
 
 /// Maximum length of a host name in bytes. Source: RFC 1035, section 2.3.4.
 const HOST_LEN_MAX: usize = 253;
@@ -114,28 +115,25 @@ pub(super) struct RemoteTargets<'a> {
 impl RemoteTargets<'_> {
     /// Leads the template to each of the servers. A port on which no instance listens stays,
     /// because a router may forward it.
-    pub(super) fn fit(&self, template: &mut ClientTemplate, remarks: &mut Vec<String>) {
+    pub(super) fn fit(&self, template: &mut ClientTemplate, remarks: &mut RunPlan) {
         let Some(first) = self.listeners().next() else { return };
         self.correct(template, first);
 
         let remotes = template.remotes();
         if !remotes.is_empty() && !self.are_reached_by(&remotes) {
-            remarks.push(format!(
+            remarks.add(PlanStep::new(NoteKind::PortNotInTemplate, format!(
                 "The server listens on {} {}, which no `remote` of the template names. Profiles \
                  connect only if their port is forwarded to it.",
                 first.protocol,
                 first.public_port()
-            ));
+            )));
         } else if !template.has("connection") {
             self.add_missing(template);
         }
 
         if template.has("connection") && template.has("remote") {
-            remarks.push(
-                "The template has `<connection>` blocks, so OpenVPN 2 ignores each `remote` outside \
-                 of them."
-                    .to_owned(),
-            );
+            remarks.add(PlanStep::new(NoteKind::ConnectionBlocks, "The template has `<connection>` blocks, so OpenVPN 2 ignores each `remote` outside \
+                 of them."));
         }
     }
 

@@ -12,6 +12,7 @@ use jeton_service::node::config::GATE_RULES;
 use super::container;
 use super::names::{self, DevicesWish};
 use super::tls_key::{KeySupply, is_in_a_home};
+use crate::host::plan::{NoteKind, PlanStep, RunPlan};
 use crate::init::authority::files::{CERTIFICATE, DIR, KEY};
 
 /// The name of a copy of the control channel key in the directory of jeton.toml.
@@ -60,7 +61,7 @@ pub(super) struct ServerSettings<'a> {
 
 impl ServerSettings<'_> {
     /// Returns the sections, and adds the reasons for its choices to `remarks`.
-    pub(super) fn to_toml(&self, remarks: &mut Vec<String>) -> Result<String, Failure> {
+    pub(super) fn to_toml(&self, remarks: &mut RunPlan) -> Result<String, Failure> {
         let origin = without_steering(&self.server.file.to_string_lossy()).replace('\n', " ");
         let mut lines = vec![format!("[profiles]\n# Derived from {origin}.")];
         lines.push(self.source(remarks)?);
@@ -78,7 +79,7 @@ impl ServerSettings<'_> {
     }
 
     /// Returns the lines that say where certificates come from.
-    fn source(&self, remarks: &mut Vec<String>) -> Result<String, Failure> {
+    fn source(&self, remarks: &mut RunPlan) -> Result<String, Failure> {
         if self.issues {
             let name = names::choose(self.servers, self.devices, remarks)?;
             let days = self
@@ -114,25 +115,25 @@ impl ServerSettings<'_> {
         }))
     }
 
-    fn passwords(&self, remarks: &mut Vec<String>) -> &'static str {
+    fn passwords(&self, remarks: &mut RunPlan) -> &'static str {
         if let Some(place) = &self.server.login.password_optional
             && self.passwords == Passwords::None
         {
-            remarks.push(format!(
+            remarks.add(PlanStep::new(NoteKind::Passwords, format!(
                 "Passwords are optional ({place}), so profiles ask for none. If users need one, set \
                  passwords = \"with-certificate\" in [profiles]."
-            ));
+            )));
             return "# Passwords are optional at the server.\npasswords = \"none\"\n";
         }
 
         if let Some(plugin) = &self.server.login.unknown_plugin
             && self.server.login.checker.is_none()
         {
-            remarks.push(format!(
+            remarks.add(PlanStep::new(NoteKind::Passwords, format!(
                 "The plugin {} ({}) may check passwords, so profiles ask for a password. If the \
                  plugin does not, set passwords = \"none\" in [profiles].",
                 plugin.value, plugin.place
-            ));
+            )));
         }
 
         match self.passwords {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
+use jeton_core::problem::Topic;
 use jeton_core::profile::server::syntax::readable_options;
 use jeton_core::profile::{Passwords, ProfileError, dropped_lines, read_unchecked_template};
 use jeton_openvpn::client::{VpnAddress, handshake, routes};
@@ -22,6 +23,7 @@ use super::remotes::{self, RemoteTargets};
 use super::template::ClientTemplate;
 use super::tls_key::{KeySupply, is_in_a_home};
 use super::{ServerAnswer, ServerSearch};
+use crate::host::plan::{NoteKind, PlanStep, RunPlan};
 
 /// The name of a new template in the directory of jeton.toml.
 pub(super) const TEMPLATE: &str = "client-template.txt";
@@ -123,13 +125,15 @@ fn is_temporary(path: &Path) -> bool {
 }
 
 /// Adds the `existing` options that a generated `template` does not have from the server.
-fn inherit(template: &mut ClientTemplate, existing: ExistingOptions, remarks: &mut Vec<String>) {
+fn inherit(template: &mut ClientTemplate, existing: ExistingOptions, remarks: &mut RunPlan) {
     let ExistingOptions { source, mut lines, .. } = existing;
     lines.retain(|line| !readable_options(line).iter().any(|option| template.has(option.name())));
     if !lines.is_empty() {
         template.add(&lines.join("\n"), "existing profiles have it");
-        remarks
-            .push(format!("Profiles get these options from {source}:\n  {}", lines.join("\n  ")));
+        remarks.add(PlanStep::new(
+            NoteKind::InheritedOptions,
+            format!("Profiles get these options from {source}:\n  {}", lines.join("\n  ")),
+        ));
     }
 }
 
@@ -166,7 +170,7 @@ impl TemplateNeeds<'_> {
     pub(super) fn choose(
         &self,
         found: Option<(PathBuf, ClientTemplate)>,
-        remarks: &mut Vec<String>,
+        remarks: &mut RunPlan,
     ) -> Result<(TemplateChoice, ProfileTargets), Failure> {
         let Some((file, mut template)) = found else { return self.generate(remarks) };
         let dropped = dropped_lines(&template.text(), self.passwords);
@@ -179,11 +183,11 @@ impl TemplateNeeds<'_> {
         }
 
         for (line, name) in dropped {
-            remarks.push(format!(
+            remarks.add(PlanStep::new(NoteKind::DroppedOption, format!(
                 "Profiles do not get `{name}` in {}:{line}: jeton writes the lines for logins \
                  itself, as `passwords` in [profiles] says.",
                 file.display()
-            ));
+            )).about(line));
         }
 
         if self.is_service && is_in_a_home(&file) {
@@ -195,19 +199,19 @@ impl TemplateNeeds<'_> {
             return Ok((TemplateChoice::File(file), ProfileTargets::of(&template)));
         }
 
-        remarks.push(format!(
-            "{TEMPLATE} is a copy of {}, and does not follow changes there:\n  {}",
-            file.display(),
-            template.changes.join("\n  ")
+        remarks.add(PlanStep::new(
+            NoteKind::TemplateSource,
+            format!(
+                "{TEMPLATE} is a copy of {}, and does not follow changes there:\n  {}",
+                file.display(),
+                template.changes.join("\n  ")
+            ),
         ));
         Ok((TemplateChoice::New(template.text()), ProfileTargets::of(&template)))
     }
 
     /// Writes a template from the server's configuration.
-    fn generate(
-        &self,
-        remarks: &mut Vec<String>,
-    ) -> Result<(TemplateChoice, ProfileTargets), Failure> {
+    fn generate(&self, remarks: &mut RunPlan) -> Result<(TemplateChoice, ProfileTargets), Failure> {
         const HINT: &str = "name a client configuration that works with --template FILE";
         let server = &self.instances.first;
         let text = fitting::new_template(server, self.search.host);
@@ -231,23 +235,26 @@ impl TemplateNeeds<'_> {
             return Err(Failure::say(what, HINT));
         }
 
-        remarks.push(format!(
-            "No client template was found, so {TEMPLATE} is written from the server's \
+        remarks.add(PlanStep::new(
+            NoteKind::TemplateSource,
+            format!(
+                "No client template was found, so {TEMPLATE} is written from the server's \
              configuration. To use a template of your own, add --template FILE."
+            ),
         ));
         if !routes::has_route(&template.options())
             && ServerInspection::read(server.clone()).gives_no_route()
         {
-            let warning = route_missing(TEMPLATE);
-            remarks.push(format!("Warning: {}; {}.", warning.cause, warning.remedy));
+            let problem = route_missing(TEMPLATE).to_problem();
+            remarks.add_problem(problem.about(Topic::Server(server.file.clone())));
         }
         let mut targets = ProfileTargets::of(&template);
         if let Some(other) = unused.filter(|address| !targets.addresses.contains(address)) {
-            remarks.push(format!(
+            remarks.add(PlanStep::new(NoteKind::OtherAddressInProfiles, format!(
                 "Existing profiles connect to {other}, where jeton could not reach the server.\n\
                  If that is right: jeton setup --vpn-host {} --vpn-port {}",
                 other.host, other.port
-            ));
+            )));
             targets.other_host = Some(other.host);
         }
         Ok((TemplateChoice::New(template.text()), targets))
@@ -280,7 +287,7 @@ impl TemplateNeeds<'_> {
         None
     }
 
-    fn fit(&self, template: &mut ClientTemplate, remarks: &mut Vec<String>) {
+    fn fit(&self, template: &mut ClientTemplate, remarks: &mut RunPlan) {
         let server = &self.instances.first;
         self.fit_remotes(template, remarks);
         fitting::remove_identity(template);
@@ -311,16 +318,22 @@ impl TemplateNeeds<'_> {
     }
 
     /// Leads the template to all instances to which one profile can connect.
-    fn fit_remotes(&self, template: &mut ClientTemplate, remarks: &mut Vec<String>) {
+    fn fit_remotes(&self, template: &mut ClientTemplate, remarks: &mut RunPlan) {
         let first = &self.instances.first;
         let (alike, unlike): (Vec<_>, Vec<_>) =
             self.instances.all().partition(|other| fitting::are_alike(first, other));
         for other in unlike {
-            remarks.push(format!(
-                "Profiles are for {}; {} has another TLS key or other options.",
-                first.name(),
-                other.name()
-            ));
+            remarks.add(
+                PlanStep::new(
+                    NoteKind::ServerLeftOut,
+                    format!(
+                        "Profiles are for {}; {} has another TLS key or other options.",
+                        first.name(),
+                        other.name()
+                    ),
+                )
+                .about(other.file.display()),
+            );
         }
 
         let others = &self.instances.left_out;

@@ -491,7 +491,11 @@ fn refuses_named_servers_with_different_cas() {
     let paths = ["server/server.conf", "server/second.conf"].map(|name| machine.path(name));
     for (line, is_found) in [("", true), ("ca missing.crt", true), ("ca other.crt", false)] {
         machine.write("server/second.conf", &format!("{SERVER}{line}\n"));
-        assert_eq!(Instances::find(&paths, None, &mut Vec::new()).is_ok(), is_found, "{line}");
+        assert_eq!(
+            Instances::find(&paths, None, &mut RunPlan::default()).is_ok(),
+            is_found,
+            "{line}"
+        );
     }
 }
 
@@ -590,7 +594,7 @@ fn writes_the_common_name_for_the_number_of_devices_that_is_wanted() {
     const CCD: &str = "client-config-dir ccd";
     for (lines, file, wish, expected) in [
         (CCD, "ccd/DEFAULT", Cautious, "\"user\"\ntemplate"),
-        (CCD, "ccd/DEFAULT", Cautious, "warning: A user can connect only one device"),
+        (CCD, "ccd/DEFAULT", Cautious, "one-device-at-a-time: "),
         (CCD, "ccd/DEFAULT", Recommended, "\"per-download\""),
         (CCD, "x", Exactly(Several), "\"per-download\""),
         (CCD, "x", Exactly(One), "\"user\"\ntemplate"),
@@ -603,7 +607,7 @@ fn writes_the_common_name_for_the_number_of_devices_that_is_wanted() {
         let machine = Machine::with(lines);
         machine.write(&format!("server/{file}"), "push \"ping 5\"\n");
         let said = match machine.search_for(wish, "server", true, false) {
-            Ok(found) => found.section + &found.remarks.concat(),
+            Ok(found) => found.section + &found.remarks.text(),
             Err(error) => Failure::from(error).to_string(),
         };
         assert_has(&said, expected);

@@ -3,7 +3,7 @@
 use jeton_core::text::counted;
 
 use super::ServerPlan;
-use crate::host::plan_step::{PlanStep, StepTopic};
+use crate::host::plan::{ChangeKind, Due, PlanStep, TaskKind};
 use crate::host::wording;
 use crate::server_edit::additions::Addition;
 use crate::server_edit::gate_script;
@@ -13,65 +13,84 @@ use crate::server_edit::task_limit::TaskLimitDropIn;
 /// The purpose of most lines.
 const CHECKING: &str = "check jeton's devices";
 
-fn step(text: String) -> PlanStep {
-    PlanStep::new(StepTopic::Server, text)
-}
-
 impl ServerPlan {
-    /// Returns the changes to existing files, and to the unit.
+    /// Returns the changes to existing files, and to the unit. The subject of each is this server.
     pub(crate) fn steps(&self) -> Vec<PlanStep> {
         let mut steps = if self.edits_file() { self.line_steps() } else { Vec::new() };
-        steps.extend(self.closed_directories.as_ref().map(|dirs| step(dirs.step())));
+        if let Some(dirs) = &self.closed_directories {
+            steps.push(PlanStep::new(ChangeKind::OpenCrlDirectories, dirs.step()));
+        }
         if let Some(crl) = &self.closed_crl {
-            steps.push(step(format!("make the CRL {} readable", crl.path().display())));
+            let text = format!("make the CRL {} readable", crl.path().display());
+            steps.push(PlanStep::new(ChangeKind::MakeCrlReadable, text));
         }
         if self.named_files().any(|file| matches!(file, NamedFile::Gate(_)))
             && let Some(own) = self.server.own_key_check()
         {
             let text =
                 format!("let jeton check its own TLS keys, and hand all others to {}", own.value);
-            steps.push(PlanStep::detail(StepTopic::Server, text));
+            steps.push(PlanStep::new(ChangeKind::ShareKeyCheck, text).only_in_detail());
         }
         if let Some(dir) = &self.outdated_cas {
-            let dir = dir.display();
-            steps.push(step(format!("update jeton's CA in {dir}, in effect after a restart")));
+            let text = format!("update jeton's CA in {}, in effect after a restart", dir.display());
+            steps.push(PlanStep::new(ChangeKind::UpdateCaDirectory, text));
         }
         steps.extend(self.task_limit.as_ref().map(TaskLimitDropIn::step));
         steps.extend(self.apparmor.as_ref().map(|(file, rules)| file.step(rules)));
-        steps.extend(
-            self.failed_unit.as_ref().map(|unit| step(format!("start {unit}, which is down"))),
-        );
-        steps
+        if let Some(unit) = &self.failed_unit {
+            steps.push(PlanStep::new(
+                ChangeKind::StartServer,
+                format!("start {unit}, which is down"),
+            ));
+        }
+        steps.into_iter().map(|step| step.about(self.server.file.display())).collect()
     }
 
     /// Returns the changes to the lines of the server's file.
     fn line_steps(&self) -> Vec<PlanStep> {
         let name = self.server.file.display();
         let mut steps = Vec::new();
-        for line in &self.local_lines {
-            steps.push(step(format!("change `{}` to `{}` in {name}", line.old, line.new)));
+        if !self.local_lines.is_empty() {
+            let lines =
+                self.local_lines.iter().map(|line| format!("`{}` to `{}`", line.old, line.new));
+            let text = format!("change {} in {name}", wording::listed(&lines.collect::<Vec<_>>()));
+            steps.push(PlanStep::new(ChangeKind::MoveLocalAddress, text));
         }
         if !self.additions.is_empty() {
             let lines = wording::indented(self.additions.iter().map(Addition::commented));
-            let brief = format!(
-                "add {} to {name}, to {}",
-                counted(self.additions.len(), "line"),
-                self.purposes()
-            );
-            steps.push(
-                step(format!("add to {name}, in effect after a restart:{lines}")).briefly(brief),
-            );
+            let text = format!("add to {name}, in effect after a restart:{lines}");
+            let count = counted(self.additions.len(), "line");
+            let brief = format!("add {count} to {name}, to {}", self.purposes());
+            steps.push(PlanStep::new(ChangeKind::AddLines, text).briefly(brief));
         }
-        steps.extend(self.pool_step.clone().map(|text| PlanStep::detail(StepTopic::Server, text)));
+        if let Some(text) = &self.pool_step {
+            steps.push(PlanStep::new(ChangeKind::MovePool, text).only_in_detail());
+        }
         if !self.repairs.is_empty() {
             let brief = format!("make jeton's paths in {name} absolute");
-            steps.push(step(format!("{brief}:{}", self.shown_repairs())).briefly(brief));
+            let text = format!("{brief}:{}", self.shown_repairs());
+            steps.push(PlanStep::new(ChangeKind::RepairPaths, text).briefly(brief));
         }
         if !self.superseded.is_empty() {
             let brief = format!("remove from {name} the lines of jeton that no longer fit");
-            steps.push(step(format!("{brief}:{}", self.shown_superseded())).briefly(brief));
+            let text = format!("{brief}:{}", self.shown_superseded());
+            steps.push(PlanStep::new(ChangeKind::RemoveLines, text).briefly(brief));
         }
         steps
+    }
+
+    /// Returns the task to restart the server, if it needs a restart that jeton does not make.
+    pub(crate) fn restart_task(&self, may_restart: bool) -> Option<PlanStep> {
+        let (file, advice) = (self.server.file.display(), self.restart.advice()?);
+        let text = match &self.unit {
+            Some(_) if may_restart => return None,
+            Some(unit) => format!(
+                "Restart the VPN server for its new lines: systemctl restart {unit}\n{advice}"
+            ),
+            None => format!("Restart the VPN server for the new lines in {file}.\n{advice}"),
+        };
+        let due = if self.restart.is_needed() { Due::Now } else { Due::Later };
+        Some(PlanStep::new(TaskKind::RestartServer, text).about(file).due(due))
     }
 
     /// Says what the new lines are for, without OpenVPN's terms.

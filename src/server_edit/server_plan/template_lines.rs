@@ -1,12 +1,13 @@
 //! The changes to a server's file that a tool such as Ansible writes, for the administrator to copy.
 
 use super::ServerPlan;
+use crate::host::plan::{PlanStep, TaskKind};
 use crate::host::{config_block, wording};
 use crate::server_edit::additions::Addition;
 
 impl ServerPlan {
     /// Returns what to write into the template, if a tool such as Ansible writes the server's file.
-    pub(crate) fn lines_for_template(&self) -> Option<String> {
+    pub(crate) fn template_task(&self) -> Option<PlanStep> {
         let notice = self.file.managed_notice()?;
         if !self.needs_other_lines() {
             return None;
@@ -39,7 +40,7 @@ impl ServerPlan {
             "After `jeton setup`, deploy the template, restart the VPN server, and run `jeton doctor`."
                 .to_owned(),
         );
-        Some(text.join("\n"))
+        Some(PlanStep::new(TaskKind::EditTemplate, text.join("\n")).about(name))
     }
 
     /// Returns the new lines, grouped by the line that they have to follow.

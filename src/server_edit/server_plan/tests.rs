@@ -4,7 +4,6 @@ use std::cell::RefCell;
 
 use super::*;
 use crate::host::config_block::{BEGIN, END};
-use crate::host::plan_step;
 use crate::host::systemd::ServerStart::{Down, Serving};
 use crate::server_edit::tests::{SERVER, needs};
 use crate::test_machine::{Machine, assert_has};
@@ -13,14 +12,14 @@ const FILE: &str = "vpn/server.conf";
 
 impl ServerPlan {
     fn edits(&self) -> Vec<String> {
-        plan_step::items(&self.steps(), true)
+        RunPlan::from_iter(self.steps()).items(true)
     }
 }
 
 /// Plans for a server without restrictions, which lacks only the management socket.
 fn plan(machine: &Machine) -> ServerPlan {
     let unconfined = |_: &VpnServer| Confinement::default();
-    ServerPlan::new(&machine.path(FILE), &needs(true), &mut Vec::new(), unconfined).unwrap()
+    ServerPlan::new(&machine.path(FILE), &needs(true), &mut RunPlan::default(), unconfined).unwrap()
 }
 
 fn machine(lines: &str) -> Machine {
@@ -40,7 +39,7 @@ fn adds_its_block_once_and_keeps_a_copy_of_the_file_without_it() {
     assert_eq!(first.revocation_files(true), [machine.path("vpn/crl.pem")]);
     assert!(first.revocation_files(false).is_empty());
 
-    assert_eq!(first.carry_out(&machine.config(""), true).unwrap(), None);
+    first.carry_out(&machine.config(""), true).unwrap();
     assert!(machine.read(FILE).starts_with(BEGIN) && new_files[0].is_dir());
     assert_eq!(machine.read("vpn/server.conf.before-jeton"), before);
     assert_eq!(machine.mode("vpn/server.conf.before-jeton"), 0o600);
@@ -60,13 +59,13 @@ fn edits_no_file_that_a_tool_manages() {
     let machine = machine("# Ansible managed\n");
     let before = machine.read(FILE);
     let first = plan(&machine);
-    assert_has(&first.lines_for_template().unwrap(), "management /");
+    assert_has(first.template_task().unwrap().text(), "management /");
     assert!(first.edits().is_empty() && first.restart_reasons(&[], &Restart::NotNeeded).is_empty());
     first.carry_out(&machine.config(""), true).unwrap();
     assert_eq!(machine.read(FILE), before);
 
     machine.append(FILE, "management own.sock unix");
-    assert_eq!(plan(&machine).lines_for_template(), None);
+    assert!(plan(&machine).template_task().is_none());
 }
 
 #[test]
@@ -125,7 +124,7 @@ fn knows_whether_a_block_can_work() {
     assert!(!usual.will_refuse_revoked(false));
 
     let file = machine.write(FILE, SERVER);
-    let bare = ServerPlan::new(&file, &needs(false), &mut Vec::new(), socket_is_left_out);
+    let bare = ServerPlan::new(&file, &needs(false), &mut RunPlan::default(), socket_is_left_out);
     let bare = bare.unwrap();
     assert!(!bare.will_have_socket(&config) && !bare.will_refuse_revoked(true));
 }
@@ -139,7 +138,7 @@ fn leaves_the_restart_to_the_administrator_unless_it_may_restart_a_unit() {
         let machine = machine("");
         let restart = [WaitingCost::TunnelsStay].into_iter().collect();
         let plan = ServerPlan { restart, unit: unit.map(str::to_owned), ..plan(&machine) };
-        assert_has(&plan.carry_out(&machine.config(""), may_restart).unwrap().unwrap(), words);
+        assert_has(plan.restart_task(may_restart).unwrap().text(), words);
     }
 }
 
@@ -189,7 +188,8 @@ fn moves_the_pool_only_on_request_and_again_when_a_fixed_address_reaches_it() {
         assert_eq!(plan(&machine).edits(), [""; 0]);
 
         let unconfined = |_: &VpnServer| Confinement::default();
-        let moved = ServerPlan::new(&machine.path(FILE), &moving, &mut Vec::new(), unconfined);
+        let moved =
+            ServerPlan::new(&machine.path(FILE), &moving, &mut RunPlan::default(), unconfined);
         let moved = moved.unwrap();
         assert_has(&moved.edits().concat(), &format!("  {}, for", expected.replace(' ', " to ")));
         moved.carry_out(&machine.config(""), false).unwrap();
@@ -197,7 +197,8 @@ fn moves_the_pool_only_on_request_and_again_when_a_fixed_address_reaches_it() {
         let block =
             format!("{network}\n{BEGIN}\n{network} nopool\nifconfig-pool {expected}\n{END}\n");
         assert!(machine.read(FILE).starts_with(&block), "{}", machine.read(FILE));
-        let again = ServerPlan::new(&machine.path(FILE), &moving, &mut Vec::new(), unconfined);
+        let again =
+            ServerPlan::new(&machine.path(FILE), &moving, &mut RunPlan::default(), unconfined);
         assert_eq!(again.unwrap().edits(), [""; 0]);
     }
 }

@@ -7,6 +7,7 @@ use jeton_openvpn::server::VpnServer;
 
 use super::{SERVER, needs};
 use crate::host::config_block::{self, LinePosition};
+use crate::host::plan::RunPlan;
 use crate::host::sandbox::UnitSandbox;
 use crate::server_edit::additions;
 use crate::server_edit::confinement::Confinement;
@@ -30,10 +31,10 @@ fn moved(mut server: VpnServer, directory: impl Into<PathBuf>) -> VpnServer {
 
 /// Returns the options of the new lines, and the notes.
 fn choose(server: &VpnServer, confinement: &Confinement, needs: &NodeNeeds) -> (String, String) {
-    let mut notes = Vec::new();
+    let mut notes = RunPlan::default();
     let lines = additions::missing(server, confinement, needs, &mut notes);
     let options: Vec<_> = lines.iter().map(|new| new.line.split(' ').next().unwrap()).collect();
-    (options.join(" "), notes.concat())
+    (options.join(" "), notes.text())
 }
 
 fn sandboxed(properties: &str) -> Confinement {
@@ -76,7 +77,8 @@ fn names_its_files_by_paths_that_work_from_any_directory() {
         let file = machine.write(file, &format!("{SERVER}{shared}\n{more}\n"));
         let needs = NodeNeeds { route: Shared(8443), ..needs(true) };
         let server = VpnServer::read(&file).unwrap();
-        let new = additions::missing(&server, &Confinement::default(), &needs, &mut Vec::new());
+        let new =
+            additions::missing(&server, &Confinement::default(), &needs, &mut RunPlan::default());
         let last_argument = |new: &additions::Addition| {
             PathBuf::from(readable_options(&new.line)[0].args().last().unwrap())
         };
@@ -101,11 +103,11 @@ fn puts_the_gate_before_the_servers_own_command_or_creates_no_node() {
         let lines = format!("{V2}{own}\n{more}");
         let server = moved(server(&machine, &lines), "/etc");
         let needs = NodeNeeds { makes_keys, is_new, ..needs(true) };
-        let mut notes = Vec::new();
+        let mut notes = RunPlan::default();
         let new =
             additions::beside_own_key_check(&server, &Confinement::default(), &needs, &mut notes);
         let new = new.ok().map(|new| new.into_iter().map(|new| new.line).collect::<String>());
-        assert_eq!((new.as_deref(), !notes.is_empty()), expected, "{more}");
+        assert_eq!((new.as_deref(), !notes.text().is_empty()), expected, "{more}");
     }
 }
 
@@ -183,8 +185,12 @@ fn puts_a_line_below_the_line_that_it_overrides() {
         let machine = Machine::new();
         machine.write("more.conf", "script-security 1\n");
         let server = moved(server(&machine, &format!("{V2}{lines}")), "/etc");
-        let new =
-            additions::missing(&server, &Confinement::default(), &needs(false), &mut Vec::new());
+        let new = additions::missing(
+            &server,
+            &Confinement::default(),
+            &needs(false),
+            &mut RunPlan::default(),
+        );
         let level = new.iter().find(|new| new.line == "script-security 2").unwrap();
         assert_eq!(level.position(&server), expected);
     }

@@ -18,6 +18,7 @@ use jeton_service::mint::signing::passphrase::Passphrase;
 use zeroize::Zeroizing;
 
 use crate::host::layout::Layout;
+use crate::host::plan::{ChangeKind, PlanStep};
 use crate::init::authority::files::DIR;
 use crate::server_edit::ca_directory::{self, crls_of, entries};
 use crate::server_edit::server_file::WRITABLE;
@@ -150,9 +151,11 @@ pub(crate) fn mark_as_used(ca_file: &Path, server: &VpnServer) -> Result<(), Fai
 }
 
 impl RetirableCa {
-    pub(crate) fn step(&self) -> String {
+    pub(crate) fn step(&self) -> PlanStep {
         let cost = if self.is_unused { "" } else { ",\n  which LOCKS OUT all devices of that CA" };
-        format!("revoke jeton's former CA {:?} in {}{cost}", self.name, self.pki.display())
+        let text =
+            format!("revoke jeton's former CA {:?} in {}{cost}", self.name, self.pki.display());
+        PlanStep::new(ChangeKind::RetireCa, text).about(&self.name)
     }
 
     /// Revokes the CA, and gives the PKI's new CRL to the `servers`.

@@ -3,6 +3,7 @@
 use jeton_core::text::shell;
 
 use super::address::AddressChange;
+use crate::host::plan::{Due, PlanStep, TaskKind};
 
 /// A change that `--yes` alone does not make.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -131,8 +132,9 @@ impl Offer {
         question
     }
 
-    /// Returns the reason, and the `setup` command with the option that accepts the offer.
-    pub(crate) fn advice(&self, setup: &str) -> String {
+    /// Returns the task for an offer that was not accepted: its reason, and the `setup` command with
+    /// the option that accepts it.
+    pub(crate) fn task(&self, setup: &str) -> PlanStep {
         let option = match self {
             Self::TakePort { .. } | Self::AvoidProgram { .. } => "--no-proxy",
             Self::OpenFirewall { .. } => "--open-firewall",
@@ -143,12 +145,30 @@ impl Offer {
             Self::FollowVpnPort { port, .. } => &format!("--vpn-port {port}"),
         };
         let (reason, action) = (self.reason(), self.action());
-        if option.is_empty() {
-            return format!(
+        let text = if option.is_empty() {
+            format!(
                 "{reason}\nTo {action}, run this on a terminal without --yes, or edit `local` and any NAT rule."
-            );
+            )
+        } else {
+            format!("{reason}\nTo {action}: {setup} {option}")
+        };
+        let task = PlanStep::new(TaskKind::AcceptOffer, text).due(Due::Later);
+        match self {
+            Self::ChangeAddress(change) => {
+                let due = if change.is_urgent { Due::Now } else { Due::Later };
+                PlanStep::new(TaskKind::ChangeAddress, task.text())
+                    .about(format!("{} {}", change.old, change.new))
+                    .due(due)
+            }
+            // One option accepts several of these offers.
+            Self::RetireCa { name, .. } => task.about(format!("{option} {name}")),
+            Self::TakePort { port }
+            | Self::AvoidProgram { port, .. }
+            | Self::OpenFirewall { port, .. } => task.about(format!("{option} {port}")),
+            Self::ReplaceCa | Self::GetCertificate { .. } | Self::FollowVpnPort { .. } => {
+                task.about(option)
+            }
         }
-        format!("{reason}\nTo {action}: {setup} {option}")
     }
 }
 

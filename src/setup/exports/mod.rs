@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
+use jeton_core::problem::{Problem, Topic};
 use jeton_core::profile::Finding;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::{UnixSeconds, UserName};
@@ -20,7 +21,7 @@ use jeton_service::node::config::{AS_EXPORTED, Config, ProfilesConfig};
 use self::matching::{ExportMatch, UserExport};
 use super::changes::{NodeChanges, path_value, real, write_keeping_old};
 use crate::host::layout::Layout;
-use crate::host::plan_step::StepTopic;
+use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, TaskKind, problem_names};
 use crate::host::wording::indented;
 
 const NAMED_BY_FILE: &str = "without a certificate, the file's name is the user's name. For further \
@@ -37,8 +38,8 @@ pub(crate) struct ExportPlan {
     /// The match of each of the `copies`.
     matches: Vec<ExportMatch>,
     unchanged: Vec<UserExport>,
-    /// Each unusable or ambiguous file, with the reason.
-    skipped: Vec<String>,
+    /// A warning for each unusable or ambiguous file.
+    skipped: Vec<Problem>,
     /// The files that do not look like exports.
     ignored: Vec<String>,
 }
@@ -61,13 +62,13 @@ impl ExportPlan {
         for path in &listing.files {
             match reading::read(path, label(path, source), now) {
                 Ok(export) => exports.push(export),
-                Err(reason) => plan.skipped.push(format!("{}: {reason}", label(path, source))),
+                Err(reason) => plan.skip(&label(path, source), &reason),
             }
         }
         let matches = matching::compare(&exports, &store::read(&plan.root)?);
         for (export, found) in exports.into_iter().zip(matches) {
             if let Some(reason) = plan.obstacle(&export, &found, confirm)? {
-                plan.skipped.push(format!("{}: {reason}", export.label));
+                plan.skip(&export.label, &reason);
             } else if found == ExportMatch::Unchanged {
                 plan.unchanged.push(export);
             } else {
@@ -76,6 +77,12 @@ impl ExportPlan {
             }
         }
         Ok(plan)
+    }
+
+    fn skip(&mut self, label: &str, reason: &str) {
+        let problem = Problem::warning(format!("skipped {label}: {reason}."));
+        self.skipped
+            .push(problem.named(problem_names::EXPORT_SKIPPED).about(Topic::File(label.into())));
     }
 
     /// Returns why `export` must be left out, and what to do about it.
@@ -133,17 +140,17 @@ impl ExportPlan {
     }
 
     /// Says which files are left out, and which clients cannot use the others.
-    pub(crate) fn notes(&self) -> Vec<String> {
-        let mut notes = Vec::new();
+    pub(crate) fn remarks(&self) -> RunPlan {
+        let mut remarks = RunPlan { problems: self.skipped.clone(), ..RunPlan::default() };
         if !self.ignored.is_empty() {
-            notes.push(format!(
-                "Ignored, because they are not .ovpn files: {}",
-                some_of(&self.ignored)
-            ));
+            let text =
+                format!("Ignored, because they are not .ovpn files: {}", some_of(&self.ignored));
+            remarks.add(PlanStep::new(NoteKind::ExportsIgnored, text));
         }
         if !self.unchanged.is_empty() {
             let files = self.unchanged.iter().map(|it| format!("{} for {}", it.label, it.user));
-            notes.push(format!("Already copied: {}", some_of(files)));
+            let text = format!("Already copied: {}", some_of(files));
+            remarks.add(PlanStep::new(NoteKind::ExportsUnchanged, text));
         }
 
         let mut files_by_remark = BTreeMap::<String, Vec<String>>::new();
@@ -159,19 +166,22 @@ impl ExportPlan {
                 files_by_remark.entry(remark).or_default().push(export.label.clone());
             }
         }
-        for (remark, mut files) in files_by_remark {
+        for (number, (remark, mut files)) in files_by_remark.into_iter().enumerate() {
             files.dedup();
-            notes.push(format!("note: {}: {remark}", some_of(&files)));
+            let text = format!("{}: {remark}", some_of(&files));
+            remarks.add(PlanStep::new(NoteKind::ExportAdvice, text).about(number));
         }
-        notes.extend(self.skipped.iter().map(|file| format!("warning: skipped {file}.")));
-        notes
+        remarks
     }
 
     /// Returns the reminder of skipped files for the end of the run.
-    pub(super) fn reminder(&self) -> Option<String> {
-        let files = counted(self.skipped.len(), "file");
+    pub(super) fn reminder(&self) -> Option<PlanStep> {
+        let text = format!(
+            "jeton skipped {}: see the warnings above.",
+            counted(self.skipped.len(), "file")
+        );
         (!self.skipped.is_empty())
-            .then(|| format!("jeton skipped {files}: see the warnings above."))
+            .then(|| PlanStep::new(TaskKind::FixSkippedExports, text).due(Due::Later))
     }
 
     /// Adds the step that shows who gets which file, and the settings that the `present`
@@ -189,14 +199,14 @@ impl ExportPlan {
                 changes.set("profiles.passwords", AS_EXPORTED);
                 let text =
                     "deliver every profile as it is, without adding or removing a password prompt";
-                changes.step(StepTopic::Keys, text);
+                changes.describe_setting("profiles.passwords", text);
             }
         } else {
             changes.set("profiles.passwords", AS_EXPORTED);
             changes.set("profiles.root", path_value(&self.root, layout)?);
             changes.set("profiles.source", "directory");
-            changes.step(
-                StepTopic::Keys,
+            changes.describe_setting(
+                "profiles.source",
                 format!("set [profiles] in {} to deliver exports", present.name()),
             );
         }
@@ -205,10 +215,8 @@ impl ExportPlan {
         if !self.copies.is_empty() {
             let lines = indented(self.copies.iter().zip(&self.matches).map(describe));
             let (count, root) = (counted(self.copies.len(), "profile"), self.root.display());
-            changes.step(StepTopic::Template, format!("copy {count} to {root}:{lines}"));
-            if present.cluster.listener.is_some() {
-                changes.notes.push("Afterwards, run this on each other node.".to_owned());
-            }
+            changes.step(ChangeKind::CopyExports, format!("copy {count} to {root}:{lines}"));
+            changes.ask_for_other_nodes(present, "Run this on each other node, too.");
         }
         Ok(())
     }

@@ -5,10 +5,12 @@ use std::net::{IpAddr, Ipv4Addr};
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::node::config::Public;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::{Config, Public};
 
 use crate::client::health::{self, ProxyHeader};
-use crate::diagnose::doctor;
+use crate::diagnose::doctor::{self, DoctorCheck};
+use crate::diagnose::problems::{self, Asker, KnownProblem};
 use crate::host::firewall::Firewalls;
 use crate::host::network::{self, ListeningSocket};
 use crate::init::openvpn_server::ServerAnswer;
@@ -37,6 +39,16 @@ pub(crate) trait Surroundings {
     fn server_answer(&self, address: &VpnAddress, server: &VpnServer) -> ServerAnswer;
 
     fn nat_unit(&self) -> Option<NatUnit>;
+
+    /// Returns `true` if a service answers at the address in `public.listen`, even if it is not ready.
+    fn has_service(&self, public: &Public) -> bool;
+
+    /// Returns the problems of `jeton status` that speak against a working installation. This also
+    /// works while the service is stopped.
+    fn obstacles(&self, config: &Config) -> Vec<KnownProblem>;
+
+    /// Runs the checks of `jeton doctor`. Without a `passphrase`, they create no test device.
+    fn diagnose(&self, config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCheck>;
 }
 
 pub(crate) struct RealSurroundings;
@@ -77,5 +89,17 @@ impl Surroundings for RealSurroundings {
 
     fn nat_unit(&self) -> Option<NatUnit> {
         NatUnit::read(NAT_UNIT.as_ref())
+    }
+
+    fn has_service(&self, public: &Public) -> bool {
+        health::ask(&health::local(public), ProxyHeader::expected_by(public)).is_ok()
+    }
+
+    fn obstacles(&self, config: &Config) -> Vec<KnownProblem> {
+        problems::collect(config, Asker::Setup).into_obstacles()
+    }
+
+    fn diagnose(&self, config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCheck> {
+        doctor::diagnose(config, passphrase)
     }
 }

@@ -3,10 +3,11 @@
 use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::client::VpnAddress;
+use jeton_openvpn::findings::FindingName;
 use jeton_service::node::config::Config;
 
 use crate::host::layout::Layout;
-use crate::host::plan_step::PlanStep;
+use crate::host::plan::{Due, NoteKind, PlanStep, RunPlan, TaskKind};
 use crate::server_edit::address_move::{AddressMove, NatUnit};
 use crate::server_edit::server_plan::ServerPlan;
 use crate::setup::changes::{NodeChanges, whole};
@@ -26,11 +27,8 @@ pub(in crate::setup) struct AddressPlan {
     pub(super) moves: Vec<AddressMove>,
     /// The changes that were not accepted, and are still worth mentioning.
     pub(super) open: Vec<AddressChange>,
-    pub(super) steps: Vec<PlanStep>,
-    /// The edits that jeton cannot make.
-    pub(super) left: Vec<String>,
-    /// The edits that may be needed.
-    pub(super) later: Vec<String>,
+    /// The changes to NAT rules, and the tasks for the edits that jeton cannot make.
+    pub(super) steps: RunPlan,
     nat_unit: Option<NatUnit>,
 }
 
@@ -68,15 +66,22 @@ impl AddressPlan {
                 let has_old = in_local(&plan.server).any(|address| address == old);
                 if has_old && !plan.move_local(moved) {
                     let name = plan.server.file.display();
-                    self.left.push(format!("Change `local {old}` to `local {new}` for {name}, and restart the VPN server."));
+                    let text = format!(
+                        "Change `local {old}` to `local {new}` for {name}, and restart the VPN server."
+                    );
+                    self.steps.add(
+                        PlanStep::new(TaskKind::EditLocalLine, text).about(format!("{name} {old}")),
+                    );
                 }
             }
-            match self.nat_unit.as_mut().and_then(|unit| unit.plan(moved)) {
-                Some(step) => self.steps.push(step),
-                None => self
-                    .later
-                    .push(format!("If a NAT or firewall rule contains {old}, change it to {new}.")),
-            }
+            // jeton knows the rules of only one install script.
+            let step =
+                self.nat_unit.as_mut().and_then(|unit| unit.plan(moved)).unwrap_or_else(|| {
+                    let text =
+                        format!("If a NAT or firewall rule contains {old}, change it to {new}.");
+                    PlanStep::new(TaskKind::CheckNatRules, text).about(old).due(Due::Later)
+                });
+            self.steps.add(step);
         }
     }
 
@@ -95,13 +100,14 @@ pub(super) fn planned(config: &Config, changes: &NodeChanges) -> Vec<VpnAddress>
 }
 
 /// Says where profiles connect.
-pub(super) fn note(addresses: &[VpnAddress]) -> Option<String> {
+pub(super) fn note(addresses: &[VpnAddress]) -> Option<PlanStep> {
     let all: Vec<_> = addresses.iter().map(ToString::to_string).collect();
-    (!all.is_empty()).then(|| format!("New profiles connect to {}.", all.join("; ")))
+    let text = format!("New profiles connect to {}.", all.join("; "));
+    (!all.is_empty()).then(|| PlanStep::new(NoteKind::ProfileAddresses, text))
 }
 
 /// Names the commands that send new profiles, if the first address of `old` is not among the `new`.
-pub(super) fn renewal_advice(old: &Config, new: &[VpnAddress], layout: &Layout) -> Option<String> {
+pub(super) fn renewal_task(old: &Config, new: &[VpnAddress], layout: &Layout) -> Option<PlanStep> {
     let before = in_template(old).into_iter().next().filter(|first| !new.contains(first))?;
     let option = layout.config_option();
     let mut text = format!("Existing profiles keep {before}. Send new ones: ");
@@ -116,5 +122,6 @@ pub(super) fn renewal_advice(old: &Config, new: &[VpnAddress], layout: &Layout) 
     if old.cluster.listener.is_some() {
         text += "\nBefore that, run `jeton setup` on each other node.";
     }
-    Some(text)
+    let task = PlanStep::new(TaskKind::RenewDevices, text).due(Due::Last);
+    Some(task.fixing(FindingName::DevicesOutdated.as_str()))
 }

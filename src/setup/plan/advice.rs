@@ -1,49 +1,54 @@
 //! What `jeton setup` cannot do itself: the router, a proxy, a firewall, and the declined offers.
 
+use jeton_core::problem::{Problem, Topic};
 use jeton_openvpn::client::is_private;
 use jeton_openvpn::server::port_number;
+use jeton_service::api::problem_names::LINKS_PORT_CLOSED;
 use jeton_service::node::config::Config;
 
 use super::SetupPlan;
-use crate::diagnose::problems::{self, Asker};
+use crate::diagnose::problems::{KnownProblem, ProblemSource};
+use crate::host::plan::{Due, PlanStep, RunPlan, TaskKind, problem_names};
 use crate::server_edit::link_route::LinkRoute;
-use crate::setup::decide::address::AddressChange;
+use crate::server_edit::server_plan::ServerPlan;
 use crate::setup::decide::{Offer, PortHolder};
 use crate::setup::observe::proxy;
-use crate::setup::outcome::SetupOutcome;
-
-/// Returns the cause of each error that `jeton status` would show, also if the service is stopped.
-pub(crate) fn known_errors(config: &Config) -> Vec<String> {
-    problems::collect(config, Asker::Setup).errors()
-}
 
 impl SetupPlan<'_> {
-    /// Returns the errors that remain if this plan has no steps.
-    pub(crate) fn errors(&self) -> Vec<String> {
-        let mut errors = self.node.old_config.as_ref().map(known_errors).unwrap_or_default();
-        if let Some(port) =
-            self.ports_left_closed().find(|port| self.state.firewalls.is_closed(*port))
-        {
-            errors.push(format!("a firewall closes TCP port {port}"));
+    /// Returns the problems that speak against "Nothing needs to change." if this plan is empty.
+    pub(crate) fn obstacles(&self) -> Vec<KnownProblem> {
+        let old_config = self.node.old_config.as_ref();
+        let mut obstacles =
+            old_config.map(|it| self.surroundings.obstacles(it)).unwrap_or_default();
+        let mut own = Vec::from_iter(self.closed_port());
+        // These two are only suspicions, and any certain problem is the likelier cause.
+        if obstacles.is_empty() && own.is_empty() {
+            own.extend(self.outdated_address().or_else(|| self.missing_proxy()));
         }
-        if errors.is_empty() {
-            errors.extend(
-                self.addresses
-                    .open
-                    .iter()
-                    .filter(|change| change.is_urgent)
-                    .map(AddressChange::reason),
-            );
-        }
+        obstacles.extend(own.into_iter().map(|it| KnownProblem::new(ProblemSource::Machine, it)));
+        obstacles
+    }
+
+    fn closed_port(&self) -> Option<Problem> {
+        let port = self.ports_left_closed().find(|port| self.state.firewalls.is_closed(*port))?;
+        let problem = Problem::warning(format!("a firewall closes TCP port {port}"));
+        Some(problem.named(LINKS_PORT_CLOSED).about(Topic::Port(port)))
+    }
+
+    fn outdated_address(&self) -> Option<Problem> {
+        let change = self.addresses.open.iter().find(|change| change.is_urgent)?;
+        let problem = Problem::warning(change.reason()).named(problem_names::OUTDATED_ADDRESS);
+        Some(problem.about(Topic::Machine(change.old.clone())))
+    }
+
+    fn missing_proxy(&self) -> Option<Problem> {
         let links = &self.state.facts.links;
-        if errors.is_empty()
-            && matches!(self.decision.links.route, LinkRoute::Proxy(_))
+        // A well-known proxy on the port may work, although this machine cannot reach the URL.
+        let is_missing = matches!(self.decision.links.route, LinkRoute::Proxy(_))
             && !links.is_reached
-            && matches!(links.holders.get(&links.url_port), None | Some(PortHolder::Other(_)))
-        {
-            errors.push(format!("jeton finds no reverse proxy that passes {} on", self.node.url));
-        }
-        errors
+            && matches!(links.holders.get(&links.url_port), None | Some(PortHolder::Other(_)));
+        let cause = format!("jeton finds no reverse proxy that passes {} on", self.node.url);
+        is_missing.then(|| Problem::warning(cause).named(problem_names::PROXY_MISSING))
     }
 
     /// Returns the rules that a router needs, if this machine is behind one. A cluster has a load
@@ -71,60 +76,53 @@ impl SetupPlan<'_> {
         old.route != Some(new.route) || old.old_url_port != Some(new.url_port)
     }
 
-    /// Returns what to do before the plan is confirmed. The router's rule is last, so that it stands
-    /// directly above the question. Closed ports matter only if the run `can_wait`.
-    pub(crate) fn preparations(&self, can_wait: bool) -> Vec<String> {
-        let mut advice = if can_wait { self.closed_ports() } else { Vec::new() };
+    /// Returns the tasks to do before the plan is confirmed. The router's rule is last, so that it
+    /// stands directly above the question. A closed port is among them only if the run `can_wait`,
+    /// because the result reports it otherwise.
+    pub(crate) fn preparations(&self, can_wait: bool) -> Vec<PlanStep> {
+        let mut tasks = Vec::new();
+        if can_wait {
+            tasks.extend(
+                self.ports_left_closed().filter_map(|port| self.state.firewalls.task(port)),
+            );
+        }
         if self.state.address_behind_nat.is_some() {
             for moved in self.addresses.moves.iter().filter(|moved| is_private(moved.new)) {
-                advice.push(format!(
+                let text = format!(
                     "On your router, forward the ports of {} to {} instead.",
                     moved.old, moved.new
-                ));
+                );
+                tasks.push(PlanStep::new(TaskKind::MoveForwarding, text).about(moved.old));
             }
         }
-        let rules = self.router_rules().filter(|_| self.moves_links());
-        advice.extend(rules.map(|rules| format!("Before you go ahead, on your router: {rules}.")));
-        advice
-    }
-
-    /// Returns what a run would leave to the administrator, as far as the plan shows it.
-    pub(crate) fn foreseen_advice(&self) -> Vec<String> {
-        let mut outcome =
-            SetupOutcome { left: self.lines_for_templates(), ..SetupOutcome::default() };
-        self.add_open_changes(&mut outcome);
-        outcome.tasks()
-    }
-
-    /// Adds what the administrator has to do, now that `config` is in place and was checked.
-    pub(in crate::setup) fn add_advice(&self, config: &Config, outcome: &mut SetupOutcome) {
-        outcome.left.extend(self.network_remedies(config));
-        self.add_open_changes(outcome);
-        if outcome.left.is_empty() && outcome.doubts_links() {
-            outcome.later.extend(self.address_remedy());
+        if let Some(rules) = self.router_rules().filter(|_| self.moves_links()) {
+            let text = format!("Before you go ahead, on your router: {rules}.");
+            tasks.push(PlanStep::new(TaskKind::ForwardPorts, text));
         }
+        tasks.into_iter().map(|task| task.due(Due::Before)).collect()
     }
 
-    /// Adds the commands for offers that were not accepted, and the consequences of a new address.
-    fn add_open_changes(&self, outcome: &mut SetupOutcome) {
+    /// Returns the tasks that are known before anything is changed: the edits that jeton cannot make,
+    /// the offers that were not accepted, and the consequences of a new address.
+    pub(super) fn foreseen_tasks(&self) -> RunPlan {
+        let mut tasks: RunPlan =
+            self.servers.iter().filter_map(ServerPlan::template_task).collect();
+        let command = self.request.command();
         for change in &self.addresses.open {
-            let list = if change.is_urgent { &mut outcome.left } else { &mut outcome.later };
-            list.push(Offer::ChangeAddress(change.clone()).advice(&self.request.command()));
+            let task = Offer::ChangeAddress(change.clone()).task(&command);
+            tasks.add(task.fixing(problem_names::OUTDATED_ADDRESS));
         }
-        outcome.left.extend_from_slice(&self.addresses.left);
-        outcome.later.extend_from_slice(&self.addresses.later);
-        outcome.later.extend(self.unanswered_offers());
-        outcome.renewal_advice.clone_from(&self.node.renewal_advice);
+        // The task for a closed port has the firewall's own command, which is shorter.
+        let offers = self.decision.unanswered.iter();
+        let offers = offers.filter(|offer| !matches!(offer, Offer::OpenFirewall { .. }));
+        tasks.extend(offers.map(|offer| offer.task(&command)));
+        tasks.extend(self.node.renewal_task.clone());
+        tasks
     }
 
     fn ports_left_closed(&self) -> impl Iterator<Item = u16> {
         let ports = self.decision.incoming_ports().into_iter();
         ports.filter(|port| !self.decision.ports_to_open.contains(port))
-    }
-
-    /// Returns what to do about each port that the node needs, and that this plan does not open.
-    fn closed_ports(&self) -> Vec<String> {
-        self.ports_left_closed().flat_map(|port| self.state.firewalls.remedies(port)).collect()
     }
 
     /// Returns `false` if the plan would put the links behind a firewall, so that it had better wait.
@@ -133,16 +131,8 @@ impl SetupPlan<'_> {
             || !self.ports_left_closed().any(|port| self.state.firewalls.is_closed(port))
     }
 
-    /// Returns the commands for the offers that nobody could be asked about. [`Self::closed_ports`]
-    /// has those for a firewall.
-    pub(in crate::setup) fn unanswered_offers(&self) -> Vec<String> {
-        let offers = self.decision.unanswered.iter();
-        let offers = offers.filter(|offer| !matches!(offer, Offer::OpenFirewall { .. }));
-        offers.map(|offer| offer.advice(&self.request.command())).collect()
-    }
-
-    /// Returns what may be wrong with the address of the links, if jeton does not answer there.
-    fn address_remedy(&self) -> Option<String> {
+    /// Returns the task to check the public URL, if jeton does not answer there.
+    pub(in crate::setup) fn url_task(&self) -> Option<PlanStep> {
         let url = &self.node.url;
         if self.surroundings.is_reached(url) {
             return None;
@@ -150,37 +140,43 @@ impl SetupPlan<'_> {
         let router = self.router_rules().map(|rules| {
             format!("Your router must {rules}. If it cannot, use `jeton mint --save`.\n")
         });
-        Some(format!(
+        let text = format!(
             "{}If {url} is the wrong address: jeton setup{} --public-url https://HOST",
             router.unwrap_or_default(),
             self.request.layout.config_option()
-        ))
+        );
+        Some(PlanStep::new(TaskKind::CheckPublicUrl, text).due(Due::Later))
     }
 
-    /// Returns what a web server and the firewall still need.
-    fn network_remedies(&self, config: &Config) -> Vec<String> {
+    /// Returns what a reverse proxy and the firewall still need, now that `config` is in place.
+    pub(in crate::setup) fn network_tasks(&self, config: &Config) -> Vec<PlanStep> {
         let url = &self.node.url;
-        let mut left = Vec::new();
+        let mut tasks = Vec::new();
         if config.public.plain_http && !self.surroundings.is_reached(url) {
-            let mut sharing =
-                self.state.servers.iter().filter(|server| server.has_tcp_port(url.port()));
-            let shared =
-                sharing.find_map(|server| port_number(&server.port_share.as_ref()?.value.1));
-            let port = shared.unwrap_or_else(|| url.port());
-            let mut sockets = self.surroundings.listening_sockets().into_iter();
-            let program = sockets
-                .find(|socket| socket.address.port() == port)
-                .and_then(|socket| socket.program);
-            left.push(proxy::lines_for(program.as_deref(), url, config.public.listen));
+            let program = self.proxy_program();
+            let lines = proxy::lines_for(program.as_deref(), url, config.public.listen);
+            tasks.push(PlanStep::new(TaskKind::ConfigureProxy, lines));
             if program.is_none() && matches!(self.decision.links.route, LinkRoute::Custom(_)) {
-                left.push(format!("If you have no proxy: {} --no-proxy", self.request.command()));
+                let text = format!("If you have no proxy: {} --no-proxy", self.request.command());
+                tasks.push(PlanStep::new(TaskKind::GiveUpProxy, text));
             }
         }
         // The administrator may have opened a port while a question was waiting.
-        if !self.closed_ports().is_empty() {
+        if self.ports_left_closed().any(|port| self.state.firewalls.task(port).is_some()) {
             let firewalls = self.surroundings.firewalls(url);
-            left.extend(self.ports_left_closed().flat_map(|port| firewalls.remedies(port)));
+            tasks.extend(self.ports_left_closed().filter_map(|port| firewalls.task(port)));
         }
-        left
+        tasks
+    }
+
+    /// Returns the name of the program that gets the requests for the public URL. If a VPN server has
+    /// that port, this is the program to which its `port-share` passes them.
+    fn proxy_program(&self) -> Option<String> {
+        let url_port = self.node.url.port();
+        let mut sharing = self.state.servers.iter().filter(|server| server.has_tcp_port(url_port));
+        let shared = sharing.find_map(|server| port_number(&server.port_share.as_ref()?.value.1));
+        let port = shared.unwrap_or(url_port);
+        let mut sockets = self.surroundings.listening_sockets().into_iter();
+        sockets.find(|socket| socket.address.port() == port)?.program
     }
 }

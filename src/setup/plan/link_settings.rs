@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::{Problem, Topic};
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::certificates::acme::LETS_ENCRYPT;
@@ -15,7 +16,7 @@ use jeton_service::peers::node_files::{LINKS_CERTIFICATE, LINKS_KEY};
 
 use crate::diagnose::check::is_self_signed;
 use crate::host::layout::Layout;
-use crate::host::plan_step::{PlanStep, StepTopic};
+use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, TaskKind, problem_names};
 use crate::host::public_host::is_public;
 use crate::init::certificate;
 use crate::init::new_node::{self, Front};
@@ -85,8 +86,11 @@ impl WantedListener {
             changes.is_requested = true;
             changes.set("public_url", url.to_string());
             if let Some(old) = &config.public_url {
-                changes.step(StepTopic::Keys, format!("change the public URL from {old} to {url}"));
-                changes.notes.extend(notes_on_new_url(config, old, url));
+                changes.describe_setting(
+                    "public_url",
+                    format!("change the public URL from {old} to {url}"),
+                );
+                add_effects_of_new_url(changes, config, old, url);
             }
         }
 
@@ -104,7 +108,7 @@ impl WantedListener {
                 LinkRoute::Proxy(_) => ", without TLS, behind a reverse proxy",
                 LinkRoute::Custom(_) => ", because the old port is taken. Point your proxy there",
             };
-            changes.step(StepTopic::Links, format!("listen on {listen}{how}"));
+            changes.step(ChangeKind::MoveListener, format!("listen on {listen}{how}"));
         }
         Ok(())
     }
@@ -158,7 +162,7 @@ impl WantedListener {
         if stops_acme {
             changes.is_requested |= request.acme.is_none();
             changes.set("acme.agree_to_terms", false);
-            changes.step(StepTopic::Links, "stop using and renewing the certificate from ACME");
+            changes.step(ChangeKind::StopAcme, "stop using and renewing the certificate from ACME");
         }
         if has_tls && config.public.tls_cert.is_none() && (config.public.plain_http || stops_acme) {
             changes.set(LINKS_KEY.setting, LINKS_KEY.place);
@@ -167,17 +171,12 @@ impl WantedListener {
 
         let Some(options) = request.acme.as_ref().filter(|_| has_tls) else { return Ok(()) };
         if decision.is_challenge_blocked {
-            changes.notes.push(format!(
-                "warning: jeton cannot get a trusted certificate for {}, because validation needs port \
-                 80,\nwhich another program uses. Free that port and run `jeton setup` again, or supply \
-                 a certificate:\nsee \"HTTPS\" in the manual. Without one, browsers show a warning.",
-                self.url
-            ));
+            changes.plan.add_problem(challenge_blocked(&self.url));
         } else if !decision.uses_acme
             && (self.is_new_route || is_self_signed(config))
             && !is_public(host)
         {
-            changes.notes.push(format!(
+            changes.step(NoteKind::HostNotPublic, format!(
                 "Let's Encrypt certifies only public hosts, and {host} is not public. Name a public \
                  host with --public-url, or your own ACME server with --acme-directory."
             ));
@@ -216,6 +215,20 @@ impl WantedListener {
     }
 }
 
+/// Returns the warning that ACME cannot validate `url`, whose port is not 443.
+fn challenge_blocked(url: &PublicUrl) -> Problem {
+    let cause = format!(
+        "jeton cannot get a trusted certificate for {url}, because validation needs port 80,\nwhich \
+         another program uses. Without one, browsers show a warning"
+    );
+    let remedy = "free that port and run `jeton setup` again, or supply a certificate: see \"HTTPS\" \
+                  in the manual";
+    Problem::warning(cause)
+        .with_remedy(remedy)
+        .named(problem_names::CERTIFICATE_UNOBTAINABLE)
+        .about(Topic::Port(80))
+}
+
 fn is_same_directory(dir: &Path, other: Option<&Path>) -> bool {
     other.is_some_and(|other| {
         whole(dir) == whole(other)
@@ -237,15 +250,18 @@ pub(super) fn order_step(old: &Config, new: &Config) -> Option<PlanStep> {
     let acme = new.acme.as_ref()?;
     let host = &acme.host;
     if let Some(before) = old.acme.as_ref().filter(|before| before.directory == acme.directory) {
-        return (before.host != *host)
-            .then(|| PlanStep::new(StepTopic::Links, format!("get a certificate for {host}")));
+        return (before.host != *host).then(|| {
+            PlanStep::new(ChangeKind::OrderCertificate, format!("get a certificate for {host}"))
+        });
     }
     let source = match acme.directory.as_str() {
         LETS_ENCRYPT => "Let's Encrypt, whose terms you accept: letsencrypt.org/repository",
         directory => &format!("{directory}, whose terms you accept"),
     };
-    let step =
-        PlanStep::new(StepTopic::Links, format!("get a certificate for {host} from {source}"));
+    let step = PlanStep::new(
+        ChangeKind::OrderCertificate,
+        format!("get a certificate for {host} from {source}"),
+    );
     Some(step.briefly(format!("get a certificate from {source}")))
 }
 
@@ -256,12 +272,12 @@ pub(super) struct OutdatedCertificate {
 }
 
 impl OutdatedCertificate {
-    /// Looks at the certificate of the settings `new`. Adds a note if only the administrator can
+    /// Looks at the certificate of the settings `new`. Adds a warning if only the administrator can
     /// replace it.
     pub(super) fn find(
         (old, new): (&Config, &Config),
         layout: &Layout,
-        notes: &mut Vec<String>,
+        plan: &mut RunPlan,
     ) -> Option<Self> {
         let (file, key) = new.public.tls_cert.clone().zip(new.public.tls_key.clone())?;
         let host = new.public_url.as_ref()?.host();
@@ -277,8 +293,11 @@ impl OutdatedCertificate {
             return (fault.is_refused() && (is_new_url || is_served)).then_some(Self { file, key });
         }
         if is_new_url && new.acme.is_none() && matches!(fault, CertificateFault::OtherHost) {
-            let name = file.display();
-            notes.push(format!("warning: {name} is not for {host}. Replace that certificate."));
+            let problem = Problem::warning(format!("{} is not for {host}", file.display()))
+                .with_remedy("replace that certificate");
+            plan.add_problem(
+                problem.named(problem_names::CERTIFICATE_FOR_OTHER_HOST).about(Topic::File(file)),
+            );
         }
         None
     }
@@ -293,21 +312,29 @@ impl OutdatedCertificate {
     }
 }
 
-/// Returns a note on each thing that keeps the `old` address, or cannot work with the `new` one.
-fn notes_on_new_url(config: &Config, old: &PublicUrl, new: &PublicUrl) -> Vec<String> {
-    let mut notes = vec![format!("Links that you have sent keep {old}, and may stop working.")];
+/// Adds whatever keeps the `old` address, or cannot work with the `new` one.
+fn add_effects_of_new_url(
+    changes: &mut NodeChanges,
+    config: &Config,
+    old: &PublicUrl,
+    new: &PublicUrl,
+) {
+    changes.step(
+        NoteKind::OldLinks,
+        format!("Links that you have sent keep {old}, and may stop working."),
+    );
     if config.sign_in.is_some() {
-        let note = "Your provider needs new redirect addresses: `jeton sign-in test` shows them.";
-        notes.push(note.to_owned());
+        let text = "Your provider needs new redirect addresses: `jeton sign-in test` shows them.";
+        changes.plan.add(PlanStep::new(TaskKind::UpdateProvider, text).due(Due::Later));
     }
-    if config.cluster.listener.is_some() {
-        notes.push(format!("Then run this on each other node: jeton setup --public-url {new}"));
-    }
+    changes.ask_for_other_nodes(
+        config,
+        format!("Run this on each other node: jeton setup --public-url {new}"),
+    );
     let host = new.host();
     if config.acme.as_ref().is_some_and(|acme| acme.directory == LETS_ENCRYPT) && !is_public(host) {
-        notes.push(format!(
-            "warning: Let's Encrypt certifies only public hosts, and {host} is not public."
-        ));
+        let cause = format!("Let's Encrypt certifies only public hosts, and {host} is not public");
+        let problem = Problem::warning(cause).named(problem_names::CERTIFICATE_UNOBTAINABLE);
+        changes.plan.add_problem(problem.about(Topic::Machine(host.to_owned())));
     }
-    notes
 }

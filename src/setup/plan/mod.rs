@@ -1,7 +1,7 @@
 //! The difference between the machine and the decision, as steps that the administrator confirms.
 
 mod address;
-pub(super) mod advice;
+mod advice;
 mod link_settings;
 pub(crate) mod node;
 pub(super) mod option_settings;
@@ -19,15 +19,15 @@ use self::node::NodePlan;
 use super::ca::former_ca::RetirableCa;
 use super::decide::{SetupAnswers, SetupDecision, decide};
 use super::observe::address::AddressObserver;
-use super::observe::surroundings::{RealSurroundings, Surroundings};
+use super::observe::surroundings::Surroundings;
 use super::observe::{MachineState, needs_no_server, observe, ports};
 use super::request::{AskOffer, SetupRequest};
 use crate::diagnose::check::is_needed_by;
 use crate::diagnose::start_problems;
 use crate::grant;
 use crate::host::firewall::FirewallRule;
-use crate::host::plan_step::{PlanStep, StepTopic};
-use crate::host::restart::{RestartOffer, RestartReasons};
+use crate::host::plan::{ChangeKind, PlanStep, RunPlan, StepOffer};
+use crate::host::restart::{self, RestartReasons};
 use crate::host::systemd::{self, SERVICES};
 use crate::host::wording;
 use crate::server_edit::server_plan::ServerPlan;
@@ -51,16 +51,8 @@ pub(crate) struct SetupPlan<'a> {
 }
 
 impl<'a> SetupPlan<'a> {
-    /// Observes this machine, and plans for links at `url`, or else at the configured URL.
+    /// Observes the machine, and plans for links at `url`, or else at the configured URL.
     pub(crate) fn new(
-        request: &'a SetupRequest<'a>,
-        url: Option<&PublicUrl>,
-        ask: AskOffer<'_>,
-    ) -> Result<Self, Failure> {
-        Self::within(&RealSurroundings, request, url, ask)
-    }
-
-    pub(super) fn within(
         surroundings: &'a dyn Surroundings,
         request: &'a SetupRequest<'a>,
         url: Option<&PublicUrl>,
@@ -74,6 +66,7 @@ impl<'a> SetupPlan<'a> {
             vpn_host: addresses.vpn_host.as_deref().or(request.vpn_host),
             ..request.clone()
         };
+        // An accepted address counts as an option, which changes what there is to observe.
         if addresses.vpn_host.is_some() || addresses.url.is_some() {
             (installation, state) =
                 observe(&answered, addresses.url.as_ref().or(url), surroundings)?;
@@ -81,6 +74,7 @@ impl<'a> SetupPlan<'a> {
 
         let mut answers = SetupAnswers { options: request.consents, given: Vec::new() };
         let mut decision = decide(&state.facts, &answers);
+        // One answer can make another offer unnecessary, or cause a new one.
         while let Some(offer) = decision.unanswered.first() {
             let Some(answer) = ask(offer)? else { break };
             answers.given.push((offer.clone(), answer));
@@ -101,9 +95,10 @@ impl<'a> SetupPlan<'a> {
                 start_problems::of_server(server, old, &confinement).iter().any(Problem::is_fault)
             });
             let mut plan =
-                ServerPlan::new(file, &node.needs, &mut node.changes.notes, |_| confinement)?;
+                ServerPlan::new(file, &node.needs, &mut node.changes.plan, |_| confinement)?;
             let may_start =
                 node.has_work() || !plan.steps().is_empty() || !plan.new_files().is_empty();
+            // A failing server is started only if jeton has caused the failure, and this run may end it.
             if may_start && (is_hindered || !node.needs.is_new && plan.raises_task_limit()) {
                 plan.start_if_failing();
             }
@@ -131,54 +126,59 @@ impl<'a> SetupPlan<'a> {
         })
     }
 
-    /// Returns what was chosen, and why.
-    pub(crate) fn notes(&self) -> &[String] {
-        &self.node.changes.notes
-    }
-
-    /// Returns what will change, apart from restarts.
-    pub(crate) fn steps(&self) -> Vec<PlanStep> {
+    /// Returns the plan, apart from the restart of VPN servers and from the preparations.
+    pub(crate) fn run_plan(&self) -> RunPlan {
         let starts_services = self.has_services && !are_services_up(&self.node.config);
-        let changes_settings = self.restarts_services;
-        let mut steps = Vec::new();
-        if starts_services || changes_settings {
-            steps.push(self.listening_step(starts_services));
-            steps.extend(self.access_steps(starts_services));
+        let mut plan = RunPlan::default();
+        if starts_services || self.restarts_services {
+            plan.add(self.listening_step(starts_services));
+            plan.extend(self.access_steps(starts_services));
         }
 
-        steps.extend(self.node.changes.steps.iter().cloned());
+        plan.append(self.node.changes.plan.clone());
         if self.gives_up_socket_unit() {
-            steps.push(PlanStep::new(StepTopic::Links, format!("disable {SOCKET_UNIT}")));
+            plan.add(PlanStep::new(
+                ChangeKind::DisableSocketUnit,
+                format!("disable {SOCKET_UNIT}"),
+            ));
         }
         for rule in self.firewall_rules() {
             let text = format!("open TCP port {}: {}", rule.port(), rule.opening_command());
-            steps.push(PlanStep::new(StepTopic::Firewall, text));
+            plan.add(PlanStep::new(ChangeKind::OpenPort, text).about(rule.port()));
         }
-        steps.extend(
-            self.cas_to_retire().map(|ca| PlanStep::new(StepTopic::Revocations, ca.step())),
-        );
-        steps.extend(self.addresses.steps.iter().cloned());
-        steps.extend(self.servers.iter().flat_map(ServerPlan::steps));
+        plan.extend(self.cas_to_retire().map(RetirableCa::step));
+        plan.append(self.addresses.steps.clone());
+        plan.extend(self.servers.iter().flat_map(ServerPlan::steps));
         let new_files: Vec<_> = self.servers.iter().flat_map(ServerPlan::new_files).collect();
         if !new_files.is_empty() {
             let text = format!("create {}", wording::paths(&new_files));
-            steps.push(PlanStep::new(StepTopic::Server, text));
+            plan.add(PlanStep::new(ChangeKind::CreateServerFiles, text));
         }
+        // The service writes these files later, but this is the only moment to ask for consent.
         if starts_services
             || self.node.needs.is_new
             || self.servers.iter().any(ServerPlan::is_new_to_revocations)
         {
-            steps.extend(self.revocation_step());
+            plan.extend(self.revocation_step());
         }
 
-        if self.has_services && (starts_services || changes_settings) {
-            let verb = if starts_services { "enable and start" } else { "restart" };
-            let enforce =
-                if needs_no_server(&self.node.config) { "" } else { ", jeton-enforce (as root)" };
-            let services = format!("the services jeton{enforce} and jeton-grant (as root)");
-            steps.push(PlanStep::detail(StepTopic::Links, format!("{verb} {services}")));
+        if self.has_services && (starts_services || self.restarts_services) {
+            plan.add(self.services_step(starts_services));
         }
-        steps
+        plan.append(self.foreseen_tasks());
+        plan
+    }
+
+    fn services_step(&self, starts_services: bool) -> PlanStep {
+        let (kind, verb) = if starts_services {
+            (ChangeKind::StartServices, "enable and start")
+        } else {
+            (ChangeKind::RestartServices, "restart")
+        };
+        let enforce =
+            if needs_no_server(&self.node.config) { "" } else { ", jeton-enforce (as root)" };
+        let text = format!("{verb} the services jeton{enforce} and jeton-grant (as root)");
+        PlanStep::new(kind, text).only_in_detail()
     }
 
     pub(super) fn firewall_rules(&self) -> impl Iterator<Item = FirewallRule> {
@@ -207,7 +207,8 @@ impl<'a> SetupPlan<'a> {
             self.servers.iter().flat_map(|plan| plan.revocation_files(issues)).collect();
         let brief = format!("add revocations to {}", wording::paths(&files));
         let text = format!("{brief}, with *.jeton-* files next to it");
-        (!files.is_empty()).then(|| PlanStep::new(StepTopic::Revocations, text).briefly(brief))
+        (!files.is_empty())
+            .then(|| PlanStep::new(ChangeKind::WriteRevocations, text).briefly(brief))
     }
 
     /// Returns which secrets the service may read, and which ACLs change for it.
@@ -226,7 +227,7 @@ impl<'a> SetupPlan<'a> {
             let files = wording::paths(&changed);
             let text = format!("limit the user jeton's access with an ACL entry on {files}");
             let brief = format!("limit jeton's access to {files}");
-            steps.push(PlanStep::new(StepTopic::Secrets, text).briefly(brief));
+            steps.push(PlanStep::new(ChangeKind::RestrictAccess, text).briefly(brief));
         }
         steps
     }
@@ -249,24 +250,19 @@ impl<'a> SetupPlan<'a> {
             (true, false) => format!("restart jeton's services, with links at {url}"),
             (false, _) => format!("serve links at {url}"),
         };
-        PlanStep::new(StepTopic::Links, text).briefly(brief)
-    }
-
-    /// Returns what to write into the templates of files that a tool such as Ansible manages.
-    pub(crate) fn lines_for_templates(&self) -> Vec<String> {
-        self.servers.iter().filter_map(ServerPlan::lines_for_template).collect()
+        PlanStep::new(ChangeKind::ServeLinks, text).briefly(brief)
     }
 
     /// Returns the restart of the VPN servers that run without jeton's lines, if systemd runs them.
-    pub(crate) fn restart_offer(&self) -> Option<RestartOffer> {
+    pub(crate) fn restart_offer(&self) -> Option<StepOffer> {
         let waiting = self.servers.iter().filter(|plan| !plan.restart.is_empty());
         let unit = |plan: &ServerPlan| Some((plan.unit.clone()?, systemd::outage(&plan.server)));
-        RestartOffer::new(&waiting.filter_map(unit).collect::<Vec<_>>(), &self.restart_reasons())
+        restart::offer(&waiting.filter_map(unit).collect::<Vec<_>>(), &self.restart_reasons())
     }
 
-    /// Says whether the restarts of VPN servers can wait, and what waiting costs.
-    pub(crate) fn restart_advice(&self) -> Option<String> {
-        self.restart_reasons().advice()
+    /// Returns the tasks for the restarts that jeton does not make.
+    pub(crate) fn restart_tasks(&self, may_restart: bool) -> impl Iterator<Item = PlanStep> {
+        self.servers.iter().filter_map(move |plan| plan.restart_task(may_restart))
     }
 
     pub(super) fn restart_reasons(&self) -> RestartReasons {

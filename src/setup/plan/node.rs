@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
+use jeton_core::problem::Problem;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::client::VpnAddress;
 use jeton_service::certificates::acme;
@@ -14,7 +15,7 @@ use serde_json::Value;
 use super::link_settings::{OutdatedCertificate, WantedListener, order_step};
 use super::profile_refit::ProfileRefit;
 use super::{address, option_settings, pki_offer};
-use crate::host::plan_step::{PlanStep, StepTopic};
+use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, StepTopic, TaskKind, problem_names};
 use crate::host::settings_file::{self, SettingsEdit};
 use crate::host::{managed, wording};
 use crate::init::authority::files::{CERTIFICATE, KEY};
@@ -24,7 +25,7 @@ use crate::server_edit::ca_directory::DeviceCa;
 use crate::server_edit::link_route::LinkRoute;
 use crate::server_edit::node_needs::NodeNeeds;
 use crate::setup::ca::new_ca;
-use crate::setup::changes::{NodeChanges, path_value, write_keeping_old};
+use crate::setup::changes::{NodeChanges, SET_UP_OTHER_NODES, path_value, write_keeping_old};
 use crate::setup::decide::SetupDecision;
 use crate::setup::observe::{Installation, MachineState};
 use crate::setup::request::SetupRequest;
@@ -40,8 +41,8 @@ pub(crate) struct NodePlan {
     /// The name of a user for examples.
     pub(crate) user: String,
     pub(crate) changes: NodeChanges,
-    /// How to send new profiles, if their address changes.
-    pub(super) renewal_advice: Option<String>,
+    /// The task to send new profiles, if their address changes.
+    pub(super) renewal_task: Option<PlanStep>,
     creation: Option<Plan>,
     /// The PKI that signs a replacement for jeton's CA, and the name of the directory for it.
     new_ca: Option<(FoundServer, String)>,
@@ -77,9 +78,10 @@ impl NodePlan {
             listener.add_to(&mut changes, &present, &request.layout)?;
             new_ca = follow_servers(request, &present, state, decision, &mut changes)?;
         } else if present.profiles.as_ref().is_some_and(|profiles| !profiles.has_plain_names()) {
-            let step = PlanStep::detail(StepTopic::Devices, option_settings::SEVERAL_DEVICES);
-            changes.steps.extend(request.is_interactive.then_some(step));
-            changes.steps.extend(option_settings::pivpn_step(&state.server_files));
+            // Without a terminal, the search has said this in a note.
+            let step = PlanStep::new(ChangeKind::NameDevices, option_settings::SEVERAL_DEVICES);
+            changes.plan.extend(request.is_interactive.then(|| step.only_in_detail()));
+            changes.plan.extend(option_settings::pivpn_step(&state.server_files));
         }
         if let Some(exports) = request.exports {
             exports.add_to(&mut changes, &present, &request.layout)?;
@@ -88,13 +90,14 @@ impl NodePlan {
         listener.add_certificate_source(&mut changes, &present, request, decision)?;
         if let (LinkRoute::Proxy(_), None) = (decision.links.route, &old_config) {
             let port = listener.url.port();
-            changes
-                .notes
-                .push(format!("Another program uses port {port}, so jeton runs behind it."));
+            changes.step(
+                NoteKind::BehindProxy,
+                format!("Another program uses port {port}, so jeton runs behind it."),
+            );
         }
 
         let config = preview(request, &text, &changes)?;
-        changes.steps.extend(order_step(&present, &config));
+        changes.plan.extend(order_step(&present, &config));
         let mut needs =
             NodeNeeds::new(&config, decision.links, request.moves_pool, request.is_interactive);
         needs.is_new = creation.is_some();
@@ -111,7 +114,7 @@ impl NodePlan {
             needs,
             user,
             changes,
-            renewal_advice: None,
+            renewal_task: None,
             creation,
             new_ca,
             certificate: None,
@@ -124,11 +127,11 @@ impl NodePlan {
     /// Says where profiles will connect. A first run has `found` these addresses already.
     fn describe_addresses(&mut self, found: Option<Vec<VpnAddress>>, request: &SetupRequest<'_>) {
         let addresses = found.unwrap_or_else(|| address::planned(&self.config, &self.changes));
-        self.changes.notes.extend(address::note(&addresses));
-        self.renewal_advice = self
+        self.changes.plan.extend(address::note(&addresses));
+        self.renewal_task = self
             .old_config
             .as_ref()
-            .and_then(|old| address::renewal_advice(old, &addresses, &request.layout));
+            .and_then(|old| address::renewal_task(old, &addresses, &request.layout));
     }
 
     /// Fails unless the service will start with the changes to the existing jeton.toml, whose content is
@@ -163,23 +166,29 @@ impl NodePlan {
         if !changes.settings.is_empty() {
             if !changes.is_requested && managed::notice_in(text.as_bytes()).is_some() {
                 let lines = wording::indented(changes.settings.iter().map(settings_file::describe));
-                let note = format!(
+                let text = format!(
                     "{} is managed by a tool, so jeton does not edit it. In its template:{lines}",
                     old.name()
                 );
-                changes.notes.push(note);
+                // All other changes so far describe settings, which now stay as they are.
                 changes.settings.clear();
-                changes.steps.retain(|step| step.is_about(StepTopic::Template));
+                changes
+                    .plan
+                    .steps
+                    .retain(|step| step.topic().is_none_or(|topic| topic == StepTopic::Template));
+                changes.plan.add(
+                    PlanStep::new(TaskKind::EditTemplate, text).about(old.name()).due(Due::Later),
+                );
                 return Ok(());
             }
             SettingsEdit::new(old, &changes.settings)?;
         }
         self.certificate =
-            OutdatedCertificate::find((old, config), &request.layout, &mut changes.notes);
+            OutdatedCertificate::find((old, config), &request.layout, &mut changes.plan);
         if let Some(certificate) = &self.certificate {
             let text =
                 format!("replace the self-signed certificate {}", certificate.file.display());
-            changes.step(StepTopic::Links, text);
+            changes.step(ChangeKind::ReplaceCertificate, text);
         }
         Ok(())
     }
@@ -286,14 +295,17 @@ fn follow_servers(
 
     let parent = match new_ca::find_parent(request, config, servers, url) {
         Ok(parent) if decision.replaces_ca => parent,
+        // The decision has an offer for it, which was not accepted.
         Ok(_) => return Ok(None),
         Err(failure) if request.consents.replaces_ca => return Err(failure),
         Err(failure) => {
-            changes.notes.push(format!(
-                "warning: the VPN server no longer accepts jeton's CA, and jeton cannot sign a new CA: \
-                 {}.\nAdd --pki or --ca-key, or see \"Replace the CA\" in the manual.",
+            let cause = format!(
+                "the VPN server no longer accepts jeton's CA, and jeton cannot sign a new CA: {}",
                 failure.reason()
-            ));
+            );
+            let problem = Problem::warning(cause)
+                .with_remedy("add --pki or --ca-key, or see \"Replace the CA\" in the manual");
+            changes.plan.add_problem(problem.named(problem_names::CA_CANNOT_BE_REPLACED));
             return Ok(None);
         }
     };
@@ -303,12 +315,10 @@ fn follow_servers(
     changes.set("profiles.ca_key", format!("{name}/{KEY}"));
     let (dir, pki) = (request.layout.path(&name), parent.pki.display());
     changes.step(
-        StepTopic::Keys,
+        ChangeKind::CreateCa,
         format!("get a new CA from {pki}, and store it in {}", dir.display()),
     );
-    if config.cluster.listener.is_some() {
-        changes.notes.push("Afterwards, run `jeton setup` on each other node.".to_owned());
-    }
+    changes.ask_for_other_nodes(config, SET_UP_OTHER_NODES);
     Ok(Some((parent, name)))
 }
 
@@ -320,12 +330,12 @@ fn plan_creation(
     listener: &WantedListener,
     changes: &mut NodeChanges,
 ) -> Plan {
-    changes.steps.extend(creation_steps(request, found.as_deref()));
+    changes.plan.extend(creation_steps(request, found.as_deref()));
     if let Some(found) = &mut found {
         if request.revokes_in_pki {
-            changes.steps.extend(pki_offer::add_to(found));
+            changes.plan.extend(pki_offer::add_to(found));
         }
-        changes.notes.append(&mut found.remarks);
+        changes.plan.append(std::mem::take(&mut found.remarks));
     }
     Plan {
         public_url: listener.url.clone(),
@@ -361,11 +371,11 @@ fn creation_steps(request: &SetupRequest<'_>, found: Option<&FoundServer>) -> Ve
             format!("give each device its user's certificate from {}", found.pki.display())
         }
     });
-    let mut steps = vec![PlanStep::new(StepTopic::Keys, files).briefly(brief)];
-    steps.extend(certificates.map(|text| PlanStep::new(StepTopic::Keys, text)));
+    let mut steps = vec![PlanStep::new(ChangeKind::CreateNode, files).briefly(brief)];
+    steps.extend(certificates.map(|text| PlanStep::new(ChangeKind::ChooseCertificates, text)));
     if minting_key(request, found) == MintingKey::Own {
         let text = "give the admin pages a minting key to create links (--no-minting declines)";
-        steps.push(PlanStep::detail(StepTopic::Keys, text));
+        steps.push(PlanStep::new(ChangeKind::AddMintingKey, text).only_in_detail());
     }
     steps
 }

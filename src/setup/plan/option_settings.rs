@@ -7,9 +7,9 @@ use jeton_openvpn::findings::is_of_pivpn;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::node::config::{Config, Environment, ProfilesConfig, with_setting};
 
-use crate::host::plan_step::{PlanStep, StepTopic};
+use crate::host::plan::{ChangeKind, PlanStep};
 use crate::init::openvpn_server::{DevicesAtOnce, needs_device_names};
-use crate::setup::changes::NodeChanges;
+use crate::setup::changes::{NodeChanges, SET_UP_OTHER_NODES};
 use crate::setup::request::SetupRequest;
 
 const ORGANIZATION: &str = "share.name";
@@ -33,8 +33,8 @@ pub(super) fn add_to(
     {
         changes.set(ORGANIZATION, name.as_str());
         let text = format!("show the name \"{name}\" in emails and on the pages for users");
-        let step = if is_new { PlanStep::detail } else { PlanStep::new };
-        changes.steps.push(step(StepTopic::Keys, text));
+        let step = PlanStep::new(ChangeKind::ChangeSetting, text).about(ORGANIZATION);
+        changes.plan.add(if is_new { step.only_in_detail() } else { step });
     }
     if is_new {
         // The search for a new node has taken the other options into account.
@@ -45,11 +45,11 @@ pub(super) fn add_to(
         changes.unset("admin.signing_key", true);
         let text = "remove `admin.signing_key`, so that the admin pages, the API and single sign-on \
                     create no links";
-        changes.step(StepTopic::Keys, text);
+        changes.describe_setting("admin.signing_key", text);
     }
     if !request.revokes_in_pki && config.openvpn.revoke_in_pki {
         changes.set("openvpn.revoke_in_pki", false);
-        changes.step(StepTopic::Revocations, "stop revoking blocked users in your PKI");
+        changes.step(ChangeKind::StopRevokingInPki, "stop revoking blocked users in your PKI");
     }
     if let Some(devices) = request.devices {
         add_device_names(changes, devices, config)?;
@@ -66,8 +66,8 @@ fn add_device_names(
     match (wanted, &config.profiles) {
         (DevicesAtOnce::Several, _) if needs_device_names(config)? => {
             changes.set(COMMON_NAME, "per-download");
-            changes.step(StepTopic::Devices, SEVERAL_DEVICES);
-            changes.steps.extend(pivpn_step(&config.openvpn.config));
+            changes.step(ChangeKind::NameDevices, SEVERAL_DEVICES);
+            changes.plan.extend(pivpn_step(&config.openvpn.config));
         }
         (DevicesAtOnce::One, Some(ProfilesConfig::Issue { duplicate_cn: true, .. })) => {
             return Err(Failure::say(
@@ -80,13 +80,11 @@ fn add_device_names(
             changes.set(COMMON_NAME, "user");
             let text = "give each new device its user's name, so that only one of them is connected at \
                         a time.\n  Existing profiles keep their names";
-            changes.step(StepTopic::Devices, text);
+            changes.step(ChangeKind::NameDevices, text);
         }
         (DevicesAtOnce::One | DevicesAtOnce::Several, _) => return Ok(()),
     }
-    if config.cluster.listener.is_some() {
-        changes.notes.push("Afterwards, run `jeton setup` on each other node.".to_owned());
-    }
+    changes.ask_for_other_nodes(config, SET_UP_OTHER_NODES);
     Ok(())
 }
 
@@ -102,5 +100,7 @@ pub(crate) fn parse_organization(text: &str) -> Result<String, String> {
 pub(super) fn pivpn_step(servers: &[PathBuf]) -> Option<PlanStep> {
     let text = "allow several devices per user. `pivpn revoke` does not revoke them: use `jeton user block`";
     let mut servers = servers.iter().flat_map(|file| VpnServer::read(file));
-    servers.any(|server| is_of_pivpn(&server)).then(|| PlanStep::new(StepTopic::Devices, text))
+    servers
+        .any(|server| is_of_pivpn(&server))
+        .then(|| PlanStep::new(ChangeKind::BypassPivpnRevoke, text))
 }

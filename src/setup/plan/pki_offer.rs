@@ -1,23 +1,26 @@
 //! Offers `openvpn.revoke_in_pki` in the plan of a first `jeton setup`.
 
+use std::path::Path;
+
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_service::enforce::pki::check_can_revoke;
 
-use crate::host::plan_step::{PlanStep, StepTopic};
+use crate::host::plan::{ChangeKind, NoteKind, PlanStep};
 use crate::init::openvpn_server::FoundServer;
 
 const SECTION: &str = "[openvpn]\n";
 const SETTING: &str =
     "# Root revokes the certificates of blocked users in your PKI.\nrevoke_in_pki = true\n";
 
-/// Says that jeton will not revoke in the PKI because of `failure`.
-pub(crate) fn refusal(failure: &Failure) -> String {
-    format!(
+/// Returns the note that jeton will not revoke in `pki` because of `failure`.
+pub(crate) fn refusal(pki: &Path, failure: &Failure) -> PlanStep {
+    let text = format!(
         "jeton will not revoke certificates in your PKI: {}. `jeton user block` prints the \
          commands for that. If you remove the cause, set `revoke_in_pki = true` in [openvpn].",
         failure.reason()
-    )
+    );
+    PlanStep::new(NoteKind::NoRevokingInPki, text).about(pki.display())
 }
 
 /// Adds the setting to the configuration of `found` if it can work there, and returns its step.
@@ -25,7 +28,7 @@ pub(crate) fn refusal(failure: &Failure) -> String {
 pub(crate) fn add_to(found: &mut FoundServer) -> Option<PlanStep> {
     if let Err(failure) = check_can_revoke(&found.pki, SystemClock.now()) {
         if found.pki.join("index.txt").exists() {
-            found.remarks.push(refusal(&failure));
+            found.remarks.add(refusal(&found.pki, &failure));
         }
         return None;
     }
@@ -37,5 +40,5 @@ pub(crate) fn add_to(found: &mut FoundServer) -> Option<PlanStep> {
          jeton-revocations there; --no-revoke-in-pki declines)"
     );
     let brief = format!("let jeton revoke blocked users in {pki}");
-    Some(PlanStep::new(StepTopic::Revocations, text).briefly(brief))
+    Some(PlanStep::new(ChangeKind::RevokeInPki, text).about(pki).briefly(brief))
 }

@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::input;
+use jeton_core::problem::Problem;
 use jeton_core::token::url::PublicUrl;
 use jeton_service::node::config::{Config, ControlKey};
 
-use crate::host::plan_step::StepTopic;
+use crate::host::plan::{ChangeKind, NoteKind, PlanStep, problem_names};
 use crate::init::openvpn_server::FoundServer;
 use crate::setup::certificate_choice::CertificateChoice;
 use crate::setup::changes::{NodeChanges, changed_lines, whole};
@@ -29,7 +30,7 @@ pub(super) struct ProfileRefit<'a> {
 }
 
 impl ProfileRefit<'_> {
-    /// Adds the changes. A repair that is not possible is only a note, but an option must take effect.
+    /// Adds the changes. A repair that is not possible is only a warning, but an option must take effect.
     pub(super) fn add_to(&self, changes: &mut NodeChanges) -> Result<(), Failure> {
         let is_requested = self.request.template.is_some()
             || self.request.vpn_host.is_some()
@@ -38,26 +39,26 @@ impl ProfileRefit<'_> {
             return Ok(());
         }
         let Some(old) = ProfilePaths::of(self.config).filter(|_| !self.servers.is_empty()) else {
-            changes.notes.push(format!(
+            let text = format!(
                 "--template, --pki, --vpn-host and --vpn-port have no effect, because {} specifies no \
                  template or no VPN server.",
                 self.config.name()
-            ));
+            );
+            changes.step(NoteKind::OptionsWithoutEffect, text);
             return Ok(());
         };
         let found = match self.search(&old) {
             Ok(found) => found,
             Err(failure) if is_requested || !self.is_broken => return Err(failure),
             Err(failure) => {
-                let (why, hint) = (failure.reason(), failure.hint());
-                changes
-                    .notes
-                    .push(format!("warning: jeton cannot repair profiles: {why}; {hint}."));
+                let cause = format!("jeton cannot repair profiles: {}", failure.reason());
+                let problem = Problem::warning(cause).with_remedy(failure.hint());
+                changes.plan.add_problem(problem.named(problem_names::PROFILES_CANNOT_BE_REPAIRED));
                 return Ok(());
             }
         };
 
-        let (layout, earlier) = (&self.request.layout, changes.steps.len());
+        let (layout, earlier) = (&self.request.layout, changes.plan.changes().count());
         let fitted = self.request.preview(&found.section);
         let Some(new) = ProfilePaths::of(&fitted) else { return Ok(()) };
         if self.named_pki().is_some() || self.own_pki(&old).is_some_and(is_gone) {
@@ -75,7 +76,7 @@ impl ProfileRefit<'_> {
         if self.is_broken && self.config.gate_rules.is_none() {
             changes.change_path("gate.rules", (None, fitted.gate_rules.as_deref()), layout)?;
         }
-        changes.is_requested |= !self.is_broken && changes.steps.len() > earlier;
+        changes.is_requested |= !self.is_broken && changes.plan.changes().count() > earlier;
         Ok(())
     }
 
@@ -131,13 +132,18 @@ impl ProfileRefit<'_> {
             if input::secret(&path, input::SETTINGS_MAX).is_ok_and(|present| present == *text) {
                 continue;
             }
+            let place = path.display();
             let step = if whole(&path) == whole(new.template) {
                 let lines = changed_lines(Some(old.template), text.as_bytes());
-                format!("write the template for new profiles to {}:{lines}", path.display())
+                let text = format!("write the template for new profiles to {place}:{lines}");
+                PlanStep::new(ChangeKind::WriteTemplate, text)
             } else {
-                format!("copy the VPN server's TLS key to {}", path.display())
+                PlanStep::new(
+                    ChangeKind::CopyTlsKey,
+                    format!("copy the VPN server's TLS key to {place}"),
+                )
             };
-            changes.step(StepTopic::Template, step);
+            changes.plan.add(step.about(place));
             changes.files.push((path, text.clone()));
         }
         changes.change_path(

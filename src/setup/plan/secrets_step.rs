@@ -5,7 +5,7 @@ use std::path::Path;
 use jeton_service::node::config::{Config, ProfilesConfig};
 
 use crate::grant;
-use crate::host::plan_step::{PlanStep, StepTopic};
+use crate::host::plan::{ChangeKind, PlanStep};
 use crate::host::wording;
 
 /// Returns the step for the service of `config`. The short plan has it only if it `is_new`, and
@@ -22,7 +22,8 @@ pub(super) fn describe(config: &Config, is_new: bool) -> Option<PlanStep> {
         format!("let jeton read these secrets: {}", parts.collect::<Vec<_>>().join(",\n  "))
     };
 
-    let step = PlanStep::detail(StepTopic::Secrets, text(&[wording::paths(&files)]));
+    let step =
+        PlanStep::new(ChangeKind::ShareSecrets, text(&[wording::paths(&files)])).only_in_detail();
     let own: Vec<_> = files.iter().filter_map(|file| purpose(file, config)).collect();
     let others: Vec<_> = files.into_iter().filter(|file| purpose(file, config).is_none()).collect();
     Some(if is_new { step.briefly(text(&[wording::paths(&others), own.join(", ")])) } else { step })

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::hints::said;
 use super::model::{CONF, ModelMachine, NAT};
-use crate::host::plan_step;
+use crate::host::plan::{Due, PlanStep, TaskKind};
 use crate::setup::observe::address::in_template;
-use crate::setup::{SetupOutcome, SetupPlan, SetupRequest};
+use crate::setup::{SetupPlan, SetupRequest};
 use crate::test_machine::assert_has;
 
 const OLD: &str = "203.0.113.7";
@@ -44,13 +44,6 @@ impl ModelMachine {
         SetupRequest { is_interactive: true, ..self.request() }
     }
 
-    fn run(&self, request: &SetupRequest<'_>, url: Option<&str>) -> SetupOutcome {
-        let mut plan = self.plan(request, url).unwrap();
-        let (config, mut outcome) = plan.apply(false).unwrap();
-        plan.add_advice(&config, &mut outcome);
-        outcome
-    }
-
     /// Returns the hosts in `local`, the NAT rule, new profiles and links.
     fn hosts(&self) -> [String; 4] {
         let config = self.config().unwrap();
@@ -80,8 +73,8 @@ fn enter_changes_every_place_and_keeps_the_administrators_files() {
 
     let outcome = model.run(&request, None);
     assert_eq!(model.hosts(), [NEW; 4]);
-    assert_has(&outcome.left.concat(), "nobody can connect");
-    assert_has(&outcome.instructions().unwrap(), "--outdated");
+    assert_has(outcome.step(TaskKind::RestartServer).unwrap().text(), "nobody can connect");
+    assert_has(outcome.step(TaskKind::RenewDevices).unwrap().text(), "--outdated");
     assert_eq!(model.machine.read(CONF), conf.replace(OLD, NEW));
     assert_eq!(model.machine.read(NAT), nat.replace(OLD, NEW));
     let kept = ["vpn/server.conf.before-jeton.2", "model-nat.service.before-jeton", TEMPLATE];
@@ -109,8 +102,8 @@ fn yes_changes_only_what_its_options_name_and_prints_the_others() {
         let model = ModelMachine::moved();
         let outcome = model.run(&SetupRequest { vpn_host, ..model.request() }, url);
         assert_eq!(model.hosts(), hosts);
-        assert_has(&outcome.left.concat(), advice);
-        assert_eq!(outcome.renewal_advice.is_some(), vpn_host.is_some());
+        assert_has(&outcome.screen, advice);
+        assert_eq!(outcome.step(TaskKind::RenewDevices).is_some(), vpn_host.is_some());
     }
 }
 
@@ -118,8 +111,8 @@ fn yes_changes_only_what_its_options_name_and_prints_the_others() {
 fn a_no_changes_nothing_and_leaves_the_command() {
     let model = ModelMachine::moved();
     let request = model.with_enter();
-    let plan = SetupPlan::within(&model, &request, None, &|_| Ok(Some(false))).unwrap();
-    assert!(plan.steps().is_empty());
+    let plan = SetupPlan::new(&model, &request, None, &|_| Ok(Some(false))).unwrap();
+    assert!(plan.is_empty());
     assert_has(&said(&plan), "--vpn-host 198.51.100.9");
 }
 
@@ -152,7 +145,7 @@ fn changes_only_what_is_outdated_and_belongs_to_this_machine() {
     ] {
         let model = ModelMachine::moved();
         model.replace(file, old, new);
-        assert_has(&model.run(&model.with_enter(), None).instructions().unwrap(), advice);
+        assert_has(&model.run(&model.with_enter(), None).screen, advice);
         assert_eq!(model.hosts(), hosts, "{new}");
     }
 }
@@ -165,8 +158,9 @@ fn links_can_get_their_own_host_name() {
         model.run(&request, Some(OLD_URL));
         let outcome = model.run(&request, Some("https://links.test"));
         assert_eq!(model.hosts(), [OLD, OLD, OLD, "links.test"]);
-        assert_eq!((outcome.left.len(), outcome.later.len()), (0, usize::from(!is_interactive)));
-        assert_eq!(model.run(&request, None).instructions(), None);
+        assert_eq!(outcome.tasks(Due::Now), [TaskKind::RestartService]);
+        assert_eq!(outcome.tasks(Due::Later).len(), usize::from(!is_interactive));
+        assert!(model.run(&request, None).steps.iter().all(|step| step.when_due().is_none()));
     }
 }
 
@@ -179,17 +173,19 @@ fn the_plan_at_home_names_its_files_without_openvpns_terms_and_ends_with_the_rou
     model.replace(TEMPLATE, "127.0.0.1", OLD);
     let request = model.with_enter();
     let plan = model.plan(&request, Some(OLD_URL)).unwrap();
-    assert_eq!(plan.notes(), ["New profiles connect to 203.0.113.7, UDP 1194."]);
     assert_eq!(
-        plan.preparations(true),
+        Vec::from_iter(plan.run_plan().notes().map(PlanStep::text)),
+        ["New profiles connect to 203.0.113.7, UDP 1194."]
+    );
+    assert_eq!(
+        Vec::from_iter(plan.preparations(true).iter().map(PlanStep::text)),
         [
             "On your router, forward the ports of 192.168.1.9 to 192.168.1.50 instead.",
             "Before you go ahead, on your router: forward TCP port 443 to 192.168.1.50, port 8443.",
         ]
     );
 
-    let [short, full] =
-        [false, true].map(|details| plan_step::items(&plan.steps(), details).join("\n"));
+    let [short, full] = [false, true].map(|details| plan.items(details).join("\n"));
     assert!(
         full.contains("management") && !short.contains("management") && !short.contains("capath")
     );

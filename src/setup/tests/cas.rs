@@ -4,7 +4,7 @@ use jeton_openvpn::pki::read_certificates;
 use jeton_openvpn::server::VpnServer;
 
 use super::model::{CONF, ModelMachine};
-use crate::host::plan_step;
+use crate::host::plan::TaskKind;
 use crate::server_edit::ca_directory;
 use crate::setup::{Consents, SetupRequest, UndoPlan};
 use crate::test_machine::assert_has;
@@ -15,8 +15,10 @@ const URL: Option<&str> = Some("https://localhost:9");
 fn set_up(model: &ModelMachine, is_interactive: bool, consents: Consents) -> String {
     let request = SetupRequest { is_interactive, consents, ..model.request() };
     let mut plan = model.plan(&request, URL).unwrap();
-    let said = [plan_step::items(&plan.steps(), false), plan.unanswered_offers()].concat();
-    let config = plan.apply(false).unwrap().0;
+    let offers =
+        plan.run_plan().steps.into_iter().filter(|it| it.kind() == TaskKind::AcceptOffer.into());
+    let said = [plan.items(false), offers.map(|task| task.text().to_owned()).collect()].concat();
+    let config = plan.apply(false).unwrap();
     // Where OpenVPN is not installed, jeton adds no `capath`.
     if model.arguments("capath").is_none() && model.profile_errors().is_empty() {
         model.machine.append(CONF, "capath @/vpn/jeton-cas");

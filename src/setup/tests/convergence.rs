@@ -10,7 +10,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use super::hints::follow_hints;
 use super::model::{CONF, ModelMachine};
 use crate::diagnose::start_problems;
-use crate::host::plan_step;
+use crate::host::plan::RunPlan;
 use crate::setup::observe::surroundings::Surroundings as _;
 use crate::setup::{AcmeOptions, SetupRequest};
 
@@ -82,8 +82,8 @@ fn set_up(model: &mut ModelMachine, is_interactive: bool) {
     let request = request(model, is_interactive);
     let url = model.config().is_none().then_some("https://203.0.113.7");
     let mut plan = model.plan(&request, url).unwrap();
-    let advice = plan.preparations(true).concat();
-    println!("{:#?} {advice}", plan_step::items(&plan.steps(), false));
+    let advice = RunPlan::from_iter(plan.preparations(true)).text();
+    println!("{:#?} {advice}", plan.items(false));
     plan.apply(false).unwrap();
     drop(plan);
 
@@ -134,7 +134,7 @@ fn run(seed: u64) {
         }
 
         let again = request(&model, true);
-        assert_eq!(plan_step::items(&model.plan(&again, None).unwrap().steps(), true), [""; 0]);
+        assert_eq!(model.plan(&again, None).unwrap().items(true), [""; 0]);
     }
 }
 

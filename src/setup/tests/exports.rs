@@ -11,7 +11,6 @@ use jeton_service::node::config::{Config, Environment, source};
 use rcgen::{IsCa, KeyPair};
 
 use super::model::ModelMachine;
-use crate::host::plan_step;
 use crate::setup::plan::services;
 use crate::setup::{AcmeOptions, ExportPlan, SetupRequest};
 use crate::test_machine::{DAY_S, ISSUE, NOW, OPENVPN, assert_has};
@@ -53,11 +52,11 @@ impl ModelMachine {
     /// Runs setup for `source`, and returns its notes and steps.
     fn import(&self, source: &str, answer: bool) -> Result<String, Failure> {
         let exports = self.read_exports(source, answer)?;
-        let mut said = exports.notes();
+        let mut said = vec![exports.remarks().text()];
         if exports.first_user().is_ok() {
             let request = SetupRequest { exports: Some(&exports), openvpn: &[], ..self.request() };
             let mut plan = self.plan(&request, URL)?;
-            said.extend(plan_step::items(&plan.steps(), false));
+            said.extend(plan.items(false));
             plan.apply(false)?;
         }
         Ok(said.join("\n"))
@@ -99,7 +98,7 @@ fn delivers_each_vendors_export_unchanged_in_any_encoding() {
             .map(|unit| windows.encode_utf16().flat_map(unit).collect::<Vec<_>>());
         for bytes in [little, big, windows.into_bytes()] {
             fs::write(&path, bytes).unwrap();
-            assert_has(&run.read_exports(&name, false).unwrap().notes()[0], "Already copied");
+            assert_has(&run.read_exports(&name, false).unwrap().remarks().text(), "Already copied");
         }
     }
     let config = run.config().unwrap();
@@ -262,11 +261,11 @@ fn a_later_plain_setup_gets_a_certificate_without_looking_for_a_server() {
     run.machine.write("ann.ovpn", &export(PFSENSE, "ann"));
     run.import("ann.ovpn", false).unwrap();
     let mut request = SetupRequest { openvpn: &[], ..run.request() };
-    assert!(run.plan(&request, None).unwrap().steps().is_empty());
+    assert!(run.plan(&request, None).unwrap().is_empty());
 
     let directory = Some("https://127.0.0.1:9/directory");
     request.acme = Some(AcmeOptions { directory, ca_file: None, contact: None });
-    let (config, _) = run.plan(&request, None).unwrap().apply(false).unwrap();
+    let config = run.plan(&request, None).unwrap().apply(false).unwrap();
     assert!(config.acme.is_some() && config.has_appliance());
 }
 

@@ -11,9 +11,8 @@ use jeton_service::service::CertificateState;
 use super::model::{CONF, ModelMachine};
 use crate::diagnose::check::is_self_signed;
 use crate::diagnose::start_problems;
-use crate::host::plan_step;
 use crate::setup::observe::surroundings::Surroundings as _;
-use crate::setup::{AcmeOptions, SetupOutcome, SetupPlan, SetupRequest};
+use crate::setup::{AcmeOptions, SetupPlan, SetupRequest};
 use crate::test_machine::assert_has;
 
 const SELF_SIGNED: &str = "links-certificate-self-signed";
@@ -52,10 +51,10 @@ fn plain(model: &ModelMachine, is_interactive: bool) -> SetupRequest<'_> {
 
 /// Returns the notes, steps and instructions of `plan`.
 pub(super) fn said(plan: &SetupPlan<'_>) -> String {
-    let mut outcome = SetupOutcome::default();
-    plan.add_advice(&plan.node.config, &mut outcome);
-    let steps = plan_step::items(&plan.steps(), true);
-    [plan.notes().to_vec(), steps, plan.preparations(true), outcome.tasks()].concat().join("\n")
+    let mut all = plan.run_plan();
+    all.extend(plan.preparations(true));
+    all.extend(plan.network_tasks(&plan.node.config));
+    all.text()
 }
 
 fn problems(model: &ModelMachine, config: &Config) -> Vec<Problem> {
@@ -137,13 +136,10 @@ fn after_no_acme_enter_gets_a_certificate_and_yes_names_the_option() {
 
     let scripted = plain(&model, false);
     let plan = model.plan(&scripted, None).unwrap();
-    assert!(plan.steps().is_empty());
-    assert_has(
-        &plan.foreseen_advice().concat(),
-        "--acme-directory https://acme-v02.api.letsencrypt.org/",
-    );
+    assert!(plan.is_empty());
+    assert_has(&plan.run_plan().text(), "--acme-directory https://acme-v02.api.letsencrypt.org/");
     let declined = SetupRequest { acme: None, ..plain(&model, true) };
-    assert!(model.plan(&declined, None).unwrap().steps().is_empty());
+    assert!(model.plan(&declined, None).unwrap().is_empty());
     assert!(model.plan(&plain(&model, true), None).unwrap().node.config.acme.is_some());
 }
 
@@ -157,7 +153,7 @@ fn a_proxy_in_a_container_gets_settings_that_a_later_run_keeps() {
 
     let edited = model.machine.read("node/jeton.toml").replace("127.0.0.1:8080", "172.17.0.1:8080");
     model.machine.write("node/jeton.toml", &edited);
-    assert!(model.plan(&plain(&model, true), None).unwrap().steps().is_empty());
+    assert!(model.plan(&plain(&model, true), None).unwrap().is_empty());
     model.programs.clear();
     assert_eq!(follow_hints(&model), ["links-unreachable"]);
 }

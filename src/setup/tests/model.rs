@@ -15,6 +15,10 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Public, source};
 use jeton_service::node::vpn_watch::examine;
 
+use crate::diagnose::doctor::DoctorCheck;
+use crate::diagnose::problems::KnownProblem;
+use crate::dialog::ConsentQuestions;
+use crate::dialog::tests::{RunRecord, ScriptedConsole, YES};
 use crate::host::firewall::Firewalls;
 use crate::host::layout::Layout;
 use crate::host::network::ListeningSocket;
@@ -24,7 +28,7 @@ use crate::server_edit::address_move::NatUnit;
 use crate::server_edit::apparmor::LocalRules;
 use crate::server_edit::confinement::Confinement;
 use crate::setup::observe::surroundings::Surroundings;
-use crate::setup::{Consents, SetupPlan, SetupRequest};
+use crate::setup::{SetupPlan, SetupRequest};
 use crate::test_machine::Machine;
 
 pub(super) const CONF: &str = "vpn/server.conf";
@@ -63,26 +67,9 @@ impl ModelMachine {
     }
 
     pub(super) fn request(&self) -> SetupRequest<'_> {
-        SetupRequest {
-            layout: Layout::in_one(&self.machine.path("node")),
-            openvpn: &self.openvpn,
-            exports: None,
-            pki: None,
-            certificates: None,
-            ca_key: None,
-            template: None,
-            revokes_in_pki: true,
-            devices: None,
-            is_interactive: false,
-            moves_pool: false,
-            vpn_host: None,
-            vpn_port: None,
-            acme: None,
-            may_mint: true,
-            organization: None,
-            consents: Consents::default(),
-            passphrase: &self.passphrase,
-        }
+        let request =
+            SetupRequest::new(Layout::in_one(&self.machine.path("node")), &self.passphrase);
+        SetupRequest { openvpn: &self.openvpn, acme: None, ..request }
     }
 
     /// Plans as `--yes` does, or as Enter does if the `request` is interactive.
@@ -92,9 +79,20 @@ impl ModelMachine {
         url: Option<&str>,
     ) -> Result<SetupPlan<'a>, Failure> {
         let url = url.map(|url| url.parse().unwrap());
-        SetupPlan::within(self, request, url.as_ref(), &|offer| {
+        SetupPlan::new(self, request, url.as_ref(), &|offer| {
             Ok(request.is_interactive.then(|| offer.is_recommended()))
         })
+    }
+
+    /// Makes that plan, and carries it out without restarting a VPN server.
+    pub(super) fn run(&self, request: &SetupRequest<'_>, url: Option<&str>) -> RunRecord {
+        let mut plan = self.plan(request, url).unwrap();
+        let record = ScriptedConsole::default().record(YES, |dialog| {
+            let consent = dialog.agree(&plan.run_plan(), ConsentQuestions::default())?.unwrap();
+            let stages = plan.carry_out(&consent, dialog);
+            dialog.conclude(stages)
+        });
+        record.succeeded()
     }
 
     pub(super) fn config(&self) -> Option<Config> {
@@ -176,6 +174,16 @@ impl ModelMachine {
     }
 }
 
+impl SetupPlan<'_> {
+    pub(super) fn items(&self, with_details: bool) -> Vec<String> {
+        self.run_plan().items(with_details)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        !self.run_plan().has_changes()
+    }
+}
+
 fn require(condition: bool, otherwise: &'static str) -> Result<(), &'static str> {
     if condition { Ok(()) } else { Err(otherwise) }
 }
@@ -219,6 +227,19 @@ impl Surroundings for ModelMachine {
 
     fn nat_unit(&self) -> Option<NatUnit> {
         NatUnit::read(&self.machine.path(NAT))
+    }
+
+    /// The administrator starts the service as soon as it has a configuration.
+    fn has_service(&self, _: &Public) -> bool {
+        true
+    }
+
+    fn obstacles(&self, _: &Config) -> Vec<KnownProblem> {
+        Vec::new()
+    }
+
+    fn diagnose(&self, _: &Config, _: Option<&PassphraseArgs>) -> Vec<DoctorCheck> {
+        Vec::new()
     }
 
     fn firewalls(&self, _: &PublicUrl) -> Firewalls {

@@ -11,12 +11,12 @@ use jeton_service::net::tls::fault_of_file;
 use rcgen::{BasicConstraints, IsCa};
 
 use super::model::ModelMachine;
-use crate::host::plan_step;
 use crate::init::authority;
 use crate::init::authority::parent::Parent;
 use crate::init::openvpn_server::DevicesAtOnce;
 use crate::server_edit::pool_move::PoolChoice;
 use crate::setup::CertificateChoice::{Device, Pki};
+use crate::setup::RealSurroundings;
 use crate::setup::plan::node::NodePlan;
 use crate::setup::{AcmeOptions, SetupPlan, SetupRequest, parse_organization};
 use crate::test_machine::{DAY_S, NOW, OPENVPN, assert_has};
@@ -79,9 +79,8 @@ fn a_later_run_switches_pivpn_to_several_devices() {
     run.machine.write("vpn/pki/Default.txt", &run.machine.read("vpn/client-template.txt"));
     let has_plain_names =
         |plan: &NodePlan| plan.config.profiles.as_ref().unwrap().has_plain_names();
-    let mentions_pivpn = |plan: &NodePlan| {
-        plan_step::items(&plan.changes.steps, false).concat().contains("`pivpn revoke`")
-    };
+    let mentions_pivpn =
+        |plan: &NodePlan| plan.changes.plan.items(false).concat().contains("`pivpn revoke`");
 
     let interactive = plan(&SetupRequest { is_interactive: true, ..run.request() }).unwrap();
     assert!(!has_plain_names(&interactive) && mentions_pivpn(&interactive));
@@ -132,12 +131,12 @@ fn takes_no_right_that_the_administrator_has_declined() {
         let plan = plan(&SetupRequest { may_mint, revokes_in_pki, ..run.request() }).unwrap();
         assert_eq!(plan.config.admin.signing_key.is_some(), may_mint);
         assert_eq!(plan.config.openvpn.revoke_in_pki, revokes_in_pki);
-        let steps = plan_step::items(&plan.changes.steps, true).concat();
+        let steps = plan.changes.plan.items(true).concat();
         assert_eq!(
             [steps.contains("minting key"), steps.contains("let root revoke")],
             [may_mint, revokes_in_pki]
         );
-        assert!(!plan.changes.notes.concat().contains("will not revoke"));
+        assert!(!plan.changes.plan.text().contains("will not revoke"));
     }
 }
 
@@ -148,7 +147,7 @@ fn says_why_it_will_not_revoke_in_the_pki() {
     let plan = plan(&run.request()).unwrap();
     assert!(!plan.config.openvpn.revoke_in_pki);
     assert_has(
-        &plan.changes.notes.concat(),
+        &plan.changes.plan.text(),
         "will not revoke certificates in your PKI: other users can write",
     );
 }
@@ -160,7 +159,7 @@ fn plans_a_certificate_for_a_private_host_only_from_a_named_acme_server() {
         let acme = Some(AcmeOptions { directory, ..NO_OPTIONS });
         let plan = plan(&SetupRequest { acme, ..run.request() }).unwrap();
         assert_eq!(plan.config.acme.is_some(), has_acme);
-        assert_eq!(plan.changes.notes.concat().contains("is not public"), !has_acme);
+        assert_eq!(plan.changes.plan.text().contains("is not public"), !has_acme);
     }
 }
 
@@ -229,27 +228,27 @@ fn follows_a_server_that_another_script_has_installed_in_another_place() {
     std::fs::rename(run.machine.path("vpn"), &openvpn[0]).unwrap();
 
     let request = SetupRequest { openvpn: &openvpn, is_interactive: true, ..run.request() };
-    let config = run.plan(&request, None).unwrap().apply(false).unwrap().0;
+    let config = run.plan(&request, None).unwrap().apply(false).unwrap();
     assert_eq!(config.openvpn.config, [run.machine.path("elsewhere/server.conf")]);
     assert_eq!(run.profile_errors(), [""; 0]);
-    assert!(run.plan(&request, None).unwrap().steps().is_empty());
+    assert!(run.plan(&request, None).unwrap().is_empty());
 }
 
 #[test]
 fn says_before_any_change_that_requiring_certificates_locks_users_out() {
     let run = ModelMachine::new();
-    assert!(!plan(&run.request()).unwrap().changes.notes.concat().contains("LOCKS OUT"));
+    assert!(!plan(&run.request()).unwrap().changes.plan.text().contains("LOCKS OUT"));
     run.machine
         .append("vpn/server.conf", "verify-client-cert none\nplugin openvpn-plugin-auth-pam.so");
     assert_has(
-        &plan(&run.request()).unwrap().changes.notes.concat(),
+        &plan(&run.request()).unwrap().changes.plan.text(),
         "LOCKS OUT every existing profile",
     );
 }
 
 /// Plans as `--yes` does, for links at `url`.
 fn plan_again(request: &SetupRequest<'_>, url: &str) -> Result<NodePlan, Failure> {
-    Ok(SetupPlan::new(request, Some(&url.parse().unwrap()), &|_| Ok(None))?.node)
+    Ok(SetupPlan::new(&RealSurroundings, request, Some(&url.parse().unwrap()), &|_| Ok(None))?.node)
 }
 
 #[test]
@@ -263,7 +262,7 @@ fn corrects_the_address_and_the_organization_and_keeps_the_key_of_the_certificat
 
     let second = named("Example \"Ltd\"");
     let mut plan = plan_again(&second, "https://192.0.2.7:10").unwrap();
-    let steps = plan_step::items(&plan.changes.steps, false).concat();
+    let steps = plan.changes.plan.items(false).concat();
     assert_has(&steps, "from https://localhost:9 to https://192.0.2.7:10");
     let config = plan.carry_out(&second).unwrap();
     assert_eq!(config.public_url.unwrap().to_string(), "https://192.0.2.7:10");

@@ -1,8 +1,11 @@
 //! What `setup --undo` takes back, and what it says of the devices that stay.
 
+use jeton_core::failure::Failure;
 use jeton_service::certificates::ca::{CertificateChain, NewAuthority};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
+use crate::dialog::ConsentQuestions;
+use crate::dialog::tests::{ScriptedConsole, YES};
 use crate::host::config_block::{BEGIN, END, KEPT};
 use crate::host::layout::Layout;
 use crate::server_edit::tests::SERVER;
@@ -16,6 +19,14 @@ fn plan(machine: &Machine, text: &str) -> UndoPlan {
         .unwrap()
 }
 
+fn carry_out(plan: &UndoPlan) -> Result<(), Failure> {
+    let record = ScriptedConsole::default().record(YES, |dialog| {
+        let consent = dialog.agree(&plan.run_plan(), ConsentQuestions::default())?.unwrap();
+        plan.carry_out(&consent, &mut dialog.result)
+    });
+    record.failure.map_or(Ok(()), Err)
+}
+
 #[test]
 fn has_nothing_to_undo_without_a_node_or_a_block() {
     let machine = Machine::new();
@@ -24,7 +35,11 @@ fn has_nothing_to_undo_without_a_node_or_a_block() {
 
     machine.write("vpn/server.conf", SERVER);
     let plan = plan(&machine, OPENVPN);
-    assert!(plan.steps().is_empty() && plan.warnings.is_empty() && plan.leftovers().is_none());
+    assert!(
+        plan.run_plan().items(true).is_empty()
+            && plan.warnings().problems.is_empty()
+            && plan.leftovers().is_none()
+    );
 }
 
 #[test]
@@ -39,11 +54,11 @@ fn takes_its_lines_out_of_each_server_that_it_can_read() {
         &machine,
         "[openvpn]\nconfig = ['@/vpn/damaged.conf', '@/vpn/server.conf']\nmistake = 1",
     );
-    assert_eq!(plan.warnings.len(), 2, "{:?}", plan.warnings);
-    let [step] = plan.steps().try_into().unwrap();
+    assert_eq!(plan.warnings().problems.len(), 2, "{:?}", plan.warnings());
+    let [step] = plan.run_plan().items(true).try_into().unwrap();
     assert!(step.contains("jeton.sock") && !step.contains("jeton-crl.pem"), "{step}");
 
-    assert_has(plan.carry_out(false).unwrap_err().reason(), "damaged.conf");
+    assert_has(carry_out(&plan).unwrap_err().reason(), "damaged.conf");
     assert_eq!(
         machine.read("vpn/server.conf"),
         format!("{KEPT}\ncrl-verify jeton-crl.pem\n{SERVER}")
@@ -65,9 +80,9 @@ fn warns_of_each_line_that_fails_without_jeton() {
     ] {
         let machine = Machine::new();
         machine.write("vpn/server.conf", &format!("{SERVER}{lines}\n"));
-        let warnings = plan(&machine, OPENVPN).warnings;
-        assert_eq!(warnings.len(), usize::from(words.is_some()), "{lines}");
-        assert_has(&warnings.concat(), words.unwrap_or_default());
+        let warnings = plan(&machine, OPENVPN).warnings();
+        assert_eq!(warnings.problems.len(), usize::from(words.is_some()), "{lines}");
+        assert_has(&warnings.text(), words.unwrap_or_default());
     }
 }
 
@@ -80,7 +95,7 @@ fn lists_only_its_own_files_as_leftovers() {
         .chain(&["notes-on-jeton"])
         .for_each(|name| drop(machine.write(&format!("vpn/{name}"), "")));
 
-    let leftovers = plan(&machine, OPENVPN).leftovers().unwrap();
+    let leftovers = plan(&machine, OPENVPN).leftovers().unwrap().text().to_owned();
     own.iter().chain(&["jeton's lines in"]).for_each(|name| assert_has(&leftovers, name));
     assert!(!leftovers.contains("notes-on-jeton"));
 }
@@ -99,17 +114,17 @@ fn saves_each_certificate_of_its_ca_and_says_how_to_revoke_it() {
 
     let text = [ISSUE, OPENVPN].concat();
     let first = plan(&machine, &text);
-    assert_eq!(first.warnings.concat().matches(" revoke jeton-ca-").count(), 3);
-    assert_has(&first.steps().concat(), "copy the certificate");
-    first.carry_out(false).unwrap();
-    assert_eq!(first.leftovers().unwrap().matches("/jeton-ca-").count(), 3);
-    assert_eq!(first.steps(), [""; 0]);
+    assert_eq!(first.warnings().text().matches(" revoke jeton-ca-").count(), 3);
+    assert_has(&first.run_plan().items(true).concat(), "copy the certificate");
+    carry_out(&first).unwrap();
+    assert_eq!(first.leftovers().unwrap().text().matches("/jeton-ca-").count(), 3);
+    assert_eq!(first.run_plan().items(true), [""; 0]);
 
     for (left, name) in [(2, "ca/ca.crt"), (1, "ca-former/ca.crt"), (0, "ca/ca-01.crt")] {
         let serial = CertificateChain::read(&machine.path("node").join(name)).unwrap().serial();
         let entry = format!("R\t20800101000000Z\t260101000000Z\t{serial}\tunknown\t/CN=jeton");
         machine.append("vpn/pki/index.txt", &entry);
-        let warnings = plan(&machine, &text).warnings.concat();
+        let warnings = plan(&machine, &text).warnings().text();
         assert_eq!(warnings.matches(" revoke jeton-ca-").count(), left);
         assert_eq!(warnings.contains("is revoked in the PKI"), left == 0);
     }
@@ -121,14 +136,14 @@ fn warns_of_nothing_if_no_device_has_a_certificate() {
     machine.root_ca("node/ca", 20_000);
     machine.write("vpn/server.conf", &format!("{BEGIN}\ncapath jeton-cas\n{END}\n{SERVER}"));
     crate::recovery::ledger::create(&machine.path("node/ledger"), NOW).unwrap();
-    assert_eq!(plan(&machine, &[ISSUE, OPENVPN].concat()).warnings, [""; 0]);
+    assert_eq!(plan(&machine, &[ISSUE, OPENVPN].concat()).warnings().problems, []);
 }
 
 #[test]
 fn says_that_no_crl_can_list_a_root() {
     let machine = Machine::new();
     machine.root_ca("node/ca", 20_000);
-    let warnings = plan(&machine, ISSUE).warnings.concat();
+    let warnings = plan(&machine, ISSUE).warnings().text();
     assert_has(&warnings, "No CRL can list a root CA");
     assert!(!warnings.contains("gen-crl") && !warnings.contains("is revoked in the PKI"));
 }
@@ -163,8 +178,8 @@ fn names_the_users_whose_devices_only_the_gate_refuses() {
     ] {
         machine.write("vpn/jeton-gate.rules", &format!("jeton download rules 1\n{rule}end\n"));
         let report = plan(&machine, &format!("{EASY_RSA}{OPENVPN}[log]\naudit = 'audit.jsonl'"))
-            .warnings
-            .concat();
+            .warnings()
+            .text();
         assert_eq!(report.contains(&format!("log, {valid} device")), valid > 0, "{report}");
         assert_eq!(report.contains(&format!(" {} revoked device", 3 - valid)), valid < 3);
         let commands = report.lines().filter(|line| line.contains("EASYRSA_BATCH"));

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::{Problem, Topic};
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::pki;
 use jeton_openvpn::server::VpnServer;
@@ -21,11 +22,16 @@ use jeton_service::node::config::{Config, ConfigError, Environment, ProfilesConf
 
 use self::device_count::DeviceCount;
 use self::issued::CaCertificate;
+use crate::dialog::{Consent, RunResult};
 use crate::grant;
 use crate::host::firewall::FirewallRule;
 use crate::host::firewall::opened::OpenedPorts;
 use crate::host::layout::Layout;
-use crate::host::restart::{Outage, RestartOffer, RestartReasons};
+use crate::host::plan::problem_names::about_server;
+use crate::host::plan::{
+    ChangeKind, Due, NoteKind, PlanStep, RunPlan, StepOffer, TaskKind, problem_names,
+};
+use crate::host::restart::{self, Outage, RestartReasons};
 use crate::host::systemd::{self, SERVICES, ServerStart};
 use crate::host::{config_block, wording};
 use crate::server_edit::ca_directory::{self, entries};
@@ -55,7 +61,7 @@ pub(crate) struct UndoPlan {
     /// jeton's units that are enabled or running.
     units: Vec<&'static str>,
     /// What may go wrong without jeton, and how to prevent it.
-    pub(crate) warnings: Vec<String>,
+    warnings: Vec<Problem>,
 }
 
 /// A server that has a block of jeton's.
@@ -69,19 +75,20 @@ struct BlockRemoval {
 }
 
 impl BlockRemoval {
-    fn steps(&self) -> Vec<String> {
+    fn steps(&self) -> Vec<PlanStep> {
+        let file = self.server.file.display();
         let pool = if self.has_pool { " and the moved pool" } else { "" };
-        let mut steps = vec![format!(
-            "take jeton's block out of {}, except for `crl-verify`{pool}{}",
-            self.server.file.display(),
-            wording::indented(self.lines.iter().map(|line| gate_script::shown(line)))
-        )];
-        steps.extend(self.own_key_check().map(|own| {
-            format!(
+        let lines = wording::indented(self.lines.iter().map(|line| gate_script::shown(line)));
+        let text =
+            format!("take jeton's block out of {file}, except for `crl-verify`{pool}{lines}");
+        let mut steps = vec![PlanStep::new(ChangeKind::RemoveBlock, text).about(&file)];
+        if let Some(own) = self.own_key_check() {
+            let text = format!(
                 "let {own} check all keys again. If it admits only the keys that it knows,\n  as \
                  PiVPN's script does, DEVICES FROM JETON NO LONGER CONNECT"
-            )
-        }));
+            );
+            steps.push(PlanStep::new(ChangeKind::RestoreKeyCheck, text).about(&file));
+        }
         steps
     }
 
@@ -107,8 +114,9 @@ impl UndoPlan {
         let mut warnings = Vec::new();
         let config = match Config::load(Some(&file)) {
             Err(ConfigError::Faults { .. }) => {
-                let name = file.display();
-                warnings.push(format!("{name} has a mistake, so this report may be incomplete."));
+                let cause =
+                    format!("{} has a mistake, so this report may be incomplete.", file.display());
+                warnings.push(unreadable(&file, cause));
                 best_guess(layout, &file)?
             }
             loaded => loaded?,
@@ -129,8 +137,8 @@ impl UndoPlan {
         };
         for path in plan.config.openvpn.config.clone() {
             if let Err(failure) = plan.add_server(&path) {
-                let name = path.display();
-                plan.warnings.push(format!("{name} is left as it is: {}", failure.reason()));
+                let cause = format!("{} is left as it is: {}", path.display(), failure.reason());
+                plan.warnings.push(unreadable(&path, cause));
                 plan.skipped.push(path);
             }
         }
@@ -142,7 +150,9 @@ impl UndoPlan {
             plan.config.profiles
         {
             let condition = plan.condition_to_connect();
-            plan.warnings.extend(gated::report(&plan.config, &plan.servers, &condition));
+            if let Some(report) = gated::report(&plan.config, &plan.servers, &condition) {
+                plan.warnings.push(Problem::warning(report).named(problem_names::DEVICES_STAY));
+            }
         }
         Ok(Some(plan))
     }
@@ -166,21 +176,18 @@ impl UndoPlan {
         }
         for block @ BlockRemoval { server, .. } in &self.blocks {
             if ca_directory::own_directory(server).is_some() && block.own_key_check().is_none() {
-                self.warnings.push(format!(
+                let cause = format!(
                     "Without jeton's `capath` line in {}, apps such as Passepartout cannot connect \
                      with profiles from jeton.",
                     server.name()
-                ));
+                );
+                self.warnings.push(about_server(problem_names::CA_PATH_GOES, &server.file, cause));
             }
         }
         if has_ca {
             let condition = self.condition_to_connect();
-            self.warnings.push(issued::report(
-                count,
-                &condition,
-                &self.ca_certificates,
-                &self.servers,
-            ));
+            let report = issued::report(count, &condition, &self.ca_certificates, &self.servers);
+            self.warnings.push(Problem::warning(report).named(problem_names::ISSUED_DEVICES_STAY));
         }
     }
 
@@ -188,7 +195,10 @@ impl UndoPlan {
     fn add_firewall_rules(&mut self) {
         match OpenedPorts::read(&self.layout) {
             Ok(opened) => self.firewall_rules = opened.rules,
-            Err(failure) => self.warnings.push(format!("No port is closed: {}", failure.reason())),
+            Err(failure) => {
+                let cause = format!("No port is closed: {}", failure.reason());
+                self.warnings.push(Problem::warning(cause).named(problem_names::UNREADABLE));
+            }
         }
         self.firewall_rules
             .retain(|rule| !self.servers.iter().any(|server| server.has_tcp_port(rule.port())));
@@ -202,10 +212,15 @@ impl UndoPlan {
         let file = ServerFile::read(path)?;
         let Some(mut lines) = file.block()? else { return Ok(()) };
         if file.managed_notice().is_some() {
-            self.warnings.push(format!(
+            let cause = format!(
                 "{} is managed by a tool. Take jeton's lines out of its template too, except for \
                  `crl-verify`.",
                 path.display()
+            );
+            self.warnings.push(about_server(
+                problem_names::TEMPLATE_KEEPS_LINES,
+                &server.file,
+                cause,
             ));
         }
         let has_pool = lines.iter().any(|line| config_block::sets_pool(line));
@@ -214,32 +229,39 @@ impl UndoPlan {
         Ok(())
     }
 
-    /// Returns what will change. A step may have several lines.
-    pub(crate) fn steps(&self) -> Vec<String> {
-        let mut steps = Vec::new();
+    /// Returns a plan that has only the warnings.
+    pub(crate) fn warnings(&self) -> RunPlan {
+        RunPlan { steps: Vec::new(), problems: self.warnings.clone() }
+    }
+
+    /// Returns the plan, apart from the restart of VPN servers.
+    pub(crate) fn run_plan(&self) -> RunPlan {
+        let mut plan = self.warnings();
         let copies: Vec<_> =
             self.ca_certificates.iter().filter_map(CaCertificate::missing_copy).collect();
         if !copies.is_empty() {
-            steps
-                .push(format!("copy the certificate of jeton's CA to {}", wording::paths(&copies)));
+            let text = format!("copy the certificate of jeton's CA to {}", wording::paths(&copies));
+            plan.add(PlanStep::new(ChangeKind::SaveCaCertificates, text));
         }
 
-        steps.extend(self.blocks.iter().flat_map(BlockRemoval::steps));
+        plan.extend(self.blocks.iter().flat_map(BlockRemoval::steps));
         for rule in &self.firewall_rules {
-            steps.push(format!("close TCP port {} again: {}", rule.port(), rule.closing_command()));
+            let text = format!("close TCP port {} again: {}", rule.port(), rule.closing_command());
+            // Two firewalls may each have a rule for one port.
+            plan.add(PlanStep::new(ChangeKind::ClosePort, text).about(rule_name(rule)));
         }
 
         if !self.units.is_empty() {
             let units = self.units.join(" and ");
-            steps.push(format!("stop and disable the services {units}: links no longer work"));
+            let text = format!("stop and disable the services {units}: links no longer work");
+            plan.add(PlanStep::new(ChangeKind::StopServices, text));
         }
-        if !steps.is_empty() && self.has_service_user() {
-            steps.push(
-                "remove jeton's copies of keys, and its entries in the ACLs of your files"
-                    .to_owned(),
-            );
+        // Repeating this is harmless, so it is no reason to say that a second undo has work to do.
+        if plan.has_changes() && self.has_service_user() {
+            let text = "remove jeton's copies of keys, and its entries in the ACLs of your files";
+            plan.add(PlanStep::new(ChangeKind::RemoveAccess, text));
         }
-        steps
+        plan
     }
 
     fn has_service_user(&self) -> bool {
@@ -258,8 +280,8 @@ impl UndoPlan {
     }
 
     /// Returns the restart of those servers. It can wait, because the files of jeton's lines stay.
-    pub(crate) fn restart_offer(&self) -> Option<RestartOffer> {
-        RestartOffer::new(&self.restarts(), &RestartReasons::default())
+    pub(crate) fn restart_offer(&self) -> Option<StepOffer> {
+        restart::offer(&self.restarts(), &RestartReasons::default())
     }
 
     /// Copies the CA's certificates to where the printed commands find them after a purge.
@@ -268,9 +290,13 @@ impl UndoPlan {
         issued::record_use(&self.ca_certificates, &self.config, self.empty_at)
     }
 
-    /// Carries out the plan, and returns what the administrator has to do or to check. The files that
-    /// the lines have named stay, because a running server uses them.
-    pub(crate) fn carry_out(&self, may_restart: bool) -> Result<Vec<String>, Failure> {
+    /// Carries out the plan, and adds what stays to the `result`. The files that the lines have
+    /// named stay, because a running server uses them.
+    pub(crate) fn carry_out(
+        &self,
+        consent: &Consent,
+        result: &mut RunResult,
+    ) -> Result<(), Failure> {
         self.save_ca_certificates()?;
         for block in &self.blocks {
             block.file.take_block_out()?;
@@ -282,41 +308,30 @@ impl UndoPlan {
             grant::take_back(&self.config)?;
         }
 
-        let mut left = Vec::new();
         for rule in self.firewall_rules.iter().rev() {
             if !OpenedPorts::read(&self.layout)?.close(rule)? {
-                left.push(format!(
-                    "This has failed, so run it yourself: {}",
-                    rule.closing_command()
-                ));
+                let text =
+                    format!("This has failed, so run it yourself: {}", rule.closing_command());
+                result.add(PlanStep::new(TaskKind::CloseFirewall, text).about(rule_name(rule)));
             }
         }
         for (unit, _) in self.restarts() {
-            if !may_restart {
-                left.push(format!("{unit} keeps using those lines until you restart it."));
-                continue;
-            }
-            match systemd::restart_server(&unit) {
-                ServerStart::Serving => {}
-                silent @ ServerStart::Silent => {
-                    left.push(format!("{unit} {}: connect to it once.", silent.again()));
-                }
-                ServerStart::Down => {
-                    let what = format!("{unit} did not start");
-                    return Err(Failure::say(what, systemd::see_log(&unit)));
-                }
-            }
+            result.extend(restart_server(&unit, consent.covers(&restart::step_id()))?);
         }
 
         if !self.skipped.is_empty() {
             let what = format!("jeton's lines may still be in {}", wording::paths(&self.skipped));
             return Err(Failure::say(what, "fix what the warning above names, and run this again"));
         }
-        Ok(left)
+        let text =
+            "jeton's keys, ledger and configuration stay, and `jeton setup` starts it again.";
+        result.add(PlanStep::new(NoteKind::NodeStays, text));
+        result.extend(self.leftovers());
+        Ok(())
     }
 
-    /// Returns a paragraph that names what jeton has put beside the VPN servers, as it is now.
-    pub(crate) fn leftovers(&self) -> Option<String> {
+    /// Returns a note that names what jeton has put on the VPN host, as it is now.
+    pub(crate) fn leftovers(&self) -> Option<PlanStep> {
         let mut changed = BTreeSet::new();
         let mut dirs = BTreeSet::new();
         for server in &self.servers {
@@ -344,11 +359,7 @@ impl UndoPlan {
         );
 
         for rule in OpenedPorts::read(&self.layout).iter().flat_map(|opened| &opened.rules) {
-            changed.insert(format!(
-                "jeton's rule for TCP port {} in {}",
-                rule.port(),
-                rule.firewall()
-            ));
+            changed.insert(format!("jeton's rule for TCP port {}", rule_name(rule)));
         }
 
         let mut own: Vec<_> = dirs
@@ -364,9 +375,35 @@ impl UndoPlan {
 
         let lines: Vec<_> =
             changed.into_iter().chain(own.iter().map(|path| path.display().to_string())).collect();
-        (!lines.is_empty())
-            .then(|| format!("This stays at the VPN server:{}", wording::indented(lines)))
+        let text = format!("This stays at the VPN server:{}", wording::indented(&lines));
+        (!lines.is_empty()).then(|| PlanStep::new(NoteKind::Leftovers, text))
     }
+}
+
+/// Restarts `unit` if jeton `may_restart` it. Returns what the administrator has to do or to check.
+fn restart_server(unit: &str, may_restart: bool) -> Result<Option<PlanStep>, Failure> {
+    let (kind, text) = match may_restart.then(|| systemd::restart_server(unit)) {
+        None => (
+            TaskKind::RestartServer,
+            format!("{unit} keeps using those lines until you restart it."),
+        ),
+        Some(ServerStart::Serving) => return Ok(None),
+        Some(silent @ ServerStart::Silent) => {
+            (TaskKind::ConnectOnce, format!("{unit} {}: connect to it once.", silent.again()))
+        }
+        Some(ServerStart::Down) => {
+            return Err(Failure::say(format!("{unit} did not start"), systemd::see_log(unit)));
+        }
+    };
+    Ok(Some(PlanStep::new(kind, text).about(unit).due(Due::Later)))
+}
+
+fn rule_name(rule: &FirewallRule) -> String {
+    format!("{} in {}", rule.port(), rule.firewall())
+}
+
+fn unreadable(file: &Path, cause: String) -> Problem {
+    Problem::warning(cause).named(problem_names::UNREADABLE).about(Topic::File(file.to_owned()))
 }
 
 /// Returns the settings that can be read from a faulty `file`, and the usual ones for the service.
@@ -401,28 +438,30 @@ fn is_named_by_jeton(path: &Path) -> bool {
 }
 
 /// Returns a warning for each line of `server` that fails without jeton's program or files.
-fn dependencies(server: &VpnServer) -> Vec<String> {
+fn dependencies(server: &VpnServer) -> Vec<Problem> {
     let mut warnings = Vec::new();
     if let Some(command) = &server.gate.command
         && command.value.get(1).is_some_and(|word| word == "gate")
     {
-        warnings.push(format!(
+        let cause = format!(
             "{} runs jeton. Without the binary, the VPN server refuses everyone: remove that line, \
              and restart the server.",
             command.place
-        ));
+        );
+        warnings.push(about_server(problem_names::GATE_GOES, &server.file, cause));
     }
 
     if let Some(line) = &server.crl
         && let Some(file) = server.crl_file()
         && PURGED.iter().any(|dir| file.starts_with(dir))
     {
-        warnings.push(format!(
+        let cause = format!(
             "{} names {}, which is in a directory of jeton. The VPN server does not start without \
              that file: copy it to the server's directory, and change that line.",
             line.place,
             file.display()
-        ));
+        );
+        warnings.push(about_server(problem_names::CRL_GOES, &server.file, cause));
     }
     warnings
 }

@@ -11,7 +11,6 @@ mod trust_clock;
 use clap::{Args, Subcommand};
 use jeton_core::failure::Failure;
 
-pub(super) use self::restore::report_exceptions;
 use crate::cli::global::Global;
 
 /// Back up, restore and repair jeton's data

@@ -4,9 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
-use jeton_core::problem::Problem;
 use jeton_core::text::plain_text::{error_chain, one_line};
-use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::raft::LedgerCopy;
 use jeton_service::api::ways_in::REVOKE_UNLISTED;
@@ -18,6 +16,7 @@ use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::cluster::automatic::check_no_other_ledger;
+use crate::host::plan;
 use crate::recovery::restore::{Restored, restore, restore_in_place};
 use crate::recovery::takeover::Takeover;
 
@@ -34,6 +33,7 @@ Use this for the backup of a single machine. If most voters of a cluster are los
 use it for a remaining one: stop all nodes, and take the directory with the newest time. The
 restored node is a single node. The others join it again with new directories: `jeton
 cluster invite`, `jeton setup --join`.";
+use jeton_core::problem::Problem;
 
 /// Repair a damaged ledger, or restore the ledger from a backup
 ///
@@ -105,30 +105,9 @@ fn report_restored(restored: &Restored) {
         output::remark("Also repeat each later `jeton user set --unbind` and `--adopt`.");
         output::report(&binding::hold_warning());
     }
-    report_exceptions(restored);
-}
-
-/// Reports the results that most restores do not have, and that need the administrator's attention.
-pub(crate) fn report_exceptions(restored: &Restored) {
-    let Restored { copy, is_set_back, takeover, audit, kept, .. } = restored;
-    audit.errors.iter().chain(&takeover.errors).for_each(output::warn);
-    if let Some(kept) = kept {
-        output::remark(&format!("The old directory is now {}.", kept.display()));
-    }
-    if !copy.others().is_empty() {
-        output::remark(
-            "This is now a single node. The other nodes must join again with new directories.",
-        );
-    }
-    for (machine, credential) in copy.state().credentials() {
-        output::remark(&restored_credential(machine.as_str(), credential.added_at).to_remark());
-    }
-    if *is_set_back {
-        output::remark(
-            "All profile keys are revoked, because they may have signed links with dates in the \
-             future. Run `jeton key new` before you start the service.",
-        );
-    }
+    let exceptions = restored.exceptions();
+    exceptions.problems.iter().for_each(|problem| output::remark(&plan::paragraph(problem)));
+    exceptions.steps.iter().for_each(|step| output::remark(step.text()));
 }
 
 fn report_audit_and_keys(Restored { audit, trusted_keys, .. }: &Restored) {
@@ -168,18 +147,6 @@ fn for_programs(dir: &Path, copy: &LedgerCopy, born_at: UnixSeconds, takeover: &
         "adopted_from": takeover.files.iter().map(|path| path.display().to_string()).collect::<Vec<_>>(),
         "unlisted_since": takeover.gap.map(|gap| gap.from.to_string()),
     })
-}
-
-/// Returns the warning that the credential of `machine` works, although it may have been removed.
-fn restored_credential(machine: &str, added_at: UnixSeconds) -> Problem {
-    let cause = format!(
-        "the copy brings back the credential of the machine {machine}, created at {added_at}"
-    );
-    Problem::warning(cause).with_remedy(format!(
-        "if you removed or replaced that credential after the copy was made, start the service \
-         and run `jeton enforce remove {}`",
-        shell::word(machine)
-    ))
 }
 
 /// Returns the time of the last entry of a copy; `None` if it has none.

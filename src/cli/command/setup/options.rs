@@ -1,16 +1,45 @@
-//! The options and the dialog of `jeton setup` on a node of a cluster.
+//! The options of `jeton setup` that have a heading of their own.
 
 use std::net::SocketAddr;
 
 use clap::Args;
 use jeton_core::failure::Failure;
-use jeton_core::token::url::PublicUrl;
 
-use super::report::{lines_of, say};
 use crate::cli::join_line;
-use crate::cli::terminal::{output, question};
-use crate::cluster::{ClusterNotes, ClusterSetup, KeyName, NodeDialog};
-use crate::setup::SetupRequest;
+use crate::cluster::{ClusterOptions, KeyName};
+use crate::setup::Consents;
+
+#[derive(Args)]
+#[command(next_help_heading = "Changes that --yes alone does not make")]
+pub(super) struct OfferOptions {
+    /// Serve the links without a reverse proxy: on the port of the public URL if it is free, and
+    /// otherwise on another port
+    #[arg(long, conflicts_with_all = ["undo", "join"])]
+    no_proxy: bool,
+
+    /// Open the ports that jeton needs in ufw or firewalld
+    #[arg(long, conflicts_with_all = ["undo", "join"])]
+    open_firewall: bool,
+
+    /// Create a new CA if the VPN server no longer accepts jeton's CA
+    #[arg(long, conflicts_with_all = ["undo", "join"])]
+    replace_ca: bool,
+
+    /// Revoke jeton's former CAs in your PKI. This locks out all of their devices
+    #[arg(long, conflicts_with_all = ["undo", "join", "no_revoke_in_pki"])]
+    retire_ca: bool,
+}
+
+impl OfferOptions {
+    pub(super) const fn consents(&self) -> Consents {
+        Consents {
+            has_no_proxy: self.no_proxy,
+            opens_firewall: self.open_firewall,
+            replaces_ca: self.replace_ca,
+            retires_cas: self.retire_ca,
+        }
+    }
+}
 
 /// The options of `jeton setup` for a cluster.
 #[derive(Args)]
@@ -42,54 +71,13 @@ pub(super) struct NodeOptions {
 }
 
 impl NodeOptions {
-    /// Does what a node of a cluster needs. Returns `None` if no plan for a VPN server follows.
-    pub(super) fn run(
-        &self,
-        request: &SetupRequest<'_>,
-        public_url: Option<&PublicUrl>,
-        dialog: &TerminalDialog<'_>,
-    ) -> Result<Option<ClusterNotes>, Failure> {
-        let setup = ClusterSetup {
-            request,
+    /// Returns the options, with the join line from stdin for `-`.
+    pub(super) fn read(&self) -> Result<ClusterOptions<'_>, Failure> {
+        Ok(ClusterOptions {
             line: self.join.as_deref().map(join_line::read).transpose()?,
             listen: self.listen,
             address: self.address.as_deref(),
             trusted_keys: &self.trust_key,
-            public_url,
-            dialog,
-        };
-        setup.run()
-    }
-}
-
-pub(super) struct TerminalDialog<'a> {
-    /// Implements [`NodeDialog::agree`].
-    pub(super) agree: &'a dyn Fn(&[String]) -> Result<bool, Failure>,
-    pub(super) may_ask: bool,
-}
-
-impl NodeDialog for TerminalDialog<'_> {
-    fn say(&self, text: &str) {
-        say(text);
-    }
-
-    fn show(&self, text: &str) -> Result<(), Failure> {
-        output::show(&format!("{}\n", lines_of(text)))
-    }
-
-    fn agree(&self, steps: &[String]) -> Result<bool, Failure> {
-        (self.agree)(steps)
-    }
-
-    fn may_ask(&self) -> bool {
-        self.may_ask
-    }
-
-    fn confirm(&self, question: &str) -> Result<bool, Failure> {
-        question::confirm(question)
-    }
-
-    fn ask(&self, question: &str) -> Result<String, Failure> {
-        question::ask(question)
+        })
     }
 }

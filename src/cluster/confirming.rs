@@ -1,4 +1,4 @@
-//! How `jeton setup` talks to the administrator about a cluster, and asks about keys and settings.
+//! Asks about the keys and the settings that a node takes only on the administrator's word.
 
 use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
@@ -6,25 +6,7 @@ use jeton_service::peers::node_files::SensitiveTopic;
 
 use super::following::FollowPlan;
 use super::key_changes::KeyName;
-
-/// The administrator's side of a run. Texts may come from other nodes.
-pub(crate) trait NodeDialog {
-    /// Prints a remark.
-    fn say(&self, text: &str);
-
-    /// Prints a result.
-    fn show(&self, text: &str) -> Result<(), Failure>;
-
-    /// Shows the steps of a plan. Returns `false` for a dry run, and an error without consent.
-    fn agree(&self, steps: &[String]) -> Result<bool, Failure>;
-
-    /// Returns `true` if someone can answer the following two kinds of questions.
-    fn may_ask(&self) -> bool;
-
-    fn confirm(&self, question: &str) -> Result<bool, Failure>;
-
-    fn ask(&self, question: &str) -> Result<String, Failure>;
-}
+use crate::dialog::Dialog;
 
 /// Lets `plan` take the `trusted` keys and the `public_url` of the options, and asks about each further
 /// key and sensitive setting. `--yes` confirms none of those.
@@ -32,7 +14,7 @@ pub(super) fn confirm_changes(
     plan: &mut FollowPlan<'_>,
     trusted: &[KeyName],
     public_url: Option<&PublicUrl>,
-    dialog: &dyn NodeDialog,
+    dialog: &Dialog<'_>,
 ) -> Result<(), Failure> {
     let mut names = trusted.to_vec();
     let is_named = public_url.is_some_and(|url| plan.followed_url().as_ref() == Some(url));
@@ -43,8 +25,9 @@ pub(super) fn confirm_changes(
     }
 
     for change in plan.unconfirmed_settings() {
-        dialog.say(&change.describe(plan.followed().unwrap_or_default()));
-        if dialog.confirm("A stolen node could offer this, too. Did you make that change?")? {
+        let reason = change.describe(plan.followed().unwrap_or_default());
+        let question = "A stolen node could offer this, too. Did you make that change?";
+        if dialog.choose(&reason, question, false)? == Some(true) {
             topics.push(change.topic);
         }
     }

@@ -1,0 +1,144 @@
+//! One run of `jeton setup`, which `jeton restore` also ends with.
+//!
+//! A run has up to three stages. Each makes a plan, gets consent from the one [`Dialog`], and adds
+//! to its result:
+//!
+//! ```text
+//! exports  reads the files of `--profiles`; the last stage copies them
+//! cluster  joins, starts the node, and follows the other nodes
+//! server   sets up jeton and the VPN servers, and checks them; `questions` come first
+//! ```
+
+mod questions;
+mod undo;
+
+use std::path::Path;
+
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::url::PublicUrl;
+
+pub(crate) use self::undo::{undo, warn_before_removal};
+use crate::cluster::{ClusterOptions, ClusterSetup, NextStage};
+use crate::dialog::{ConsentQuestions, Dialog, MainQuestion};
+use crate::host::key_trust::is_joined;
+use crate::host::plan::{RunPlan, StepOffer};
+use crate::init::staging;
+use crate::setup::{ExportPlan, Offer, SetupPlan, SetupRequest, Surroundings};
+
+/// What the administrator has asked for.
+pub(crate) struct SetupRun<'a> {
+    pub(crate) request: SetupRequest<'a>,
+    /// The file or directory of `--profiles`.
+    pub(crate) exports: Option<&'a Path>,
+    pub(crate) public_url: Option<&'a PublicUrl>,
+    /// Whether the plan restarts VPN servers without a question of its own.
+    pub(crate) restarts_servers: bool,
+    pub(crate) cluster: ClusterOptions<'a>,
+}
+
+impl<'a> SetupRun<'a> {
+    pub(crate) fn new(request: SetupRequest<'a>) -> Self {
+        let cluster = ClusterOptions::default();
+        Self { request, exports: None, public_url: None, restarts_servers: false, cluster }
+    }
+
+    /// Runs the stages. The caller prints their result with [`Dialog::conclude`].
+    pub(crate) fn run(
+        &self,
+        surroundings: &dyn Surroundings,
+        dialog: &mut Dialog<'_>,
+    ) -> Result<(), Failure> {
+        if !dialog.is_dry_run() {
+            staging::finish_interrupted(&self.request.layout)?;
+        }
+        let exports = self.exports.map(|source| self.read_exports(source, dialog)).transpose()?;
+        let mut request = SetupRequest {
+            exports: exports.as_ref(),
+            is_interactive: dialog.is_interactive(),
+            ..self.request.clone()
+        };
+
+        let next = if exports.is_some() {
+            // New exports are this machine's own change, so it must not follow another node first.
+            let keeps_certificate = request.existing()?.as_ref().is_some_and(is_joined);
+            NextStage::Server { keeps_certificate }
+        } else {
+            let (options, public_url) = (&self.cluster, self.public_url);
+            ClusterSetup { request: &request, options, public_url, surroundings }.run(dialog)?
+        };
+        let NextStage::Server { keeps_certificate } = next else { return Ok(()) };
+
+        // A join has just created the configuration, so it is read again.
+        let url = if let Some(config) = request.existing()? {
+            let names_acme = request.acme.as_ref().is_some_and(|acme| acme.directory.is_some());
+            if keeps_certificate && config.acme.is_none() && !names_acme {
+                request.acme = None;
+            }
+            self.public_url.cloned()
+        } else {
+            Some(questions::ask_about_new_node(&mut request, self.public_url, dialog)?)
+        };
+        let plan = SetupPlan::new(surroundings, &request, url.as_ref(), &|it| answer(it, dialog))?;
+        self.set_up_server(plan, dialog)
+    }
+
+    /// Reads the exports at `source`. Replaces a user's certificate only if someone agrees.
+    fn read_exports(&self, source: &Path, dialog: &mut Dialog<'_>) -> Result<ExportPlan, Failure> {
+        let (layout, config) = (&self.request.layout, self.request.existing()?);
+        let confirm = |reason: &str, question: &str| {
+            Ok(dialog.choose(reason, question, false)? == Some(true))
+        };
+        let plan = ExportPlan::new(source, layout, config.as_ref(), SystemClock.now(), &confirm)?;
+        // The warnings come first, because they explain an error about a lack of usable files.
+        dialog.show_plan(&plan.remarks())?;
+        plan.first_user()?;
+        Ok(plan)
+    }
+
+    fn set_up_server(
+        &self,
+        mut plan: SetupPlan<'_>,
+        dialog: &mut Dialog<'_>,
+    ) -> Result<(), Failure> {
+        let mut steps = plan.run_plan();
+        let can_wait = dialog.is_dry_run() || dialog.may_ask() && steps.has_changes();
+        steps.extend(plan.preparations(can_wait));
+        let restart = plan_restart(&mut steps, plan.restart_offer(), self.restarts_servers);
+        if dialog.is_dry_run() {
+            steps.extend(plan.restart_tasks(self.restarts_servers));
+        }
+
+        let main = MainQuestion::go_ahead(plan.is_recommended());
+        let questions = ConsentQuestions { before: Vec::new(), main, after: restart };
+        if let Some(consent) = dialog.agree(&steps, questions)? {
+            plan.carry_out(&consent, dialog)?;
+        }
+        dialog.find_unchanged(|| plan.obstacles());
+        Ok(())
+    }
+}
+
+/// Adds the `restart` of the VPN servers to `plan` if an option `is_given` for it. Otherwise returns
+/// it, for a question of its own.
+fn plan_restart(
+    plan: &mut RunPlan,
+    restart: Option<StepOffer>,
+    is_given: bool,
+) -> Option<StepOffer> {
+    if !is_given {
+        return restart;
+    }
+    plan.extend(restart.map(|offer| offer.step));
+    None
+}
+
+/// Returns the answer to `offer`; `None` if nobody can be asked.
+fn answer(offer: &Offer, dialog: &Dialog<'_>) -> Result<Option<bool>, Failure> {
+    // A dry run on a terminal shows the plan to which Enter would lead.
+    if dialog.is_dry_run() && dialog.is_interactive() {
+        dialog.say(&offer.reason());
+        return Ok(Some(offer.is_recommended()));
+    }
+    dialog.choose(&offer.reason(), &offer.question(), offer.is_recommended())
+}
