@@ -5,7 +5,7 @@
 //! section  = tag u8 | length u64 | crc32 u32 | body   little-endian; the crc is over tag, length, body
 //! tag      = 4 Version: postcard of the state version, first; missing if that is 1
 //!            1 Parts: postcard of everything else but the tokens, once
-//!            5 Settled: postcard of the settled time, from state version 2 on
+//!            5 Horizon: postcard of the horizon, from state version 2 on
 //!            6 Rules: postcard of the download rules, from state version 2 on
 //!            9 AccessState: postcard of state/access_state.rs, from state version 4 on; missing if it is empty
 //!           10 Registry: postcard of state/registry.rs, from state version 5 on
@@ -39,7 +39,7 @@ const TAG_PARTS: u8 = 1;
 const TAG_TOKENS: u8 = 2;
 const TAG_END: u8 = 3;
 const TAG_VERSION: u8 = 4;
-const TAG_SETTLED: u8 = 5;
+const TAG_HORIZON: u8 = 5;
 const TAG_RULES: u8 = 6;
 const TAG_DOWNLOADS: u8 = 7;
 const TAG_TABLE: u8 = 8;
@@ -118,8 +118,8 @@ fn write_parts(parts: Parts, sink: &mut dyn FnMut(&[u8])) {
         sink(&section(TAG_VERSION, &parts.version));
     }
     write_long_section(TAG_PARTS, &parts, sink);
-    if parts.version >= StateVersion::SETTLED_TIME {
-        sink(&section(TAG_SETTLED, &parts.settled));
+    if parts.version >= StateVersion::TIME_HORIZON {
+        sink(&section(TAG_HORIZON, &parts.horizon));
     }
     if parts.version >= StateVersion::DOWNLOAD_RULES {
         sink(&section(TAG_RULES, &*parts.download_rules));
@@ -299,8 +299,8 @@ impl<'a> Reader<'a> {
     fn state(&mut self, version: StateVersion) -> Result<State, SnapshotError> {
         let mut parts: Parts = self.section(TAG_PARTS)?;
         parts.version = version;
-        if version >= StateVersion::SETTLED_TIME {
-            parts.settled = self.section(TAG_SETTLED)?;
+        if version >= StateVersion::TIME_HORIZON {
+            parts.horizon = self.section(TAG_HORIZON)?;
         }
         if version >= StateVersion::DOWNLOAD_RULES {
             parts.download_rules = Arc::new(self.section(TAG_RULES)?);

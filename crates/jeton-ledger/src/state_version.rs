@@ -8,7 +8,7 @@
 //! | version | what it adds |
 //! |---|---|
 //! | 1 | the commands `Spend`, `Revoke`, `Permit` and `Record` |
-//! | 2 | the commands `SetTimeBack`, with the settled time that it needs, `PermitOnce` and `EndDownloads` |
+//! | 2 | the commands `SetTimeBack`, with the horizon that it needs, `PermitOnce` and `EndDownloads` |
 //! | 3 | the command `Issue`, and the index of certificates |
 //! | 4 | the commands `RevokeWithDownloads` and `ChangeAccess`, and what VPN servers need to know of revocations |
 //! | 5 | the commands `Register` and `SpendOnDevice`, the change `RevokeProbe`, and the registry of users, devices and machines; certificates stay in the index for 400 days after their expiry |
@@ -38,7 +38,7 @@ impl StateVersion {
     /// The version of a log before its first upgrade.
     pub const FIRST: Self = Self(1);
     /// The log's time can be set back from this version on.
-    pub const SETTLED_TIME: Self = Self(2);
+    pub const TIME_HORIZON: Self = Self(2);
     /// Permissions have idempotency keys from this version on.
     pub const PERMIT_ONCE: Self = Self(2);
     /// Verdicts for repeatable request ids are kept for longer from this version on.

@@ -271,7 +271,7 @@ fn a_clock_set_back_revives_no_token() {
 fn the_time_can_be_set_back_after_a_clock_was_ahead_and_nothing_is_forgotten() {
     const DAYS: u64 = 400 * 86_400;
     let mut state = State::new(at(BORN));
-    apply_one(&mut state, BORN, Command::Upgrade(StateVersion::SETTLED_TIME));
+    apply_one(&mut state, BORN, Command::Upgrade(StateVersion::TIME_HORIZON));
     let once = Spend { max: NonZeroU32::MIN, ..spend(1, 1) };
     assert_eq!(spend_one(&mut state, BORN + 10, once.clone()), Outcome::Granted { used: 1 });
     let revoked = Revocation::Token { nonce: token(2).nonce, expires_at: Some(at(BORN + 700)) };
@@ -330,7 +330,7 @@ fn after_the_time_was_set_back_nothing_waits_for_the_old_time() {
     let issued = Issuance { made_at: at(BORN + 121), ..issuance(2, UseLimit::ONCE, 3) };
     apply_one(&mut state, BORN + 121, Command::Issue(issued));
     assert_eq!(state.downloads().iter().next().unwrap().ended_at, None);
-    // A day later, the time that it was set back to is settled.
+    // A day later, the time that it was set back to is the horizon.
     apply_one(&mut state, BORN + 20 + 86_400, Command::SetTimeBack(at(BORN)));
     assert_eq!(state.log_time(), at(BORN + 20));
 }

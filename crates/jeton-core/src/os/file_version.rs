@@ -120,8 +120,8 @@ impl FileStamp {
     }
 
     /// Returns `true` if any change after `now` will give the file another version.
-    pub(crate) fn is_settled_at(&self, now: UnixSeconds) -> bool {
-        self.changed_at().is_some_and(|at| at.plus(SETTLED_AFTER_S) <= now)
+    pub(crate) fn is_stable_at(&self, now: UnixSeconds) -> bool {
+        self.changed_at().is_some_and(|at| at.plus(STABLE_AFTER_S) <= now)
     }
 }
 
@@ -157,7 +157,7 @@ impl FileWatch {
 }
 
 /// After how many seconds a file's time shows each further change. File systems round that time.
-const SETTLED_AFTER_S: u64 = 2;
+const STABLE_AFTER_S: u64 = 2;
 
 /// A value that was made from files, kept until one of them changes or other files are asked for.
 #[derive(Debug)]
@@ -200,8 +200,8 @@ impl<T> FileMemo<T> {
         }
 
         let value = Arc::new(read()?);
-        let is_settled = stamps.iter().all(|stamp| stamp.is_settled_at(now));
-        *kept() = is_settled.then(|| (stamps, Arc::clone(&value)));
+        let is_stable = stamps.iter().all(|stamp| stamp.is_stable_at(now));
+        *kept() = is_stable.then(|| (stamps, Arc::clone(&value)));
         Ok(value)
     }
 }
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_memo_keeps_only_what_was_read_from_a_settled_file() {
+    fn a_memo_keeps_only_what_was_read_from_a_stable_file() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let memo = FileMemo::empty();
         let get = |age, read: Option<u8>| {

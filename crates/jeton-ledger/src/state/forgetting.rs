@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jeton_core::token::UnixSeconds;
 
 use super::registry::DAY;
-use super::{SettledTime, State};
+use super::{State, TimeHorizon};
 use crate::{Revocation, StateVersion, TokenRecord};
 
 /// Seconds of expiry that share a bucket and are forgotten together.
@@ -15,9 +15,9 @@ const BUCKET: u64 = 60;
 /// an expired token is refused by time alone.
 const GRACE: u64 = 60;
 
-/// How long the log's time must have gone on until an earlier one is settled, in seconds. A wrong
+/// How long the log's time must have gone on until an earlier one becomes the horizon, in seconds. A wrong
 /// clock can be corrected for so long, and what has expired is kept for up to twice as long.
-const SETTLED_AFTER: u64 = DAY;
+const HORIZON_LAG: u64 = DAY;
 
 /// How long a device is kept after its expiry, in seconds. A yearly review then sees each device.
 const DEVICES_KEPT: u64 = 400 * DAY;
@@ -46,19 +46,19 @@ impl State {
         self
     }
 
-    /// Sets the log's time back to `to`, but not to before the settled time: the counter of a token
+    /// Sets the log's time back to `to`, but not to before the horizon: the counter of a token
     /// that expired before that may be forgotten.
     ///
     /// All counts stay. Revocations of users end at `to`, or new links for these users would be
     /// refused until the old time has come. Known tokens that were issued later are then revoked
     /// one by one; unknown ones are no longer revoked.
     pub(crate) fn set_time_back(&mut self, to: UnixSeconds) {
-        let to = to.max(self.parts.settled.at);
+        let to = to.max(self.parts.horizon.at);
         if self.log_time() <= to {
             return;
         }
         self.parts.log_time = to;
-        self.parts.settled.next = to;
+        self.parts.horizon.next = to;
         self.parts.verdicts.set_time_back(to);
         self.parts.access.set_time_back(to);
         self.parts.registry.set_time_back(to);
@@ -83,21 +83,21 @@ impl State {
         }
     }
 
-    /// Advances the settled time. Before its version, all of the log's time was settled at once.
-    pub(super) fn settle_time(&mut self) {
-        let (now, next) = (self.log_time(), self.parts.settled.next);
-        if self.version() < StateVersion::SETTLED_TIME {
-            self.parts.settled = SettledTime { at: now, next: now };
-        } else if next.plus(SETTLED_AFTER) <= now {
-            self.parts.settled = SettledTime { at: next, next: now };
+    /// Advances the horizon. Before its version, the horizon was the log's time.
+    pub(super) fn advance_horizon(&mut self) {
+        let (now, next) = (self.log_time(), self.parts.horizon.next);
+        if self.version() < StateVersion::TIME_HORIZON {
+            self.parts.horizon = TimeHorizon { at: now, next: now };
+        } else if next.plus(HORIZON_LAG) <= now {
+            self.parts.horizon = TimeHorizon { at: next, next: now };
         }
     }
 
     /// Drops whole buckets that ended long enough ago. It goes by the log's time only, so every
     /// node drops them at the same entry.
     pub(super) fn forget(&mut self) {
-        let settled = self.parts.settled.at.get();
-        let is_past = |at: UnixSeconds| is_over(at, settled);
+        let horizon = self.parts.horizon.at.get();
+        let is_past = |at: UnixSeconds| is_over(at, horizon);
         self.tokens.forget(is_past);
         let kept = if self.version() >= StateVersion::REGISTRY { DEVICES_KEPT } else { 0 };
         self.downloads.forget(|not_after| is_past(not_after.plus(kept)));
@@ -108,10 +108,10 @@ impl State {
     }
 
     /// Drops what the registry no longer needs, and the expired certificates of jeton's own tests.
-    /// This reads whole tables, so it runs only when the settled time advances: once a day.
+    /// This reads whole tables, so it runs only when the horizon advances: once a day.
     pub(super) fn sweep_registry(&mut self) {
-        let SettledTime { at: settled, .. } = self.parts.settled;
-        let is_past = |at: UnixSeconds, kept| is_over(at.plus(kept), settled.get());
+        let TimeHorizon { at: horizon, .. } = self.parts.horizon;
+        let is_past = |at: UnixSeconds, kept| is_over(at.plus(kept), horizon.get());
         self.downloads
             .remove_where(|device| device.user.is_doctor() && is_past(device.not_after, 0));
 
@@ -125,10 +125,10 @@ impl State {
     }
 }
 
-/// Returns `true` if the bucket of `at` ended at least [`GRACE`] before `settled`.
-const fn is_over(at: UnixSeconds, settled: u64) -> bool {
+/// Returns `true` if the bucket of `at` ended at least [`GRACE`] before `horizon`.
+const fn is_over(at: UnixSeconds, horizon: u64) -> bool {
     let end = (at.get() / BUCKET).saturating_add(1).saturating_mul(BUCKET);
-    end.saturating_add(GRACE) <= settled
+    end.saturating_add(GRACE) <= horizon
 }
 
 #[cfg(test)]
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_of_a_snapshot_of_the_first_version_is_settled() {
+    fn the_time_of_a_snapshot_of_the_first_version_is_the_horizon() {
         let now = UnixSeconds::new(5_000);
         let mut state = State::new(UnixSeconds::new(1_000));
         state.apply(&Entry { timestamp: now, commands: Vec::new() });

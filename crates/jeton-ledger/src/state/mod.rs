@@ -81,7 +81,7 @@ pub(super) struct Parts {
     verdicts: Verdicts,
     /// Has a section of its own in snapshots.
     #[serde(skip)]
-    pub(super) settled: SettledTime,
+    pub(super) horizon: TimeHorizon,
     /// Has a section of its own in snapshots.
     #[serde(skip)]
     pub(super) download_rules: Arc<DownloadRules>,
@@ -107,7 +107,7 @@ pub(super) struct Revoked {
 
 /// How far the log's time can be set back. What expired before that is forgotten.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct SettledTime {
+pub(crate) struct TimeHorizon {
     /// The log's time is never before this again.
     at: UnixSeconds,
     /// The value of `at` once it has been reached for a day.
@@ -142,10 +142,10 @@ impl State {
         self.hold_last_days(entry.timestamp);
         self.parts.log_time = self.parts.log_time.max(entry.timestamp);
 
-        let settled_before = self.parts.settled;
-        self.settle_time();
+        let horizon_before = self.parts.horizon;
+        self.advance_horizon();
         self.forget();
-        if self.version() >= StateVersion::REGISTRY && self.parts.settled != settled_before {
+        if self.version() >= StateVersion::REGISTRY && self.parts.horizon != horizon_before {
             self.sweep_registry();
         }
 
@@ -455,7 +455,7 @@ impl State {
         let revocations = expiring.collect();
         let mut state = Self { parts, tokens, revocations, downloads, clock_reading: None };
         // Snapshots of the first version lack it.
-        state.settle_time();
+        state.advance_horizon();
         state
     }
 }

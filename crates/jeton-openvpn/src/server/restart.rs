@@ -102,13 +102,13 @@ impl Restart {
 
     /// Returns `true` if the process may admit a client that its files refuse.
     ///
-    /// `is_settled_by_probe` says that the question is only about devices from jeton, and that the
+    /// `is_answered_by_probe` says that the question is only about devices from jeton, and that the
     /// process was seen to refuse a revoked one.
-    pub const fn leaves_doubt(&self, is_settled_by_probe: bool) -> bool {
+    pub const fn leaves_doubt(&self, is_answered_by_probe: bool) -> bool {
         match self {
             Self::NotNeeded => false,
             Self::Pending(_) => true,
-            Self::Unknown | Self::KeysUnknown => !is_settled_by_probe,
+            Self::Unknown | Self::KeysUnknown => !is_answered_by_probe,
         }
     }
 
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_probe_settles_only_what_no_record_contradicts() {
+    fn a_probe_answers_only_what_no_record_contradicts() {
         for (restart, doubts, lacks) in [
             (Restart::NotNeeded, [false, false], [false, false]),
             (Restart::Unknown, [true, false], [true, true]),

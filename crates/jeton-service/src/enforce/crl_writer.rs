@@ -20,7 +20,7 @@ use super::crl_access;
 use super::crl_readers::{CrlModeWatch, CrlReaders};
 use super::paths::{self, damaged_path, kept_path};
 use super::root_files;
-use super::shared_file::{ATTEMPTS, FileReading, ReplaceError, SETTLED_AFTER, SharedFile};
+use super::shared_file::{ATTEMPTS, FileReading, ReplaceError, STABLE_AFTER, SharedFile};
 use crate::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
 use crate::certificates::ca::crl_choice::Shortfall;
 use crate::certificates::ca::crl_file::{
@@ -53,7 +53,7 @@ pub struct CrlWriter {
     /// Whether the last update has to be repeated, even if no file changes.
     must_retry: bool,
     /// The last update, if it found nothing to do.
-    settled: Option<SettledUpdate>,
+    completed: Option<CompletedUpdate>,
     /// The content of the copy, in case the copy is deleted together with the file.
     kept: Vec<u8>,
     /// What other programs wrote to replaced files, until the file has it.
@@ -69,7 +69,7 @@ pub struct CrlWriter {
 }
 
 #[derive(Debug)]
-struct SettledUpdate {
+struct CompletedUpdate {
     offered: Option<String>,
     at: UnixSeconds,
 }
@@ -132,7 +132,7 @@ impl CrlWriter {
             watch: FileWatch::default(),
             mode_watch: CrlModeWatch::default(),
             must_retry: false,
-            settled: None,
+            completed: None,
             kept: Vec::new(),
             late_writes: Vec::new(),
             unwritten_since: None,
@@ -215,10 +215,10 @@ impl CrlWriter {
                           `jeton enforce --ca-cert FILE`";
             return Err(ServerFault::new(ServerFaultKind::Finding, cause, remedy));
         };
-        if !self.has_input_changed() && self.is_settled(offered, now) {
+        if !self.has_input_changed() && self.is_up_to_date(offered, now) {
             return Ok(());
         }
-        Ok(self.update_with_pause(&ca_cert, offered, now, &mut || thread::sleep(SETTLED_AFTER))?)
+        Ok(self.update_with_pause(&ca_cert, offered, now, &mut || thread::sleep(STABLE_AFTER))?)
     }
 
     fn has_input_changed(&mut self) -> bool {
@@ -230,8 +230,8 @@ impl CrlWriter {
         self.watch.has_changed()
     }
 
-    fn is_settled(&self, offered: Option<&str>, now: UnixSeconds) -> bool {
-        let Some(last) = &self.settled else { return false };
+    fn is_up_to_date(&self, offered: Option<&str>, now: UnixSeconds) -> bool {
+        let Some(last) = &self.completed else { return false };
         (last.at..last.at.plus(REREAD_AFTER_S)).contains(&now)
             && (offered.is_none() || offered == last.offered.as_deref())
     }
@@ -246,7 +246,7 @@ impl CrlWriter {
     ) -> Result<(), Failure> {
         let path = self.path().to_owned();
         let _lock = root_files::lock(&path);
-        self.settled = None;
+        self.completed = None;
         self.must_retry = false;
         self.crls_to_adopt.clear();
 
@@ -290,7 +290,8 @@ impl CrlWriter {
             let is_done = !self.must_retry && plan.file.is_none() && plan.to_adopt.is_empty();
             check_shortfall(plan, &path)?;
             if is_done {
-                self.settled = Some(SettledUpdate { offered: offered.map(str::to_owned), at: now });
+                self.completed =
+                    Some(CompletedUpdate { offered: offered.map(str::to_owned), at: now });
             }
             return Ok(());
         }

@@ -24,7 +24,7 @@ use super::root_files;
 
 /// How long the file must stay unchanged before it is replaced. Installers of OpenVPN run `rm`,
 /// `cp` and `chown` on it.
-pub(super) const SETTLED_AFTER: Duration = Duration::from_millis(100);
+pub(super) const STABLE_AFTER: Duration = Duration::from_millis(100);
 
 /// How often the file may change during an update before the update fails.
 pub(super) const ATTEMPTS: usize = 10;

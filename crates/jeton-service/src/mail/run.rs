@@ -20,7 +20,7 @@ pub enum RunEvent<'a> {
     /// This many mails are to be sent.
     Begun(usize),
     /// A mail was sent, or has failed for good.
-    Settled,
+    Handled,
     /// A mail failed, and will be tried again.
     Retrying(&'a MailError),
 }
@@ -120,7 +120,7 @@ impl<'a> MailRun<'a> {
     ///
     /// # Errors
     ///
-    /// Why the run stopped before it had settled all of them.
+    /// Why the run stopped before it had handled all of them.
     pub fn send(
         mut self,
         postings: &mut [Posting],
@@ -139,7 +139,7 @@ impl<'a> MailRun<'a> {
                 && !keeper.reserve(&posting.minted)?
             {
                 posting.state = PostingState::Unsent;
-                (self.report)(RunEvent::Settled);
+                (self.report)(RunEvent::Handled);
                 continue;
             }
 
@@ -150,7 +150,7 @@ impl<'a> MailRun<'a> {
                 if let Some(keeper) = &mut keeper {
                     keeper.confirm(posting);
                 }
-                (self.report)(RunEvent::Settled);
+                (self.report)(RunEvent::Handled);
                 continue;
             };
             posting.state = PostingState::Failed(error.clone());
@@ -163,7 +163,7 @@ impl<'a> MailRun<'a> {
                 AfterFailure::Retry => (self.report)(RunEvent::Retrying(&error)),
                 AfterFailure::Skip => {
                     self.give_up(posting)?;
-                    (self.report)(RunEvent::Settled);
+                    (self.report)(RunEvent::Handled);
                 }
                 AfterFailure::Stop => return self.stop(postings, error.into()),
                 AfterFailure::StopAsRepeated => {

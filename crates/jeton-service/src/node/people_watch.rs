@@ -30,9 +30,9 @@ const PAUSE_MAX: Duration = Duration::from_secs(600);
 const PAUSE_FACTOR: u32 = 100;
 
 /// A command for many users makes many changes, and a look in between would be outdated at once. So a
-/// look waits this many times as long as the last one took, but at most [`SETTLE_MAX`].
-const SETTLE_FACTOR: u32 = 10;
-const SETTLE_MAX: Duration = Duration::from_secs(2);
+/// look waits this many times as long as the last one took, but at most [`DEBOUNCE_MAX`].
+const DEBOUNCE_FACTOR: u32 = 10;
+const DEBOUNCE_MAX: Duration = Duration::from_secs(2);
 
 impl Runner {
     /// Watches the users and the servers' connections until the future is dropped.
@@ -71,7 +71,7 @@ impl Runner {
             let mut pause = PAUSE_MIN;
             let mut is_recorded = true;
             if self.have_people_changed(&mut watch, &mut observed).await {
-                sleep((took_before * SETTLE_FACTOR).min(SETTLE_MAX)).await;
+                sleep((took_before * DEBOUNCE_FACTOR).min(DEBOUNCE_MAX)).await;
                 // The look covers the changes since then, too.
                 self.have_people_changed(&mut watch, &mut observed).await;
 

@@ -244,7 +244,7 @@ impl<'a> StaffReader<'a> {
     /// the disabled accounts, so that the plan of any version of jeton spares that person.
     fn finish(self) -> StaffTable {
         let mut table = self.table;
-        // Another row settles the contradiction, such as the new contract of a rehired person.
+        // Another row resolves the contradiction, such as the new contract of a rehired person.
         let staff: HashSet<_> = table.staff.iter().collect();
         table
             .leaving_rows

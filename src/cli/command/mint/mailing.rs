@@ -223,7 +223,7 @@ pub(in crate::cli) fn send(
                 bar.suspend(|| output::warn(warning));
             }
         }
-        RunEvent::Settled => {
+        RunEvent::Handled => {
             bar.inc(1);
             let is_due = bar.position().is_multiple_of(LINE_AFTER_MAILS)
                 || said_at.elapsed() >= LINE_AFTER_TIME;

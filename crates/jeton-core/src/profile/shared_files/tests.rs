@@ -67,8 +67,8 @@ impl ServerDirectory {
     }
 
     /// Waits until the file that was written last is old enough to be cached.
-    fn settle(&self) {
-        while !FileStamp::new(&self.shared.template).is_settled_at(SystemClock.now()) {
+    fn wait_until_stable(&self) {
+        while !FileStamp::new(&self.shared.template).is_stable_at(SystemClock.now()) {
             thread::sleep(Duration::from_millis(50));
         }
     }
@@ -98,7 +98,7 @@ fn load_alice(source: &dyn ProfileSource) -> Option<Profile> {
 #[test]
 fn users_share_what_was_read_but_not_the_time_or_the_settings() {
     let server = ServerDirectory::new(TlsKeyKind::CryptV2Server);
-    server.settle();
+    server.wait_until_stable();
     let (other, kind) = (UserName::new("other").unwrap(), ProfileKind::ServerLocked);
     for (source, has_ca) in server.sources().iter().zip([true, true, false]) {
         let first = load_alice(source.as_ref()).unwrap().server_key.unwrap();
@@ -133,7 +133,7 @@ fn a_changed_file_takes_effect_at_the_next_load() {
     ];
     let servers = changes.each_ref().map(|(kind, ..)| ServerDirectory::new(*kind));
     for (server, (_, file, text, expected)) in servers.iter().zip(changes) {
-        server.settle();
+        server.wait_until_stable();
         let sources = server.sources();
         let profiles = sources.each_ref().map(|source| load_alice(source.as_ref()).unwrap());
         fs::write(server.dir.path().join(file), text).unwrap();

@@ -307,7 +307,7 @@ impl Changes {
     }
 
     fn voters(&self) -> Result<BTreeSet<NodeId>, MembershipError> {
-        self.view.settled_voters().ok_or(MembershipError::InProgress)
+        self.view.uniform_voters().ok_or(MembershipError::InProgress)
     }
 
     async fn propose(&self, change: ChangeMembers<NodeId, Member>) -> Result<(), MembershipError> {

@@ -177,14 +177,14 @@ impl Membership for RaftLedger {
             };
             // A leader that lost its majority may not know its successor.
             let is_by_leader = members.iter().any(|member| member.is_leader);
-            let is_half_changed = self.view.settled_voters().is_none();
+            let is_half_changed = self.view.uniform_voters().is_none();
             MemberList { members, is_by_leader, is_half_changed }
         })
     }
 
     fn members_known_here(&self) -> MemberList {
         let is_by_leader = self.live_leader() == Some(self.identity.node_id);
-        let is_half_changed = self.view.settled_voters().is_none();
+        let is_half_changed = self.view.uniform_voters().is_none();
         MemberList { members: self.members_here(), is_by_leader, is_half_changed }
     }
 

@@ -247,7 +247,7 @@ impl RaftLedger {
         let (pause, attempts) = SET_BACK_AGAIN;
         for _ in 0..attempts {
             let is_ahead = matches!(self.clock_fault(), Some(ClockFault::Ledger(_)));
-            if !is_ahead || self.applied.version() < StateVersion::SETTLED_TIME {
+            if !is_ahead || self.applied.version() < StateVersion::TIME_HORIZON {
                 break;
             }
             self.submit(Command::SetTimeBack(self.peers.clock.now())).await?;

@@ -168,7 +168,7 @@ impl View {
     }
 
     /// Returns the voters, or `None` during a change.
-    pub(crate) fn settled_voters(&self) -> Option<BTreeSet<NodeId>> {
+    pub(crate) fn uniform_voters(&self) -> Option<BTreeSet<NodeId>> {
         self.metrics(|metrics| {
             match metrics.membership_config.membership().get_joint_config().as_slice() {
                 [voters] => Some(voters.clone()),

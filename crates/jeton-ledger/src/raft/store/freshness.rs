@@ -65,14 +65,14 @@ impl Freshness {
         if pending.monotonic < before.monotonic {
             *pending = before;
         }
-        inner.settle();
+        inner.refresh();
     }
 
     /// Records that all entries up to `index` are applied.
     pub(crate) fn set_applied(&self, index: u64) {
         let mut inner = self.0.lock();
         inner.applied = inner.applied.max(Some(index));
-        inner.settle();
+        inner.refresh();
     }
 
     /// Returns the last time at which this node is known to have had everything that was committed.
@@ -82,7 +82,7 @@ impl Freshness {
 }
 
 impl Inner {
-    fn settle(&mut self) {
+    fn refresh(&mut self) {
         while let Some(first) = self.pending.first_entry()
             && Some(*first.key()) <= self.applied
         {

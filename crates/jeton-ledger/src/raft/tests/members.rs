@@ -144,7 +144,7 @@ fn a_former_leader_confirms_no_change_by_what_it_remembers() {
             world.heal();
         };
         assert_eq!(tokio::join!(former.promote(nodes([1, 2, 3])), heal).0, Ok(()));
-        assert_eq!(current.view.settled_voters(), Some(nodes([1, 2, 3])));
+        assert_eq!(current.view.uniform_voters(), Some(nodes([1, 2, 3])));
     });
 }
 

@@ -166,7 +166,7 @@ fn a_command_is_refused_until_all_members_know_it() {
             world.set_clock(1, 0);
             wait_secs(1).await;
             let set_back = ledger.trust_clock().await;
-            assert_eq!(set_back.is_ok(), version >= StateVersion::SETTLED_TIME, "{version}");
+            assert_eq!(set_back.is_ok(), version >= StateVersion::TIME_HORIZON, "{version}");
         });
     }
 }

@@ -46,7 +46,7 @@ pub(crate) struct CrlChoice {
     pub write: Option<CrlSource>,
     /// The CRLs that the writer's own copy gets, before the file is written.
     pub keep: Vec<CrlSource>,
-    /// The CRLs that an issuer has to see before it can sign one that settles everything.
+    /// The CRLs that an issuer has to see before it can sign one that replaces them all.
     pub(crate) to_adopt: Vec<CrlSource>,
     /// `None` if a server that reads the chosen CRL refuses all that any of the CRLs names.
     pub(crate) shortfall: Option<Shortfall>,

@@ -342,16 +342,16 @@ fn a_file_of_the_same_length_gets_another_second() {
 #[test]
 fn reads_unchanged_files_again_for_another_crl_or_after_a_minute() {
     let mut writer = Site::new().writer();
-    assert!(!writer.is_settled(None, NOW));
-    writer.settled = Some(SettledUpdate { offered: Some("a".to_owned()), at: NOW });
-    for (offered, now, is_settled) in [
+    assert!(!writer.is_up_to_date(None, NOW));
+    writer.completed = Some(CompletedUpdate { offered: Some("a".to_owned()), at: NOW });
+    for (offered, now, is_up_to_date) in [
         (Some("a"), NOW, true),
         (None, NOW.plus(59), true),
         (Some("b"), NOW, false),
         (None, NOW.plus(60), false),
         (None, NOW.minus(1), false),
     ] {
-        assert_eq!(writer.is_settled(offered, now), is_settled, "{offered:?} {now}");
+        assert_eq!(writer.is_up_to_date(offered, now), is_up_to_date, "{offered:?} {now}");
     }
 }
 
@@ -388,7 +388,7 @@ fn a_file_that_it_cannot_write_is_enough_only_if_it_has_each_revocation() {
     let mut writer = site.writer();
     let newer = site.crl(8, &[1]);
     writer.update(Some(&newer), NOW).unwrap();
-    writer.unwritten_since = Some(Instant::now() - UNWRITTEN_MAX - SETTLED_AFTER);
+    writer.unwritten_since = Some(Instant::now() - UNWRITTEN_MAX - STABLE_AFTER);
     writer.update(Some(&newer), NOW).unwrap_err();
     site.offer(&site.crl(7, &[1, 2])).unwrap_err();
 }

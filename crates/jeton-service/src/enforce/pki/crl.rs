@@ -15,7 +15,7 @@ use jeton_openvpn::server::{CrlVerify, VpnServer};
 
 use crate::certificates::ca::CertificateAuthority;
 use crate::enforce::crl_readers::CrlReaders;
-use crate::enforce::shared_file::{ATTEMPTS, ReplaceError, SETTLED_AFTER, SharedFile};
+use crate::enforce::shared_file::{ATTEMPTS, ReplaceError, STABLE_AFTER, SharedFile};
 use crate::enforce::{crl_access, root_files};
 
 /// The places that must know each revocation of one PKI.
@@ -166,7 +166,7 @@ impl<'a> CrlPlaces<'a> {
                     }
                 }
             }
-            thread::sleep(SETTLED_AFTER);
+            thread::sleep(STABLE_AFTER);
         }
         let cause = format!("{} is incomplete, or another program is writing it", path.display());
         Err(Failure::say(cause, "let that program finish, and try again"))

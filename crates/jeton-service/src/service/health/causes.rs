@@ -52,8 +52,8 @@ fn explains(cause: &Problem, effect: &Problem, server: &ServerStanding) -> bool 
     }
 }
 
-/// Returns `true` if `finding` was a guess, and the probe of its server has settled the question.
-pub(super) fn is_settled(finding: &VpnFinding, servers: &[ServerStanding]) -> bool {
+/// Returns `true` if `finding` was a guess, and the probe of its server has shown that it is wrong.
+pub(super) fn is_refuted(finding: &VpnFinding, servers: &[ServerStanding]) -> bool {
     let is_proven = |file| servers.iter().any(|it| it.is_proven && is_file_of(it, file));
     finding.yields_to_probe && finding.server.as_deref().is_some_and(is_proven)
 }
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_probe_settles_only_a_guess_about_its_own_server() {
+    fn a_probe_refutes_only_a_guess_about_its_own_server() {
         for (yields_to_probe, label, is_proven, expected) in [
             (true, "a.conf", true, true),
             (true, "a.conf", false, false),
@@ -127,7 +127,7 @@ mod tests {
             finding.server = Some("/etc/openvpn/a.conf".into());
             finding.yields_to_probe = yields_to_probe;
             let servers = [ServerStanding { is_proven, ..server(label) }];
-            assert_eq!(is_settled(&finding, &servers), expected, "{label}");
+            assert_eq!(is_refuted(&finding, &servers), expected, "{label}");
         }
     }
 

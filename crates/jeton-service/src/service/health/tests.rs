@@ -320,7 +320,7 @@ async fn the_list_includes_devices_that_may_be_lost_until_they_have_expired() {
 }
 
 #[tokio::test]
-async fn the_list_leaves_out_a_guess_once_a_probe_has_settled_it() {
+async fn the_list_leaves_out_a_guess_once_a_probe_has_refuted_it() {
     let site = Site::new();
     let service = service(&site, None);
     let mut guess = VpnFinding::warning(FindingName::ServerNotRestarted, "cause", "remedy");

@@ -293,7 +293,7 @@ fn a_leaver_with_a_status_named_as_active_is_both_staff_and_disabled() {
 }
 
 #[test]
-fn a_second_row_settles_a_contradiction() {
+fn a_second_row_resolves_a_contradiction() {
     let text = "user,enabled,reason\nida,false,Parental leave\nida,true,\n";
     let staff = read(text, &StaffColumns::default()).unwrap();
     assert_eq!([names(&staff.staff), names(&staff.disabled)], ["ida", ""]);

@@ -114,7 +114,7 @@ fn a_server_that_certainly_does_not_run_causes_no_doubt() {
 }
 
 #[test]
-fn a_probe_settles_a_file_of_unknown_age_only_for_devices_from_jeton() {
+fn a_probe_vouches_for_a_file_of_unknown_age_only_for_devices_from_jeton() {
     fn refused_certificate(scene: &mut Scene) {
         let serial = scene.office.pki("mira", 100, Some(0)).serial;
         scene.facts.servers[0].revoked.insert(serial);
