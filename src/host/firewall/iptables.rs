@@ -6,11 +6,11 @@ use super::ports;
 /// The most jumps from chain to chain that are followed.
 const JUMPS_MAX: usize = 16;
 
-/// Returns `true` if the table `filter` refuses a connection to `port` on the interface `uplink`.
+/// Returns `true` if the table `filter` certainly refuses connections to `port` on the interface
+/// `uplink`.
 pub(super) fn closes(saved: &str, uplink: Option<&str>, port: u16) -> bool {
     let table = saved.lines().skip_while(|line| *line != "*filter");
     let table: Vec<_> = table.take_while(|line| *line != "COMMIT").collect();
-
     let packet = FirstPacket { uplink, port };
     packet
         .is_dropped_by(&table, "INPUT", JUMPS_MAX)
@@ -23,27 +23,29 @@ struct FirstPacket<'a> {
 }
 
 impl FirstPacket<'_> {
-    /// Returns `None` if no rule of `chain` decides.
+    /// Returns `Some(false)` if `chain` may let the packet in, and `None` if it leaves that to its caller.
     fn is_dropped_by(&self, table: &[&str], chain: &str, jumps_left: usize) -> Option<bool> {
-        let jumps_left = jumps_left.checked_sub(1)?;
+        let Some(jumps_left) = jumps_left.checked_sub(1) else { return Some(false) };
         let prefix = format!("-A {chain} ");
         for rule in table.iter().filter_map(|line| line.strip_prefix(&prefix)) {
-            let verdict = match self.target(rule) {
-                None => None,
-                Some("ACCEPT") => Some(false),
-                Some("DROP" | "REJECT") => Some(true),
-                Some("RETURN") => return None,
-                Some(other_chain) => self.is_dropped_by(table, other_chain, jumps_left),
+            let Some((target, is_certain)) = self.target(rule) else { continue };
+            let is_dropped = match target {
+                "RETURN" if is_certain => return None,
+                // A program decides about a queued packet. After an uncertain return, either way may lead in.
+                "ACCEPT" | "NFQUEUE" | "QUEUE" | "RETURN" => Some(false),
+                "DROP" | "REJECT" => Some(true),
+                other_chain => self.is_dropped_by(table, other_chain, jumps_left),
             };
-            if verdict.is_some() {
-                return verdict;
+            // A condition such as a rate limit drops only some packets, and the others go on.
+            if is_dropped == Some(false) || is_dropped == Some(true) && is_certain {
+                return is_dropped;
             }
         }
         None
     }
 
-    /// Returns the target of `rule`, if the rule matches this packet.
-    fn target<'r>(&self, rule: &'r str) -> Option<&'r str> {
+    /// Returns the target of `rule` if the rule may match this packet, and whether it certainly does.
+    fn target<'r>(&self, rule: &'r str) -> Option<(&'r str, bool)> {
         // Only comments and the prefixes for the log are quoted.
         let mut words = rule.split('"').step_by(2).flat_map(str::split_whitespace);
         let mut is_negated = false;
@@ -51,16 +53,16 @@ impl FirstPacket<'_> {
 
         while let Some(word) = words.next() {
             let matches = match word {
-                "-j" | "-g" => {
-                    // A condition such as a rate limit lets the usual packet pass.
-                    let target = words.next()?;
-                    let drops = matches!(target, "DROP" | "REJECT");
-                    return (is_certain || !drops).then_some(target);
-                }
+                "-j" | "-g" => return Some((words.next()?, is_certain)),
                 "-p" => Some(words.next()? == "tcp"),
                 "-i" => Some(self.arrives_on(words.next()?)),
-                "-d" => Some(!matches!(words.next()?, "127.0.0.0/8" | "::1/128")),
-                "-s" | "--src-range" | "--match-set" | "--sport" | "--sports" => Some(false),
+                // A rule for other addresses may be meant for this machine, a proxy or a country.
+                "-d" | "-s" => {
+                    let is_loopback =
+                        matches!(words.next()?, "127.0.0.0/8" | "127.0.0.1/32" | "::1/128");
+                    is_certain &= is_loopback;
+                    is_loopback.then_some(false)
+                }
                 "--dport" | "--dports" => Some(ports::include(words.next()?, self.port)),
                 "--state" | "--ctstate" => Some(words.next()?.contains("NEW")),
                 "-m" | "--comment" => None,
@@ -98,7 +100,14 @@ mod tests {
             ("DROP", "-A INPUT -i eth+ -j ACCEPT", false),
             ("DROP", "-A INPUT -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT", true),
             ("DROP", "-A INPUT -p udp -m udp --dport 443 -j ACCEPT", true),
-            ("DROP", "-A INPUT -s 10.0.0.0/8 -p tcp -m tcp --dport 443 -j ACCEPT", true),
+            ("DROP", "-A INPUT -s 10.0.0.0/8 -p tcp -m tcp --dport 443 -j ACCEPT", false),
+            ("DROP", "-A INPUT -s 10.0.0.0/8 -p tcp -m tcp --dport 22 -j ACCEPT", true),
+            ("DROP", "-A INPUT -s 127.0.0.0/8 -j ACCEPT", true),
+            ("DROP", "-A INPUT -m set --match-set allowed src -j ACCEPT", false),
+            ("DROP", "-A INPUT -j NFQUEUE --queue-num 0", false),
+            ("ACCEPT", "-A INPUT -s 192.0.2.1/32 -j BAN\n-A BAN -j DROP", false),
+            ("ACCEPT", "-A INPUT -d 192.0.2.1/32 -j DROP", false),
+            ("ACCEPT", "-A INPUT -m limit --limit 9/sec -j RETURN\n-A INPUT -j DROP", false),
             ("DROP", "-A INPUT -p tcp -m multiport --dports 80,443 -j ACCEPT", false),
             ("DROP", "-A INPUT -m comment --comment \"was -j DROP\" -j ACCEPT", false),
             ("DROP", "-A INPUT -j LOG\n-A INPUT -j WEB\n-A WEB -p tcp -j ACCEPT", false),

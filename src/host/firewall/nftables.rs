@@ -1,24 +1,39 @@
 //! Reads the output of `nft list ruleset`. Pure.
+//!
+//! The language is too large to evaluate. A port counts as closed only if every rule that could let
+//! a packet in is plainly for something else.
 
 use jeton_openvpn::server::IpFamily;
 
 use super::ports;
 
-/// Returns the family, table and name of a chain that drops incoming packets, unless a rule of its
-/// table accepts `port`.
+/// The words with which a rule may let a packet in, directly or through other rules.
+const ADMITTING: [&str; 6] = ["accept", "goto", "jump", "queue", "return", "vmap"];
+
+/// The conditions that no TCP connection from another machine meets. `--numeric-protocol` prints ICMP
+/// as 1, and ICMPv6 as 58.
+const OTHER_TRAFFIC: [&str; 9] = [
+    "iif \"lo\"",
+    "iifname \"lo\"",
+    "udp dport",
+    "icmp type",
+    "icmpv6 type",
+    "ip protocol 1",
+    "ip6 nexthdr 58",
+    "meta l4proto 1",
+    "meta l4proto 58",
+];
+
+/// Returns the family, table and name of a chain that certainly drops new connections to `port`.
 pub(super) fn closing_chain(ruleset: &str, family: IpFamily, port: u16) -> Option<String> {
     let family = if family == IpFamily::V6 { "ip6 " } else { "ip " };
     for table in format!("\n{ruleset}").split("\ntable ").skip(1) {
         let applies = table.starts_with(family) || table.starts_with("inet ");
-        if !applies || table.lines().any(|rule| accepts(rule, port)) {
+        if !applies || table.contains("flags dormant") {
             continue;
         }
-
-        for chain in table.split("\tchain ").skip(1) {
-            let drops = chain.contains("policy drop") || chain.lines().any(drops_everything);
-            if drops && chain.contains("hook input") {
-                return Some(format!("{} {}", heading(table), heading(chain)));
-            }
+        if let Some(chain) = table.split("\tchain ").skip(1).find(|chain| closes(chain, port)) {
+            return Some(format!("{} {}", heading(table), heading(chain)));
         }
     }
     None
@@ -28,13 +43,41 @@ fn heading(block: &str) -> &str {
     block.split(" {").next().unwrap_or_default()
 }
 
-fn accepts(rule: &str, port: u16) -> bool {
-    let Some((before, after)) = rule.split_once(" dport ") else { return false };
+fn closes(chain: &str, port: u16) -> bool {
+    let mut lines = chain.lines().take_while(|line| *line != "\t}");
+    let Some(hook) = lines.find(|line| line.contains(" hook input ")) else { return false };
+    for rule in lines {
+        if drops_everything(rule) {
+            return true;
+        }
+        let may_admit = rule.split_whitespace().any(|word| ADMITTING.contains(&word));
+        if may_admit && !is_for_something_else(rule, port) {
+            return false;
+        }
+    }
+    hook.contains("policy drop")
+}
+
+fn is_for_something_else(rule: &str, port: u16) -> bool {
+    // A comment can contain any words.
+    let rule = format!(" {} ", rule.split(" comment \"").next().unwrap_or_default().trim());
+    let is_for_old_connections =
+        rule.contains(" ct state ") && rule.contains("established") && !rule.contains("new");
+    let is_for_other_traffic =
+        OTHER_TRAFFIC.iter().any(|words| rule.contains(&format!(" {words} ")));
+    !rule.contains(" != ")
+        && (is_for_old_connections || is_for_other_traffic || has_only_other_ports(&rule, port))
+}
+
+/// Returns `true` if `rule` has a list of port numbers, and `port` is not among them.
+fn has_only_other_ports(rule: &str, port: u16) -> bool {
+    let Some((_, after)) = rule.split_once(" dport ") else { return false };
     let listed = match after.strip_prefix('{') {
         Some(set) => set.split('}').next().unwrap_or_default().replace(' ', ""),
         None => after.split(' ').next().unwrap_or_default().to_owned(),
     };
-    !before.ends_with("udp") && rule.contains(" accept") && ports::include(&listed, port)
+    listed.split([',', '-']).all(|number| number.parse::<u16>().is_ok())
+        && !ports::include(&listed, port)
 }
 
 fn drops_everything(rule: &str) -> bool {
@@ -58,6 +101,39 @@ mod tests {
         assert_eq!(closing_chain(RULES, V4, 443).as_deref(), Some("inet filter input"));
         assert_eq!(closing_chain(RULES, V4, 80), None);
         assert_eq!(closing_chain(&RULES.replace("counter", "tcp dport 25 counter"), V4, 443), None);
+    }
+
+    #[test]
+    fn a_rule_that_is_not_plainly_for_something_else_may_open_the_port() {
+        for (rule, is_closed) in [
+            ("iif \"lo\" accept", true),
+            ("ct state established,related accept", true),
+            ("ct state vmap { invalid : drop, established : accept, related : accept }", true),
+            ("meta l4proto 58 accept", true),
+            ("icmp type echo-request limit rate 5/second accept", true),
+            ("udp dport @vpn accept", true),
+            ("tcp dport { 22, 8000-9000 } ct state new jump limits", true),
+            ("tcp dport 443 counter packets 0 bytes 0", true),
+            ("tcp dport 400-500 accept", false),
+            ("tcp dport @open accept", false),
+            ("tcp dport 443 jump web", false),
+            ("tcp dport vmap { 22 : accept, 443 : accept }", false),
+            ("tcp dport != 25 accept", false),
+            ("tcp dport > 100 accept", false),
+            ("meta l4proto . th dport { 6 . 443 } accept", false),
+            ("iifname \"eth0\" accept", false),
+            ("iifname != \"lo\" accept", false),
+            ("ip saddr 203.0.113.0/24 accept comment \"not udp dport 53\"", false),
+            ("ct state established,related,new accept", false),
+            ("ct mark 0x00000001 accept", false),
+            ("queue to 0", false),
+            ("goto zones", false),
+        ] {
+            let hook = "type filter hook input priority filter; policy drop;";
+            let rules =
+                format!("table inet f {{\n\tchain in {{\n\t\t{hook}\n\t\t{rule}\n\t}}\n}}\n");
+            assert_eq!(closing_chain(&rules, V4, 443).is_some(), is_closed, "{rule}");
+        }
     }
 
     #[test]
