@@ -41,10 +41,12 @@ impl Failure {
         Self { error: one_line(&error.into()), hint: one_line(&hint.into()) }
     }
 
-    /// Returns the function that makes `cannot ACTION PATH: ERROR` of an error of the system.
+    /// Returns the function that makes `cannot ACTION PATH: ERROR` of an error of the system. The
+    /// `hint` is for errors that do not have a remedy of their own, as a full disk does.
     pub fn cannot(action: &str, path: &Path, hint: &str) -> impl Fn(io::Error) -> Self {
         move |error| {
-            let hint = input::remedy(&error).unwrap_or(hint);
+            let of_disk = || DiskFault::behind(&error).map(DiskFault::remedy);
+            let hint = input::remedy(&error).or_else(of_disk).unwrap_or(hint);
             Self::say(format!("cannot {action} {}: {error}", path.display()), hint)
         }
     }

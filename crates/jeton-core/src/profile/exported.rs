@@ -11,6 +11,7 @@ use super::certificate::Certificate;
 use super::document::OvpnDocument;
 use super::lint::{Subject, has_fingerprint, is_encrypted_key, lint_document};
 use super::{Clients, Finding, Findings, Profile, ProfileError, Rule, file, network_manager, pem};
+use crate::text::encoding;
 use crate::token::{NewUserName, ProfileKind, UnixSeconds, UserName};
 
 /// The option with which AWS Client VPN signs users in through SAML.
@@ -46,7 +47,7 @@ impl ExportedProfile {
     ///
     /// [`ProfileError`] if the encoding or the certificate is invalid.
     pub fn parse(bytes: &[u8], path: &Path) -> Result<Self, ProfileError> {
-        let converted = from_utf16(bytes);
+        let converted = encoding::from_utf16(bytes).filter(|text| text.starts_with('\u{feff}'));
         let text = file::normalize(converted.as_ref().map_or(bytes, |text| text.as_bytes()));
         Self::from_text(text.map_err(|error| file::wrong_encoding(path, error))?, path)
     }
@@ -174,20 +175,4 @@ fn findings(text: &str, document: &OvpnDocument<'_>) -> Findings {
         }
     }
     Findings(found)
-}
-
-/// Decodes valid UTF-16 that begins with a byte order mark.
-fn from_utf16(bytes: &[u8]) -> Option<Zeroizing<String>> {
-    let ([mark, pairs @ ..], []) = bytes.as_chunks::<2>() else { return None };
-    let unit = match mark {
-        [0xff, 0xfe] => u16::from_le_bytes,
-        [0xfe, 0xff] => u16::from_be_bytes,
-        _ => return None,
-    };
-    // The capacity suffices, so no reallocation leaves an unwiped copy.
-    let mut text = Zeroizing::new(String::with_capacity(3 * pairs.len()));
-    for character in char::decode_utf16(pairs.iter().copied().map(unit)) {
-        text.push(character.ok()?);
-    }
-    Some(text)
 }

@@ -71,7 +71,7 @@ pub(super) fn run(args: &BackupArgs, global: &Global) -> Result<(), Failure> {
     output::remark(&format!(
         "{name} has everything until {}. To restore it: jeton ledger restore {}{}",
         copy.log_time(),
-        shell::path(path),
+        if is_stdout { "FILE".to_owned() } else { shell::path(path) },
         if args.others_are_gone { " --others-are-gone" } else { "" }
     ));
     Ok(())
