@@ -3,11 +3,12 @@
 //! PiVPN picks a random subnet at each installation, so its NAT rule would not match the restored
 //! server. Nyr's script writes the machine's address into `local`.
 
-use std::io::{self, ErrorKind, Seek as _, Write as _};
-use std::net::{IpAddr, Ipv4Addr, UdpSocket};
+use std::io::{self, Seek as _, Write as _};
+use std::net::Ipv4Addr;
 use std::process::Command;
 
 use jeton_core::failure::Failure;
+use jeton_core::os::address::is_foreign;
 use jeton_core::profile::server::syntax::readable_options;
 
 /// The files in which PiVPN's, angristan's and Nyr's scripts keep their iptables rules.
@@ -93,8 +94,7 @@ pub(super) fn port(text: &str) -> String {
 /// Returns `saved` with the `local` address of `present`, if this machine does not have its own.
 pub(super) fn with_present_address(present: &str, saved: &str) -> Option<String> {
     let (old, new) = (argument(saved, "local", 0)?, argument(present, "local", 0)?);
-    let bound = UdpSocket::bind((old.parse::<IpAddr>().ok()?, 0));
-    let is_gone = bound.is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable);
+    let is_gone = is_foreign(old.parse().ok()?);
     let lines = saved.split_inclusive('\n').map(|line| {
         if line.split_whitespace().next() == Some("local") {
             replace_word(line, &old, &new)

@@ -1,10 +1,12 @@
 //! `jeton setup --join` on a machine that has settings and keys: one that was restored from a backup,
 //! wiped, or removed. It becomes a new member, and keeps its files, such as its minting keys.
 
-use std::net::{SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::path::{Path, absolute};
 
 use jeton_core::failure::Failure;
+use jeton_core::os::address::is_own;
+use jeton_openvpn::probe::routes::resolve;
 use jeton_service::listeners::cluster::{JoinLine, NodeAddress};
 use jeton_service::node::config::{ClusterAddresses, Config};
 use jeton_service::peers::node_files::InvitationTerms;
@@ -125,9 +127,9 @@ pub(super) fn choose_listener(
     kept.cloned().map_or_else(|| joining::addresses(line, listen, address), Ok)
 }
 
-/// Returns `true` if the address leads to this machine. It sends nothing.
+/// Returns `true` if the address leads to this machine.
 fn is_local(known: &ClusterAddresses) -> bool {
-    UdpSocket::bind((known.address.host(), 0)).is_ok()
+    resolve(known.address.host(), 0).iter().any(|address| is_own(address.ip()))
 }
 
 /// Rejects a missing ledger in an unusual place, whose disk may just not be mounted.

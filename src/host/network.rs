@@ -1,10 +1,10 @@
 //! Reads this machine's listening TCP sockets and default routes from `/proc`.
 
 use std::fs;
-use std::io::ErrorKind;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::address::{is_foreign, is_own, source_for};
 use jeton_core::os::input;
 use jeton_openvpn::probe::routes;
 
@@ -95,7 +95,7 @@ pub(crate) fn address_behind_nat(host: &str) -> Option<Ipv4Addr> {
         return None;
     }
     let gateway = parse_ip(ipv4_default_route(&read("/proc/net/route"))?.1)?;
-    let IpAddr::V4(local) = source_address(gateway)? else { return None };
+    let IpAddr::V4(local) = source_for(gateway)? else { return None };
     if local.is_loopback() || is_public(&local.to_string()) {
         return None;
     }
@@ -105,24 +105,12 @@ pub(crate) fn address_behind_nat(host: &str) -> Option<Ipv4Addr> {
         return Some(local);
     }
     let mut addresses = routes::resolve(host, 0).into_iter().filter(SocketAddr::is_ipv4);
-    (!addresses.any(|address| UdpSocket::bind(address).is_ok())).then_some(local)
-}
-
-/// Returns the address from which this machine would send to `target`.
-fn source_address(target: IpAddr) -> Option<IpAddr> {
-    let any: IpAddr =
-        if target.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-    // Connecting a UDP socket sends nothing. It only chooses the source address.
-    let socket = UdpSocket::bind((any, 0)).ok()?;
-    socket.connect((target, 9)).ok()?;
-    Some(socket.local_addr().ok()?.ip())
+    (!addresses.any(|address| is_own(address.ip()))).then_some(local)
 }
 
 /// Returns the address that this machine has instead of `old`; `None` if it has `old`.
 pub(crate) fn address_instead_of(old: IpAddr) -> Option<IpAddr> {
-    let is_missing =
-        UdpSocket::bind((old, 0)).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable);
-    let new = source_address(old).filter(|new| is_missing && !new.is_loopback())?;
+    let new = source_for(old).filter(|new| is_foreign(old) && !new.is_loopback())?;
     let is_link_local = match new {
         IpAddr::V4(new) => new.is_link_local(),
         IpAddr::V6(new) => new.is_unicast_link_local(),
@@ -132,7 +120,7 @@ pub(crate) fn address_instead_of(old: IpAddr) -> Option<IpAddr> {
 
 /// Returns this machine's address on Docker's default bridge.
 pub(crate) fn docker_bridge() -> Option<IpAddr> {
-    source_address(first_host_on("docker0", &read("/proc/net/route"))?.into())
+    source_for(first_host_on("docker0", &read("/proc/net/route"))?.into())
 }
 
 /// Returns the first address of the network on `interface`.

@@ -1,8 +1,9 @@
 //! Finds out whether an address leads to a VPN server of this machine.
 
-use std::net::{IpAddr, UdpSocket};
+use std::net::IpAddr;
 use std::slice;
 
+use jeton_core::os::address::is_own;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::client::data_channel::server_digest;
 use jeton_openvpn::pki::certificates_at;
@@ -35,7 +36,7 @@ impl ServerAnswer {
         }
         let mut resolved = routes::resolve(&address.host, 0).into_iter();
         if let Some(own) =
-            resolved.find(|ip| UdpSocket::bind(ip).is_ok() && listens_at(server, ip.ip(), address))
+            resolved.find(|ip| is_own(ip.ip()) && listens_at(server, ip.ip(), address))
         {
             return Self::Own(own.ip());
         }

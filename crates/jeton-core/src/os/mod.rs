@@ -1,9 +1,11 @@
-//! What jeton needs of the operating system: the wall clock, randomness, processors and files.
+//! What jeton needs of the operating system: the wall clock, randomness, processors, addresses and files.
 
 #[cfg(feature = "program")]
 pub mod account;
 #[cfg(feature = "system")]
 pub mod acl;
+#[cfg(feature = "system")]
+pub mod address;
 pub mod clock;
 pub mod copies;
 pub mod disk_fault;

@@ -1,10 +1,12 @@
 //! The routes to the VPN servers: where each listens on this machine, and each `remote` of a profile.
 
-use std::net::{SocketAddr, ToSocketAddrs as _, UdpSocket};
+use std::net::{SocketAddr, ToSocketAddrs as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{OnceLock, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
+
+use jeton_core::os::address::is_own;
 
 use super::configuration::{Probe, ProbeRemote};
 use super::handshake::{Handshake, shake};
@@ -304,7 +306,7 @@ impl Locality {
     pub(super) fn find(address: SocketAddr) -> Self {
         if address.ip().is_loopback() {
             Self::Loopback
-        } else if UdpSocket::bind((address.ip(), 0)).is_ok() {
+        } else if is_own(address.ip()) {
             Self::ThisMachine
         } else {
             Self::Elsewhere

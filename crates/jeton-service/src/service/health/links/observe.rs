@@ -1,8 +1,9 @@
 //! Requests the public URL at each of its addresses.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
+use jeton_core::os::address::is_own;
 use jeton_core::os::input;
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
@@ -47,7 +48,7 @@ pub(super) fn observe(
                 },
             },
         };
-        AddressResult { address, is_own: is_own(address), answer }
+        AddressResult { address, is_own: is_own(address.ip()), answer }
     })
 }
 
@@ -96,16 +97,6 @@ fn listed(hosts: &str, host: &str) -> impl Iterator<Item = IpAddr> {
         let address = words.next()?.parse().ok()?;
         words.any(|name| name.eq_ignore_ascii_case(host)).then_some(address)
     })
-}
-
-/// Returns `true` if the route to `address` starts at that address. Sends no packet. Binding to the
-/// address would prove nothing, because load balancers often set `ip_nonlocal_bind`.
-pub(super) fn is_own(address: SocketAddr) -> bool {
-    let any: IpAddr =
-        if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-    let source = UdpSocket::bind((any, 0))
-        .and_then(|socket| socket.connect(address).and_then(|()| socket.local_addr()));
-    address.ip().is_loopback() || source.is_ok_and(|source| source.ip() == address.ip())
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::pin::pin;
 use std::time::Duration;
 
+use jeton_core::os::address::is_own;
 use jeton_core::problem::Problem;
 use jeton_core::token::{ProfileKind, UserName};
 use jeton_openvpn::client::VpnAddress;
@@ -147,7 +148,7 @@ fn state_without_knock(address: &VpnAddress) -> AddressState {
     let resolved = observe::resolve(&address.host, address.port);
     if resolved.is_empty() {
         AddressState::Silent
-    } else if resolved.into_iter().any(observe::is_own) {
+    } else if resolved.into_iter().any(|found| is_own(found.ip())) {
         AddressState::Seen(Sighting::Own)
     } else {
         AddressState::Untried
