@@ -18,7 +18,7 @@ use crate::server_edit::own_lines;
 pub(super) const CANNOT_START: &str = "server-cannot-start";
 const RULES_MISSING: &str = "apparmor-rules-missing";
 
-fn servers(config: &Config) -> impl Iterator<Item = VpnServer> {
+pub(super) fn servers(config: &Config) -> impl Iterator<Item = VpnServer> {
     config.openvpn.config.iter().flat_map(|file| VpnServer::read(file))
 }
 

@@ -14,6 +14,7 @@ use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::cluster::automatic;
+use crate::diagnose::check::CANNOT_LISTEN;
 use crate::diagnose::check::{self, Use};
 use crate::diagnose::problems::{self, Asker, KnownProblem, ProblemSource};
 use crate::grant::{Granting, grant};
@@ -89,7 +90,7 @@ struct CheckArgs {
     #[arg(long = "for", value_name = "USE", value_enum, default_value_t = Use::Serve)]
     wanted: Use,
 
-    /// Exit with 1 if there are warnings
+    /// Exit with 1 if there are warnings, except about an address that cannot be bound now
     #[arg(long)]
     strict: bool,
 
@@ -123,7 +124,7 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
     let mut notes = Vec::new();
     let problems = if is_joining {
         output::remark("This node joins through `cluster.peers`, which supply the other settings.");
-        check::joining_problems(&config)
+        [check::joining_problems(&config), problems::unavailable_listeners(&config)].concat()
     } else if args.wanted == Use::Mint {
         check::node_problems(&config, &faults, Use::Mint, &SystemClock)
     } else {
@@ -169,7 +170,8 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
             "`jeton config example` shows every setting",
         ));
     }
-    if args.strict && !warnings.is_empty() {
+    // An address may be missing only for now, as in a script that runs before the tunnel is up.
+    if args.strict && warnings.iter().any(|warning| warning.name != Some(CANNOT_LISTEN)) {
         return Err(Failure::say(
             format!("{} for {file}, see above", counted(warnings.len(), "warning")),
             "without --strict, warnings do not make this command fail",
@@ -178,8 +180,10 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
     Ok(())
 }
 
-const fn is_in_files(known: &KnownProblem) -> bool {
+/// Returns `true` for a problem that a change of the files can solve.
+fn is_in_files(known: &KnownProblem) -> bool {
     matches!(known.source, ProblemSource::Settings | ProblemSource::Findings)
+        || known.name == CANNOT_LISTEN
 }
 
 /// Returns the note about a serious problem outside the files, which does not change the exit code.

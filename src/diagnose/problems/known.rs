@@ -7,10 +7,12 @@ use jeton_service::api::problem_names::{
     LINKS_PORT_CLOSED, LINKS_UNREACHABLE, SERVER_NOT_RUNNING, VPN_ADDRESS_UNREACHABLE,
 };
 
+use crate::diagnose::check::CANNOT_LISTEN;
 use crate::diagnose::start_problems::CANNOT_START;
 
 /// The warnings with which probably nobody can connect.
-const OBSTACLES: [&str; 6] = [
+const OBSTACLES: [&str; 7] = [
+    CANNOT_LISTEN,
     CANNOT_START,
     FindingName::AddressDiffers.as_str(),
     LINKS_PORT_CLOSED,

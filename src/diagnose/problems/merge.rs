@@ -33,6 +33,7 @@ pub(super) fn merge(lists: ProblemLists) -> Vec<KnownProblem> {
         lists;
     let prefers_files = findings.is_some();
     let mut all: Vec<_> = service.into_iter().map(KnownProblem::from).collect();
+    // The files may have changed since the service compared them, so the command's result wins.
     if let Some(findings) = findings {
         let mut own: Vec<_> =
             findings.into_iter().map(|it| KnownProblem::new(ProblemSource::Findings, it)).collect();
@@ -42,6 +43,8 @@ pub(super) fn merge(lists: ProblemLists) -> Vec<KnownProblem> {
     }
     add_new(&mut all, ProblemSource::Findings, Vec::from_iter(missing_access));
 
+    // A broken file shows up twice: as an error of its setting, and under a name. `status` keeps the
+    // name, for which monitoring looks. A command that has read the files keeps its own, newer error.
     for (setting, name) in NAMED_SETTINGS {
         let is_twin = |it: &Problem| it.is_fault() && it.subject == Some(Topic::Setting(setting));
         if !prefers_files && all.iter().any(|known| known.name == name && known.problem.is_fault())
@@ -53,7 +56,8 @@ pub(super) fn merge(lists: ProblemLists) -> Vec<KnownProblem> {
     }
     add_new(&mut all, ProblemSource::Settings, settings);
 
-    // The service's warning does not say which server it is about, except in its text.
+    // A reason why the server cannot start replaces the warning that it does not run. That warning has
+    // no subject, so with several servers it may be about another one.
     if has_one_server && machine.iter().any(prevents_start) {
         all.retain(|known| known.name != SERVER_NOT_RUNNING);
     }

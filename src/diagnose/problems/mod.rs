@@ -11,6 +11,7 @@ mod service;
 mod tests;
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::Problem;
 use jeton_openvpn::findings::{Sampling, VpnFinding};
 use jeton_service::api::links::LinkOverview;
 use jeton_service::node::config::{Config, ConfigFault};
@@ -21,7 +22,9 @@ pub(crate) use self::known::{KnownProblem, ProblemSource};
 use self::merge::{ProblemLists, merge};
 pub(crate) use self::service::ServiceProblems;
 use super::check::{Use, node_problems, vpn};
+use super::check::{collide, is_needed_by, unavailable};
 use super::start_problems;
+use crate::host::network;
 
 /// The command that asks, with what it already knows.
 pub(crate) enum Asker<'a> {
@@ -65,6 +68,10 @@ pub(crate) fn collect(config: &Config, asker: Asker<'_>) -> Diagnosis {
     }
 
     let wanted = if config.profiles.is_some() { Use::Serve } else { Use::Mint };
+    // A health check is about the service as it runs, and not about its next start.
+    if wanted == Use::Serve && !matches!(asker, Asker::Healthcheck { .. }) {
+        lists.machine.extend(unavailable_listeners(config));
+    }
     let mut compares_files = true;
     let from_service = match asker {
         Asker::Status(answer) => {
@@ -98,6 +105,16 @@ pub(crate) fn collect(config: &Config, asker: Asker<'_>) -> Diagnosis {
     }
     lists.service = from_service.problems;
     Diagnosis { problems: merge(lists), links: from_service.links }
+}
+
+/// Warns of the addresses at which the service could not listen now.
+pub(crate) fn unavailable_listeners(config: &Config) -> Vec<Problem> {
+    let mut sockets = network::listening_sockets();
+    // A VPN server on the port of the links is reported as `server-cannot-start`.
+    if start_problems::servers(config).any(|server| is_needed_by(&server, config.public.listen)) {
+        sockets.retain(|socket| !collide(socket.address, config.public.listen));
+    }
+    unavailable(config, &sockets)
 }
 
 /// Returns `true` for root and the service's user. To any other user, private files look like errors.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::net::IpAddr;
 use std::net::{SocketAddr, TcpListener};
 use std::os::unix::net::UnixListener;
 use std::path::Path;
@@ -164,6 +165,11 @@ pub fn bind(key: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
 /// Does what [`bind`] does, but does not listen yet.
 pub(super) fn reserve(key: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
     listener::reserve(address).map_err(|error| cannot_listen(key, address, &error))
+}
+
+/// Returns why no listener can be bound to `address`, whatever its port.
+pub fn error_of_address(address: IpAddr) -> Option<io::Error> {
+    listener::reserve((address, 0).into()).err()
 }
 
 fn cannot_listen(key: &str, address: SocketAddr, error: &io::Error) -> Failure {
