@@ -12,6 +12,7 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_openvpn::probe::Probe;
 use jeton_openvpn::probe::routes::{self, ControlledAttempt, RevocationProof, VpnRoute, wait};
 use jeton_service::api::revocations::NewRevocation;
+use jeton_service::api::ways_in::FINISH_MOVE;
 
 use super::check::CheckResult::{self, Fault, NotTested};
 use super::check::DoctorCheck;
@@ -80,7 +81,9 @@ pub(super) fn prove(
             let waited = began.elapsed();
             let attempt = route.attempt_with_control(first, &control, *took);
             if attempt.proof() != RevocationProof::Accepted || waited >= WAIT_UNSEEN {
-                return judge(route, &attempt, waited);
+                // Only another route can lead elsewhere, because a main one ends at a named server.
+                let is_main = main.iter().any(|(main, _)| std::ptr::eq(*main, *route));
+                return judge(route, &attempt, waited, !is_main && first.has_one_host());
             }
             thread::sleep(WAIT_UNSEEN.saturating_sub(began.elapsed()));
         }
@@ -93,21 +96,25 @@ pub(super) fn prove(
     checks
 }
 
-/// Returns the check for a server that was tried when the revocation was `waited` old.
+/// Returns the check for a server that was tried when the revocation was `waited` old. If the route
+/// `is_only_host` of the profiles, it should have led to a server of this machine.
 pub(super) fn judge(
     route: &VpnRoute<'_>,
     attempt: &ControlledAttempt,
     waited: Duration,
+    is_only_host: bool,
 ) -> DoctorCheck {
     let say =
         |result, what: &str| DoctorCheck::new(result, NAME, format!("{}: {what}", route.label()));
     match attempt.proof() {
         RevocationProof::Accepted => {
             let what = format!("accepts a device {} s after it was revoked", waited.as_secs());
-            say(Fault, &what).hint(
+            say(Fault, &what).hint(if is_only_host {
+                FINISH_MOVE
+            } else {
                 "run `jeton enforce` on the VPN server, and restart the server if its `crl-verify` \
-                 or gate line is new",
-            )
+                 or gate line is new"
+            })
         }
         RevocationProof::Refused => {
             say(CheckResult::Ok, "refuses a revoked device, and accepts a new device")

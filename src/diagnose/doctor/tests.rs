@@ -182,7 +182,7 @@ fn a_refusal_counts_only_beside_a_control_that_passes() {
         (at(Elsewhere, PASSED), PASSED, Fault),
     ] {
         let attempt = ControlledAttempt { revoked, control };
-        let check = revocation::judge(&route, &attempt, Duration::ZERO);
+        let check = revocation::judge(&route, &attempt, Duration::ZERO, false);
         assert_eq!(check.result, expected, "{check:?}");
     }
 }

@@ -78,6 +78,18 @@ pub fn summary(profile: &str) -> String {
     lines.collect()
 }
 
+/// Returns `true` if all `remote` lines of a profile have the same host.
+pub fn has_one_host(profile: &str) -> bool {
+    Probe::from_download(profile.as_bytes()).is_ok_and(|probe| probe.has_one_host())
+}
+
+impl Probe {
+    /// Returns `true` if all `remote` lines have the same host.
+    pub fn has_one_host(&self) -> bool {
+        self.remotes.chunk_by(|one, next| one.host == next.host).count() == 1
+    }
+}
+
 fn candidates(control: &Probe, have_accepted: &[RemoteAddress]) -> Vec<Candidate> {
     let named = routes::all(&[], control);
     let resolved = routes::at_once(&named, |route| route.addresses().collect::<Vec<_>>());
@@ -112,7 +124,9 @@ impl Candidate {
         if !has_passed && !self.has_accepted {
             return false;
         }
-        thread::sleep(GRACE.saturating_sub(began.elapsed()));
+        if has_passed {
+            thread::sleep(GRACE.saturating_sub(began.elapsed()));
+        }
         let second = self.route.attempt_with_control(revoked, control, SILENCE);
         stands(&second.revoked.handshake, &second.control, has_passed || self.is_in_profile)
     }

@@ -92,6 +92,9 @@ pub(crate) struct RemoteStatus {
     pub(crate) accepting: Vec<RemoteAddress>,
     /// Whether verdicts have to wait for a probe that is under way.
     pub(crate) is_pending: bool,
+    /// Whether a server accepts although the profiles have only one host, so that it is no standby.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_only_host: bool,
 }
 
 impl RemoteStatus {

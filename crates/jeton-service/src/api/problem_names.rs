@@ -13,6 +13,9 @@ pub const VPN_ADDRESS_UNREACHABLE: &str = "vpn-address-unreachable";
 /// A VPN server has no process.
 pub const SERVER_NOT_RUNNING: &str = "server-not-running";
 
+/// The profiles lead to a server that accepts revoked devices.
+pub const SERVER_NOT_MANAGED: &str = "server-not-managed";
+
 /// The names in this module that `openvpn.ignore` accepts.
 pub(crate) const IGNORABLE: [&str; 3] =
     [LINKS_UNREACHABLE, LINKS_PORT_CLOSED, VPN_ADDRESS_UNREACHABLE];

@@ -12,9 +12,15 @@ use super::servers::{ServerInfo, ServerState};
 pub const USERS_MAX: usize = 60;
 
 /// The remedy for devices that a restore has lost.
-pub const REVOKE_UNLISTED: &str = "run `jeton ledger acknowledge-loss` if there are none, or to accept \
-    that jeton lists each one only when it connects, and revokes it then if its user is blocked. To \
-    revoke one now, take its name from the audit log: `jeton revoke --downloads ID/1`";
+pub const REVOKE_UNLISTED: &str = "if nobody has downloaded a profile since the backup, run `jeton \
+    ledger acknowledge-loss`. Otherwise, find those downloads in the audit log, revoke the unwanted \
+    ones with `jeton revoke --downloads ID/1`, and then run that command. jeton lists any other such \
+    device once it connects, and revokes it if its user is blocked";
+
+/// The remedy for a server that accepts revoked devices at the only host of the profiles. That is
+/// usually the old machine of a move.
+pub const FINISH_MOVE: &str = "point the name or address in the profiles at this machine, and stop \
+    the old server. If that server has to stay, run `jeton enforce` there (see `jeton enforce add --help`)";
 
 /// `out`: all access is revoked, the running servers were seen to refuse, and no tunnel is left.
 /// `unchecked`: no access is known to remain, but see `doubts`. `open`: see

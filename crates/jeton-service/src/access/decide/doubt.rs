@@ -10,6 +10,7 @@ use jeton_core::token::UserName;
 use serde::{Deserialize, Serialize};
 
 use super::intrusions::Intrusion;
+use crate::api::problem_names::SERVER_NOT_MANAGED;
 
 /// The most names that one sentence lists.
 const NAMES_MAX: usize = 8;
@@ -58,7 +59,7 @@ impl Limitation {
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::ServerNotNamed => "server-not-named",
-            Self::ServerNotManaged => "server-not-managed",
+            Self::ServerNotManaged => SERVER_NOT_MANAGED,
             Self::ServerElsewhere => "server-elsewhere",
             Self::ServerNotTested => "server-not-tested",
             Self::OtherCa => "other-ca-trusted",

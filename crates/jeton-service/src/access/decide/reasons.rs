@@ -14,7 +14,7 @@ pub(crate) struct Reasons {
     /// The entry of `open_ways` for devices that a restore might have lost, and that may not exist.
     pub(crate) possible_loss: Option<WayIn>,
     /// The addresses in the profiles at which a server has accepted a revoked test device.
-    pub(crate) unmanaged: Vec<RemoteAddress>,
+    pub(crate) unmanaged: Vec<UnmanagedServer>,
     pub(crate) connected: Vec<OpenTunnel>,
     pub(crate) doubts: Vec<Doubt>,
     /// What other nodes have said about tunnels that are or may be left.
@@ -23,6 +23,14 @@ pub(crate) struct Reasons {
     pub(crate) pki_certificate: Option<bool>,
     pub(crate) devices_revoked: usize,
     pub(crate) connections_closed: usize,
+}
+
+/// A server on another machine to which the profiles lead, and which gets no revocations.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct UnmanagedServer {
+    pub(crate) address: RemoteAddress,
+    /// Whether it has the only host of the profiles, and so hides a server of this machine.
+    pub(crate) takes_our_place: bool,
 }
 
 /// A tunnel that is known to be the subject's, and that its server still lists.

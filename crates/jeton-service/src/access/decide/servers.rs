@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use jeton_openvpn::findings::ServerAdmission;
-use jeton_openvpn::probe::RemoteAddress;
 use jeton_openvpn::server::Restart;
 
 use super::doubt::{Doubt, Limitation};
 use super::facts::AccessFacts;
 use super::owners::TunnelClaim;
+use super::reasons::UnmanagedServer;
 use super::reasons::{OpenTunnel, Reasons};
 use super::survey::{TunnelScope, TunnelSurvey};
 use super::verdict::VerdictSubject;
@@ -46,14 +46,17 @@ impl ServerEvidence {
     }
 
     /// Returns the addresses in the profiles at which a server accepts revoked devices.
-    pub(super) fn unmanaged(&self, facts: &AccessFacts) -> Vec<RemoteAddress> {
+    pub(super) fn unmanaged(&self, facts: &AccessFacts) -> Vec<UnmanagedServer> {
         if Limitation::ServerNotManaged.is_among(&facts.ignore) {
             return Vec::new();
         }
-        let mut all = Vec::new();
-        for address in self.runs.iter().flat_map(|run| &run.remotes.accepting) {
-            if !all.contains(address) {
-                all.push(*address);
+        let mut all: Vec<UnmanagedServer> = Vec::new();
+        for remotes in self.runs.iter().map(|run| &run.remotes) {
+            let takes_our_place = remotes.is_only_host && !facts.servers.is_empty();
+            for &address in &remotes.accepting {
+                if all.iter().all(|known| known.address != address) {
+                    all.push(UnmanagedServer { address, takes_our_place });
+                }
             }
         }
         all
@@ -140,7 +143,7 @@ impl ServerEvidence {
         reasons: &mut Reasons,
     ) {
         let counts = |list: &&ServerTunnels| {
-            !scopes.is_empty() && (!subject.is_from_jeton() || self.can_settle_remark(list))
+            !scopes.is_empty() && (!subject.is_from_jeton() || self.can_refute_remark(list))
         };
         let lists: Vec<_> = self.lists.iter().filter(counts).collect();
 
@@ -163,7 +166,7 @@ impl ServerEvidence {
 
     /// Returns `true` if the server of `list` has a remark, and the list can say more. No list shows
     /// the tunnel of a device whose user the ledger has lost.
-    fn can_settle_remark(&self, list: &ServerTunnels) -> bool {
+    fn can_refute_remark(&self, list: &ServerTunnels) -> bool {
         let has_remark = |it: &ServerInfo| it.label == list.server && it.tunnels_left.is_some();
         list.socket.is_some()
             && self.confirmation.all().any(has_remark)

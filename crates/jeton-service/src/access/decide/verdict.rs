@@ -4,14 +4,15 @@
 
 use jeton_core::text::counted;
 use jeton_core::token::UserName;
-use jeton_openvpn::probe::RemoteAddress;
 use serde::{Deserialize, Serialize};
 
 use super::doubt::{CommandLines, Doubt, DoubtSource, Limitation, first, listed};
+use super::reasons::UnmanagedServer;
 use super::reasons::{OpenTunnel, Reasons};
 use crate::api::connections::SocketState;
 use crate::api::revocations::NewRevocation;
 use crate::api::verdict::AccessVerdict;
+use crate::api::ways_in::FINISH_MOVE;
 use crate::api::ways_in::{Verdict, WayIn, WayInKind};
 
 /// What is judged.
@@ -128,14 +129,21 @@ impl OpenTunnel {
 }
 
 /// Returns the way in at a server that the profiles lead to, and that gets no revocations.
-pub(super) fn unmanaged_way(address: &RemoteAddress) -> WayIn {
+pub(super) fn unmanaged_way(server: &UnmanagedServer) -> WayIn {
+    let (also, remedy) = if server.takes_our_place {
+        ("", FINISH_MOVE)
+    } else {
+        (
+            " also",
+            "run `jeton enforce` on that server (see `jeton enforce add --help`), or stop the server and \
+             remove its `remote` line from the template, which locks out profiles with no other address",
+        )
+    };
+    let address = server.address;
     let cause = format!(
-        "the profiles also lead to {address}, and the server there accepts a revoked test device"
+        "the profiles{also} lead to {address}, and the server there accepts a revoked test device"
     );
-    let remedy = Limitation::ServerNotManaged.offer(
-        "run `jeton enforce` on that server (see `jeton enforce add --help`), or stop the server and \
-         remove its `remote` line from the template, which locks out profiles with no other address",
-    );
+    let remedy = Limitation::ServerNotManaged.offer(remedy);
     WayIn::new(WayInKind::UnnamedServer, cause, remedy)
 }
 

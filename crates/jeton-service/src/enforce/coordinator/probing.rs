@@ -10,6 +10,7 @@ use jeton_core::os::random;
 use jeton_ledger::{RevocationPosition, ServerName, State};
 use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome, ServerLocation, remotes};
 use jeton_openvpn::server::ServerFault;
+use tokio::time::timeout;
 
 use super::confirmation::{SILENT_AFTER_S, parse_facts};
 use super::error::EnforcementError;
@@ -23,6 +24,9 @@ const LOG_TARGET: &str = "jeton::vpn::enforce::coordinator::probing";
 
 /// How long a prepared probe stays usable. An expired certificate would seem to be refused.
 const PREPARED_FOR: Duration = Duration::from_secs(30);
+
+/// How long an administrator waits for a new probe of the other addresses.
+const RECHECKED_WITHIN: Duration = Duration::from_secs(9);
 
 const NO_ROOM: &str = "a test now would take more than a quarter of the server's `max-clients`";
 
@@ -96,7 +100,9 @@ impl Coordinator {
         }
         let mut records = self.probes.lock().await;
         if records.remotes.finish(result.id, result.accepting, Instant::now()) {
-            return self.publish_probes(&mut records).await;
+            let published = self.publish_probes(&mut records).await;
+            self.remotes_probed.notify_waiters();
+            return published;
         }
         let Some(server) = records.servers.get_mut(&result.server) else { return Ok(()) };
 
@@ -126,6 +132,29 @@ impl Coordinator {
             }
         }
         self.publish_probes(&mut records).await
+    }
+
+    /// Probes the other addresses again if a server there has accepted a revoked device, and waits for
+    /// the result. The administrator who asks may just have stopped that server.
+    pub(crate) async fn recheck_remotes(&self) {
+        let probed = self.remotes_probed.notified();
+        {
+            let (mut records, now) = (self.probes.lock().await, Instant::now());
+            let status = records.remotes.status(now);
+            if status.accepting.is_empty()
+                || records.obstacle.is_some()
+                || records.servers.is_empty()
+            {
+                return;
+            }
+            // Such a probe starts together with that of a server. Callers share one that is running.
+            if !status.is_pending {
+                records.servers.values_mut().for_each(|server| server.schedule.repeat(now));
+                self.work.announce();
+            }
+        }
+        // After that time, the last result is the best answer.
+        let _ = timeout(RECHECKED_WITHIN, probed).await;
     }
 
     /// Has the other addresses in the profiles probed if they have changed, or if that is due. If such
@@ -256,6 +285,7 @@ fn remotes_job(records: &mut ProbeRecords, jobs: &[ProbeJob]) -> Option<ProbeJob
     let job = jobs.iter().find(|job| job.profiles.revoked.is_some())?;
     let id = u64::from_be_bytes(random::bytes().ok()?);
     let lines = remotes::summary(&job.profiles.control);
+    records.remotes.has_one_host = remotes::has_one_host(&job.profiles.control);
     let have_accepted = records.remotes.start(id, lines, Instant::now())?;
     Some(ProbeJob { id, remotes: Some(have_accepted), ..job.clone() })
 }

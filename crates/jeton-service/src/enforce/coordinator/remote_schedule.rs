@@ -22,6 +22,8 @@ pub(super) struct RemoteSchedule {
     is_ignored: bool,
     /// `None` until a result, or a report from before the start of this node, is known.
     accepting: Option<Vec<RemoteAddress>>,
+    /// Whether all `remote` lines had the same host at the last probe.
+    pub(super) has_one_host: bool,
     running: Option<RunningSearch>,
     last: Option<FinishedSearch>,
 }
@@ -47,7 +49,10 @@ struct FinishedSearch {
 impl RemoteSchedule {
     /// Takes the result that the ledger has `stored`, unless a newer one is known.
     pub(super) fn restore(&mut self, stored: RemoteStatus) {
-        self.accepting.get_or_insert(stored.accepting);
+        if self.accepting.is_none() {
+            self.accepting = Some(stored.accepting);
+            self.has_one_host |= stored.is_only_host;
+        }
     }
 
     /// Takes the `remote` `lines` that the profiles have `now`. Returns `true` once when a probe
@@ -109,8 +114,10 @@ impl RemoteSchedule {
         if self.is_ignored {
             return RemoteStatus::default();
         }
+        let accepting = self.accepting.clone().unwrap_or_default();
         RemoteStatus {
-            accepting: self.accepting.clone().unwrap_or_default(),
+            is_only_host: self.has_one_host && !accepting.is_empty(),
+            accepting,
             is_pending: self.running(now).is_some_and(|running| running.is_awaited),
         }
     }
@@ -173,11 +180,14 @@ mod tests {
         schedule.restore(after(standby(), now).status(now));
         assert_eq!(schedule.start(1, "a".into(), now), Some(standby()));
         schedule.finish(1, None, now);
-        assert_eq!(schedule.status(now), RemoteStatus { accepting: standby(), is_pending: false });
+        assert_eq!(
+            schedule.status(now),
+            RemoteStatus { accepting: standby(), ..RemoteStatus::default() }
+        );
 
         schedule.start(2, "a".into(), now);
         schedule.finish(2, Some(Vec::new()), now);
-        schedule.restore(RemoteStatus { accepting: standby(), is_pending: false });
+        schedule.restore(RemoteStatus { accepting: standby(), ..RemoteStatus::default() });
         assert_eq!(schedule.status(now), RemoteStatus::default());
     }
 

@@ -37,6 +37,8 @@ pub(crate) struct Coordinator {
     /// Held while a report is stored, so that the result of a probe overwrites no newer report.
     pub(super) probes: tokio::sync::Mutex<ProbeRecords>,
     pub(super) knocks: Mutex<KnockSlot>,
+    /// Wakes those who wait for a probe of the other addresses in the profiles.
+    pub(super) remotes_probed: tokio::sync::Notify,
     /// The setting `openvpn.probe`.
     pub(super) allows_probes: AtomicBool,
     pub(super) repeated: Mutex<RepeatedReports>,
@@ -72,6 +74,7 @@ impl Coordinator {
             crl_digest: Mutex::default(),
             probes: tokio::sync::Mutex::default(),
             knocks: Mutex::default(),
+            remotes_probed: tokio::sync::Notify::new(),
             allows_probes: AtomicBool::new(false),
             repeated: Mutex::default(),
             work: WorkSignal::default(),

@@ -74,7 +74,7 @@ impl Service {
             findings.extend(about_people.iter().cloned());
         }
         let standings = self.coordinator.standings();
-        findings.retain(|finding| !causes::is_settled(finding, &standings));
+        findings.retain(|finding| !causes::is_refuted(finding, &standings));
         problems.extend(findings.iter().map(VpnFinding::to_problem));
         // Such a finding already says why a server refuses the test device.
         if !findings.iter().any(VpnFinding::is_refusal) {

@@ -28,7 +28,8 @@ pub(super) async fn show(
 ) -> Result<Json<Overview>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
     Fields::none(&request)?;
-    listener.service.links.refresh(LinkInquiry::Status).await;
+    let links = listener.service.links.refresh(LinkInquiry::Status);
+    tokio::join!(links, listener.service.coordinator.recheck_remotes());
     let people = match listener.service.people_live().await {
         // The finding `profiles-unreadable` reports this error.
         Err(ServiceError::Profiles(_)) => {
