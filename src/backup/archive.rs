@@ -8,7 +8,9 @@
 //! ```
 
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::io::{self, BufRead as _, BufReader, ErrorKind, Read, Write};
+use std::net::IpAddr;
 use std::path::{Component, Path, PathBuf};
 
 use flate2::Compression;
@@ -52,6 +54,9 @@ pub(super) struct BackupManifest {
     pub(super) servers: Vec<PathBuf>,
     /// The directories that were saved with their content. Others are only on the way to a file.
     pub(super) trees: Vec<PathBuf>,
+    /// The addresses of the machine that the servers' lines contain. 0.7.0 did not record them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) addresses: BTreeSet<IpAddr>,
 }
 
 #[derive(Clone, Eq, PartialEq)]

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, TcpListener, UdpSocket};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
+use jeton_core::os::address::is_own;
 use jeton_core::os::durable;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::client::VpnAddress;
-use jeton_openvpn::management::Management;
 use jeton_openvpn::pki::reader::PkiPlaces;
 use jeton_openvpn::pki::share_a_key;
 use jeton_openvpn::server::process::ServerProcess;
@@ -19,11 +19,15 @@ use jeton_openvpn::server::{VpnListener, VpnProtocol, VpnServer, admitted_client
 use super::archive::{ArchiveItems, BackupManifest};
 use super::conflict::{Contested, ServerConflict, connected_users};
 use super::network;
+use super::old_address;
 use super::preview::RestorePreview;
 use super::summary::valid_certificates;
+use crate::host::plan::PlanStep;
 use crate::host::plan::problem_names::{self, about_server};
 use crate::host::systemd;
 use crate::init::openvpn_server::servers_in;
+use crate::setup::Surroundings;
+use crate::setup::changes::real;
 
 /// Maximum number of users that a warning names.
 const NAMES_MAX: usize = 5;
@@ -40,6 +44,10 @@ pub(super) struct RestoreImpact {
     pub(super) has_server: bool,
     /// Whether one of those servers gets another CA.
     pub(super) replaces_ca: bool,
+    /// The addresses of the old machine that this machine does not have, as far as they are known.
+    pub(super) lost_addresses: BTreeSet<IpAddr>,
+    /// The tasks for the restored lines that contain those addresses.
+    pub(super) outdated_lines: Vec<PlanStep>,
     pub(super) warnings: Vec<Problem>,
 }
 
@@ -55,6 +63,7 @@ impl RestoreImpact {
     pub(super) fn new(
         manifest: &BackupManifest,
         after: RestorePreview<'_>,
+        surroundings: &dyn Surroundings,
         now: UnixSeconds,
     ) -> Self {
         let nothing = ArchiveItems::new();
@@ -79,7 +88,32 @@ impl RestoreImpact {
         let running = present.iter().filter(|server| ServerProcess::find(server).is_some());
         let known: Vec<_> = running.flat_map(|server| &server.listeners).collect();
         machine.restored.iter().for_each(|server| impact.check_other_programs(server, &known));
+        impact.find_old_addresses(&machine, manifest, surroundings);
         impact
+    }
+
+    fn find_old_addresses(
+        &mut self,
+        machine: &BeforeAndAfter<'_>,
+        manifest: &BackupManifest,
+        surroundings: &dyn Surroundings,
+    ) {
+        let is_own = |address| surroundings.is_own(address);
+        let restored: Vec<_> =
+            manifest.servers.iter().map(|file| (file, machine.after.options(file))).collect();
+        self.lost_addresses.clone_from(&manifest.addresses);
+        for (file, options) in &restored {
+            let present = machine.before.options(self.counterparts.get(*file).unwrap_or(file));
+            self.lost_addresses.extend(old_address::by_comparison(options, &present, is_own));
+        }
+        self.lost_addresses.retain(|address| !is_own(*address));
+        for (file, options) in &restored {
+            self.outdated_lines.extend(old_address::lines_task(
+                file,
+                options,
+                &self.lost_addresses,
+            ));
+        }
     }
 
     /// Warns if `server` gets another CA or TLS key, which its present profiles do not have.
@@ -164,7 +198,7 @@ impl BeforeAndAfter<'_> {
     /// Returns the restored server that needs a port of `present`, or else its subnet.
     fn contest(&self, present: &VpnServer) -> Option<(&VpnServer, Contested)> {
         for restored in &self.restored {
-            if let Some(port) = Contested::port(present, restored, is_own_address) {
+            if let Some(port) = Contested::port(present, restored, is_own) {
                 return Some((restored, port));
             }
         }
@@ -196,16 +230,8 @@ fn running_here() -> impl Iterator<Item = VpnServer> {
     })
 }
 
-fn real(file: &Path) -> PathBuf {
-    file.canonicalize().unwrap_or_else(|_| file.to_owned())
-}
-
-pub(super) fn is_own_address(address: IpAddr) -> bool {
-    UdpSocket::bind((address, 0)).is_ok()
-}
-
 fn is_in_use(listener: &VpnListener) -> bool {
-    let local = listener.local_address().filter(|address| is_own_address(*address));
+    let local = listener.local_address().filter(|address| is_own(*address));
     let socket = (local.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED)), listener.port);
     let error = match listener.protocol {
         VpnProtocol::Udp => UdpSocket::bind(socket).err(),
@@ -226,10 +252,8 @@ fn connected(files: RestorePreview<'_>, server: &VpnServer) -> Option<usize> {
     if ServerProcess::find(server).is_none() {
         return Some(0);
     }
-    match Management::open(server).and_then(|mut socket| socket.clients()) {
-        Ok(clients) => Some(clients.iter().filter(|client| client.is_admitted).count()),
-        Err(_) => Some(admitted_clients(&files.text(&server.status.as_ref()?.file))?.len()),
-    }
+    systemd::connected_clients(server)
+        .or_else(|| Some(admitted_clients(&files.text(&server.status.as_ref()?.file))?.len()))
 }
 
 /// Says whose profiles depend on `server`.

@@ -13,6 +13,7 @@
 //! memory      checks that a file fits in memory
 //! merging     keeps the revocations that the machine already has
 //! network     fits the restored servers to the machine's NAT rules and address
+//! old_address what still leads to the old machine: lines of the servers, and the profiles' host
 //! placing     writes one file, and keeps the file that it replaces
 //! services    stops and starts the units
 //! ```
@@ -29,6 +30,7 @@ mod impact;
 mod memory;
 mod merging;
 mod network;
+mod old_address;
 mod owners;
 mod placing;
 mod plan;

@@ -5,6 +5,7 @@
 
 use std::fs::{self, File};
 use std::io;
+use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
@@ -13,8 +14,10 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{durable, input};
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
+use jeton_core::token::UserName;
 use jeton_ledger::raft::{Identity, LedgerCopy};
 use jeton_ledger::{AccessChange, Revocation, State};
+use jeton_service::api::problem_names::SERVER_NOT_MANAGED;
 use jeton_service::node::config::Config;
 use jeton_service::node::opening::explain_ledger;
 use rustix::process::geteuid;
@@ -23,7 +26,8 @@ use super::archive::{ArchiveItem, BackupArchive, BackupManifest};
 use super::changes::RestoredFiles;
 use super::collecting::{KEPT_PREFIX, RESTORE_MARK};
 use super::conflict::ServerConflict;
-use super::impact::{RestoreImpact, is_own_address};
+use super::impact::RestoreImpact;
+use super::old_address;
 use super::owners::IdTable;
 use super::placing::HostFiles;
 use super::preview::RestorePreview;
@@ -35,6 +39,7 @@ use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, TaskKind};
 use crate::recovery::damaged_ledger;
 use crate::recovery::restore::{self, Restored};
 use crate::recovery::unprivileged::{as_controller_of, first_foreign};
+use crate::setup::Surroundings;
 
 /// What the administrator has confirmed.
 #[derive(Clone, Copy, Default)]
@@ -60,7 +65,11 @@ pub(super) struct RestorePlan {
 
 impl RestorePlan {
     /// Reads and checks the backup at `path`, or on stdin for `-`. Changes nothing.
-    pub(super) fn new(path: &Path, options: RestoreOptions) -> Result<Self, Failure> {
+    pub(super) fn new(
+        path: &Path,
+        options: RestoreOptions,
+        surroundings: &dyn Surroundings,
+    ) -> Result<Self, Failure> {
         let mut archive = read_archive(path)?;
         let copy = LedgerCopy::from_backup(&archive.ledger, path)
             .map_err(|error| explain_ledger(&error))?;
@@ -77,7 +86,7 @@ impl RestorePlan {
             saved.clear();
         }
         let preview = RestorePreview { host: &host, saved: &saved };
-        let impact = RestoreImpact::new(&archive.manifest, preview, now);
+        let impact = RestoreImpact::new(&archive.manifest, preview, surroundings, now);
         let (state, changes) = (copy.state().clone(), RestoredFiles::default());
         let mut plan = Self { archive, host, options, ledger: None, state, changes, impact, kept };
         if is_resumed {
@@ -143,7 +152,7 @@ impl RestorePlan {
         &self.archive.manifest.config
     }
 
-    pub(super) fn run_plan(&self) -> RunPlan {
+    pub(super) fn run_plan(&self, surroundings: &dyn Surroundings) -> RunPlan {
         let manifest = &self.archive.manifest;
         let mut plan = RunPlan { steps: Vec::new(), problems: self.impact.warnings.clone() };
         plan.append(self.changes.run_plan(manifest, &self.kept));
@@ -162,26 +171,44 @@ impl RestorePlan {
                 format!("{restart}finish with `jeton setup`"),
             ));
         }
-        plan.extend(self.destination());
+        plan.extend(self.destination(surroundings));
+        plan.extend(self.tasks_of_move(surroundings));
         plan.extend(self.impact.conflicts.iter().map(ServerConflict::task));
         plan
     }
 
     /// Says where the restored profiles connect.
-    fn destination(&self) -> Option<PlanStep> {
+    fn destination(&self, surroundings: &dyn Surroundings) -> Option<PlanStep> {
         let addresses = &self.impact.addresses;
-        let advice = match addresses.first()?.host.parse() {
-            _ if self.archive.manifest.servers.is_empty() => "",
-            Ok(address) if is_own_address(address) => "",
-            Ok(_) => {
-                " This machine does not have that address. Unless you move or forward it here, every \
-                 user needs a new profile, after `jeton setup --vpn-host HOST`."
-            }
-            Err(_) => " Point that name, or your router, at this machine.",
-        };
+        let first = addresses.first()?.host.parse();
         let all: Vec<_> = addresses.iter().map(ToString::to_string).collect();
-        let text = format!("Profiles connect to {}.{advice}", all.join(" or "));
-        Some(PlanStep::new(TaskKind::PointHostHere, text).due(Due::Before))
+        let text = format!("Profiles connect to {}.", all.join(" or "));
+        // Exports lead to an appliance, and a host name can follow the move.
+        if self.archive.manifest.servers.is_empty()
+            || first.ok().is_none_or(|it| surroundings.is_own(it))
+        {
+            return Some(PlanStep::new(NoteKind::RestoredAddresses, text));
+        }
+        let text = format!(
+            "{text} This machine does not have that address. Unless you move or forward it here, every \
+             user needs a new profile, after `jeton setup --vpn-host HOST`."
+        );
+        Some(PlanStep::new(TaskKind::MoveAddressHere, text).due(Due::Before))
+    }
+
+    /// Returns the tasks for whatever still leads to the old machine.
+    pub(super) fn tasks_of_move(&self, surroundings: &dyn Surroundings) -> Vec<PlanStep> {
+        let mut tasks = self.impact.outdated_lines.clone();
+        // Further hosts may belong to standby servers.
+        if let Some(first) = self.impact.addresses.first()
+            && first.host.parse::<IpAddr>().is_err()
+            && !self.archive.manifest.servers.is_empty()
+        {
+            let task =
+                old_address::host_task(&first.host, &self.impact.lost_addresses, surroundings);
+            tasks.extend(task.map(|task| task.fixing(SERVER_NOT_MANAGED)));
+        }
+        tasks
     }
 
     pub(super) fn starts_servers(&self) -> bool {
@@ -199,10 +226,17 @@ impl RestorePlan {
         let text = format!("Restored the backup of {}: {counts}.", self.archive.manifest.made_at);
         let mut steps = vec![PlanStep::new(NoteKind::Restored, text)];
 
-        let mut text =
-            "Repeat later blocks and changes, and replace links and admin tokens.".to_owned();
+        let invited = summary::invited(&self.state, self.archive.manifest.made_at);
+        if !invited.is_empty() {
+            let names: Vec<_> = invited.iter().map(UserName::as_str).collect();
+            let text =
+                format!("These users had an unused link, and need a new one: {}", names.join(", "));
+            steps.push(PlanStep::new(TaskKind::InviteAgain, text).due(Due::Later));
+        }
+
+        let mut text = "Repeat any blocks and changes since the backup, and replace older links and admin tokens.".to_owned();
         if self.state.access().loss().gap.is_some() || self.state.holds_bindings() {
-            text += " Then run `jeton ledger acknowledge-loss`.";
+            text += "\nThen run `jeton ledger acknowledge-loss`.";
         }
         steps.push(PlanStep::new(TaskKind::RepeatLaterChanges, text).due(Due::Later));
         if !self.impact.counterparts.is_empty() {

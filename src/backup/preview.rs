@@ -7,6 +7,7 @@ use jeton_core::os::file_access::LINKS_MAX;
 use jeton_core::os::input;
 use jeton_core::profile::ProfileError;
 use jeton_core::profile::server::option_list::OptionList;
+use jeton_core::profile::server::syntax::ConfigOption;
 use jeton_core::x509::Certificate;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::server::{PemSource, VpnServer};
@@ -56,11 +57,20 @@ impl RestorePreview<'_> {
         String::from_utf8_lossy(&self.bytes(path).unwrap_or_default()).into_owned().into()
     }
 
-    pub(super) fn server(self, file: &Path) -> Option<VpnServer> {
-        let options = OptionList::read_with(file, &mut |path| {
+    fn option_list(self, file: &Path) -> Option<OptionList> {
+        let list = OptionList::read_with(file, &mut |path| {
             self.bytes(path).map_err(|source| ProfileError::Io { path: path.to_owned(), source })
         });
-        options.and_then(VpnServer::from_options).ok()
+        list.ok()
+    }
+
+    /// Returns the lines of the server `file`, with those of the files that it includes.
+    pub(super) fn options(self, file: &Path) -> Vec<ConfigOption> {
+        self.option_list(file).map(|list| list.options).unwrap_or_default()
+    }
+
+    pub(super) fn server(self, file: &Path) -> Option<VpnServer> {
+        VpnServer::from_options(self.option_list(file)?).ok()
     }
 
     /// Returns the certificates that the profiles of `server` trust: its CAs, or else its own.

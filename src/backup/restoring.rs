@@ -35,16 +35,22 @@ pub(crate) fn restore(
     surroundings: &dyn Surroundings,
     dialog: &mut Dialog<'_>,
 ) -> Result<(), Failure> {
-    let mut plan = RestorePlan::new(path, options)?;
-    let Some(consent) = get_consent(&plan, dialog)? else { return dialog.conclude(Ok(())) };
+    let mut plan = RestorePlan::new(path, options, surroundings)?;
+    let Some(consent) = get_consent(&plan, surroundings, dialog)? else {
+        return dialog.conclude(Ok(()));
+    };
     let stages = carry_out(&mut plan, &consent, surroundings, dialog);
     dialog.conclude(stages)?;
     // After any error, the restore stays unfinished, so that the same command can be repeated.
     plan.finish()
 }
 
-fn get_consent(plan: &RestorePlan, dialog: &mut Dialog<'_>) -> Result<Option<Consent>, Failure> {
-    let (steps, starts_servers) = (plan.run_plan(), plan.starts_servers());
+fn get_consent(
+    plan: &RestorePlan,
+    surroundings: &dyn Surroundings,
+    dialog: &mut Dialog<'_>,
+) -> Result<Option<Consent>, Failure> {
+    let (steps, starts_servers) = (plan.run_plan(surroundings), plan.starts_servers());
     dialog.show_plan(&steps)?;
 
     let mut offers = Vec::new();
@@ -68,6 +74,8 @@ fn carry_out(
     plan.disable_conflicts(consent, &mut dialog.result)?;
     let (config, restored) = plan.carry_out()?;
     dialog.result.extend(plan.summary(&config));
+    // The administrator may have changed the DNS record while the question was waiting.
+    dialog.result.extend(plan.tasks_of_move(surroundings));
     if let Some(restored) = restored {
         dialog.result.append(restored.exceptions());
     }

@@ -22,6 +22,7 @@ use super::archive::{BackupArchive, BackupManifest};
 use super::certbot::Lineage;
 use super::collecting::FileCollector;
 use super::impact::servers_around;
+use super::old_address;
 use super::placing::HostFiles;
 use crate::client::AdminClient;
 use crate::grant;
@@ -86,6 +87,7 @@ impl MachineBackup {
             ledger: whole(&config.ledger.dir),
             servers: config.openvpn.config.iter().flat_map(|file| file.canonicalize()).collect(),
             trees: Vec::new(),
+            addresses: old_address::of_this_machine(&config.openvpn.config),
         };
         let mut service_files = SURVIVING_FILES.map(|name| manifest.ledger.join(name)).to_vec();
         service_files.extend(config.gate_rules.iter().chain(&config.gate_crl).cloned());

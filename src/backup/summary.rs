@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jeton_core::text::counted;
 use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::TokenState;
 use jeton_ledger::{PkiSerial, State};
 use jeton_openvpn::pki::reader::{PkiPlaces, PkiReader};
 
@@ -33,4 +34,13 @@ pub(super) fn counts(state: &State, places: &PkiPlaces, now: UnixSeconds) -> Str
         state.known_users().filter(|user| !user.is_doctor()).chain(owners).collect();
     let blocks = counted(state.access().blocked().len(), "block");
     format!("{}, {devices}, {blocks}", counted(users.len(), "user"))
+}
+
+/// Returns the users in the ledger's `state` who had an unused link `at` the time of the backup. The
+/// restore ends these links, and jeton then forgets a user who has nothing else.
+pub(super) fn invited(state: &State, at: UnixSeconds) -> BTreeSet<UserName> {
+    let unused = state.links().filter(|link| state.state_of(link) == TokenState::Unused);
+    let live = unused.map(|link| link.record).filter(|link| at < link.expires_at);
+    let users = live.map(|link| link.user);
+    users.filter(|user| !user.is_doctor() && !state.access().blocked().contains(user)).collect()
 }

@@ -21,6 +21,7 @@ use super::plan::RestorePlan;
 use super::*;
 use crate::host::plan::Due;
 use crate::recovery::ledger;
+use crate::setup::RealSurroundings;
 use crate::test_machine::{EASY_RSA, Machine, NOW, OPENVPN, assert_has};
 
 const VERSION_1: &[u8] = include_bytes!("../../tests/compat/archives/backup-1.tar.gz");
@@ -46,7 +47,7 @@ fn back_up(machine: &Machine) {
 }
 
 fn plan(machine: &Machine) -> Result<RestorePlan, jeton_core::failure::Failure> {
-    RestorePlan::new(&machine.path("saved"), RestoreOptions::default())
+    RestorePlan::new(&machine.path("saved"), RestoreOptions::default(), &RealSurroundings)
 }
 
 #[test]
@@ -301,7 +302,13 @@ fn edit_backup(machine: &Machine, edit: impl FnOnce(&mut BackupArchive)) {
 }
 
 fn warnings(machine: &Machine) -> String {
-    plan(machine).unwrap().run_plan().problems.into_iter().map(|problem| problem.cause).collect()
+    plan(machine)
+        .unwrap()
+        .run_plan(&RealSurroundings)
+        .problems
+        .into_iter()
+        .map(|problem| problem.cause)
+        .collect()
 }
 
 #[test]
@@ -379,7 +386,7 @@ fn says_where_the_saved_profiles_connect_and_what_that_needs() {
     for (host, end) in [
         ("127.0.0.1", "TCP 443."),
         ("203.0.113.9", "`jeton setup --vpn-host HOST`."),
-        ("vpn.example.com", "at this machine."),
+        ("localhost", "TCP 443."),
     ] {
         let machine = installed();
         machine.write("src/template", &format!("remote {host} 443 tcp\n"));
@@ -388,8 +395,12 @@ fn says_where_the_saved_profiles_connect_and_what_that_needs() {
         back_up(&machine);
         machine.remove("node");
         machine.write("src/template", "remote other.example.com\n");
-        let line =
-            plan(&machine).unwrap().run_plan().tasks(Due::Before).next().unwrap().text().to_owned();
+        let steps = plan(&machine).unwrap().run_plan(&RealSurroundings);
+        let line = steps
+            .notes()
+            .chain(steps.tasks(Due::Before))
+            .map(|step| step.text())
+            .collect::<String>();
         assert!(line.contains(host) && line.ends_with(end), "{line}");
     }
 }

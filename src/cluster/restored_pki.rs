@@ -103,7 +103,7 @@ impl<'a> RestoredPki<'a> {
             names.join(", "),
             self.name
         );
-        Ok(Some(PlanStep::new(TaskKind::RevokeInPki, text).about(&self.name)))
+        Ok(Some(PlanStep::new(TaskKind::RevokeByHand, text).about(&self.name)))
     }
 }
 

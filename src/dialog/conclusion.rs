@@ -42,8 +42,12 @@ impl Dialog<'_> {
         }
         .to_owned();
         head += &check_lines(&checks);
-        for problem in self.problems_to_show(&checks) {
-            head += &printable(&(plan::paragraph(&problem) + "\n"));
+        for problem in self.problems_to_show() {
+            head += &printable(&(plan::paragraph(problem) + "\n"));
+        }
+        // These look as in `jeton status`, whose page in the manual explains their names.
+        for obstacle in self.obstacles_to_show(&checks) {
+            head += &printable(&(obstacle.to_problem().to_remark() + "\n"));
         }
         // An empty line sets the verdict apart.
         head.extend(self.result.proof.as_ref().map(|_| '\n'));
@@ -81,19 +85,24 @@ impl Dialog<'_> {
         self.shown.has_problem(&known.problem) || self.result.is_fixed_by_task(&known.name)
     }
 
-    /// Returns the problems that neither a plan, nor one of the `checks`, nor a task tells.
-    pub(super) fn problems_to_show(&self, checks: &[DoctorCheck]) -> Vec<Problem> {
-        let mut problems = self.result.remarks.problems.clone();
-        for obstacle in self.result.obstacles.iter().flatten() {
+    /// Returns the problems of the result that no plan has shown.
+    pub(super) fn problems_to_show(&self) -> impl Iterator<Item = &Problem> {
+        self.result.remarks.problems.iter().filter(|problem| !self.shown.has_problem(problem))
+    }
+
+    /// Returns the obstacles that neither a plan, nor one of the `checks`, nor a task tells.
+    pub(super) fn obstacles_to_show(&self, checks: &[DoctorCheck]) -> Vec<&KnownProblem> {
+        let mut obstacles: Vec<_> = self.result.obstacles.iter().flatten().collect();
+        obstacles.retain(|obstacle| {
             let mut reported = checks.iter().flat_map(|check| &check.reports);
+            // A task does not say how severe its cause is, so it stands in only for a warning.
             let is_task =
                 !obstacle.problem.is_fault() && self.result.is_fixed_by_task(&obstacle.name);
-            if !is_task && !reported.any(|known| known.name == obstacle.name) {
-                problems.push(obstacle.to_problem());
-            }
-        }
-        problems.retain(|problem| !self.shown.has_problem(problem));
-        problems
+            !is_task
+                && !self.shown.has_problem(&obstacle.problem)
+                && !reported.any(|known| known.name == obstacle.name)
+        });
+        obstacles
     }
 
     /// Shows the notes and then the tasks, so that the required ones are nearest to the last lines, of

@@ -37,9 +37,10 @@ impl ScriptedConsole {
         let mut dialog = Dialog::new(&self, options);
         let failure = command(&mut dialog).err();
         let checks = dialog.checks_to_show();
-        let mut problems = dialog.shown.problems.clone();
-        problems.extend(dialog.problems_to_show(&checks));
-        problems.extend(checks.into_iter().filter_map(|check| Some(check.reports?.problem)));
+        let own = dialog.shown.problems.iter().chain(dialog.problems_to_show());
+        let mut problems: Vec<_> = own.map(|it| it.name.unwrap_or_default().to_owned()).collect();
+        problems.extend(dialog.obstacles_to_show(&checks).into_iter().map(|it| it.name.clone()));
+        problems.extend(checks.into_iter().filter_map(|check| Some(check.reports?.name)));
         let has_tasks = dialog.result.has_required_tasks();
         assert!(self.answers.take().unwrap_or_default().is_empty(), "{}", self.screen.borrow());
         RunRecord {
@@ -85,8 +86,8 @@ impl Console for ScriptedConsole {
 pub(crate) struct RunRecord {
     /// The steps of its plans, and then those of its result.
     pub(crate) steps: Vec<PlanStep>,
-    /// Each problem as often as it was shown.
-    pub(crate) problems: Vec<Problem>,
+    /// The name of each problem, as often as it was shown.
+    pub(crate) problems: Vec<String>,
     pub(crate) ending: Option<Ending>,
     pub(crate) failure: Option<Failure>,
     pub(crate) questions: Vec<String>,
@@ -119,10 +120,6 @@ impl RunRecord {
     pub(crate) fn step(&self, kind: impl Into<StepKind>) -> Option<&PlanStep> {
         let kind = kind.into();
         self.steps.iter().find(|step| step.kind() == kind)
-    }
-
-    pub(crate) fn problem_names(&self) -> Vec<&'static str> {
-        self.problems.iter().map(|problem| problem.name.unwrap_or_default()).collect()
     }
 
     pub(crate) fn says_nothing_changes(&self) -> bool {

@@ -70,16 +70,18 @@ pub(crate) fn files_to_close(servers: &[PathBuf], user: u32) -> Vec<PathBuf> {
     closings.paths.union(&closings.socket_dirs).cloned().collect()
 }
 
-/// Returns the files outside jeton's own directory whose ACL the next grant changes.
-pub(crate) fn files_to_change(config: &Config) -> Vec<PathBuf> {
-    let Some((_, plan)) = preview(config) else { return Vec::new() };
-    let mut paths = plan.entries;
-    paths.extend(plan.to_close.paths);
-    paths.extend(plan.to_close.socket_dirs);
-    if let Some(own) = plan::own_dir(config) {
-        paths.retain(|path| !path.starts_with(&own));
-    }
-    paths.into_iter().collect()
+/// Returns the files outside jeton's own directory that the next grant opens to the service, and those
+/// that it closes.
+pub(crate) fn files_to_change(config: &Config) -> [Vec<PathBuf>; 2] {
+    let Some((_, plan)) = preview(config) else { return Default::default() };
+    let own = plan::own_dir(config);
+    let closed = &plan.to_close.paths | &plan.to_close.socket_dirs;
+    [plan.entries, closed].map(|paths| {
+        paths
+            .into_iter()
+            .filter(|path| own.as_ref().is_none_or(|own| !path.starts_with(own)))
+            .collect()
+    })
 }
 
 /// Returns the service's user and the plan of the next grant, unless that user is root.

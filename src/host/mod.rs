@@ -9,6 +9,8 @@ pub(crate) mod firewall;
 pub(crate) mod key_trust;
 pub(crate) mod layout;
 pub(crate) mod managed;
+#[cfg(test)]
+pub(crate) mod model_programs;
 pub(crate) mod network;
 pub(crate) mod plan;
 pub(crate) mod program;

@@ -51,8 +51,8 @@ impl WaitingCost {
             Self::TunnelsStay => "a revoked device may stay connected",
             Self::GateFails => "jeton's key check may fail, which locks everyone out",
             Self::OldCaExpires => "the server may keep the old certificate of jeton's CA",
-            Self::BlocksUnchecked => "jeton cannot check blocks completely",
-            Self::SomeAppsRefused => "some VPN apps may not connect",
+            Self::BlocksUnchecked => "jeton cannot check that a blocked user is locked out",
+            Self::SomeAppsRefused => "Passepartout and similar apps cannot use profiles from jeton",
         }
     }
 }
@@ -84,16 +84,17 @@ impl RestartReasons {
         self.costs().any(|cost| cost != WaitingCost::SomeAppsRefused)
     }
 
-    /// Says whether the restart can wait, and names the worst cost of waiting.
-    pub(crate) fn advice(&self) -> Option<String> {
-        let verb = if self.is_needed() { "should not" } else { "can" };
-        Some(format!("The restart {verb} wait. Until then, {}.", self.0.first()?.text()))
+    /// Names the worst cost of waiting.
+    pub(crate) fn consequence(&self) -> Option<&'static str> {
+        Some(self.0.first()?.text())
     }
 }
 
 /// How long a restart disconnects the clients. The shortest is first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum Outage {
+    /// No client is connected.
+    Unnoticed,
     /// The clients notice at once.
     Brief,
     /// The clients notice after so many silent seconds.
@@ -119,14 +120,23 @@ impl Outage {
         Self::Timeout(timeout.unwrap_or(CLIENT_TIMEOUT_S))
     }
 
-    fn text(self) -> String {
+    fn duration(self) -> Option<String> {
         let (count, unit) = match self {
-            Self::Brief => return "a few seconds".to_owned(),
+            Self::Unnoticed => return None,
+            Self::Brief => return Some("a few seconds".to_owned()),
             Self::Timeout(seconds) if seconds % 60 == 0 => (seconds / 60, "minute"),
             Self::Timeout(seconds) => (seconds, "second"),
         };
-        format!("up to {}", counted(usize::try_from(count).unwrap_or(usize::MAX), unit))
+        Some(format!("up to {}", counted(usize::try_from(count).unwrap_or(usize::MAX), unit)))
     }
+}
+
+/// Whether jeton may restart the VPN servers.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum RestartAnswer {
+    Yes,
+    No,
+    NotAsked,
 }
 
 /// Identifies the step that restarts the VPN servers.
@@ -136,15 +146,25 @@ pub(crate) fn step_id() -> StepId {
 
 /// Returns the offer to restart `units`; `None` if there are none.
 pub(crate) fn offer(units: &[(String, Outage)], reasons: &RestartReasons) -> Option<StepOffer> {
-    let outage = units.iter().map(|(_, outage)| *outage).max()?.text();
+    let outage = units.iter().map(|(_, outage)| *outage).max()?;
     let names: Vec<_> = units.iter().map(|(unit, _)| unit.as_str()).collect();
     let names = names.join(" and ");
-    let text = format!("restart {names}, which disconnects users for {outage}");
+    let (effect, sentence) = match outage.duration() {
+        Some(time) => (
+            format!("which disconnects users for {time}"),
+            format!("Users are disconnected for {time}."),
+        ),
+        None => ("to which nobody is connected".to_owned(), "Nobody is connected.".to_owned()),
+    };
+    let consequence = reasons.consequence();
     Some(StepOffer {
-        step: PlanStep::new(ChangeKind::RestartServers, text),
-        reason: reasons.advice().unwrap_or_default(),
-        question: format!("Restart {names} now? Users are disconnected for {outage}."),
-        is_recommended: reasons.is_needed(),
+        step: PlanStep::new(ChangeKind::RestartServers, format!("restart {names}, {effect}")),
+        reason: consequence
+            .map(|text| format!("Until OpenVPN restarts, {text}."))
+            .unwrap_or_default(),
+        question: format!("Restart {names} now? {sentence}"),
+        // Even a small gain is worth a restart that disturbs nobody.
+        is_recommended: reasons.is_needed() || consequence.is_some() && outage == Outage::Unnoticed,
         if_declined: None,
     })
 }
@@ -154,23 +174,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_restart_for_the_optional_capath_can_wait() {
+    fn enter_restarts_unless_users_are_connected_and_only_the_optional_capath_waits() {
         let gate = "tls-crypt-v2-verify jeton-gate.sh";
-        for (lines, has_own_key_check, verb, worst) in [
-            (&["capath jeton-cas"][..], false, "can", "some VPN apps"),
-            (&["capath jeton-cas", "management s unix"], true, "should not", "a revoked device"),
-            (&["capath jeton-cas", "crl-verify c"], false, "should not", "revoked devices may"),
-            (&["script-security 2", gate], false, "should not", "revoked devices may"),
-            (&[gate], true, "should not", "the server may refuse"),
-            (&["server a b nopool", "ifconfig-pool c d"], false, "should not", "a new device"),
-            (&["port-share a 1 d"], false, "should not", "links may"),
-            (&["tmp-dir /dev/shm"], false, "should not", "jeton's key check may fail"),
+        for (lines, has_own_key_check, is_needed, worst) in [
+            (&["capath jeton-cas"][..], false, false, "Passepartout"),
+            (&["capath jeton-cas", "management s unix"], true, true, "a revoked device"),
+            (&["capath jeton-cas", "crl-verify c"], false, true, "revoked devices may"),
+            (&["script-security 2", gate], false, true, "revoked devices may"),
+            (&[gate], true, true, "the server may refuse"),
+            (&["server a b nopool", "ifconfig-pool c d"], false, true, "a new device"),
+            (&["port-share a 1 d"], false, true, "links may"),
+            (&["tmp-dir /dev/shm"], false, true, "jeton's key check may fail"),
         ] {
             let reasons: RestartReasons =
                 lines.iter().filter_map(|line| WaitingCost::of(line, has_own_key_check)).collect();
-            let expected = format!("The restart {verb} wait. Until then, {worst}");
-            assert!(reasons.advice().unwrap().starts_with(&expected), "{reasons:?}");
-            assert_eq!(reasons.is_needed(), verb != "can");
+            assert!(reasons.consequence().unwrap().starts_with(worst), "{reasons:?}");
+            for (outage, is_recommended) in [(Outage::Brief, is_needed), (Outage::Unnoticed, true)]
+            {
+                let restart = offer(&[("a".to_owned(), outage)], &reasons).unwrap();
+                assert_eq!(restart.is_recommended, is_recommended, "{reasons:?}");
+            }
         }
         assert!(!RestartReasons::default().is_needed());
     }
@@ -187,7 +210,11 @@ mod tests {
             ("keepalive 10 120\nexplicit-exit-notify 0", true, "up to 2 minutes"),
             ("keepalive 10 120", false, "a few seconds"),
         ] {
-            assert_eq!(Outage::of(&readable_options(lines), has_udp).text(), expected, "{lines}");
+            assert_eq!(
+                Outage::of(&readable_options(lines), has_udp).duration().unwrap(),
+                expected,
+                "{lines}"
+            );
         }
     }
 

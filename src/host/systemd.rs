@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
 use jeton_core::profile::server::option_list::OptionList;
+use jeton_openvpn::management::Management;
 use jeton_openvpn::server::{VpnProtocol, VpnServer};
 
 use super::program::output;
@@ -21,6 +22,10 @@ const POLL: Duration = Duration::from_millis(100);
 
 /// Returns `true` if systemd has booted this machine. Source: sd_booted(3).
 pub(crate) fn is_running() -> bool {
+    #[cfg(test)]
+    if super::model_programs::are_installed() {
+        return true;
+    }
     Path::new("/run/systemd/system").is_dir()
 }
 
@@ -121,9 +126,18 @@ pub(crate) fn restart_server(unit: &str) -> ServerStart {
 
 /// Returns how long a restart of `server` disconnects its clients.
 pub(crate) fn outage(server: &VpnServer) -> Outage {
+    if connected_clients(server) == Some(0) {
+        return Outage::Unnoticed;
+    }
     let options = OptionList::read(&server.file, |_| {}).map(|list| list.options);
     let has_udp = server.listeners.iter().any(|socket| socket.protocol == VpnProtocol::Udp);
     Outage::of(&options.unwrap_or_default(), has_udp)
+}
+
+/// Returns the number of clients of `server`, if it has a management socket that answers.
+pub(crate) fn connected_clients(server: &VpnServer) -> Option<usize> {
+    let clients = Management::open(server).and_then(|mut socket| socket.clients()).ok()?;
+    Some(clients.iter().filter(|client| client.is_admitted).count())
 }
 
 /// Returns the hint for a VPN server that does not start.

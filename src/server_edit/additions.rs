@@ -323,10 +323,9 @@ impl LineChooser<'_> {
             StartingUser::Unknown => return Err(LeftOut::UnknownUser),
         };
         let dir = self.socket_dir(owner.unwrap_or(0))?;
-        let instance = self.server.file.file_stem().unwrap_or_default();
         let named =
             if self.server.mounted_at.is_some() { self.name_for(SOCKETS)? } else { dir.clone() };
-        let socket = plain(named.join(format!("jeton-{}.sock", instance.display())))?;
+        let socket = plain(named.join(own_lines::socket_name(self.server)))?;
         if socket.as_os_str().len() > SOCKET_LEN_MAX {
             return Err(LeftOut::UnusualPath(socket));
         }

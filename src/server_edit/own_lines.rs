@@ -85,6 +85,36 @@ pub(crate) fn obstacle(
     }
 }
 
+/// Returns the name of the management socket that jeton gives `server`.
+pub(crate) fn socket_name(server: &VpnServer) -> String {
+    format!("jeton-{}.sock", server.file.file_stem().unwrap_or_default().display())
+}
+
+/// Returns `true` if `line` was copied from a server next to `server`, and still has its socket. The
+/// server that starts last takes the socket away from the other.
+pub(crate) fn has_copied_socket(line: &str, server: &VpnServer) -> bool {
+    let options = readable_options(line);
+    let Some(socket) = options.first().filter(|option| option.name() == "management") else {
+        return false;
+    };
+    let name = Path::new(socket.value()).file_name().unwrap_or_default().to_string_lossy();
+    let Some(instance) = name.strip_prefix("jeton-").and_then(|rest| rest.strip_suffix(".sock"))
+    else {
+        return false;
+    };
+    // After a mere renaming of the file, the socket works, and a new one would only cost a restart.
+    let original = server.file.with_file_name(format!("{instance}.conf"));
+    name != socket_name(server)
+        && !is_same_file(&original, &server.file)
+        && ServerFile::read(&original)
+            .and_then(|file| file.own_lines())
+            .is_ok_and(|lines| lines.iter().any(|it| it == line))
+}
+
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    one.canonicalize().ok() == other.canonicalize().ok()
+}
+
 /// Returns the rules that OpenVPN's AppArmor profile needs for jeton's `line`. Canonical's profile
 /// already lets OpenVPN read /etc/openvpn.
 pub(crate) fn apparmor_rules(line: &str, server: &VpnServer) -> Result<Vec<String>, LeftOut> {

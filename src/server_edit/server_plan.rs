@@ -407,7 +407,10 @@ fn drop_unfit_lines(
         if own_lines::is_port_share(line) && (is_obstacle || !needs.keeps_port_share(server)) {
             remaining.port_share_dir = None;
             removed.push(line.clone());
-        } else if is_obstacle && !removed.contains(line) {
+        } else if (is_obstacle || own_lines::has_copied_socket(line, server))
+            && !removed.contains(line)
+        {
+            // Apart from `port-share`, only the line of the management socket can stop fitting.
             remaining.management = None;
             removed.push(line.clone());
         }

@@ -24,6 +24,7 @@ use crate::grant;
 use crate::host::firewall::opened::OpenedPorts;
 use crate::host::key_trust::is_joined;
 use crate::host::plan::{NoteKind, PlanStep, TaskKind};
+use crate::host::restart::RestartAnswer;
 use crate::host::{restart, systemd};
 use crate::server_edit::ca_directory;
 use crate::server_edit::server_plan::ServerPlan;
@@ -49,7 +50,13 @@ impl SetupPlan<'_> {
         let is_finished = !plan.has_changes() && self.restart_reasons().is_empty();
         let may_restart = consent.covers(&restart::step_id());
         let config = self.apply(may_restart)?;
-        dialog.result.extend(self.restart_tasks(may_restart));
+        dialog.result.extend(self.restart_tasks(
+            match (may_restart, consent.has_declined(&restart::step_id())) {
+                (true, _) => RestartAnswer::Yes,
+                (false, true) => RestartAnswer::No,
+                (false, false) => RestartAnswer::NotAsked,
+            },
+        ));
 
         let service = self.start(&config, is_finished)?;
         dialog.result.extend(service.task(&config, &self.request.layout.config_option()));

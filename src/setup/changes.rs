@@ -79,7 +79,7 @@ impl NodeChanges {
 pub(crate) const SET_UP_OTHER_NODES: &str = "Run `jeton setup` on each other node.";
 
 /// Resolves the links in `path`, if it exists.
-pub(super) fn real(path: &Path) -> PathBuf {
+pub(crate) fn real(path: &Path) -> PathBuf {
     path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
 

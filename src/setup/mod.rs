@@ -27,6 +27,7 @@ pub(crate) mod tests;
 mod undo;
 
 pub(crate) use certificate_choice::CertificateChoice;
+pub(crate) use decide::address::url_at;
 pub(crate) use decide::{Consents, Offer};
 pub(crate) use exports::ExportPlan;
 pub(crate) use observe::surroundings::{RealSurroundings, Surroundings};

@@ -23,6 +23,7 @@ use crate::cluster::{ClusterOptions, ClusterSetup, NextStage};
 use crate::dialog::{ConsentQuestions, Dialog, MainQuestion};
 use crate::host::key_trust::is_joined;
 use crate::host::plan::{RunPlan, StepOffer};
+use crate::host::restart::RestartAnswer;
 use crate::init::staging;
 use crate::setup::{ExportPlan, Offer, SetupPlan, SetupRequest, Surroundings};
 
@@ -106,7 +107,9 @@ impl<'a> SetupRun<'a> {
         steps.extend(plan.preparations(can_wait));
         let restart = plan_restart(&mut steps, plan.restart_offer(), self.restarts_servers);
         if dialog.is_dry_run() {
-            steps.extend(plan.restart_tasks(self.restarts_servers));
+            let answer =
+                if self.restarts_servers { RestartAnswer::Yes } else { RestartAnswer::NotAsked };
+            steps.extend(plan.restart_tasks(answer));
         }
 
         let main = MainQuestion::go_ahead(plan.is_recommended());

@@ -32,6 +32,8 @@ mod serve;
 mod setup;
 mod sign_in;
 mod status;
+#[cfg(test)]
+mod tests;
 mod user;
 
 use clap::Subcommand;

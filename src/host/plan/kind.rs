@@ -73,7 +73,7 @@ macro_rules! change_kinds {
 change_kinds! {
     Keys: CreateNode, ChooseCertificates, CreateCa, AddMintingKey, ChangeSetting;
     Template: WriteTemplate, CopyTlsKey, CopyExports;
-    Secrets: ShareSecrets, RestrictAccess;
+    Secrets: ShareSecrets, GrantAccess, RestrictAccess;
     Links: ServeLinks, MoveListener, OrderCertificate, StopAcme, ReplaceCertificate,
         DisableSocketUnit, StartServices, RestartServices;
     Firewall: OpenPort;
@@ -120,8 +120,11 @@ pub(crate) enum TaskKind {
     GiveUpProxy,
     CheckPublicUrl,
     ChangeAddress,
+    CheckVpnHost,
     CheckNatRules,
     PointHostHere,
+    MoveAddressHere,
+    CorrectOldAddress,
 
     // Files and processes.
     AcceptOffer,
@@ -139,6 +142,7 @@ pub(crate) enum TaskKind {
     FixSkippedExports,
     UpdateProvider,
     RepeatLaterChanges,
+    InviteAgain,
     UseOnlyJeton,
     CreateProfileKey,
 
@@ -147,7 +151,7 @@ pub(crate) enum TaskKind {
     RejoinOtherNodes,
     CopyProfiles,
     CopySharedSecret,
-    RevokeInPki,
+    RevokeByHand,
     ChooseVoters,
     ConfirmKey,
     SpreadKey,
@@ -196,6 +200,7 @@ pub(crate) enum NoteKind {
     NodeFollows,
     TestDownload,
     Restored,
+    RestoredAddresses,
     FormerLedger,
     NodeStays,
     Leftovers,

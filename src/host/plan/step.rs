@@ -49,6 +49,11 @@ impl PlanStep {
         Self { brief: None, ..self }
     }
 
+    /// Puts a `line` in front of the text of a task.
+    pub(crate) fn after(self, line: &str) -> Self {
+        Self { text: format!("{line}\n{}", self.text), ..self }
+    }
+
     pub(crate) fn due(self, due: Due) -> Self {
         Self { due, ..self }
     }

@@ -1,9 +1,11 @@
 //! Describes the changes to one VPN server.
 
 use jeton_core::text::counted;
+use jeton_openvpn::findings::FindingName;
 
 use super::ServerPlan;
 use crate::host::plan::{ChangeKind, Due, PlanStep, TaskKind};
+use crate::host::restart::RestartAnswer;
 use crate::host::wording;
 use crate::server_edit::additions::Addition;
 use crate::server_edit::gate_script;
@@ -80,17 +82,31 @@ impl ServerPlan {
     }
 
     /// Returns the task to restart the server, if it needs a restart that jeton does not make.
-    pub(crate) fn restart_task(&self, may_restart: bool) -> Option<PlanStep> {
-        let (file, advice) = (self.server.file.display(), self.restart.advice()?);
-        let text = match &self.unit {
-            Some(_) if may_restart => return None,
-            Some(unit) => format!(
-                "Restart the VPN server for its new lines: systemctl restart {unit}\n{advice}"
-            ),
-            None => format!("Restart the VPN server for the new lines in {file}.\n{advice}"),
+    pub(crate) fn restart_task(&self, answer: RestartAnswer) -> Option<PlanStep> {
+        let (file, consequence) = (self.server.file.display(), self.restart.consequence()?);
+        let (restart, due) = if self.restart.is_needed() {
+            ("Restart", Due::Now)
+        } else {
+            ("When it suits you, restart", Due::Later)
         };
-        let due = if self.restart.is_needed() { Due::Now } else { Due::Later };
-        Some(PlanStep::new(TaskKind::RestartServer, text).about(file).due(due))
+        let text = match (&self.unit, answer) {
+            (Some(_), RestartAnswer::Yes) => return None,
+            // The question has named the consequence, and someone has chosen to live with it.
+            (Some(_), RestartAnswer::No) if due == Due::Later => return None,
+            (Some(unit), RestartAnswer::No) => {
+                format!("{restart} the VPN server: systemctl restart {unit}")
+            }
+            (Some(unit), RestartAnswer::NotAsked) => {
+                format!(
+                    "{restart} the VPN server: systemctl restart {unit}\nUntil then, {consequence}."
+                )
+            }
+            (None, _) => format!(
+                "{restart} the VPN server for the new lines in {file}.\nUntil then, {consequence}."
+            ),
+        };
+        let task = PlanStep::new(TaskKind::RestartServer, text).about(file).due(due);
+        Some(task.fixing(FindingName::ServerNotRestarted.as_str()))
     }
 
     /// Says what the new lines are for, without OpenVPN's terms.

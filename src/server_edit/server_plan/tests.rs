@@ -4,6 +4,7 @@ use std::cell::RefCell;
 
 use super::*;
 use crate::host::config_block::{BEGIN, END};
+use crate::host::restart::RestartAnswer;
 use crate::host::systemd::ServerStart::{Down, Serving};
 use crate::server_edit::tests::{SERVER, needs};
 use crate::test_machine::{Machine, assert_has};
@@ -52,6 +53,29 @@ fn adds_its_block_once_and_keeps_a_copy_of_the_file_without_it() {
     last.carry_out(&machine.config(""), true).unwrap();
     assert_eq!(machine.read(FILE), format!("{before}management own.sock unix\n"));
     assert!(!machine.path("vpn/server.conf.before-jeton.2").exists());
+}
+
+#[test]
+fn gives_a_copied_file_a_socket_of_its_own_and_leaves_a_renamed_one_alone() {
+    let machine = machine("");
+    plan(&machine).carry_out(&machine.config(""), false).unwrap();
+    let original = machine.read(FILE);
+    let copy = machine.write("vpn/tcp.conf", &original);
+    let plan_of_copy = || {
+        ServerPlan::new(&copy, &needs(true), &mut RunPlan::default(), |_| Confinement::default())
+            .unwrap()
+    };
+    assert_eq!(plan(&machine).edits(), [""; 0]);
+    plan_of_copy().carry_out(&machine.config(""), false).unwrap();
+    assert_eq!(
+        machine.read("vpn/tcp.conf"),
+        original.replace("jeton-server.sock", "jeton-tcp.sock")
+    );
+    assert_eq!(plan_of_copy().edits(), [""; 0]);
+
+    machine.write("vpn/tcp.conf", &original);
+    machine.remove(FILE);
+    assert_eq!(plan_of_copy().edits(), [""; 0]);
 }
 
 #[test]
@@ -131,14 +155,14 @@ fn knows_whether_a_block_can_work() {
 
 #[test]
 fn leaves_the_restart_to_the_administrator_unless_it_may_restart_a_unit() {
-    for (unit, may_restart, words) in [
-        (None, true, "for the new lines in"),
-        (Some("jeton-test"), false, "systemctl restart jeton-test"),
+    for (unit, answer, words) in [
+        (None, RestartAnswer::Yes, "for the new lines in"),
+        (Some("jeton-test"), RestartAnswer::NotAsked, "systemctl restart jeton-test"),
     ] {
         let machine = machine("");
         let restart = [WaitingCost::TunnelsStay].into_iter().collect();
         let plan = ServerPlan { restart, unit: unit.map(str::to_owned), ..plan(&machine) };
-        assert_has(plan.restart_task(may_restart).unwrap().text(), words);
+        assert_has(plan.restart_task(answer).unwrap().text(), words);
     }
 }
 

@@ -18,14 +18,42 @@ pub(crate) struct AddressFacts {
     pub(crate) profile_host: Option<String>,
     /// The value of `--vpn-host`.
     pub(crate) named_host: Option<String>,
-    /// Another host that may be meant for profiles: that of a new public URL, if links shared the
-    /// profiles' host until now, or that of the profiles that were created without jeton.
-    pub(crate) second_host: Option<String>,
+    /// Another host that may be meant for profiles.
+    pub(crate) second_host: Option<SecondHost>,
     pub(crate) url: PublicUrl,
     /// Whether the URL is meant to lead straight to this machine, and is not changing already.
     pub(crate) may_move_url: bool,
     /// Whether to look for a better host although the administrator has not mentioned any.
     pub(crate) may_search: bool,
+}
+
+/// A host that may be meant for another place than the one where it stands.
+#[derive(Clone)]
+pub(crate) enum SecondHost {
+    /// The host of `--vpn-host`, for links that have shared the profiles' host.
+    VpnHost(String),
+    /// The host of a new public URL, for profiles that have shared the links' host.
+    PublicUrl(String),
+    /// The host in the profiles that were created without jeton, which may be years old.
+    OldProfiles(String),
+}
+
+impl SecondHost {
+    fn host(&self) -> &str {
+        let (Self::VpnHost(host) | Self::PublicUrl(host) | Self::OldProfiles(host)) = self;
+        host
+    }
+
+    /// Returns `true` if this host should replace the dead host `old`, although it does not answer
+    /// either. That is normal behind a router that does not loop connections back.
+    fn follows_option(&self, old: &str) -> bool {
+        match self {
+            Self::VpnHost(_) => true,
+            // A name for links may belong to a proxy or a tunnel, which carries no VPN.
+            Self::PublicUrl(new) => is_ip(old) && is_ip(new),
+            Self::OldProfiles(_) => false,
+        }
+    }
 }
 
 /// The observations that can take seconds, so that they are made only when they matter.
@@ -51,6 +79,8 @@ pub(crate) struct AddressChange {
     pub(crate) url: Option<PublicUrl>,
     /// Whether `--vpn-host` has accepted the change.
     pub(crate) is_accepted: bool,
+    /// Whether this machine is known to be at the new host.
+    pub(crate) is_verified: bool,
     pub(crate) is_recommended: bool,
     /// Whether the old host seems dead, so that keeping it rules out "Ready".
     pub(crate) is_urgent: bool,
@@ -63,9 +93,9 @@ impl AddressChange {
             if self.in_profiles { ("Profiles", "connect") } else { ("Links", "lead") };
         if self.in_server.is_some() {
             format!("This machine no longer has the address {old}.")
-        } else if self.is_recommended {
+        } else if self.is_verified {
             format!("{subject} {verb} to {old}, but this machine is at {new}.")
-        } else if self.is_urgent {
+        } else if self.is_urgent || self.is_recommended {
             format!("{subject} still {verb} to {old}, which may be outdated.")
         } else {
             format!("{subject} {verb} to {old}, not to {new}.")
@@ -82,6 +112,7 @@ impl AddressChange {
 
     /// Returns the options that make the change; `None` if it needs an answer on a terminal.
     pub(super) fn options(&self) -> Option<String> {
+        // `--vpn-host` is the only option that changes `local`, and it changes the profiles, too.
         if self.in_server.is_some() && !self.in_profiles {
             return None;
         }
@@ -109,18 +140,21 @@ pub(crate) fn propose(facts: &AddressFacts, lookup: &dyn AddressLookup) -> Vec<A
         });
     }
 
+    // With `--vpn-host`, there is nothing to ask about profiles: see `doubt_named_host`.
     if let (Some(old), None) = (&facts.profile_host, &facts.named_host)
-        && let Some(change) = facts.compare(old, facts.second_host.as_deref(), lookup)
+        && let Some(change) = facts.compare(old, facts.second_host.as_ref(), lookup)
     {
         merge(&mut changes, AddressChange { in_profiles: true, ..change });
     }
 
-    // A host name follows the machine through DNS.
     let old = facts.url.host();
-    let second = facts.named_host.as_deref().filter(|_| facts.profile_host.as_deref() == Some(old));
+    let is_shared = facts.profile_host.as_deref() == Some(old);
+    let second = facts.named_host.clone().filter(|_| is_shared).map(SecondHost::VpnHost);
+    // Only an IP address can become outdated, because a host name follows the machine through DNS.
+    // The request to the URL is last, because it may wait for a timeout.
     if facts.may_move_url
         && is_ip(old)
-        && let Some(change) = facts.compare(old, second, lookup)
+        && let Some(change) = facts.compare(old, second.as_ref(), lookup)
         && lookup.is_url_reached() != Some(true)
         && let Some(url) = url_at(&change.new, facts.url.port(), facts.url.path())
     {
@@ -129,6 +163,18 @@ pub(crate) fn propose(facts: &AddressFacts, lookup: &dyn AddressLookup) -> Vec<A
     changes
 }
 
+/// Judges the host of `--vpn-host` as a later run would. Returns the change to a host at which the
+/// server answers, if the named one seems dead.
+pub(crate) fn doubt_named_host(
+    facts: &AddressFacts,
+    lookup: &dyn AddressLookup,
+) -> Option<AddressChange> {
+    let named = facts.named_host.as_deref().filter(|_| facts.profile_host.is_some())?;
+    let change = facts.compare(named, None, lookup).filter(|change| change.is_urgent)?;
+    Some(AddressChange { in_profiles: true, ..change })
+}
+
+/// Adds `change` to an unanswered one with the same hosts, or else to the list.
 fn merge(changes: &mut Vec<AddressChange>, change: AddressChange) {
     let mut open = changes.iter_mut().filter(|known| !known.is_accepted);
     match open.find(|known| known.old == change.old && known.new == change.new) {
@@ -146,10 +192,10 @@ impl AddressFacts {
     fn compare(
         &self,
         old: &str,
-        second: Option<&str>,
+        second: Option<&SecondHost>,
         lookup: &dyn AddressLookup,
     ) -> Option<AddressChange> {
-        let second = second.filter(|host| is_alternative(host, old));
+        let second = second.filter(|second| is_alternative(second.host(), old));
         let others = self.other_candidates(old, lookup);
         // A loopback address leads to a program on the client, such as stunnel.
         if is_loopback(old) || second.is_none() && others.is_empty() {
@@ -157,36 +203,59 @@ impl AddressFacts {
         }
 
         let present = lookup.answer(old);
-        let mut candidates = Vec::from_iter(second);
+        let mut candidates = Vec::from_iter(second.map(SecondHost::host));
+        // While the old host works, only the administrator's own words suggest another.
         if !present.is_reached() {
             candidates.extend(others.iter().map(String::as_str));
         }
-        let better = candidates.into_iter().find(|host| match (present, lookup.answer(host)) {
+        let is_dead = self.seems_dead(old, present, second.is_some(), lookup);
+        // If the old host could not be tried, an answer elsewhere is no reason to leave it.
+        let better = candidates
+            .into_iter()
+            .find(|host| self.is_better(old, present, lookup.answer(host)))
+            .filter(|_| is_dead || present.is_reached());
+
+        let new = better.or_else(|| second.map(SecondHost::host))?;
+        let follows_option = is_dead && second.is_some_and(|second| second.follows_option(old));
+        Some(AddressChange {
+            old: old.to_owned(),
+            new: new.to_owned(),
+            is_verified: better.is_some(),
+            is_recommended: better.is_some() || follows_option,
+            // Links may have their own host name, but hardly their own IP address behind one router.
+            is_urgent: is_dead && (better.is_some() || is_ip(old) && is_ip(new)),
+            ..AddressChange::default()
+        })
+    }
+
+    /// Returns `true` if a host with the answer `other` leads here more directly than `old`, whose
+    /// answer is `present`.
+    fn is_better(&self, old: &str, present: ServerAnswer, other: ServerAnswer) -> bool {
+        match (present, other) {
             (ServerAnswer::Own(_), _) | (_, ServerAnswer::Silent | ServerAnswer::Unknown) => false,
             (_, ServerAnswer::Own(own)) => self.can_replace(old, own),
             (_, ServerAnswer::Forwarded) => !present.is_reached(),
-        });
-        let new = better.or(second)?;
+        }
+    }
 
-        let is_dead = match present {
+    fn seems_dead(
+        &self,
+        old: &str,
+        answer: ServerAnswer,
+        has_second: bool,
+        lookup: &dyn AddressLookup,
+    ) -> bool {
+        match answer {
             ServerAnswer::Own(_) | ServerAnswer::Forwarded => false,
             ServerAnswer::Silent => true,
+            // A stopped server answers nowhere, so an IP address needs another sign that it is gone.
             ServerAnswer::Unknown => {
                 is_ip(old)
-                    && (second.is_some()
+                    && (has_second
                         || self.is_lost(old)
                         || old == self.url.host() && lookup.is_url_reached() == Some(false))
             }
-        };
-        let is_recommended = better.is_some() && (is_dead || present.is_reached());
-        Some(AddressChange {
-            old: old.to_owned(),
-            new: if is_recommended { new } else { second? }.to_owned(),
-            is_recommended,
-            // Links may have their own host name, but hardly their own IP address behind one router.
-            is_urgent: is_dead && (is_recommended || is_ip(old) && is_ip(new)),
-            ..AddressChange::default()
-        })
+        }
     }
 
     /// Returns the hosts that jeton tries by itself: that of the links, and the machine's address.
@@ -207,7 +276,9 @@ impl AddressFacts {
     fn can_replace(&self, old: &str, own: IpAddr) -> bool {
         match (old.parse(), own) {
             _ if !is_private(own) => !own.is_loopback(),
+            // The machine itself had `old`, so a private one was only ever used inside a network.
             (Ok(address), _) if self.is_lost(old) => is_private(address),
+            // DHCP has probably moved the machine within its /24.
             (Ok(IpAddr::V4(old)), IpAddr::V4(own)) => old.to_bits() >> 8 == own.to_bits() >> 8,
             _ => false,
         }

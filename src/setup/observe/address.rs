@@ -17,6 +17,7 @@ use crate::host::key_trust::is_joined;
 use crate::init::openvpn_server::ServerAnswer;
 use crate::server_edit::address_move::{AddressMove, NatUnit};
 use crate::server_edit::link_route::LinkRoute;
+use crate::setup::decide::address::SecondHost;
 use crate::setup::decide::address::{AddressFacts, AddressLookup};
 
 /// Returns the addresses in the template of `config`.
@@ -105,10 +106,9 @@ impl<'a> AddressObserver<'a> {
             lost: lost.collect(),
             profile_host: host.map(str::to_owned),
             named_host: named_host.map(str::to_owned),
-            second_host: self
-                .other_host
-                .clone()
-                .or_else(|| shared_host.then(|| state.url.host().to_owned())),
+            second_host: (self.other_host.clone().map(SecondHost::OldProfiles)).or_else(|| {
+                shared_host.then(|| SecondHost::PublicUrl(state.url.host().to_owned()))
+            }),
             url: state.url.clone(),
             may_move_url: is_alone && !links.is_url_changed && (shared_host || is_direct),
             may_search: is_alone && !is_silenced,

@@ -1,6 +1,6 @@
 //! Observes a machine for `jeton setup`. It changes nothing.
 
-pub(super) mod address;
+pub(crate) mod address;
 pub(crate) mod ports;
 pub(crate) mod profile_fit;
 pub(crate) mod proxy;

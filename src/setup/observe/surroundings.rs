@@ -1,9 +1,12 @@
 //! What `jeton setup` observes apart from files, behind a trait so that tests can model a machine.
 
+use std::net::SocketAddr;
 use std::net::{IpAddr, Ipv4Addr};
 
+use jeton_core::os::address;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::client::VpnAddress;
+use jeton_openvpn::probe::routes;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Public};
@@ -32,6 +35,10 @@ pub(crate) trait Surroundings {
     fn firewalls(&self, url: &PublicUrl) -> Firewalls;
 
     fn confinement(&self, server: &VpnServer) -> Confinement;
+
+    fn resolve(&self, host: &str) -> Vec<IpAddr>;
+
+    fn is_own(&self, address: IpAddr) -> bool;
 
     /// Returns the address that this machine has instead of `old`; `None` if it has `old`.
     fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr>;
@@ -77,6 +84,14 @@ impl Surroundings for RealSurroundings {
 
     fn confinement(&self, server: &VpnServer) -> Confinement {
         Confinement::detect(server)
+    }
+
+    fn resolve(&self, host: &str) -> Vec<IpAddr> {
+        routes::resolve(host, 0).iter().map(SocketAddr::ip).collect()
+    }
+
+    fn is_own(&self, address: IpAddr) -> bool {
+        address::is_own(address)
     }
 
     fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr> {

@@ -12,6 +12,7 @@ use crate::server_edit::address_move::{AddressMove, NatUnit};
 use crate::server_edit::server_plan::ServerPlan;
 use crate::setup::changes::{NodeChanges, whole};
 use crate::setup::decide::Offer;
+use crate::setup::decide::address::doubt_named_host;
 use crate::setup::decide::address::{AddressChange, propose};
 use crate::setup::observe::address::{AddressObserver, in_local, in_template};
 use crate::setup::observe::profile_fit::ProfilePaths;
@@ -27,6 +28,8 @@ pub(in crate::setup) struct AddressPlan {
     pub(super) moves: Vec<AddressMove>,
     /// The changes that were not accepted, and are still worth mentioning.
     pub(super) open: Vec<AddressChange>,
+    /// The better host, if the server does not answer at that of `--vpn-host`.
+    pub(super) doubt: Option<AddressChange>,
     /// The changes to NAT rules, and the tasks for the edits that jeton cannot make.
     pub(super) steps: RunPlan,
     nat_unit: Option<NatUnit>,
@@ -40,7 +43,8 @@ impl AddressPlan {
         ask: AskOffer<'_>,
     ) -> Result<Self, Failure> {
         let facts = observer.facts(named_host, nat_unit.as_ref());
-        let mut plan = Self { nat_unit, ..Self::default() };
+        let mut plan =
+            Self { nat_unit, doubt: doubt_named_host(&facts, observer), ..Self::default() };
         for change in propose(&facts, observer) {
             let answer = if change.is_accepted {
                 Some(true)
@@ -52,6 +56,7 @@ impl AddressPlan {
                 plan.url = change.url.or(plan.url);
                 plan.vpn_host = change.in_profiles.then_some(change.new).or(plan.vpn_host);
             } else if answer.is_none() || change.is_urgent {
+                // Someone who has said no needs no reminder, unless the old host seems dead.
                 plan.open.push(change);
             }
         }

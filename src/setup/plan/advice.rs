@@ -1,9 +1,11 @@
 //! What `jeton setup` cannot do itself: the router, a proxy, a firewall, and the declined offers.
 
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::Problem;
+use jeton_core::text::shell;
 use jeton_openvpn::client::is_private;
 use jeton_openvpn::server::port_number;
 use jeton_service::api::problem_names::LINKS_PORT_CLOSED;
+use jeton_service::api::problem_names::VPN_ADDRESS_UNREACHABLE;
 use jeton_service::node::config::Config;
 
 use super::SetupPlan;
@@ -25,30 +27,28 @@ impl SetupPlan<'_> {
         if obstacles.is_empty() && own.is_empty() {
             own.extend(self.outdated_address().or_else(|| self.missing_proxy()));
         }
-        obstacles.extend(own.into_iter().map(|it| KnownProblem::new(ProblemSource::Machine, it)));
+        obstacles.extend(own);
         obstacles
     }
 
-    fn closed_port(&self) -> Option<Problem> {
+    fn closed_port(&self) -> Option<KnownProblem> {
         let port = self.ports_left_closed().find(|port| self.state.firewalls.is_closed(*port))?;
-        let problem = Problem::warning(format!("a firewall closes TCP port {port}"));
-        Some(problem.named(LINKS_PORT_CLOSED).about(Topic::Port(port)))
+        Some(obstacle(LINKS_PORT_CLOSED, format!("a firewall closes TCP port {port}")))
     }
 
-    fn outdated_address(&self) -> Option<Problem> {
+    fn outdated_address(&self) -> Option<KnownProblem> {
         let change = self.addresses.open.iter().find(|change| change.is_urgent)?;
-        let problem = Problem::warning(change.reason()).named(problem_names::OUTDATED_ADDRESS);
-        Some(problem.about(Topic::Machine(change.old.clone())))
+        Some(obstacle(problem_names::OUTDATED_ADDRESS, change.reason()))
     }
 
-    fn missing_proxy(&self) -> Option<Problem> {
+    fn missing_proxy(&self) -> Option<KnownProblem> {
         let links = &self.state.facts.links;
         // A well-known proxy on the port may work, although this machine cannot reach the URL.
         let is_missing = matches!(self.decision.links.route, LinkRoute::Proxy(_))
             && !links.is_reached
             && matches!(links.holders.get(&links.url_port), None | Some(PortHolder::Other(_)));
         let cause = format!("jeton finds no reverse proxy that passes {} on", self.node.url);
-        is_missing.then(|| Problem::warning(cause).named(problem_names::PROXY_MISSING))
+        is_missing.then(|| obstacle(problem_names::PROXY_MISSING, cause))
     }
 
     /// Returns the rules that a router needs, if this machine is behind one. A cluster has a load
@@ -116,7 +116,21 @@ impl SetupPlan<'_> {
         let offers = self.decision.unanswered.iter();
         let offers = offers.filter(|offer| !matches!(offer, Offer::OpenFirewall { .. }));
         tasks.extend(offers.map(|offer| offer.task(&command)));
-        tasks.extend(self.node.renewal_task.clone());
+        if let Some(doubt) = &self.addresses.doubt {
+            let text = format!(
+                "{} If --vpn-host was a mistake: {command} {}",
+                doubt.reason(),
+                shell::option("--vpn-host", &doubt.new)
+            );
+            tasks.add(PlanStep::new(TaskKind::CheckVpnHost, text).fixing(VPN_ADDRESS_UNREACHABLE));
+        }
+        // New profiles would replace working ones with profiles that may not connect.
+        tasks.extend(self.node.renewal_task.clone().map(|task| match &self.addresses.doubt {
+            Some(doubt) => {
+                task.after(&format!("Do this only once {} leads to this machine:", doubt.old))
+            }
+            None => task,
+        }));
         tasks
     }
 
@@ -155,7 +169,9 @@ impl SetupPlan<'_> {
         if config.public.plain_http && !self.surroundings.is_reached(url) {
             let program = self.proxy_program();
             let lines = proxy::lines_for(program.as_deref(), url, config.public.listen);
-            tasks.push(PlanStep::new(TaskKind::ConfigureProxy, lines));
+            tasks.push(
+                PlanStep::new(TaskKind::ConfigureProxy, lines).fixing(problem_names::PROXY_MISSING),
+            );
             if program.is_none() && matches!(self.decision.links.route, LinkRoute::Custom(_)) {
                 let text = format!("If you have no proxy: {} --no-proxy", self.request.command());
                 tasks.push(PlanStep::new(TaskKind::GiveUpProxy, text));
@@ -179,4 +195,10 @@ impl SetupPlan<'_> {
         let mut sockets = self.surroundings.listening_sockets().into_iter();
         sockets.find(|socket| socket.address.port() == port)?.program
     }
+}
+
+/// Returns a warning that only `setup` knows, and whose `name` is therefore not printed.
+fn obstacle(name: &str, cause: String) -> KnownProblem {
+    let problem = Problem::warning(cause);
+    KnownProblem { source: ProblemSource::Machine, name: name.to_owned(), problem }
 }

@@ -27,6 +27,7 @@ use crate::diagnose::start_problems;
 use crate::grant;
 use crate::host::firewall::FirewallRule;
 use crate::host::plan::{ChangeKind, PlanStep, RunPlan, StepOffer};
+use crate::host::restart::RestartAnswer;
 use crate::host::restart::{self, RestartReasons};
 use crate::host::systemd::{self, SERVICES};
 use crate::host::wording;
@@ -218,16 +219,20 @@ impl<'a> SetupPlan<'a> {
         let is_new = starts_services || needs.is_new;
         let mut steps = Vec::from_iter(secrets_step::describe(config, is_new));
 
-        let changed = match self.request.layout.service_user() {
-            None => Vec::new(),
-            Some(user) if needs.is_new => grant::files_to_close(&self.state.server_files, user),
+        let [opened, closed] = match self.request.layout.service_user() {
+            None => Default::default(),
+            Some(user) if needs.is_new => {
+                [Vec::new(), grant::files_to_close(&self.state.server_files, user)]
+            }
             Some(_) => grant::files_to_change(config),
         };
-        if !changed.is_empty() {
-            let files = wording::paths(&changed);
-            let text = format!("limit the user jeton's access with an ACL entry on {files}");
-            let brief = format!("limit jeton's access to {files}");
-            steps.push(PlanStep::new(ChangeKind::RestrictAccess, text).briefly(brief));
+        for (kind, action, files) in [
+            (ChangeKind::GrantAccess, "give jeton's service access to", opened),
+            (ChangeKind::RestrictAccess, "keep jeton's service away from", closed),
+        ] {
+            let brief = format!("{action} {}", wording::paths(&files));
+            let step = PlanStep::new(kind, format!("{brief}, with an ACL entry")).briefly(brief);
+            steps.extend((!files.is_empty()).then_some(step));
         }
         steps
     }
@@ -261,8 +266,8 @@ impl<'a> SetupPlan<'a> {
     }
 
     /// Returns the tasks for the restarts that jeton does not make.
-    pub(crate) fn restart_tasks(&self, may_restart: bool) -> impl Iterator<Item = PlanStep> {
-        self.servers.iter().filter_map(move |plan| plan.restart_task(may_restart))
+    pub(crate) fn restart_tasks(&self, answer: RestartAnswer) -> impl Iterator<Item = PlanStep> {
+        self.servers.iter().filter_map(move |plan| plan.restart_task(answer))
     }
 
     pub(super) fn restart_reasons(&self) -> RestartReasons {

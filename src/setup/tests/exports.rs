@@ -41,6 +41,13 @@ fn export(sample: &str, name: &str) -> String {
     filled(sample, &certificate(name, &key), &key.serialize_pem())
 }
 
+/// Returns an export for `name` that is also valid by the real clock.
+pub(crate) fn lasting_export(name: &str) -> String {
+    let key = generate_key().unwrap();
+    let params = certificate_params(name, IsCa::NoCa, NOW..NOW.plus(20_000 * DAY_S));
+    filled("aws-mutual.ovpn", &params.self_signed(&key).unwrap().pem(), &key.serialize_pem())
+}
+
 impl ModelMachine {
     fn read_exports(&self, source: &str, answer: bool) -> Result<ExportPlan, Failure> {
         let (source, request) = (self.machine.path(source), self.request());

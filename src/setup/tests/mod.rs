@@ -3,8 +3,8 @@
 mod address;
 mod cas;
 mod convergence;
-mod exports;
+pub(crate) mod exports;
 mod hints;
-mod model;
+pub(crate) mod model;
 mod node;
 mod undo;

@@ -1,12 +1,14 @@
 //! A model machine. The files of the VPN server and of jeton are real, while the other programs, the
 //! router and the kernel's security modules are values. Its checks do not use the planner's code.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::Problem;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::findings::Sampling;
@@ -15,12 +17,15 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Public, source};
 use jeton_service::node::vpn_watch::examine;
 
+use crate::diagnose::doctor::CheckResult;
 use crate::diagnose::doctor::DoctorCheck;
 use crate::diagnose::problems::KnownProblem;
+use crate::diagnose::problems::ProblemSource;
 use crate::dialog::ConsentQuestions;
 use crate::dialog::tests::{RunRecord, ScriptedConsole, YES};
 use crate::host::firewall::Firewalls;
 use crate::host::layout::Layout;
+use crate::host::model_programs;
 use crate::host::network::ListeningSocket;
 use crate::host::sandbox::UnitSandbox;
 use crate::init::openvpn_server::ServerAnswer;
@@ -31,49 +36,61 @@ use crate::setup::observe::surroundings::Surroundings;
 use crate::setup::{SetupPlan, SetupRequest};
 use crate::test_machine::Machine;
 
-pub(super) const CONF: &str = "vpn/server.conf";
-pub(super) const NAT: &str = "model-nat.service";
+pub(crate) const CONF: &str = "vpn/server.conf";
+pub(crate) const NAT: &str = "model-nat.service";
 const LOCAL_RULES: &str = "apparmor.d/local/openvpn";
 
-pub(super) struct ModelMachine {
-    pub(super) machine: Machine,
+pub(crate) struct ModelMachine {
+    pub(crate) machine: Machine,
     /// The other programs, by their TCP ports. nginx passes the links on to jeton.
-    pub(super) programs: BTreeMap<u16, &'static str>,
+    pub(crate) programs: BTreeMap<u16, &'static str>,
     /// The router's rules from outer to inner ports; `None` on a public address.
-    pub(super) router: Option<BTreeMap<u16, u16>>,
+    pub(crate) router: Option<BTreeMap<u16, u16>>,
     /// The public address, which belongs to the router if there is one.
-    pub(super) address: IpAddr,
-    pub(super) has_apparmor_tools: bool,
-    pub(super) has_apparmor_profile: bool,
-    pub(super) has_selinux: bool,
+    pub(crate) address: IpAddr,
+    /// The DNS records.
+    pub(crate) names: BTreeMap<&'static str, IpAddr>,
+    pub(crate) has_apparmor_tools: bool,
+    pub(crate) has_apparmor_profile: bool,
+    pub(crate) has_selinux: bool,
+    /// Whether the administrator has started `jeton serve`.
+    pub(crate) is_started: bool,
+    /// What `jeton status` and `jeton doctor` report.
+    pub(crate) problems: Vec<Problem>,
+    /// For each run of the checks, whether it has made a test device.
+    pub(crate) diagnoses: RefCell<Vec<bool>>,
     openvpn: [PathBuf; 1],
     passphrase: PassphraseArgs,
 }
 
 impl ModelMachine {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let machine = Machine::with_server();
         Self {
             programs: BTreeMap::new(),
             router: None,
             address: [203, 0, 113, 7].into(),
+            names: BTreeMap::new(),
             has_apparmor_tools: false,
             has_apparmor_profile: false,
             has_selinux: false,
+            is_started: true,
+            problems: Vec::new(),
+            diagnoses: RefCell::default(),
             openvpn: [machine.path("vpn")],
             passphrase: PassphraseArgs::default(),
             machine,
         }
     }
 
-    pub(super) fn request(&self) -> SetupRequest<'_> {
+    pub(crate) fn request(&self) -> SetupRequest<'_> {
         let request =
             SetupRequest::new(Layout::in_one(&self.machine.path("node")), &self.passphrase);
         SetupRequest { openvpn: &self.openvpn, acme: None, ..request }
     }
 
     /// Plans as `--yes` does, or as Enter does if the `request` is interactive.
-    pub(super) fn plan<'a>(
+    pub(crate) fn plan<'a>(
         &'a self,
         request: &'a SetupRequest<'a>,
         url: Option<&str>,
@@ -85,7 +102,7 @@ impl ModelMachine {
     }
 
     /// Makes that plan, and carries it out without restarting a VPN server.
-    pub(super) fn run(&self, request: &SetupRequest<'_>, url: Option<&str>) -> RunRecord {
+    pub(crate) fn run(&self, request: &SetupRequest<'_>, url: Option<&str>) -> RunRecord {
         let mut plan = self.plan(request, url).unwrap();
         let record = ScriptedConsole::default().record(YES, |dialog| {
             let consent = dialog.agree(&plan.run_plan(), ConsentQuestions::default())?.unwrap();
@@ -95,24 +112,24 @@ impl ModelMachine {
         record.succeeded()
     }
 
-    pub(super) fn config(&self) -> Option<Config> {
+    pub(crate) fn config(&self) -> Option<Config> {
         self.request().existing().unwrap()
     }
 
     /// Installs the VPN server again, with a new PKI and a new TLS key.
-    pub(super) fn reinstall(&self) {
+    pub(crate) fn reinstall(&self) {
         self.machine.remove("vpn");
         std::fs::rename(Machine::with_server().path("vpn"), self.machine.path("vpn")).unwrap();
     }
 
     /// Returns the arguments of the server's last line with this `option`.
-    pub(super) fn arguments(&self, option: &str) -> Option<Vec<String>> {
+    pub(crate) fn arguments(&self, option: &str) -> Option<Vec<String>> {
         let text = self.machine.read(CONF);
         let line = text.lines().rfind(|line| line.split(' ').next() == Some(option))?;
         Some(line.split(' ').skip(1).map(str::to_owned).collect())
     }
 
-    pub(super) fn vpn_tcp_port(&self) -> Option<u16> {
+    pub(crate) fn vpn_tcp_port(&self) -> Option<u16> {
         let is_tcp = self.arguments("proto")?[0].starts_with("tcp");
         self.arguments("port").filter(|_| is_tcp)?[0].parse().ok()
     }
@@ -123,7 +140,7 @@ impl ModelMachine {
     }
 
     /// Returns why OpenVPN would not start.
-    pub(super) fn check_vpn_starts(&self) -> Result<(), &'static str> {
+    pub(crate) fn check_vpn_starts(&self) -> Result<(), &'static str> {
         let port = self.vpn_tcp_port();
         require(port.is_none() || port != self.config().map(|it| it.public.listen.port()), "port")?;
         require(port.is_some() || self.arguments("port-share").is_none(), "port-share with UDP")?;
@@ -134,7 +151,7 @@ impl ModelMachine {
     }
 
     /// Follows a request for the public URL, and returns why it does not reach jeton.
-    pub(super) fn check_links(&self) -> Result<(), &'static str> {
+    pub(crate) fn check_links(&self) -> Result<(), &'static str> {
         let config = self.config().ok_or("not set up")?;
         let (public, outer) = (&config.public, config.public_url.as_ref().unwrap().port());
         let host = config.public_url.as_ref().unwrap().host().parse::<IpAddr>().ok();
@@ -164,7 +181,7 @@ impl ModelMachine {
     }
 
     /// Returns why the server would refuse a new profile.
-    pub(super) fn profile_errors(&self) -> Vec<String> {
+    pub(crate) fn profile_errors(&self) -> Vec<String> {
         let config = self.config().unwrap();
         if let Err(error) = source::open(config.profiles.as_ref().unwrap()) {
             return vec![error.to_string()];
@@ -215,6 +232,14 @@ impl Surroundings for ModelMachine {
         !self.programs.contains_key(&public.listen.port())
     }
 
+    fn resolve(&self, host: &str) -> Vec<IpAddr> {
+        Vec::from_iter(host.parse().ok().or_else(|| self.names.get(host).copied()))
+    }
+
+    fn is_own(&self, address: IpAddr) -> bool {
+        self.address_instead_of(address).is_none()
+    }
+
     fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr> {
         let own = if self.router.is_some() { [192, 168, 1, 50].into() } else { self.address };
         (old != own && !old.is_loopback()).then_some(own)
@@ -229,21 +254,40 @@ impl Surroundings for ModelMachine {
         NatUnit::read(&self.machine.path(NAT))
     }
 
-    /// The administrator starts the service as soon as it has a configuration.
     fn has_service(&self, _: &Public) -> bool {
-        true
+        self.is_started
     }
 
     fn obstacles(&self, _: &Config) -> Vec<KnownProblem> {
-        Vec::new()
+        let all =
+            self.problems.iter().map(|it| KnownProblem::new(ProblemSource::Machine, it.clone()));
+        all.filter(KnownProblem::is_obstacle).collect()
     }
 
-    fn diagnose(&self, _: &Config, _: Option<&PassphraseArgs>) -> Vec<DoctorCheck> {
-        Vec::new()
+    fn diagnose(&self, _: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCheck> {
+        self.diagnoses.borrow_mut().push(passphrase.is_some());
+        let links = if self.check_links().is_ok() { CheckResult::Ok } else { CheckResult::Warning };
+        let device = if passphrase.is_some() { CheckResult::Ok } else { CheckResult::NotTested };
+        let results = [(links, "links"), (device, "handshake"), (device, "revocation")];
+        let mut checks =
+            Vec::from(results.map(|(result, name)| DoctorCheck::new(result, name, "")));
+        for problem in &self.problems {
+            let known = KnownProblem::new(ProblemSource::Machine, problem.clone());
+            checks.push(DoctorCheck {
+                is_obstacle: known.is_obstacle(),
+                reports: Some(known.into()),
+                ..problem.clone().into()
+            });
+        }
+        checks
     }
 
-    fn firewalls(&self, _: &PublicUrl) -> Firewalls {
-        Firewalls::default()
+    fn firewalls(&self, url: &PublicUrl) -> Firewalls {
+        if model_programs::are_installed() {
+            Firewalls::read(url.host())
+        } else {
+            Firewalls::default()
+        }
     }
 
     fn confinement(&self, _: &VpnServer) -> Confinement {
@@ -254,6 +298,7 @@ impl Surroundings for ModelMachine {
             has_selinux: self.has_selinux,
             // This keeps the test away from the real /run/openvpn-server.
             sandbox: UnitSandbox::parse("ReadOnlyPaths=/run"),
+            unit: model_programs::are_installed().then(|| model_programs::UNIT.to_owned()),
             ..Confinement::default()
         }
     }

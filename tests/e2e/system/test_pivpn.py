@@ -91,7 +91,7 @@ def old_and_new_users_side_by_side(site: Site) -> None:
     olga, unlisted = pivpn.add("olga"), pivpn.profile("noor", "x" * 22)
     site.start_vpn()
     plan = pivpn.setup("--move-pool", "--verbose")
-    assert f"hand all others to {pivpn.script}" in plan and "should not wait" in plan, plan
+    assert f"hand all others to {pivpn.script}" in plan and "Restart the VPN server" in plan, plan
     site.start_vpn()
     site.serve()
     assert "Nothing needs to change." in pivpn.setup("--dry-run")

@@ -219,7 +219,7 @@ class Trouble(Installed):
         self.assertEqual((code, self.must(process)), (0, before), screen)
         self.assertLessEqual(rows(screen[: screen.index(question)]), 23, screen)
         self.assertIn(f"systemctl restart {self.unit}", screen)
-        self.assertIn("The restart should not wait. Until then,", screen[: screen.index(question)])
+        self.assertIn("Until OpenVPN restarts,", screen[: screen.index(question)])
 
         for command in "status", "user block tom", "mint --user tom", "doctor", "config check":
             said = self.must(f"cd /tmp; ! runuser -u nobody -- jeton {command} 2>&1")

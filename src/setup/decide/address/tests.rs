@@ -51,7 +51,11 @@ fn facts(profiles: &str, links: &str) -> AddressFacts {
 }
 
 fn new_url(old: &str, new: &str) -> AddressFacts {
-    AddressFacts { second_host: Some(new.to_owned()), may_move_url: false, ..facts(old, new) }
+    AddressFacts {
+        second_host: Some(SecondHost::PublicUrl(new.to_owned())),
+        may_move_url: false,
+        ..facts(old, new)
+    }
 }
 
 fn lost(old: &str, new: &str, facts: AddressFacts) -> AddressFacts {
@@ -123,15 +127,45 @@ fn recommends_the_host_at_which_the_server_answers() {
         (facts("192.168.1.9", "a.test"), HOME, "yes! use LAN for new profiles"),
         (new_url(OLD, NEW), STOPPED, "yes! use NEW for new profiles"),
         (new_url(OLD, NEW), FLOATING, "yes use NEW for new profiles"),
-        (new_url(OLD, NEW), HOME, "no! use NEW for new profiles"),
+        (new_url(OLD, NEW), HOME, "yes! use NEW for new profiles"),
         (new_url(OLD, "routed.test"), HOME, "yes! use routed.test for new profiles"),
         (new_url(OLD, "routed.test"), FLOATING, "no use routed.test for new profiles"),
         (new_url(OLD, "a.test"), HOME, "no use a.test for new profiles"),
         (new_url(NEW, "here.test"), MOVED, "no use here.test for new profiles"),
         (new_url("vpn.test", NEW), STOPPED, "no use NEW for new profiles"),
-        (named(NEW, facts(OLD, OLD)), HOME, "no! use NEW for links"),
+        (named(NEW, facts(OLD, OLD)), HOME, "yes! use NEW for links"),
+        (named("a.test", facts(OLD, OLD)), HOME, "yes use a.test for links"),
+        (named("a.test", facts(OLD, OLD)), FLOATING, "no use a.test for links"),
+        (named("192.0.2.9", facts(OLD, OLD)), MOVED, "yes! use NEW for links"),
+        (
+            AddressFacts {
+                second_host: Some(SecondHost::OldProfiles(NEW.into())),
+                ..facts(OLD, OLD)
+            },
+            HOME,
+            "no! use NEW for new profiles",
+        ),
     ] {
         assert_eq!(offers(&facts, network), expected, "{:?} {}", facts.profile_host, facts.url);
+    }
+}
+
+#[test]
+fn doubts_a_named_host_exactly_when_a_later_run_would() {
+    for (host, links, network, expected) in [
+        (OLD, NEW, MOVED, Some(NEW)),
+        ("typo.test", "here.test", MOVED, Some("here.test")),
+        ("192.168.1.5", LAN, HOME, Some(LAN)),
+        (NEW, NEW, MOVED, None),
+        ("routed.test", NEW, MOVED, None),
+        (OLD, NEW, FLOATING, None),
+        (OLD, NEW, STOPPED, None),
+        (OLD, "a.test", HOME, None),
+    ] {
+        let doubt = doubt_named_host(&named(host, facts(links, links)), &network);
+        assert_eq!(doubt.map(|change| change.new).as_deref(), expected, "{host}");
+        let mut later = propose(&facts(host, links), &network).into_iter();
+        assert_eq!(later.any(|change| change.in_profiles && change.is_urgent), expected.is_some());
     }
 }
 

@@ -1,0 +1,121 @@
+//! `jeton restore` on a new machine.
+
+use jeton_core::problem::Problem;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+
+use super::super::restore::MachineRestoreArgs;
+use super::joining::RunningService;
+use super::*;
+use crate::backup::MachineBackup;
+use crate::host::plan::ChangeKind::*;
+use crate::host::plan::TaskKind::*;
+use crate::host::plan::{Due, NoteKind};
+
+const HOST: &str = "vpn.test";
+
+/// Backs the machine up, and replaces it by one on which the install script has run.
+fn move_to(model: &mut ModelMachine, address: &str) {
+    let config = model.config().unwrap();
+    let mut backup = MachineBackup::collect(&config, &PassphraseArgs::default()).unwrap();
+    backup.save(&model.machine.path("saved")).unwrap();
+    model.machine.remove("node");
+    model.reinstall();
+    model.machine.append(CONF, &format!("local {address}\npush \"dhcp-option DNS {address}\""));
+    (model.address, model.is_started) = (address.parse().unwrap(), false);
+}
+
+fn restore(model: &ModelMachine, options: &str, console: ScriptedConsole) -> RunRecord {
+    let args: MachineRestoreArgs =
+        parse(&format!("{} {options}", model.machine.path("saved").display()));
+    console.record(args.dialog_options(), |dialog| args.run(model, dialog))
+}
+
+#[test]
+fn brings_back_the_files_and_switches_nothing_on_that_the_old_machine_had_declined() {
+    let mut model = installed("--no-minting --no-revoke-in-pki");
+    let saved =
+        ["node/jeton.toml", "vpn/pki/ca.crt", CONF].map(|name| (name, model.machine.read(name)));
+    move_to(&mut model, ADDRESS);
+    let run = restore(&model, "", terminal(&["y"])).succeeded();
+    assert_eq!(run.questions.len(), 1, "{}", run.screen);
+    assert_eq!(saved.clone().map(|(name, _)| (name, model.machine.read(name))), saved);
+
+    assert!(
+        [RestoreFiles, KeepReplacedFiles, RestoreLedger, RunSetup]
+            .iter()
+            .all(|it| run.changes().contains(it))
+    );
+    assert_eq!(run.problems, ["keys-replaced"]);
+    assert_eq!(run.tasks(Due::Now), [RestartServer, StartService]);
+    assert_eq!(run.tasks(Due::Later), [RepeatLaterChanges]);
+    assert!(run.step(NoteKind::Restored).is_some() && !run.says_nothing_changes());
+    // A finished restore never replaces its ledger.
+    assert!(changing_nothing(&model, || restore(&model, "--yes", pipe())).failure.is_some());
+}
+
+#[test]
+fn changes_nothing_after_enter_or_without_a_terminal() {
+    let mut model = installed("");
+    move_to(&mut model, ADDRESS);
+    for (options, console, fails) in
+        [("", terminal(&[]), true), ("", pipe(), true), ("--dry-run --yes", pipe(), false)]
+    {
+        let run = changing_nothing(&model, || restore(&model, options, console));
+        assert_eq!((run.failure.is_some(), run.changes().contains(&RestoreLedger)), (fails, true));
+    }
+}
+
+#[test]
+fn can_be_repeated_after_an_error_of_the_checks() {
+    let mut model = installed("");
+    move_to(&mut model, ADDRESS);
+    (model.is_started, model.problems) = (true, vec![Problem::fault("cause").named("x")]);
+    let run = restore(&model, "--yes", pipe());
+    assert!(run.failure.is_some() && run.step(RepeatLaterChanges).is_some());
+    model.problems.clear();
+    assert_eq!(restore(&model, "--yes", pipe()).succeeded().changes()[0], FinishRestore);
+}
+
+#[test]
+fn lists_what_still_leads_to_the_old_machine() {
+    const NEW: &str = "198.51.100.9";
+    for (record, has_router, expected) in [
+        (ADDRESS, false, Some(Due::Now)),
+        (NEW, false, None),
+        ("192.0.2.1", true, Some(Due::Later)),
+    ] {
+        let mut model = installed(&format!("--vpn-host {HOST}"));
+        model.machine.append(CONF, &format!("push \"dhcp-option DNS {ADDRESS}\""));
+        move_to(&mut model, if has_router { "192.168.1.50" } else { NEW });
+        model.names.insert(HOST, record.parse().unwrap());
+        model.router = has_router.then(BTreeMap::new);
+        for options in ["--dry-run", "--yes"] {
+            let run = restore(&model, options, pipe()).succeeded();
+            assert_eq!(
+                run.step(PointHostHere).and_then(|task| task.when_due()),
+                expected,
+                "{}",
+                run.screen
+            );
+            assert!(run.step(CorrectOldAddress).unwrap().text().contains("dhcp-option DNS"));
+        }
+    }
+}
+
+#[test]
+fn names_the_users_whose_unused_links_it_ends() {
+    let mut model = RunningService::prepare("");
+    let service = RunningService::start(&model);
+    for user in ["noor", "mira"] {
+        let link = serde_json::json!({ "user": user });
+        service
+            .client
+            .post::<serde_json::Value>(jeton_core::token::AdminRole::Admin, "tokens", &link)
+            .unwrap();
+    }
+    service.client.block(&"mira".parse().unwrap(), true).unwrap();
+    drop(service);
+    move_to(&mut model, ADDRESS);
+    let run = restore(&model, "--yes", pipe()).succeeded();
+    assert!(run.step(InviteAgain).unwrap().text().ends_with(": noor"), "{}", run.screen);
+}
