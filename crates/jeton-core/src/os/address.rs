@@ -31,6 +31,10 @@ fn has(address: IpAddr) -> io::Result<bool> {
     if address.is_loopback() || address.is_unspecified() {
         return Ok(true);
     }
+    // Linux lets a socket bind to these, although they belong to no machine.
+    if address.is_multicast() || address == Ipv4Addr::BROADCAST {
+        return Ok(false);
+    }
     let socket = match address {
         // For IPv6, the kernel prefers the target itself as the source: RFC 6724, rule 1.
         IpAddr::V6(_) => unbound,
