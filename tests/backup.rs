@@ -135,8 +135,9 @@ fn a_lost_machine_returns_with_its_servers_settings_blocks_and_audit_log() {
         assert_has(&result, part);
     }
     assert!(!result.contains("Nothing needs"), "{result}");
-    let [first, second] = ["vpn/server.conf", "vpn/tcp.conf"].map(|name| machine.path(name));
-    assert_has(&result, &format!("server of {} and {}.", first.display(), second.display()));
+    for server in ["vpn/server.conf", "vpn/tcp.conf"].map(|name| machine.path(name)) {
+        assert_has(&result, &format!("Restart the VPN server of {}.", server.display()));
+    }
     assert_eq!(names.map(|name| machine.files(name)), before);
     assert_has(&fs::read_to_string(machine.path("logs/trail")).unwrap(), "dora");
     assert!(machine.path("logs/trail.1").exists() && !machine.path("vpn/tcp.out").exists());

@@ -124,7 +124,7 @@ mod tests {
             ("listen = '127.0.0.1:9'", Some("jeton"), None),
             ("listen = '127.0.0.1:10'", Some("nginx"), None),
             ("listen = '127.0.0.1:9'", Some("nginx"), Some("`admin.listen` at 127.0.0.1:9: nginx")),
-            ("listen = '[ff02::1]:9'", None, Some("`admin.listen` at [ff02::1]:9")),
+            ("[metrics]\nlisten = '[ff02::1]:9'", None, Some("`metrics.listen` at [ff02::1]:9")),
             ("socket = 'new'", None, None),
             ("socket = '/run/missing/new'", None, None),
             ("socket = 'missing/new'", None, Some("directory is missing")),

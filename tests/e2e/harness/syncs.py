@@ -98,7 +98,9 @@ class Unsynced:
     def left(self):
         """Returns what still exists and may be lost."""
         lost = [f"bytes of {path}" for path in self.files if path.is_file()]
-        return lost + [f"name {path}" for path in self.names if os.path.lexists(path)]
+        lost += [f"name {path}" for path in self.names if os.path.lexists(path)]
+        # ufw takes its lock even to list the rules, and /run does not outlive a power failure.
+        return [one for one in lost if not one.endswith(" /run/ufw.lock")]
 
 
 def unsynced(log, cwd, existing, written=()):

@@ -97,7 +97,7 @@ class PiVpn(FirstMonth, InstalledServer):
 
 class Angristan(FirstMonth, InstalledServer):
     layout = "angristan"
-    restart_question = "Users are disconnected for up to 2 minutes. [y/N]"
+    restart_question = "Nobody is connected. [Y/n]"
 
 
 class Nyr(FirstMonth, InstalledServer):

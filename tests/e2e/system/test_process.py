@@ -179,7 +179,8 @@ def configuration_in_the_image(site: Site) -> None:
     site.add(f"# {site.dir}")
     Container(site, [], ("server.conf", "crl.pem", *KEYS)).start()
     before = (site.vpn / "server.conf").read_text()
-    assert re.search("(?s)is a copy.*cannot write.*The plan", in_order(site))
+    shown = in_order(site)
+    assert re.search("(?s)The plan.*is a copy.*cannot write", shown), shown
     setup(site, 0)
     assert (site.vpn / "server.conf").read_text() == before
 
@@ -193,7 +194,8 @@ def in_order(site: Site) -> str:
 
 def crl_in_the_image(site: Site) -> None:
     Container(site, ["server.conf", *KEYS], ("crl.pem",)).start()
-    assert re.search(f"(?s){INSIDE}/crl.pem exists only.*The plan", in_order(site))
+    shown = in_order(site)
+    assert re.search(f"(?s)The plan.*{INSIDE}/crl.pem exists only", shown), shown
     setup(site, 0)
     site.serve()
     site.download("ines")
