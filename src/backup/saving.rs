@@ -9,13 +9,12 @@ use jeton_core::failure::{Failure, SUDO};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{copies, durable, file_access};
 use jeton_core::profile::server::option_list::OptionList;
-use jeton_ledger::raft::{DailyBackups, LedgerCopy, encode_backup};
+use jeton_ledger::raft::{DailyBackups, encode_backup};
 use jeton_openvpn::pki::is_world_writable;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::enforce::kept_path;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig};
-use jeton_service::node::opening::explain_ledger_of;
 use rustix::process::geteuid;
 
 use super::archive::{BackupArchive, BackupManifest};
@@ -24,11 +23,11 @@ use super::collecting::FileCollector;
 use super::impact::servers_around;
 use super::old_address;
 use super::placing::HostFiles;
-use crate::client::AdminClient;
 use crate::grant;
 use crate::host::server_files;
 use crate::recovery::audit_replay;
 use crate::recovery::damaged_ledger::{SURVIVING_FILES, time_in_name};
+use crate::recovery::reading::read_ledger;
 use crate::recovery::unprivileged::{as_controller_of, first_foreign};
 
 /// PiVPN's settings, and the list of keys that its script admits.
@@ -77,6 +76,7 @@ impl MachineBackup {
     pub(crate) fn collect(config: &Config, passphrase: &PassphraseArgs) -> Result<Self, Failure> {
         let file = own_settings(config)?;
         let ledger = read_ledger(config, passphrase)?;
+        let ledger = encode_backup(ledger.state(), ledger.others());
         let service = config.service_user()?;
         let host = HostFiles::new(service);
         let manifest = BackupManifest {
@@ -186,21 +186,6 @@ fn own_settings(config: &Config) -> Result<&Path, Failure> {
         Failure::say(what, "run this as the owner of jeton.toml, or let only root change that file")
     })?;
     Ok(file)
-}
-
-/// Returns a checked backup of the ledger, from the service if it runs.
-fn read_ledger(config: &Config, passphrase: &PassphraseArgs) -> Result<Vec<u8>, Failure> {
-    let dir = &config.ledger.dir;
-    match as_controller_of(dir, || LedgerCopy::read(dir))? {
-        Ok(copy) => Ok(encode_backup(copy.state(), copy.others())),
-        Err(error) if error.is_locked() => {
-            let bytes = AdminClient::open(config, None, passphrase)?.backup()?;
-            LedgerCopy::from_backup(&bytes, Path::new("from the service"))
-                .map_err(|error| Failure::new(&error, "restart the service, and try again"))?;
-            Ok(bytes)
-        }
-        Err(error) => Err(explain_ledger_of(config, &error)),
-    }
 }
 
 /// Returns jeton's settings and keys, and everything that the settings name.

@@ -2,11 +2,12 @@
 //!
 //! [`ledger`] creates an empty ledger, [`restore`] creates one from an older copy, and
 //! [`damaged_ledger`] replaces one that does not open. [`takeover`] and [`audit_replay`] recover the
-//! revocations that the copy is missing.
+//! revocations that the copy is missing. [`reading`] copies a ledger that works.
 
 pub(crate) mod audit_replay;
 pub(crate) mod damaged_ledger;
 pub(crate) mod ledger;
+pub(crate) mod reading;
 pub(crate) mod restore;
 pub(crate) mod takeover;
 #[cfg(test)]

@@ -94,9 +94,11 @@ pub(crate) fn path_value(path: &Path, layout: &Layout) -> Result<Value, Failure>
     Ok(path.strip_prefix(whole(&layout.dir)).unwrap_or(&path).to_string_lossy().into())
 }
 
+pub(super) const WRITE_HINT: &str = "check the directory's permissions and the disk's free space";
+
 /// Writes one of jeton's own files. The old content stays next to it, as `NAME.old`.
 pub(crate) fn write_keeping_old(path: &Path, content: &[u8]) -> Result<(), Failure> {
-    let unwritable = Failure::cannot("write", path, "run this as root");
+    let unwritable = Failure::cannot("write", path, WRITE_HINT);
     if let Ok(old) = input::bytes(path, input::SETTINGS_MAX) {
         durable::replace(&durable::with_suffix(path, ".old"), 0o600, &old).map_err(&unwritable)?;
     }

@@ -29,7 +29,7 @@ mod undo;
 pub(crate) use certificate_choice::CertificateChoice;
 pub(crate) use decide::address::url_at;
 pub(crate) use decide::{Consents, Offer};
-pub(crate) use exports::ExportPlan;
+pub(crate) use exports::{ExportPlan, ExportRequest};
 pub(crate) use observe::surroundings::{RealSurroundings, Surroundings};
 pub(crate) use plan::SetupPlan;
 pub(crate) use plan::option_settings::parse_organization;

@@ -17,6 +17,8 @@ use std::path::Path;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::url::PublicUrl;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{State, TokenState};
 
 pub(crate) use self::undo::{undo, warn_before_removal};
 use crate::cluster::{ClusterOptions, ClusterSetup, NextStage};
@@ -25,6 +27,8 @@ use crate::host::key_trust::is_joined;
 use crate::host::plan::{RunPlan, StepOffer};
 use crate::host::restart::RestartAnswer;
 use crate::init::staging;
+use crate::recovery::reading::read_ledger;
+use crate::setup::ExportRequest;
 use crate::setup::{ExportPlan, Offer, SetupPlan, SetupRequest, Surroundings};
 
 /// What the administrator has asked for.
@@ -32,6 +36,8 @@ pub(crate) struct SetupRun<'a> {
     pub(crate) request: SetupRequest<'a>,
     /// The file or directory of `--profiles`.
     pub(crate) exports: Option<&'a Path>,
+    /// The user who gets that file.
+    pub(crate) export_user: Option<&'a UserName>,
     pub(crate) public_url: Option<&'a PublicUrl>,
     /// Whether the plan restarts VPN servers without a question of its own.
     pub(crate) restarts_servers: bool,
@@ -41,7 +47,14 @@ pub(crate) struct SetupRun<'a> {
 impl<'a> SetupRun<'a> {
     pub(crate) fn new(request: SetupRequest<'a>) -> Self {
         let cluster = ClusterOptions::default();
-        Self { request, exports: None, public_url: None, restarts_servers: false, cluster }
+        Self {
+            request,
+            exports: None,
+            export_user: None,
+            public_url: None,
+            restarts_servers: false,
+            cluster,
+        }
     }
 
     /// Runs the stages. The caller prints their result with [`Dialog::conclude`].
@@ -90,7 +103,20 @@ impl<'a> SetupRun<'a> {
         let confirm = |reason: &str, question: &str| {
             Ok(dialog.choose(reason, question, false)? == Some(true))
         };
-        let plan = ExportPlan::new(source, layout, config.as_ref(), SystemClock.now(), &confirm)?;
+        let now = SystemClock.now();
+        let is_in_use = |user: &UserName| {
+            // Without a configuration, there is no ledger either.
+            let Some(config) = &config else { return Ok(false) };
+            let ledger = read_ledger(config, self.request.passphrase)?;
+            Ok(has_device_or_link(ledger.state(), user, now))
+        };
+        let request = ExportRequest {
+            source,
+            user: self.export_user,
+            confirm: &confirm,
+            is_in_use: &is_in_use,
+        };
+        let plan = ExportPlan::new(&request, layout, config.as_ref(), now)?;
         // The warnings come first, because they explain an error about a lack of usable files.
         dialog.show_plan(&plan.remarks())?;
         plan.first_user()?;
@@ -120,6 +146,15 @@ impl<'a> SetupRun<'a> {
         dialog.find_unchanged(|| plan.obstacles());
         Ok(())
     }
+}
+
+/// Returns `true` if `user` has downloaded an export that has not expired, or has a link that works.
+fn has_device_or_link(state: &State, user: &UserName, now: UnixSeconds) -> bool {
+    let mut certificates = state.registry().pki_devices().map(|record| &record.certificate);
+    let mut links =
+        state.links().filter(|it| it.record.user == *user && now < it.record.expires_at);
+    certificates.any(|certificate| certificate.user == *user && now < certificate.not_after)
+        || links.any(|link| matches!(state.state_of(&link), TokenState::Unused | TokenState::InUse))
 }
 
 /// Adds the `restart` of the VPN servers to `plan` if an option `is_given` for it. Otherwise returns

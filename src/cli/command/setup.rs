@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum, ValueHint};
 use jeton_core::failure::Failure;
+use jeton_core::token::NewUserName;
 use jeton_core::token::url::PublicUrl;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
@@ -36,6 +37,8 @@ Examples:
                                # later: lets each user connect several devices at once
   jeton setup --profiles ./exports
                                # no server here: delivers the .ovpn files from an appliance
+  jeton setup --profiles client1.ovpn --user mira
+                               # gives one exported file to a user of your choice
   jeton setup --join -         # makes this machine another node: see `jeton cluster --help`
   jeton setup --undo           # removes jeton's lines from server.conf, and stops the services
 
@@ -63,6 +66,10 @@ pub(crate) struct SetupArgs {
     #[arg(conflicts_with_all = ["undo", "join", "trust_key", "several_devices", "one_device"])]
     #[arg(conflicts_with = "vpn_host")]
     profiles: Option<PathBuf>,
+
+    /// Give the one file of --profiles to this user [default: the name in its certificate]
+    #[arg(long, value_name = "NAME", requires = "profiles")]
+    user: Option<NewUserName>,
 
     /// Public URL with which links begin [default: the host in the `remote` of the client template]
     #[arg(long, value_name = "URL", env = "JETON_PUBLIC_URL", value_hint = ValueHint::Url)]
@@ -225,6 +232,7 @@ impl SetupArgs {
             let setup = SetupRun {
                 request,
                 exports: self.profiles.as_deref(),
+                export_user: self.user.as_ref().map(NewUserName::name),
                 public_url: self.public_url.as_ref(),
                 restarts_servers: self.restart_openvpn,
                 cluster: self.nodes.read()?,

@@ -72,7 +72,7 @@ macro_rules! change_kinds {
 
 change_kinds! {
     Keys: CreateNode, ChooseCertificates, CreateCa, AddMintingKey, ChangeSetting;
-    Template: WriteTemplate, CopyTlsKey, CopyExports;
+    Template: WriteTemplate, CopyTlsKey, CopyExports, MoveExport;
     Secrets: ShareSecrets, GrantAccess, RestrictAccess;
     Links: ServeLinks, MoveListener, OrderCertificate, StopAcme, ReplaceCertificate,
         DisableSocketUnit, StartServices, RestartServices;
@@ -187,6 +187,8 @@ pub(crate) enum NoteKind {
     OptionsWithoutEffect,
     ExportsIgnored,
     ExportsUnchanged,
+    ExportsRepeated,
+    ExportNames,
     ExportAdvice,
     ExportsUntested,
 

@@ -1,6 +1,7 @@
 //! Decides which user gets which export, so that nobody gets someone else's key. Pure.
 
 use std::collections::BTreeMap;
+use std::mem;
 
 use jeton_core::profile::{ExportedProfile, Findings};
 use jeton_core::token::UserName;
@@ -57,7 +58,7 @@ pub(super) fn compare(exports: &[UserExport], stored: &StoredExports) -> Vec<Exp
                     .other_with_name(user, user)
                     .cloned()
                     .map_or(ExportMatch::NewUser, ExportMatch::Resembles),
-                Some(Some(copy)) if copy.text() == file.text() => ExportMatch::Unchanged,
+                Some(Some(copy)) if is_stored_as(file, copy) => ExportMatch::Unchanged,
                 Some(Some(copy)) if copy.fingerprint() == file.fingerprint() => {
                     ExportMatch::Updated
                 }
@@ -66,6 +67,71 @@ pub(super) fn compare(exports: &[UserExport], stored: &StoredExports) -> Vec<Exp
         });
     }
     matches
+}
+
+/// Returns `false` also for a `copy` that was renamed by hand, and so still needs its assignment.
+fn is_stored_as(file: &ExportedProfile, copy: &ExportedProfile) -> bool {
+    copy.text() == file.text() && (copy.is_assigned() || !file.is_assigned())
+}
+
+/// Gives each of the `exports` whose certificate an earlier run has assigned to that same user.
+pub(super) fn follow_assignments(exports: &mut [UserExport], stored: &StoredExports) {
+    let mut users = BTreeMap::new();
+    for (user, copy) in stored {
+        let assigned = copy.as_ref().filter(|copy| copy.is_assigned());
+        users.extend(assigned.and_then(ExportedProfile::fingerprint).map(|print| (print, user)));
+    }
+    for export in exports {
+        if let Some(user) = export.file.fingerprint().and_then(|print| users.get(print)) {
+            export.user = (*user).clone();
+            export.file.assign();
+        }
+    }
+}
+
+/// Returns the other user whose stored copy has the key of `export`.
+pub(super) fn holder_of_key(export: &UserExport, stored: &StoredExports) -> Option<UserName> {
+    let old = OwnerIndex::new(stored.iter().map(|(user, file)| (user, user, file.as_ref())));
+    old.other_with_key(&export.user, &export.file).cloned()
+}
+
+/// A file that is left out because another one has the same content.
+pub(super) struct DuplicateExport {
+    pub(super) label: String,
+    /// The user of the file that is taken.
+    pub(super) user: UserName,
+}
+
+/// Removes the exports that repeat another one, and returns them. Equal files for different users
+/// stay, because that is how several users get a file without a certificate.
+pub(super) fn remove_duplicates(exports: &mut Vec<UserExport>) -> Vec<DuplicateExport> {
+    // The shortest name is the original's: `name.ovpn` before `name (1).ovpn`.
+    let mut order: Vec<_> = exports.iter().enumerate().collect();
+    order.sort_by_key(|(_, export)| export.label.len());
+
+    let mut originals = BTreeMap::new();
+    let mut duplicates = BTreeMap::new();
+    for (at, UserExport { label, user, file, .. }) in order {
+        let name = without_copy_number(user.as_str());
+        if let Some(user) = originals.get(&(name, file.text())) {
+            let user = UserName::clone(user);
+            duplicates.insert(at, DuplicateExport { label: label.clone(), user });
+        } else {
+            originals.insert((name, file.text()), user.clone());
+        }
+    }
+
+    let kept = mem::take(exports).into_iter().enumerate();
+    exports.extend(kept.filter(|(at, _)| !duplicates.contains_key(at)).map(|(_, export)| export));
+    duplicates.into_values().collect()
+}
+
+/// Returns `name` without the `(1)` that a browser appends to a second download.
+fn without_copy_number(name: &str) -> &str {
+    match name.strip_suffix(')').and_then(|rest| rest.rsplit_once('(')) {
+        Some((original, number)) if number.parse::<u8>().is_ok() => original.trim_end(),
+        Some(_) | None => name,
+    }
 }
 
 /// The IDs of files, by their public key and by their user's name in lower case.

@@ -12,23 +12,37 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::problem::{Problem, Topic};
-use jeton_core::profile::Finding;
+use jeton_core::profile::{Finding, Rule};
 use jeton_core::text::{counted, shell};
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_openvpn::findings::some_of;
 use jeton_service::node::config::{AS_EXPORTED, Config, ProfilesConfig};
 
-use self::matching::{ExportMatch, UserExport};
-use super::changes::{NodeChanges, path_value, real, write_keeping_old};
+use self::matching::{DuplicateExport, ExportMatch, UserExport};
+use super::changes::{NodeChanges, path_value, real};
 use crate::host::layout::Layout;
 use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, TaskKind, problem_names};
 use crate::host::wording::indented;
 
 const NAMED_BY_FILE: &str = "without a certificate, the file's name is the user's name. For further \
-                             users, copy the file to USER.ovpn";
+                             users, copy the file to USER.ovpn, or add --user NAME";
+
+const NAMED_BY_CERTIFICATE: &str =
+    "Users are named after their certificates. To choose a name: --profiles FILE --user NAME";
+
+/// What to copy, and the decisions that the files alone do not decide.
+pub(crate) struct ExportRequest<'a> {
+    /// The file or directory of `--profiles`.
+    pub(crate) source: &'a Path,
+    /// The user who gets the file, whatever its certificate is called.
+    pub(crate) user: Option<&'a UserName>,
+    pub(crate) confirm: ConfirmReplacement<'a>,
+    /// Returns `true` if a user has a device, or a link that still works.
+    pub(crate) is_in_use: &'a dyn Fn(&UserName) -> Result<bool, Failure>,
+}
 
 /// Shows a reason and asks a question. Returns `true` only if someone at a terminal agrees.
-pub(crate) type ConfirmReplacement<'a> = &'a dyn Fn(&str, &str) -> Result<bool, Failure>;
+type ConfirmReplacement<'a> = &'a dyn Fn(&str, &str) -> Result<bool, Failure>;
 
 /// The exports to copy, and those to leave out.
 #[derive(Default)]
@@ -37,7 +51,11 @@ pub(crate) struct ExportPlan {
     copies: Vec<UserExport>,
     /// The match of each of the `copies`.
     matches: Vec<ExportMatch>,
+    has_chosen_user: bool,
+    /// The user who loses a copy, because `--user` gives its key to another user.
+    former_holder: Option<UserName>,
     unchanged: Vec<UserExport>,
+    duplicates: Vec<DuplicateExport>,
     /// A warning for each unusable or ambiguous file.
     skipped: Vec<Problem>,
     /// The files that do not look like exports.
@@ -45,27 +63,46 @@ pub(crate) struct ExportPlan {
 }
 
 impl ExportPlan {
-    /// Reads the file or directory `source`, and compares it with the copies of earlier runs.
+    /// Reads the requested file or directory, and compares it with the copies of earlier runs.
     pub(crate) fn new(
-        source: &Path,
+        request: &ExportRequest<'_>,
         layout: &Layout,
         config: Option<&Config>,
         now: UnixSeconds,
-        confirm: ConfirmReplacement<'_>,
     ) -> Result<Self, Failure> {
+        let ExportRequest { source, user, confirm, is_in_use } = *request;
+        if user.is_some() && source.is_dir() {
+            let what = format!("--user takes one file, but {} is a directory", source.display());
+            return Err(Failure::say(what, "name the user's .ovpn file; nothing was changed"));
+        }
         let root = store::choose_root(source, layout, config)?;
         let listing = reading::list(source, &real(&root))?;
         let ignored = listing.others.iter().map(|path| label(path, source)).collect();
-        let mut plan = Self { root, ignored, ..Self::default() };
+        let mut plan = Self { root, ignored, has_chosen_user: user.is_some(), ..Self::default() };
 
         let mut exports = Vec::new();
         for path in &listing.files {
-            match reading::read(path, label(path, source), now) {
+            match reading::read(path, label(path, source), user, now) {
                 Ok(export) => exports.push(export),
                 Err(reason) => plan.skip(&label(path, source), &reason),
             }
         }
-        let matches = matching::compare(&exports, &store::read(&plan.root)?);
+
+        let mut stored = store::read(&plan.root)?;
+        if user.is_none() {
+            matching::follow_assignments(&mut exports, &stored);
+        } else if let Some(holder) =
+            exports.first().and_then(|it| matching::holder_of_key(it, &stored))
+        {
+            if is_in_use(&holder)? {
+                return Err(key_in_use(&holder));
+            }
+            stored.remove(&holder);
+            plan.former_holder = Some(holder);
+        }
+        plan.duplicates = matching::remove_duplicates(&mut exports);
+
+        let matches = matching::compare(&exports, &stored);
         for (export, found) in exports.into_iter().zip(matches) {
             if let Some(reason) = plan.obstacle(&export, &found, confirm)? {
                 plan.skip(&export.label, &reason);
@@ -108,15 +145,17 @@ impl ExportPlan {
                 format!("{risk}. To replace it, run this on a terminal without --yes, and answer y")
             }
             ExportMatch::SameKeyAs(other) => format!(
-                "{other} contains the same certificate or key. Keep one of the files, or export a \
-                 separate certificate for each user"
+                "{other} contains the same certificate or key. Export a separate certificate for each \
+                 user; {}",
+                shared_file_method(user)
             ),
             ExportMatch::SameUserAs(other) => format!(
-                "{other} is also for the user {user}. Keep one of the files, or export them under \
-                 different user names"
+                "{other} is also for the user {user}. Keep one of the files, or give each to its own \
+                 user with --profiles FILE --user NAME"
             ),
             ExportMatch::KeyOf(other) => format!(
-                "{other} already has the same certificate or key. Export a separate one for {user}"
+                "{other} already has the same certificate or key. Export a separate one for {user}; {}",
+                shared_file_method(other)
             ),
             ExportMatch::Resembles(other) => format!(
                 "{user} could be mistaken for the existing user {other}. Use another name, or first \
@@ -153,16 +192,33 @@ impl ExportPlan {
             remarks.add(PlanStep::new(NoteKind::ExportsUnchanged, text));
         }
 
+        if let Some(DuplicateExport { user, .. }) = self.duplicates.first() {
+            let files = some_of(self.duplicates.iter().map(|duplicate| &duplicate.label));
+            let method = shared_file_method(user);
+            let text = format!("Skipped, because another file is identical: {files}; {method}");
+            remarks.add(PlanStep::new(NoteKind::ExportsRepeated, text));
+        }
+        let is_named_by_certificate = |(export, found): (&UserExport, &ExportMatch)| {
+            *found == ExportMatch::NewUser
+                && export.file.owner().is_some()
+                && !export.file.is_assigned()
+        };
+        if self.copies.iter().zip(&self.matches).any(is_named_by_certificate) {
+            remarks.add(PlanStep::new(NoteKind::ExportNames, NAMED_BY_CERTIFICATE));
+        }
+
         let mut files_by_remark = BTreeMap::<String, Vec<String>>::new();
         for export in &self.copies {
-            if export.file.fingerprint().is_none() {
+            if export.file.fingerprint().is_none() && !self.has_chosen_user {
                 files_by_remark
                     .entry(NAMED_BY_FILE.to_owned())
                     .or_default()
                     .push(export.label.clone());
             }
             for finding in &export.findings.0 {
-                let remark = Finding { line: None, ..finding.clone() }.to_string();
+                // Without line numbers, one remark covers all files. But a line to delete needs its number.
+                let line = finding.line.filter(|_| finding.rule == Rule::RejectedOption);
+                let remark = Finding { line, ..finding.clone() }.to_string();
                 files_by_remark.entry(remark).or_default().push(export.label.clone());
             }
         }
@@ -216,6 +272,10 @@ impl ExportPlan {
             let lines = indented(self.copies.iter().zip(&self.matches).map(describe));
             let (count, root) = (counted(self.copies.len(), "profile"), self.root.display());
             changes.step(ChangeKind::CopyExports, format!("copy {count} to {root}:{lines}"));
+            if let Some(holder) = &self.former_holder {
+                let text = format!("take that key away from {holder}, who has no device or link");
+                changes.step(ChangeKind::MoveExport, text);
+            }
             changes.ask_for_other_nodes(present, "Run this on each other node, too.");
         }
         Ok(())
@@ -223,15 +283,39 @@ impl ExportPlan {
 
     /// Writes the copies, unless another run has made the plan wrong while a question was open.
     pub(super) fn write(&self) -> Result<(), Failure> {
-        if matching::compare(&self.copies, &store::read(&self.root)?) != self.matches {
+        let mut stored = store::read(&self.root)?;
+        let holder =
+            self.copies.first().and_then(|export| matching::holder_of_key(export, &stored));
+        let holder = holder.filter(|holder| Some(holder) == self.former_holder.as_ref());
+        stored.retain(|user, _| Some(user) != holder.as_ref());
+        if matching::compare(&self.copies, &stored) != self.matches {
             let what = format!("{} has changed since jeton made its plan", self.root.display());
             return Err(Failure::say(what, "run this again"));
         }
-        for UserExport { user, file, .. } in &self.copies {
-            write_keeping_old(&store::file(&self.root, user), file.text().as_bytes())?;
+
+        // The former holder comes first, so that two users never have one key, even after a crash.
+        if let Some(holder) = &holder {
+            store::withdraw(&self.root, holder)?;
         }
-        Ok(())
+        self.copies.iter().try_for_each(|export| store::write(&self.root, export))
     }
+}
+
+fn key_in_use(holder: &UserName) -> Failure {
+    Failure::say(
+        format!("{holder} has the same certificate or key, and has a device or a link that works"),
+        format!(
+            "nothing was changed. Export a separate certificate for each user; {}. If {holder} only \
+             has unused links, revoke them with `jeton revoke {}`, and run this again",
+            shared_file_method(holder),
+            shell::option("--user", holder.as_str())
+        ),
+    )
+}
+
+/// Returns the advice for a router that has one file for everybody, which is stored for `user`.
+fn shared_file_method(user: &UserName) -> String {
+    format!("if everybody shares one file, import it once, and mint all links for {user}")
 }
 
 fn describe((export, found): (&UserExport, &ExportMatch)) -> String {

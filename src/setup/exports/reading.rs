@@ -86,8 +86,14 @@ fn stem<'a>(path: &'a Path, endings: &[&str]) -> Option<&'a str> {
     name.get(..endings.iter().find_map(|ending| lower.strip_suffix(ending))?.len())
 }
 
-/// Reads the export at `path`, which messages call `label`. The error says why it is unusable.
-pub(super) fn read(path: &Path, label: String, now: UnixSeconds) -> Result<UserExport, String> {
+/// Reads the export at `path`, which messages call `label`, for the `chosen` user or else for the user
+/// whom it names. The error says why it is unusable.
+pub(super) fn read(
+    path: &Path,
+    label: String,
+    chosen: Option<&UserName>,
+    now: UnixSeconds,
+) -> Result<UserExport, String> {
     let bytes = input::regular_or_linked(path, input::SETTINGS_MAX);
     let is_zip = bytes.as_ref().is_ok_and(|bytes| bytes.starts_with(ZIP_SIGNATURE));
     if is_zip || stem(path, &BUNDLE_ENDINGS).is_some() {
@@ -96,14 +102,20 @@ pub(super) fn read(path: &Path, label: String, now: UnixSeconds) -> Result<UserE
         ));
     }
     let bytes = bytes.map_err(|error| format!("cannot read it: {error}"))?;
-    let file = ExportedProfile::parse(&bytes, path).map_err(|error| explain(&error))?;
+    let mut file = ExportedProfile::parse(&bytes, path).map_err(|error| explain(&error))?;
     if let Some(host) = file.host().filter(|host| HostKind::classify(host) != HostKind::Plausible) {
         return Err(format!(
             "`remote {host}` is a placeholder or not a valid address. Write the VPN server's public \
              address in that line, or export the profile with that address"
         ));
     }
-    let user = file.owner().map_or_else(|| user_in_file_name(path), Ok)?;
+    let user = match chosen {
+        Some(user) => {
+            file.assign();
+            user.clone()
+        }
+        None => file.owner().map_or_else(|| user_in_file_name(path), Ok)?,
+    };
     let profile = file.check(&user, now).map_err(|error| explain(&error))?;
     Ok(UserExport { label, user, file, findings: profile.findings().clone() })
 }
@@ -139,7 +151,10 @@ fn explain_findings(findings: &Findings) -> String {
     {
         "it uses a stored password. Export it with a plain `auth-user-pass` line instead".into()
     } else if let Some(option) = name_for(Rule::FileReference) {
-        format!("its `{option}` line needs another file. Export {SINGLE_FILE}")
+        format!(
+            "its `{option}` line needs another file. Export {SINGLE_FILE}, or replace each such line \
+             with the file's content between tags such as <ca> and </ca>"
+        )
     } else if name_for(Rule::UnknownBlock) == Some("pkcs12") {
         format!("jeton cannot check whose certificate is in <pkcs12>. Export {SINGLE_FILE}")
     } else if name_for(Rule::NoCertificate).is_some()

@@ -1,16 +1,20 @@
 //! The directory that contains jeton's copies of the exports.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::{Failure, SUDO};
+use jeton_core::os::durable;
 use jeton_core::profile::{Directory, ExportedProfile, ProfileSource as _};
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
 use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::matching::StoredExports;
+use super::matching::UserExport;
 use crate::host::layout::Layout;
 use crate::setup::changes::real;
+use crate::setup::changes::{WRITE_HINT, write_keeping_old};
 
 /// Returns the directory for the copies of `source`. Rejects an installation whose users would lose
 /// their profiles, or whose devices jeton could no longer revoke.
@@ -57,6 +61,30 @@ pub(super) fn choose_root(
 
 pub(super) fn file(root: &Path, user: &UserName) -> PathBuf {
     root.join(format!("{}.ovpn", user.as_str()))
+}
+
+/// Writes the copy of `export`, and the record of the administrator's choice of its user.
+pub(super) fn write(root: &Path, export: &UserExport) -> Result<(), Failure> {
+    let path = file(root, &export.user);
+    write_keeping_old(&path, export.file.text().as_bytes())?;
+    // Until this is written too, downloads refuse the copy, and a repeated run finishes the job.
+    if let Some(assignment) = export.file.assignment().filter(|_| export.file.is_assigned()) {
+        let path = ExportedProfile::assignment_path(&path);
+        durable::update(&path, 0o600, assignment.as_bytes())
+            .map_err(Failure::cannot("write", &path, WRITE_HINT))?;
+    }
+    Ok(())
+}
+
+/// Takes the copy away from `user`. It stays as `USER.ovpn.old`, like a replaced copy.
+pub(super) fn withdraw(root: &Path, user: &UserName) -> Result<(), Failure> {
+    let path = file(root, user);
+    let assignment = ExportedProfile::assignment_path(&path);
+    if assignment.exists() {
+        fs::remove_file(&assignment).map_err(Failure::cannot("remove", &assignment, WRITE_HINT))?;
+    }
+    durable::rename(&path, &durable::with_suffix(&path, ".old"))
+        .map_err(Failure::cannot("rename", &path, WRITE_HINT))
 }
 
 /// Reads the copies in `root`, which need not exist. It includes those that have expired.

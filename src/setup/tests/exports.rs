@@ -12,7 +12,7 @@ use rcgen::{IsCa, KeyPair};
 
 use super::model::ModelMachine;
 use crate::setup::plan::services;
-use crate::setup::{AcmeOptions, ExportPlan, SetupRequest};
+use crate::setup::{AcmeOptions, ExportPlan, ExportRequest, SetupRequest};
 use crate::test_machine::{DAY_S, ISSUE, NOW, OPENVPN, assert_has};
 
 const URL: Option<&str> = Some("https://links.example.com");
@@ -50,15 +50,38 @@ pub(crate) fn lasting_export(name: &str) -> String {
 
 impl ModelMachine {
     fn read_exports(&self, source: &str, answer: bool) -> Result<ExportPlan, Failure> {
-        let (source, request) = (self.machine.path(source), self.request());
-        ExportPlan::new(&source, &request.layout, request.existing()?.as_ref(), NOW, &|_, _| {
-            Ok(answer)
-        })
+        self.read_exports_for(source, None, answer)
+    }
+
+    /// Plans as if only the user `busy` had a device.
+    fn read_exports_for(
+        &self,
+        source: &str,
+        user: Option<&str>,
+        answer: bool,
+    ) -> Result<ExportPlan, Failure> {
+        let (setup, user) = (self.request(), user.map(|user| UserName::new(user).unwrap()));
+        let request = ExportRequest {
+            source: &self.machine.path(source),
+            user: user.as_ref(),
+            confirm: &|_, _| Ok(answer),
+            is_in_use: &|user| Ok(user.as_str() == "busy"),
+        };
+        ExportPlan::new(&request, &setup.layout, setup.existing()?.as_ref(), NOW)
+    }
+
+    fn import(&self, source: &str, answer: bool) -> Result<String, Failure> {
+        self.import_for(source, None, answer)
     }
 
     /// Runs setup for `source`, and returns its notes and steps.
-    fn import(&self, source: &str, answer: bool) -> Result<String, Failure> {
-        let exports = self.read_exports(source, answer)?;
+    fn import_for(
+        &self,
+        source: &str,
+        user: Option<&str>,
+        answer: bool,
+    ) -> Result<String, Failure> {
+        let exports = self.read_exports_for(source, user, answer)?;
         let mut said = vec![exports.remarks().text()];
         if exports.first_user().is_ok() {
             let request = SetupRequest { exports: Some(&exports), openvpn: &[], ..self.request() };
@@ -301,4 +324,103 @@ fn the_setting_needs_a_directory_reaches_other_nodes_and_respects_a_crl() {
         });
     assert_eq!(alice.unwrap().exported_kind(), UserLocked, "the key has a passphrase");
     assert!(matches!(carol, Err(ProfileError::CertificateRevoked { .. })));
+}
+
+#[test]
+fn gives_a_file_to_the_chosen_user_and_a_later_run_on_the_folder_follows() {
+    let run = ModelMachine::new();
+    let [first, second] = ["client1"; 2].map(|name| export(PFSENSE, name));
+    run.machine.write("in/a.ovpn", &first);
+    assert_has(&run.import("in", false).unwrap(), "--profiles FILE --user NAME");
+    assert_has(run.import_for("in", Some("mira"), false).unwrap_err().reason(), "takes one file");
+
+    let moved = run.import_for("in/a.ovpn", Some("mira"), false).unwrap();
+    assert_has(&moved, "take that key away from client1");
+    run.machine.write("in/b.ovpn", &second);
+    run.import_for("in/b.ovpn", Some("nora"), false).unwrap();
+    assert_has(
+        &run.import("in", true).unwrap(),
+        "Already copied: a.ovpn for mira, b.ovpn for nora",
+    );
+    assert!(run.delivers("mira", &first) && run.delivers("nora", &second));
+    assert!(run.deliver("client1", UserLocked).is_err());
+
+    // The choice covers one certificate, so a misplaced copy still gives nobody another person's key.
+    run.machine.write("node/profiles/mira.ovpn", &second);
+    assert!(matches!(run.deliver("mira", UserLocked), Err(ProfileError::WrongCertificate { .. })));
+}
+
+#[test]
+fn a_chosen_user_gets_neither_a_key_that_is_in_use_nor_a_new_certificate_without_an_answer() {
+    let run = ModelMachine::new();
+    let (own, other) = (export(PFSENSE, "mira"), export(PFSENSE, "client1"));
+    run.machine.write("in/busy.ovpn", &export(PFSENSE, "busy"));
+    run.machine.write("in/mira.ovpn", &own);
+    run.machine.write("in/other.ovpn", &other);
+    run.import("in", false).unwrap();
+
+    let refusal = run.import_for("in/busy.ovpn", Some("nora"), true).unwrap_err();
+    assert_has(refusal.reason(), "busy has the same certificate");
+    assert!(run.deliver("busy", UserLocked).is_ok() && run.deliver("nora", UserLocked).is_err());
+
+    run.import_for("in/other.ovpn", Some("mira"), false).unwrap();
+    assert!(run.delivers("mira", &own) && run.delivers("client1", &other));
+    run.import_for("in/other.ovpn", Some("mira"), true).unwrap();
+    assert!(run.delivers("mira", &other) && run.deliver("client1", UserLocked).is_err());
+}
+
+#[test]
+fn reads_version_1_of_an_assignment() {
+    let run = ModelMachine::new();
+    run.machine.write("ann.ovpn", &export(PFSENSE, "ann"));
+    run.import("ann.ovpn", false).unwrap();
+    let key = "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----";
+    run.machine
+        .write("node/profiles/mira.ovpn", &filled(PFSENSE, &data("pki/issued/alice.crt"), key));
+    let source = source::open(&run.config().unwrap().profiles.unwrap()).unwrap();
+    let load = || source.load(&UserName::new("mira").unwrap(), UserLocked, NOW.plus(100 * DAY_S));
+
+    assert!(matches!(load(), Err(ProfileError::WrongCertificate { .. })));
+    run.machine.write("node/profiles/mira.ovpn.assigned", &data("exports/alice.ovpn.assigned"));
+    assert!(load().is_ok());
+}
+
+#[test]
+fn counts_identical_files_once_unless_they_name_different_users() {
+    let run = ModelMachine::new();
+    let (router, plain) = (export(PFSENSE, "client1"), export(SYNOLOGY, ""));
+    for (text, names) in [(&router, ["ann", "ann (1)", "bob"]), (&plain, ["eve (1)", "eve", "joe"])]
+    {
+        for name in names {
+            run.machine.write(&format!("in/{name}.ovpn"), text);
+        }
+    }
+    assert_has(&run.import("in", false).unwrap(), "import it once, and mint all links for client1");
+    let source = source::open(&run.config().unwrap().profiles.unwrap()).unwrap();
+    let users: Vec<_> = source.users().unwrap().iter().map(ToString::to_string).collect();
+    assert_eq!(users, ["client1", "eve", "joe"]);
+}
+
+#[test]
+fn takes_a_file_with_lines_that_need_advice() {
+    let run = ModelMachine::new();
+    let plain = export(SYNOLOGY, "");
+    // The last column says whether the share page may offer the import.
+    for (user, text, advice, can_import) in [
+        ("ann", format!("ca ca.crt\nkey a.key\n{}", export(PFSENSE, "ann")), "ann gets", true),
+        ("bob", format!("keysize 256\n{}", export(PFSENSE, "bob")), "line 1: `keysize`", false),
+        ("eve", plain.clone(), "add the line `setenv CLIENT_CERT 0`", true),
+        ("joe", format!("client-cert-not-required\n{plain}"), "OpenVPN 2 rejects", true),
+    ] {
+        let name = format!("{user}.ovpn");
+        run.machine.write(&name, &text);
+        assert_has(&run.import(&name, false).unwrap(), advice);
+        let profile = run.deliver(user, UserLocked).unwrap();
+        assert!(profile.text() == text && profile.clients().contain(Clients::CONNECT), "{user}");
+        assert_eq!(profile.has_rejected_option(), !can_import, "{user}");
+    }
+
+    // OpenVPN uses the later of the two, and would look for the file.
+    run.machine.write("kim.ovpn", &format!("{}ca ca.crt\n", export(PFSENSE, "kim")));
+    assert_has(&run.import("kim.ovpn", false).unwrap(), "`ca` line needs another file");
 }

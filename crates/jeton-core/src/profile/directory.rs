@@ -236,8 +236,13 @@ impl ProfileSource for Directory {
     }
 
     fn files(&self, user: &UserName, kind: ProfileKind) -> Vec<PathBuf> {
-        let profiles = [self.for_kind(user, kind), self.for_all_kinds(user)];
-        profiles.into_iter().chain(self.crl.iter().map(|crl| crl.path.clone())).collect()
+        let mut files = vec![self.for_kind(user, kind), self.for_all_kinds(user)];
+        #[cfg(feature = "program")]
+        if self.delivers_exports {
+            files.push(ExportedProfile::assignment_path(&self.for_all_kinds(user)));
+        }
+        files.extend(self.crl.iter().map(|crl| crl.path.clone()));
+        files
     }
 }
 

@@ -11,11 +11,15 @@ use super::certificate::Certificate;
 use super::document::OvpnDocument;
 use super::lint::{Subject, has_fingerprint, is_encrypted_key, lint_document};
 use super::{Clients, Finding, Findings, Profile, ProfileError, Rule, file, network_manager, pem};
+use crate::os::copies::locate_entry;
 use crate::text::encoding;
 use crate::token::{NewUserName, ProfileKind, UnixSeconds, UserName};
 
 /// The option with which AWS Client VPN signs users in through SAML.
 const AUTH_FEDERATE: &str = "auth-federate";
+
+/// The old way to say that a profile has no certificate. Only OpenVPN Connect still accepts it.
+const NO_CERTIFICATE_NEEDED: &str = "client-cert-not-required";
 
 /// The options that make a client ask the user to sign in.
 const LOGINS: [&str; 2] = ["auth-user-pass", AUTH_FEDERATE];
@@ -29,16 +33,47 @@ pub struct ExportedProfile {
     path: PathBuf,
     text: Zeroizing<String>,
     certificate: Option<Certificate>,
+    /// Whether an administrator has given this certificate to the user, whatever it is called.
+    is_assigned: bool,
 }
 
 impl ExportedProfile {
-    /// Reads the file at `path`, up to 1 MiB.
+    /// Reads jeton's copy at `path`, up to 1 MiB, and its [assignment](Self::assignment_path).
     ///
     /// # Errors
     ///
-    /// [`ProfileError`] if the file cannot be read or parsed.
+    /// [`ProfileError`] if a file cannot be read or parsed.
     pub fn read(path: &Path) -> Result<Self, ProfileError> {
-        Self::from_text(file::read_options(path)?, path)
+        let mut copy = Self::from_text(file::read_options(path)?, path)?;
+        let assignment = Self::assignment_path(path);
+        if locate_entry(&assignment).exists() {
+            let stored = file::read_options(&assignment)?;
+            copy.is_assigned = copy.assignment().is_some_and(|expected| expected == *stored);
+        }
+        Ok(copy)
+    }
+
+    /// Returns the file that says which certificate was given to the user of the copy at `path`. It is
+    /// separate from the copy, so that no export can claim a user, and no download contains it.
+    pub fn assignment_path(path: &Path) -> PathBuf {
+        let mut name = path.as_os_str().to_owned();
+        name.push(".assigned");
+        name.into()
+    }
+
+    /// Returns the content of that file for this profile's certificate.
+    pub fn assignment(&self) -> Option<String> {
+        Some(format!("1 {}\n", self.fingerprint()?))
+    }
+
+    /// Lets [`check`](Self::check) accept the certificate for any user.
+    pub const fn assign(&mut self) {
+        self.is_assigned = self.certificate.is_some();
+    }
+
+    /// Returns `true` if an administrator has chosen the certificate's user.
+    pub const fn is_assigned(&self) -> bool {
+        self.is_assigned
     }
 
     /// Parses the content of `path`. It may be UTF-16, which `>` writes in Windows PowerShell.
@@ -57,7 +92,7 @@ impl ExportedProfile {
         let body = OvpnDocument::parse(&text).block("cert");
         let body = body.filter(|body| !pem::blocks(body).is_empty());
         let certificate = body.map(|body| Certificate::first_in(body, path)).transpose()?;
-        Ok(Self { path: path.to_owned(), text, certificate })
+        Ok(Self { path: path.to_owned(), text, certificate, is_assigned: false })
     }
 
     /// Returns the text, without a byte order mark or carriage returns.
@@ -105,7 +140,8 @@ impl ExportedProfile {
         if let Some(certificate) = &self.certificate {
             certificate.validate_time(user, now)?;
             let (user, path) = (user.clone(), self.path.clone());
-            if !certificate.is_for_clients || self.owner().is_some_and(|owner| owner != user) {
+            let is_misplaced = !self.is_assigned && self.owner().is_some_and(|it| it != user);
+            if !certificate.is_for_clients || is_misplaced {
                 let name = certificate.client_name().map(str::to_owned);
                 return Err(ProfileError::WrongCertificate { user, path, name });
             }
@@ -114,7 +150,7 @@ impl ExportedProfile {
             }
         }
         let not_after = self.certificate.as_ref().map(|certificate| certificate.not_after);
-        Ok(Profile::new(self.text.clone(), not_after).with_findings(findings))
+        Ok(Profile { findings, is_export: true, ..Profile::new(self.text.clone(), not_after) })
     }
 }
 
@@ -150,12 +186,40 @@ fn has_any(document: &OvpnDocument<'_>, options: &[&str]) -> bool {
     document.directives().any(|(_, line)| options.contains(&line.name()))
 }
 
-/// Lints an export. An unknown option is only advice, because the vendor's client may need it.
+/// Turns the findings about options that no current client accepts into advice. The vendor's client
+/// may need such an option, and an older client may still know it.
+fn tolerate_options(found: &mut [Finding], document: &OvpnDocument<'_>) {
+    let is_federated = has_any(document, &[AUTH_FEDERATE]);
+    for finding in found.iter_mut().filter(|finding| finding.refused_by == Clients::ALL) {
+        if is_federated && finding.rule == Rule::UnknownDirective {
+            (finding.rule, finding.refused_by) = (Rule::VendorOption, Clients::NONE);
+        } else if matches!(finding.rule, Rule::UnknownDirective | Rule::Removed | Rule::Unsupported)
+        {
+            (finding.rule, finding.refused_by) = (Rule::RejectedOption, Clients::NONE);
+        }
+    }
+
+    // Nothing may make a file undeliverable here, so this needs a file that OpenVPN Connect accepts.
+    let is_for_connect = found.iter().all(|it| !it.refused_by.contain(Clients::CONNECT));
+    for finding in found.iter_mut().filter(|it| is_for_connect && it.name == NO_CERTIFICATE_NEEDED)
+    {
+        (finding.rule, finding.refused_by) = (Rule::Removed, Clients::V2);
+    }
+}
+
+/// Returns `true` for a line such as `ca ca.crt` above a `<ca>` block. Clients use the later of the two.
+fn is_replaced_by_block(finding: &Finding, document: &OvpnDocument<'_>) -> bool {
+    finding.rule == Rule::FileReference
+        && document
+            .blocks()
+            .any(|(line, name, _)| name == finding.name && finding.line < Some(line))
+}
+
+/// Lints an export.
 fn findings(text: &str, document: &OvpnDocument<'_>) -> Findings {
     let mut found = lint_document(text, document, Subject::Template).0;
-    for finding in found.iter_mut().filter(|finding| finding.rule == Rule::UnknownDirective) {
-        (finding.rule, finding.refused_by) = (Rule::VendorOption, Clients::NONE);
-    }
+    found.retain(|finding| !is_replaced_by_block(finding, document));
+    tolerate_options(&mut found, document);
     for (line, name) in network_manager::refusals(document) {
         found.push(Finding::new(Some(line), name, Rule::NetworkManager, Clients::NONE));
     }
@@ -164,7 +228,12 @@ fn findings(text: &str, document: &OvpnDocument<'_>) -> Findings {
         ["ca", "cert", "key", "auth-user-pass"].map(|name| document.block(name).is_some());
     let can_sign_in =
         has_certificate || has_any(document, &LOGINS) || has_any(document, &KEY_STORES);
+    let explains_missing_certificate = has_any(document, &KEY_STORES)
+        || has_any(document, &[AUTH_FEDERATE, NO_CERTIFICATE_NEEDED])
+        || document.directives().any(|(_, line)| line.is_setenv("CLIENT_CERT"));
+    let needs_hint = !has_certificate && !explains_missing_certificate;
     for (is_broken, name, rule, clients) in [
+        (needs_hint, "", Rule::NoClientCertZero, Clients::NONE),
         (has_password, "auth-user-pass", Rule::KindForbids, Clients::ALL),
         (!has_ca && !has_fingerprint(document), "", Rule::NoCa, Clients::ALL),
         (has_certificate != has_key || !can_sign_in, "", Rule::NoCertificate, Clients::ALL),

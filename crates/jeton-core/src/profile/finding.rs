@@ -189,6 +189,9 @@ pub enum Rule {
     VendorOption,
     /// An exported profile has no `dev` line.
     NoDevice,
+    /// Advice: an exported profile has an option that current clients reject. It is delivered anyway,
+    /// because its users may have older clients.
+    RejectedOption,
 }
 
 impl Rule {
@@ -252,7 +255,9 @@ impl Rule {
             Self::NoCa => "both <ca> and peer-fingerprint are missing: add one",
             Self::NoCertificate => "this kind of profile requires both <cert> and <key>",
             Self::NoAuthUserPass => "this kind of profile requires the line `auth-user-pass`",
-            Self::NoClientCertZero => "a server-locked profile requires `setenv CLIENT_CERT 0`",
+            Self::NoClientCertZero => {
+                "OpenVPN Connect asks for a certificate unless you add the line `setenv CLIENT_CERT 0`"
+            }
             Self::KindForbids => "this is not allowed in this kind of profile: remove it",
             Self::OtherUser => "this names a user other than the one the profile is for",
             Self::NoPem => "the block does not contain the expected PEM",
@@ -274,6 +279,10 @@ impl Rule {
                  vendor's client"
             }
             Self::NoDevice => "the line `dev tun` is missing: choose the export for most clients",
+            Self::RejectedOption => {
+                "current OpenVPN clients reject this option: delete the line, and import the file \
+                 again"
+            }
             Self::Tap => "phones do not support `dev tap`",
             Self::NetworkManager => {
                 "NetworkManager cannot import a profile with this, so Linux users must run \

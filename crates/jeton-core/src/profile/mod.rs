@@ -281,12 +281,15 @@ pub struct Profile {
     findings: Findings,
     /// Set if it was rendered from files that all users share.
     origin: Option<SharedOrigin>,
+    /// Whether it is the unchanged file of another VPN product.
+    is_export: bool,
 }
 
 /// Compares what a client gets. It does not matter which files the text was rendered from.
 impl PartialEq for Profile {
     fn eq(&self, other: &Self) -> bool {
-        let Self { text, not_after, server_key, certificates, findings, origin: _ } = self;
+        let Self { text, not_after, server_key, certificates, findings, origin: _, is_export: _ } =
+            self;
         *text == other.text
             && *not_after == other.not_after
             && *server_key == other.server_key
@@ -327,6 +330,7 @@ impl Profile {
             certificates: None,
             findings: Findings::default(),
             origin: None,
+            is_export: false,
         }
     }
 
@@ -425,6 +429,7 @@ impl Profile {
             certificates: None,
             findings: self.findings.clone(),
             origin: None,
+            is_export: self.is_export,
         }
     }
 
@@ -446,6 +451,9 @@ impl Profile {
     /// it.
     #[must_use]
     pub fn needs(&self) -> Option<String> {
+        if self.has_rejected_option() {
+            return Some("a client that accepts an outdated or unknown option".to_owned());
+        }
         let clients = self.clients();
         (clients != Clients::ALL).then(|| clients.names("or"))
     }
@@ -454,6 +462,20 @@ impl Profile {
     #[must_use]
     pub fn is_refused_by_network_manager(&self) -> bool {
         self.findings.0.iter().any(|finding| finding.rule == Rule::NetworkManager)
+    }
+
+    /// Returns `true` if it is an export that current clients reject because of one of its options.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_rejected_option(&self) -> bool {
+        self.findings.0.iter().any(|finding| finding.rule == Rule::RejectedOption)
+    }
+
+    /// Returns `true` if it is the unchanged file of another VPN product.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_export(&self) -> bool {
+        self.is_export
     }
 
     /// Returns `true` if it needs a tap device, which OpenVPN Connect and phones do not have.

@@ -84,6 +84,7 @@ download = Datei herunterladen
 spends-last = Import oder Download verbraucht den Link, das Ansehen dieser Seite nicht.
 spends-one = Jeder Import oder Download zählt als eine Nutzung, das Ansehen dieser Seite nicht.
 spends-nothing = Das Ansehen dieser Seite verbraucht nichts.
+rejected-option = Aktuelle VPN-Apps lehnen dieses Profil ab, weil es eine Option enthält, die sie nicht unterstützen. Informieren Sie Ihre Administration, bevor Sie es herunterladen.
 needs-tap = Dieses VPN verwendet TAP. Smartphones, Tablets und OpenVPN Connect unterstützen das nicht. Öffnen Sie diesen Link auf einem Computer mit OpenVPN 2.
 no-network-manager = Unter Linux können die Netzwerkeinstellungen (NetworkManager) diese Datei nicht importieren. Verwenden Sie { $command }
 from-url = Fragt Ihre VPN-App nach einer URL?

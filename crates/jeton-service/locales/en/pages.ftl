@@ -86,6 +86,7 @@ download = Download the file
 spends-last = Importing or downloading uses up the link. Viewing this page does not.
 spends-one = Each import or download spends one use. Viewing this page does not.
 spends-nothing = Viewing this page costs nothing.
+rejected-option = Current VPN apps reject this profile, because it contains an option that they do not support. Tell your administrator before you download it.
 needs-tap = This VPN uses TAP, which phones, tablets and OpenVPN Connect do not support. Open this link on a computer with OpenVPN 2.
 no-network-manager = On Linux, the network settings (NetworkManager) cannot import this file. Use { $command }
 from-url = Does your VPN app ask for a URL?

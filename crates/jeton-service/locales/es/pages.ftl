@@ -84,6 +84,7 @@ download = Descargar el archivo
 spends-last = Importar o descargar agota el enlace. Ver esta página, no.
 spends-one = Cada importación o descarga gasta un uso. Ver esta página, no.
 spends-nothing = Ver esta página no gasta nada.
+rejected-option = Las aplicaciones de VPN actuales rechazan este perfil porque contiene una opción que no admiten. Avise a su administrador antes de descargarlo.
 needs-tap = Esta VPN usa TAP, que no funciona en teléfonos, tabletas ni OpenVPN Connect. Abra este enlace en un equipo con OpenVPN 2.
 no-network-manager = En Linux, la configuración de red (NetworkManager) no puede importar este archivo. Use { $command }
 from-url = ¿Su aplicación de VPN pide una URL?

@@ -88,6 +88,7 @@ download = Télécharger le fichier
 spends-last = Importer ou télécharger épuise le lien. Consulter cette page, non.
 spends-one = Chaque importation ou téléchargement compte pour une utilisation. Consulter cette page, non.
 spends-nothing = Consulter cette page ne décompte rien.
+rejected-option = Les applications VPN actuelles refusent ce profil, car il contient une option qu’elles ne prennent pas en charge. Prévenez votre administrateur avant de le télécharger.
 needs-tap = Ce VPN utilise TAP, que les téléphones, les tablettes et OpenVPN Connect ne prennent pas en charge. Ouvrez ce lien sur un ordinateur équipé d’OpenVPN 2.
 no-network-manager = Sous Linux, les paramètres réseau (NetworkManager) ne peuvent pas importer ce fichier. Utilisez { $command }
 from-url = Votre application VPN demande une URL ?

@@ -84,6 +84,7 @@ download = Scarica il file
 spends-last = Importare o scaricare esaurisce il link. Visualizzare questa pagina no.
 spends-one = Ogni importazione o download consuma un utilizzo. Visualizzare questa pagina no.
 spends-nothing = Visualizzare questa pagina non consuma nulla.
+rejected-option = Le app VPN attuali rifiutano questo profilo perché contiene un’opzione che non supportano. Avvisa l’amministratore prima di scaricarlo.
 needs-tap = Questa VPN usa TAP, che telefoni, tablet e OpenVPN Connect non supportano. Apra questo link su un computer con OpenVPN 2.
 no-network-manager = Su Linux le impostazioni di rete (NetworkManager) non possono importare questo file. Usi { $command }
 from-url = La sua app VPN chiede un URL?

@@ -80,6 +80,7 @@ download = Bestand downloaden
 spends-last = Importeren of downloaden verbruikt de link. Deze pagina bekijken niet.
 spends-one = Elke import of download telt als één gebruik. Deze pagina bekijken niet.
 spends-nothing = Deze pagina bekijken verbruikt niets.
+rejected-option = Huidige VPN-apps weigeren dit profiel, omdat het een optie bevat die ze niet ondersteunen. Waarschuw uw beheerder voordat u het downloadt.
 needs-tap = Dit VPN gebruikt TAP. Telefoons, tablets en OpenVPN Connect ondersteunen dat niet. Open deze link op een computer met OpenVPN 2.
 no-network-manager = Op Linux kunnen de netwerkinstellingen (NetworkManager) dit bestand niet importeren. Gebruik { $command }
 from-url = Vraagt uw VPN-app om een URL?

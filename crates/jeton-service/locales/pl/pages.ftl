@@ -92,6 +92,7 @@ download = Pobierz plik
 spends-last = Import lub pobranie zużywa link. Wyświetlenie tej strony – nie.
 spends-one = Każdy import lub pobranie to jedno użycie. Wyświetlenie tej strony – nie.
 spends-nothing = Wyświetlenie tej strony niczego nie zużywa.
+rejected-option = Aktualne aplikacje VPN odrzucają ten profil, ponieważ zawiera opcję, której nie obsługują. Powiadom administratora, zanim go pobierzesz.
 needs-tap = Ta sieć VPN używa trybu TAP, którego nie obsługują telefony, tablety ani OpenVPN Connect. Otwórz ten link na komputerze z OpenVPN 2.
 no-network-manager = W Linuksie ustawienia sieci (NetworkManager) nie zaimportują tego pliku. Użyj { $command }
 from-url = Aplikacja VPN prosi o adres URL?

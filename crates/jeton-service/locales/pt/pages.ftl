@@ -84,6 +84,7 @@ download = Baixar o arquivo
 spends-last = Importar ou baixar esgota o link. Ver esta página, não.
 spends-one = Cada importação ou download consome um uso. Ver esta página, não.
 spends-nothing = Ver esta página não consome nada.
+rejected-option = Os aplicativos de VPN atuais rejeitam este perfil porque ele contém uma opção que não aceitam. Avise o seu administrador antes de baixá-lo.
 needs-tap = Esta VPN usa TAP, que não funciona em celulares, tablets nem no OpenVPN Connect. Abra este link em um computador com o OpenVPN 2.
 no-network-manager = No Linux, as configurações de rede (NetworkManager) não conseguem importar este arquivo. Use { $command }
 from-url = Seu aplicativo de VPN pede uma URL?

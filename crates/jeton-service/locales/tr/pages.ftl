@@ -68,6 +68,7 @@ download = Dosyayı indir
 spends-last = İçe aktarmak veya indirmek bağlantıyı tüketir. Bu sayfayı görüntülemek tüketmez.
 spends-one = Her içe aktarma veya indirme bir hak harcar. Bu sayfayı görüntülemek harcamaz.
 spends-nothing = Bu sayfayı görüntülemek hak harcamaz.
+rejected-option = Güncel VPN uygulamaları, desteklemedikleri bir seçenek içerdiği için bu profili reddeder. İndirmeden önce yöneticinize bildirin.
 needs-tap = Bu VPN, telefonların, tabletlerin ve OpenVPN Connect uygulamasının desteklemediği TAP modunu kullanır. Bu bağlantıyı OpenVPN 2 yüklü bir bilgisayarda açın.
 no-network-manager = Linux’ta ağ ayarları (NetworkManager) bu dosyayı içe aktaramaz. Şunu kullanın: { $command }
 from-url = VPN uygulamanız URL mi istiyor?

@@ -68,6 +68,7 @@ download = 下载文件
 spends-last = 导入或下载后链接即用完。查看此页面不会消耗次数。
 spends-one = 每次导入或下载消耗一次。查看此页面不会消耗次数。
 spends-nothing = 查看此页面不会消耗次数。
+rejected-option = 此配置文件包含不受支持的选项，当前的 VPN 应用会拒绝它。请在下载前告知管理员。
 needs-tap = 此 VPN 使用 TAP，手机、平板电脑和 OpenVPN Connect 均不支持。请在装有 OpenVPN 2 的电脑上打开此链接。
 no-network-manager = 在 Linux 上，网络设置（NetworkManager）无法导入此文件。请使用 { $command }
 from-url = VPN 应用要求输入 URL？

@@ -3,6 +3,7 @@
 //! Each page contains its style, which the policy allows by its hash. It has no script and loads
 //! nothing: the logo is a part of it. Everything from outside is escaped.
 
+use std::net::IpAddr;
 use std::sync::{Arc, LazyLock};
 
 use actix_web::http::StatusCode;
@@ -75,6 +76,7 @@ pub(super) struct SharePage<'a> {
     pub(super) needs: Option<String>,
     pub(super) warns_of_network_manager: bool,
     pub(super) needs_tap: bool,
+    pub(super) has_rejected_option: bool,
     /// The browser is inside an app, and may not save a file.
     pub(super) is_in_app: bool,
     /// The app to install first; `None` if none for this platform accepts the profile.
@@ -139,7 +141,10 @@ impl<'a> Site<'a> {
     }
 
     pub(super) fn name(self) -> &'a str {
-        self.sender.name.as_deref().unwrap_or(self.host)
+        let name = self.sender.name.as_deref().unwrap_or(self.host);
+        // An IP address in the place of a brand looks like phishing.
+        let is_address = name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok();
+        if is_address { "VPN" } else { name }
     }
 
     /// Returns the sentence that says whom to ask.

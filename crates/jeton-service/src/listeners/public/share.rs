@@ -205,8 +205,9 @@ fn render(
     // OpenVPN Connect would spend a use on the import, and then fail to connect.
     let needs_tap = delivery.profile.needs_tap();
     let vendor_client = delivery.profile.vendor_client();
-    let unable =
-        if needs_tap || vendor_client.is_some() { Clients::CONNECT } else { Clients::NONE };
+    let has_rejected_option = delivery.profile.has_rejected_option();
+    let fits_no_usual_app = vendor_client.is_some() || has_rejected_option;
+    let unable = if needs_tap || fits_no_usual_app { Clients::CONNECT } else { Clients::NONE };
     let clients = delivery.profile.clients().without(unable);
     let import = clients.contain(Clients::CONNECT).then_some(&*import);
     let address = format!("{}{REST_PATH}?token={token}", listener.public_url());
@@ -215,7 +216,7 @@ fn render(
     let language = site.language;
     let uses = delivery.uses_left.unwrap_or_default().into();
     let app = ClientApp::for_platform(client_platform(request), import.is_some())
-        .filter(|_| vendor_client.is_none());
+        .filter(|_| !fits_no_usual_app);
     let page = SharePage {
         site,
         language,
@@ -226,12 +227,13 @@ fn render(
         expires: language.end(claims.expires_at(), listener.now()),
         profile_end: delivery.valid_until.map(|until| language.end(until, listener.now())),
         network: claims.network.map(|network| language.isolated(&network.to_string())),
-        needs: vendor_client
-            .map(str::to_owned)
-            .or_else(|| (clients != Clients::ALL).then(|| names(clients, language))),
+        needs: vendor_client.map(str::to_owned).or_else(|| {
+            (clients != Clients::ALL && !has_rejected_option).then(|| names(clients, language))
+        }),
         warns_of_network_manager: delivery.profile.is_refused_by_network_manager()
             && matches!(client_platform(request), Platform::Linux | Platform::Unknown),
         needs_tap,
+        has_rejected_option,
         is_in_app: UserAgent::from_request(request).is_in_app(),
         app,
         prefers_import: app.is_some_and(ClientApp::is_connect),
