@@ -70,6 +70,8 @@ pub(super) fn merge(lists: ProblemLists) -> Vec<KnownProblem> {
 fn needs_service(name: &str) -> bool {
     name == PROFILES_UNREADABLE
         || name == FindingName::ComparisonFailed.as_str()
+        // Once the files are right, this problem stays with the devices in the ledger.
+        || name == FindingName::NameRulesBypassed.as_str()
         || FindingName::parse(name).is_none_or(FindingName::is_about_people)
 }
 

@@ -16,6 +16,7 @@ use super::comparison::ProfileComparison;
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::loading::{GRANT, LoadedServers};
+use super::login::UserRules;
 use super::pair::{Calendar, ClientSide, IssuedLeaf, ServerSide};
 use super::published::ca_chains;
 use super::revocation::{self, RevocationMethod, check_revocation};
@@ -92,6 +93,8 @@ pub struct Examination {
     pub curve: KeyCurve,
     /// Whether all servers are known, and none accepts a `tls-auth` or `tls-crypt` key.
     pub requires_tls_crypt_v2: bool,
+    /// The rules for single users of each server that has a `client-config-dir`.
+    pub user_rules: Vec<UserRules>,
     /// The result holds until one of these files changes, or until `due`.
     pub stamps: Vec<FileStamp>,
     pub due: Option<UnixSeconds>,
@@ -120,6 +123,7 @@ impl Examiner<'_> {
     ) -> Examination {
         let mut result = Examination {
             findings: servers.findings.clone(),
+            user_rules: servers.inspections.iter().filter_map(UserRules::new).collect(),
             stamps: servers.stamps.clone(),
             ..Examination::default()
         };

@@ -125,6 +125,18 @@ impl FindingName {
         )
     }
 
+    /// Returns `true` if the remedy changes what profiles contain, which existing devices do not get.
+    pub const fn changes_profiles(self) -> bool {
+        self.is_mended_in_profile()
+            || matches!(
+                self,
+                Self::PasswordRequired
+                    | Self::PasswordUnchecked
+                    | Self::CodeNotAsked
+                    | Self::CertificateRequired
+            )
+    }
+
     /// Returns `true` if the usual remedy is to edit the profile.
     pub const fn is_mended_in_profile(self) -> bool {
         matches!(
@@ -162,6 +174,8 @@ pub struct VpnFinding {
     pub(super) is_refusal: bool,
     /// Whether the cause is in one user's certificate or key.
     pub(super) is_about_own_certificate: bool,
+    /// Whether the cause is in existing devices, although the name usually is about new profiles.
+    pub(super) is_about_devices: bool,
     /// Whether links answer 503 because of the finding. The module `stopping` decides that.
     pub stops_downloads: bool,
     /// Whether the finding is only a guess, which a successful probe of the server outweighs.
@@ -180,6 +194,7 @@ impl VpnFinding {
             remedy: remedy.into(),
             is_refusal: false,
             is_about_own_certificate: false,
+            is_about_devices: false,
             stops_downloads: false,
             yields_to_probe: false,
             locks_out_at: None,
@@ -198,6 +213,16 @@ impl VpnFinding {
         remedy: impl Into<String>,
     ) -> Self {
         Self { is_refusal: true, ..Self::fault(name, cause, remedy) }
+    }
+
+    /// Makes the part of a problem that stays with existing devices once new profiles are right.
+    pub fn about_devices(name: FindingName, level: Level, cause: String, remedy: String) -> Self {
+        Self { level, is_about_devices: true, ..Self::warning(name, cause, remedy) }
+    }
+
+    /// Returns `true` if the finding comes from the view of users.
+    pub const fn is_about_people(&self) -> bool {
+        self.is_about_devices || self.name.is_about_people()
     }
 
     pub fn to_problem(&self) -> Problem {

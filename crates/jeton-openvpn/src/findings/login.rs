@@ -1,7 +1,9 @@
 //! What the server asks of a login, and the rules that depend on the common name.
 
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 
+use jeton_core::problem::Level;
 use jeton_core::problem::Problem;
 
 use super::finding::{FindingName, VpnFinding};
@@ -13,7 +15,9 @@ use crate::findings::NameAdmission;
 use crate::findings::permissions::{cannot_run, open_up};
 use crate::server::VpnServer;
 
-const PLAIN_NAMES: &str = "set `profiles.common_name = \"user\"`, and reload jeton";
+const PLAIN_NAMES: &str = "set `profiles.common_name = \"user\"`, and reload jeton. Existing devices \
+                           keep their names: renew them with `jeton device renew --all --user \
+                           NAME`, and then revoke the old ones with `jeton device revoke`";
 
 /// The options that hand the common name to another program.
 const SCRIPTS: [&str; 7] = [
@@ -122,6 +126,53 @@ const fn uses_certificate_name(server: &VpnServer) -> bool {
         && !server.login.ignores_certificates
 }
 
+/// The files in a server's `client-config-dir` that a device with a name of its own does not get.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct UserRules {
+    /// The files of users, each with whether it says `disable`.
+    users: BTreeMap<String, bool>,
+    /// The same for all other files, among which are those of single devices.
+    others: BTreeMap<String, bool>,
+    /// Whether the server refuses a name that has no file.
+    refuses_other_names: bool,
+}
+
+impl UserRules {
+    /// Returns `None` if the server looks no file up by the name in the certificate.
+    pub(super) fn new(inspection: &ServerInspection) -> Option<Self> {
+        let server = &inspection.server;
+        let files = inspection.client_files.as_ref().filter(|_| uses_certificate_name(server))?;
+        // PiVPN writes a file for every user, which only keeps its own profiles' addresses apart.
+        let from_pivpn = &inspection.user_files.from_pivpn;
+        let rules = files.clone().into_iter().filter(|(file, _)| !from_pivpn.contains(file));
+        let refuses_other_names =
+            server.ccd_exclusive.is_some() || files.get("DEFAULT") == Some(&true);
+        Some(Self::from_files(rules, refuses_other_names))
+    }
+
+    /// Returns the rules in `files`, each of which has its name and whether it says `disable`.
+    pub fn from_files(
+        files: impl Iterator<Item = (String, bool)>,
+        refuses_other_names: bool,
+    ) -> Self {
+        let (users, others) = files.partition(|(file, _)| is_user_file(file));
+        Self { users, others, refuses_other_names }
+    }
+
+    /// Returns how serious it is that the device with the common name `device` does not get the file of
+    /// `user`; `None` if it misses nothing. Only a disabled user who connects is an error.
+    pub fn escape_level(&self, user: &str, device: &str) -> Option<Level> {
+        let is_user_disabled = *self.users.get(user)?;
+        match self.others.get(device) {
+            // The administrator has given the device a file, such as a link to the user's.
+            Some(is_disabled) => (is_user_disabled && !is_disabled).then_some(Level::Fault),
+            None if is_user_disabled && self.refuses_other_names => None,
+            None if is_user_disabled => Some(Level::Fault),
+            None => Some(Level::Warning),
+        }
+    }
+}
+
 /// Reports the rules that do not apply to a common name such as `alice.4f3c2a10`.
 fn bypassed_rules(pair: &Pairing<'_>) -> Option<VpnFinding> {
     const OWN_NAMES: &str = "each device has a common name of its own";
@@ -131,13 +182,8 @@ fn bypassed_rules(pair: &Pairing<'_>) -> Option<VpnFinding> {
     }
 
     let name = FindingName::NameRulesBypassed;
-    let inspection = pair.side.inspection;
-    // PiVPN writes a file for every user, which only keeps its own profiles' addresses apart.
-    let is_rule =
-        |file: &&String| is_user_file(file) && !inspection.user_files.from_pivpn.contains(*file);
-    let files = inspection.client_files.iter().flatten();
-    let users = some_of(files.map(|(file, _)| file).filter(is_rule));
-
+    let rules = UserRules::new(pair.side.inspection).unwrap_or_default();
+    let users = some_of(rules.users.keys());
     let exact = server.peer.x509_name.as_ref().filter(|line| line.value.1 != "name-prefix");
     if let Some(place) = server.ccd_exclusive.as_ref().or_else(|| exact.map(|line| &line.place)) {
         let examples = if users.is_empty() { users } else { format!(", such as {users}") };

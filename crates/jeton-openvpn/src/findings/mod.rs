@@ -77,6 +77,7 @@ pub use examination::{Examination, Examiner, IssuedTerms, Sampling};
 pub use finding::{FindingName, VpnFinding};
 pub use gate::{GATE_RULES, ROOT_RULES, gate_rules};
 pub use inspection::ServerInspection;
+pub use login::UserRules;
 pub use pair::some_of;
 pub use published::{PublishedPkis, Publisher, published_path};
 pub use revocation::{RevocationMethod, check_revocation};

@@ -8,6 +8,9 @@ use super::comparison::ProfileComparison;
 use super::finding::VpnFinding;
 use super::pair::some_of;
 
+const RENEW_ALL: &str =
+    ". If you change the profiles, send existing devices new ones with `jeton device renew --all`";
+
 /// One user's profiles, compared with the servers.
 pub(super) struct UserProfiles<'a> {
     pub(super) name: UserName,
@@ -61,6 +64,9 @@ pub(super) fn merge(
         let is_in_own_file = !has_template && finding.name.is_mended_in_profile();
         if !affects_all || finding.is_about_own_certificate || is_in_own_file {
             finding.cause = format!("for {}: {}", some_of(names), finding.cause);
+        }
+        if finding.name.changes_profiles() {
+            finding.remedy.push_str(RENEW_ALL);
         }
         merged.push(finding);
     }

@@ -35,6 +35,7 @@ device-revoke-button = Dieses Gerät widerrufen
 device-revoked = Das Gerät ist widerrufen. Informieren Sie bei Verlust oder Diebstahl auch Ihren Administrator.
 device-unchecked = Der Widerruf ist gespeichert, aber dieser Server konnte nicht prüfen, ob das Gerät ausgesperrt ist. Wenn es verloren oder gestohlen wurde, informieren Sie Ihren Administrator.
 device-still-connects = Das Gerät kann sich NOCH verbinden: Der Widerruf ist gespeichert, aber nicht wirksam. Informieren Sie jetzt Ihren Administrator.
+device-older-profile = Dieses ältere Profil kann sich noch verbinden. Es kann auf demselben oder einem anderen Gerät liegen. Wenn es ebenfalls verloren ist, widerrufen Sie es unten oder informieren Sie Ihre Administration.
 add-title = Gerät hinzufügen
 add-count = Genutzte Geräte: { $used } von { $limit }.
 add-button = Dieses Gerät hinzufügen

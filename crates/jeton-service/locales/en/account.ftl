@@ -35,6 +35,7 @@ device-revoke-button = Revoke this device
 device-revoked = The device is revoked. If it was lost or stolen, also tell your administrator.
 device-unchecked = The revocation is recorded, but this server could not check that the device is locked out. If it was lost or stolen, tell your administrator.
 device-still-connects = The device can STILL connect: the revocation is recorded, but not in effect. Tell your administrator now.
+device-older-profile = This older profile can still connect. It may be on the same device or on another one. If it was lost too, revoke it below or tell your administrator.
 add-title = Add a device
 add-count = Devices in use: { $used } of { $limit }.
 add-button = Add this device

@@ -35,6 +35,7 @@ device-revoke-button = Revocar este dispositivo
 device-revoked = El dispositivo está revocado. En caso de pérdida o robo, avise también a su administrador.
 device-unchecked = La revocación está registrada, pero este servidor no pudo comprobar que el dispositivo está bloqueado. Si se perdió o fue robado, avise a su administrador.
 device-still-connects = El dispositivo TODAVÍA puede conectarse: la revocación está registrada, pero no ha surtido efecto. Avise ahora a su administrador.
+device-older-profile = Este perfil anterior todavía puede conectarse. Puede estar en el mismo dispositivo o en otro. Si también se ha perdido, revóquelo abajo o avise a su administrador.
 add-title = Añadir un dispositivo
 add-count = Dispositivos en uso: { $used } de { $limit }.
 add-button = Añadir este dispositivo

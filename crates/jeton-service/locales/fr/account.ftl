@@ -35,6 +35,7 @@ device-revoke-button = Révoquer cet appareil
 device-revoked = L’appareil est révoqué. En cas de perte ou de vol, prévenez aussi votre administrateur.
 device-unchecked = La révocation est enregistrée, mais ce serveur n’a pas pu vérifier que l’appareil est bloqué. S’il a été perdu ou volé, prévenez votre administrateur.
 device-still-connects = L’appareil peut ENCORE se connecter. La révocation est enregistrée, mais pas effective. Prévenez votre administrateur dès maintenant.
+device-older-profile = Ce profil plus ancien peut encore se connecter. Il se trouve peut-être sur le même appareil ou sur un autre. S’il est perdu lui aussi, révoquez-le ci-dessous ou prévenez votre administrateur.
 add-title = Ajouter un appareil
 add-count = Appareils utilisés : { $used } sur { $limit }.
 add-button = Ajouter cet appareil

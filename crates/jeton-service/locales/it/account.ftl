@@ -35,6 +35,7 @@ device-revoke-button = Revoca questo dispositivo
 device-revoked = Il dispositivo è stato revocato. In caso di smarrimento o furto, avvisi anche l’amministratore.
 device-unchecked = La revoca è registrata, ma questo server non ha potuto verificare che il dispositivo sia bloccato. Se è stato perso o rubato, avvisi l’amministratore.
 device-still-connects = Il dispositivo può ANCORA connettersi: la revoca è registrata, ma non è effettiva. Avvisi subito l’amministratore.
+device-older-profile = Questo profilo precedente può ancora connettersi. Potrebbe trovarsi sullo stesso dispositivo o su un altro. Se è andato perso anche questo, revocalo qui sotto o avvisa l’amministratore.
 add-title = Aggiungi un dispositivo
 add-count = Dispositivi in uso: { $used } su { $limit }.
 add-button = Aggiungi questo dispositivo

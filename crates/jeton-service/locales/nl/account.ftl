@@ -35,6 +35,7 @@ device-revoke-button = Dit apparaat intrekken
 device-revoked = Het apparaat is ingetrokken. Meld verlies of diefstal ook aan uw beheerder.
 device-unchecked = De intrekking is vastgelegd, maar deze server kon niet controleren of het apparaat is buitengesloten. Is het verloren of gestolen, meld dit dan aan uw beheerder.
 device-still-connects = Het apparaat kan NOG STEEDS verbinding maken: de intrekking is vastgelegd, maar niet van kracht. Meld dit nu aan uw beheerder.
+device-older-profile = Dit oudere profiel kan nog verbinding maken. Het kan op hetzelfde of op een ander apparaat staan. Als het ook verloren is, trek het dan hieronder in of waarschuw uw beheerder.
 add-title = Apparaat toevoegen
 add-count = Apparaten in gebruik: { $used } van { $limit }.
 add-button = Dit apparaat toevoegen

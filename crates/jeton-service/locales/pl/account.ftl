@@ -35,6 +35,7 @@ device-revoke-button = Unieważnij to urządzenie
 device-revoked = Urządzenie zostało unieważnione. Jeśli je zgubiono lub skradziono, powiadom też administratora.
 device-unchecked = Unieważnienie zostało zapisane, ale ten serwer nie mógł sprawdzić, czy urządzenie jest zablokowane. Jeśli zostało zgubione lub skradzione, powiadom administratora.
 device-still-connects = Urządzenie NADAL może się łączyć: unieważnienie zostało zapisane, ale nie działa. Powiadom teraz administratora.
+device-older-profile = Ten starszy profil nadal może się łączyć. Może być na tym samym lub na innym urządzeniu. Jeśli również został utracony, unieważnij go poniżej lub powiadom administratora.
 add-title = Dodaj urządzenie
 add-count = Używane urządzenia: { $used } z { $limit }.
 add-button = Dodaj to urządzenie

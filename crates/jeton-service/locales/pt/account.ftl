@@ -35,6 +35,7 @@ device-revoke-button = Revogar este dispositivo
 device-revoked = O dispositivo foi revogado. Em caso de perda ou roubo, avise também seu administrador.
 device-unchecked = A revogação foi registrada, mas este servidor não conseguiu verificar se o dispositivo está bloqueado. Se ele foi perdido ou roubado, avise seu administrador.
 device-still-connects = O dispositivo AINDA pode se conectar: a revogação foi registrada, mas não está em vigor. Avise seu administrador agora.
+device-older-profile = Este perfil mais antigo ainda pode se conectar. Ele pode estar no mesmo dispositivo ou em outro. Se também foi perdido, revogue-o abaixo ou avise o seu administrador.
 add-title = Adicionar um dispositivo
 add-count = Dispositivos em uso: { $used } de { $limit }.
 add-button = Adicionar este dispositivo

@@ -35,6 +35,7 @@ device-revoke-button = Bu cihazı iptal et
 device-revoked = Cihaz iptal edildi. Kaybolduysa veya çalındıysa yöneticinize de bildirin.
 device-unchecked = İptal kaydedildi, ancak bu sunucu cihazın engellendiğini doğrulayamadı. Cihaz kaybolduysa veya çalındıysa yöneticinize bildirin.
 device-still-connects = Cihaz HÂLÂ bağlanabiliyor: iptal kaydedildi, ancak yürürlükte değil. Hemen yöneticinize bildirin.
+device-older-profile = Bu eski profil hâlâ bağlanabilir. Aynı cihazda veya başka bir cihazda olabilir. O da kaybolduysa aşağıdan iptal edin veya yöneticinize bildirin.
 add-title = Cihaz ekle
 add-count = Kullanılan cihazlar: { $used } / { $limit }.
 add-button = Bu cihazı ekle

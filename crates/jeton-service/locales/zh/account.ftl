@@ -35,6 +35,7 @@ device-revoke-button = 撤销此设备
 device-revoked = 设备已撤销。如果设备丢失或被盗，请同时告知管理员。
 device-unchecked = 撤销已记录，但此服务器无法确认该设备已被拒绝连接。如果设备丢失或被盗，请告知管理员。
 device-still-connects = 该设备仍然可以连接：撤销已记录，但尚未生效。请立即告知管理员。
+device-older-profile = 这个较旧的配置文件仍然可以连接。它可能在同一台设备上，也可能在另一台设备上。如果它也已丢失，请在下方将其吊销，或告知管理员。
 add-title = 添加设备
 add-count = 已使用 { $used } 台设备，上限为 { $limit } 台。
 add-button = 添加此设备

@@ -26,4 +26,4 @@ pub(crate) use decide::cases::Judged;
 pub(crate) use decide::doubt::Limitation;
 pub(crate) use gather::machine::AccessSettings;
 pub(crate) use state::{Access, AccessParts, NoteFile};
-pub(crate) use verdicts::DEFAULT_WAIT;
+pub(crate) use verdicts::{DEFAULT_WAIT, OwnDeviceVerdict};

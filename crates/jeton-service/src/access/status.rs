@@ -90,8 +90,12 @@ impl Access {
 
     /// Returns the problems that this node finds. The nodes in `covered` speak for their own servers.
     async fn own_problems(&self, people: &People, covered: &BTreeSet<NodeId>) -> Vec<UserProblem> {
-        let shut_out = people.users().filter(|person| person.must_be_out());
-        let names = shut_out.map(|person| person.name.clone()).collect();
+        // At an appliance, only the user's file shows whether a revoked device has been dealt with.
+        let has_appliance = self.has_appliance();
+        let needs_profile = |person: &&Person| {
+            person.must_be_out() || has_appliance && person.revoked_devices().next().is_some()
+        };
+        let names = people.users().filter(needs_profile).map(|it| it.name.clone()).collect();
         // This fails only if the node is stopping.
         let Ok(files) = &self.file_evidence(people, names, covered).await else {
             return Vec::new();

@@ -21,6 +21,7 @@ use crate::api::verdict::{AccessVerdict, VerdictList};
 use crate::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
 use crate::error::ServiceError;
 use crate::peers::calls::NodeTopic;
+use crate::people::Device;
 use crate::people::{People, ViewOf, ViewScope};
 use crate::wake;
 
@@ -73,6 +74,14 @@ pub(crate) struct VerdictQuestion {
 pub(crate) struct NodeVerdicts {
     verdicts: Vec<NodeVerdict>,
     is_settled: bool,
+}
+
+/// What a user who has signed in learns about the revocation of a device.
+#[derive(Debug, Eq, PartialEq)]
+pub(crate) struct OwnDeviceVerdict {
+    pub(crate) verdict: Verdict,
+    /// The names of the user's older devices, which may be the same phone.
+    pub(crate) older: Vec<String>,
 }
 
 /// The reasons for each subject, in the order of the request.
@@ -152,13 +161,13 @@ impl Access {
 
     /// Returns what this node finds, once waiting would not change that, or soon after the deadline.
     async fn judge_here(&self, inquiry: &Inquiry<'_>) -> Result<Judgment, ServiceError> {
-        let users: Vec<_> = inquiry.judged.iter().filter_map(Judged::user).cloned().collect();
+        let holders = self.holders(inquiry.judged);
         // A server that only follows jeton's files has the revocation by then, too.
         self.confirmation(inquiry).await;
         loop {
             let recovered = self.state().recovered_devices().count();
-            let (people, unreadable) = self.people_to_judge(inquiry.judged, &users).await?;
-            let files = self.file_evidence(&people, users.clone(), &inquiry.covered).await?;
+            let (people, unreadable) = self.people_to_judge(inquiry.judged, &holders).await?;
+            let files = self.file_evidence(&people, holders.clone(), &inquiry.covered).await?;
             // A device that was recovered meanwhile is no longer lost, but may not be in `people`.
             if files.state.recovered_devices().count() > recovered {
                 continue;
@@ -191,17 +200,23 @@ impl Access {
         }
     }
 
-    /// Returns the view, and a way in if the profiles of the judged `users` cannot be read.
+    /// Returns the users who are judged, or whose single devices or links are.
+    fn holders(&self, judged: &[Judged]) -> Vec<UserName> {
+        let state = self.state();
+        judged.iter().filter_map(|one| one.holder(&state)).collect()
+    }
+
+    /// Returns the view of the `holders`, and a way in if the profiles of the judged users cannot be
+    /// read.
     async fn people_to_judge(
         &self,
         judged: &[Judged],
-        users: &[UserName],
+        holders: &[UserName],
     ) -> Result<(People, Option<WayIn>), ServiceError> {
-        let holders: Vec<_> = judged.iter().filter_map(Judged::holder).cloned().collect();
-        let people = if users.is_empty() {
-            self.view(ViewScope::Devices, ViewOf::users(&holders)).await
+        let people = if judged.iter().any(|one| one.user().is_some()) {
+            self.view_or_all(holders).await
         } else {
-            self.view_or_all(&holders).await
+            self.view(ViewScope::Devices, ViewOf::users(holders)).await
         };
         match people {
             Err(ServiceError::Profiles(error)) => {
@@ -301,17 +316,25 @@ impl Access {
     }
 
     /// Returns the verdict about the device with this `name`, if `user` has such a device.
-    pub(crate) async fn own_device_verdict(&self, user: &UserName, name: &str) -> Option<Verdict> {
+    pub(crate) async fn own_device_verdict(
+        &self,
+        user: &UserName,
+        name: &str,
+    ) -> Option<OwnDeviceVerdict> {
         let deadline = Instant::now() + DEFAULT_WAIT;
         let Ok(people) = self.view(ViewScope::Devices, ViewOf::users([user])).await else {
-            return Some(Verdict::Unchecked);
+            return Some(OwnDeviceVerdict { verdict: Verdict::Unchecked, older: Vec::new() });
         };
-        let mut devices = people.user(user)?.devices.iter();
+        let person = people.user(user)?;
+        let mut devices = person.devices.iter();
         // A user revokes no certificate of the PKI.
         let device = devices.find(|one| one.name() == name && one.pki_certificate().is_none())?;
         let list = self.verdicts(&[Judged::Device(user.clone(), device.id)], None, deadline).await;
         let verdict = list.ok().and_then(|list| Some(list.verdicts.first()?.verdict));
-        Some(verdict.unwrap_or(Verdict::Unchecked))
+        Some(OwnDeviceVerdict {
+            verdict: verdict.unwrap_or(Verdict::Unchecked),
+            older: person.older_profiles(device).map(Device::name).collect(),
+        })
     }
 
     /// Returns those of the blocked `users` who have a way in, or whose recent block is unchecked.

@@ -1,5 +1,7 @@
 //! The users whose links are refused, now or from a date on.
 
+use std::collections::BTreeSet;
+
 use jeton_core::token::{UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -11,6 +13,9 @@ pub struct AccessLimits {
     pub blocked: Vec<UserName>,
     /// The users who have a last day of access.
     pub last_days: Vec<AccessEnd>,
+    /// The users whose exported profile contains the key of a revoked device; missing if there are none.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub lost_keys: BTreeSet<UserName>,
 }
 
 /// The end of a user's access.

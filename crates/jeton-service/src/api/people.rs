@@ -190,9 +190,14 @@ pub struct ChangedUserSettings {
     /// The present devices that jeton will revoke when the last day ends.
     #[serde(default, deserialize_with = "plain")]
     pub will_revoke: Vec<String>,
-    /// The certificates of the PKI that will outlast it, because `openvpn.revoke_in_pki` is not set.
+    /// The certificates of the PKI that will outlast it, because `openvpn.revoke_in_pki` is not set,
+    /// or because they are in exported profiles.
     #[serde(default, deserialize_with = "plain")]
     pub cannot_revoke: Vec<String>,
+    /// Whether the last day ends only the user's links, because profiles are exported from a VPN server
+    /// at which someone has to revoke them; missing if not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ends_only_links: bool,
 }
 
 /// The state of the service, its VPN servers and its users.

@@ -21,16 +21,19 @@ pub enum RenewalReason {
     Outdated,
     /// Its certificate is from the installer's PKI.
     Pki,
+    /// The profiles have changed in a way that jeton cannot detect, so each working device needs one.
+    All,
 }
 
 impl RenewalReason {
-    pub const ALL: [Self; 3] = [Self::Due, Self::Outdated, Self::Pki];
+    pub const ALL: [Self; 4] = [Self::Due, Self::Outdated, Self::Pki, Self::All];
 
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Due => "due",
             Self::Outdated => "outdated",
             Self::Pki => "pki",
+            Self::All => "all",
         }
     }
 }

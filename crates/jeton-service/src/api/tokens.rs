@@ -215,6 +215,10 @@ pub(crate) struct MintedToken {
     /// When a profile that is downloaded now stops working; `null` if it never expires.
     #[schema(required = true)]
     pub(crate) profile_valid_until: Option<UnixSeconds>,
+    /// Whether the profile is an export that contains the key of a revoked device; missing if not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub(crate) delivers_lost_key: bool,
     /// The result of sending the email, if the request has `email`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) mail: Option<MailReport>,

@@ -94,7 +94,7 @@ impl RenewalNotice {
         let id = match self.reason {
             RenewalReason::Due if now < self.expires_at => "renewal-expiring",
             RenewalReason::Due => "renewal-expired",
-            RenewalReason::Outdated => "renewal-outdated",
+            RenewalReason::Outdated | RenewalReason::All => "renewal-outdated",
             RenewalReason::Pki => "renewal-phased-out",
         };
         let date = language.date(self.expires_at, &TimeZone::system());

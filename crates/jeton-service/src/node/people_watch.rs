@@ -155,7 +155,7 @@ fn look(sources: &PeopleSources, ledger: &dyn Ledger) -> Vec<RegistryChange> {
     let count = |state| people.devices().filter(|device| device.state == state).count();
     let with_faults = people.users().filter(|person| person.may_have_faults());
     sources.summary.store(Arc::new(PeopleSummary {
-        findings: check_people(&people, &sources.settings.load().ignore),
+        findings: check_people(&people, &sources.settings.load()),
         devices: DeviceState::ALL.map(|state| (state.as_str(), count(state))).into(),
         devices_due: people.devices().filter(|device| device.is_due).count(),
         may_have_faults: with_faults.map(|person| person.name.clone()).collect(),

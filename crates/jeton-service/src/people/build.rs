@@ -50,6 +50,7 @@ impl People {
             odd_names: pkis.iter().flat_map(|pki| pki.odd_names.clone()).collect(),
             unindexed: pkis.iter().flat_map(|pki| pki.unindexed.clone()).collect(),
             serves_any_user: evidence.serves_any_user,
+            delivers_exports: evidence.delivers_exports,
             has_plain_names: evidence.has_plain_names,
             persons,
         }

@@ -160,6 +160,11 @@ impl Device {
         !matches!(self.state, DeviceState::Expired | DeviceState::Revoked)
     }
 
+    /// Returns `true` if the device's renewal link was used, whatever its state is now.
+    pub(crate) const fn is_replaced(&self) -> bool {
+        self.details.replaced_at.is_some()
+    }
+
     /// Returns `true` if the device is replaced or revoked, or if its revocation was requested.
     pub(crate) const fn is_retired(&self) -> bool {
         self.revoked_at.is_some()

@@ -1,26 +1,69 @@
 //! The findings about users and their devices. Pure.
 
+use jeton_core::problem::Level;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::ProfileChange;
+use jeton_openvpn::findings::UserRules;
 use jeton_openvpn::findings::{FindingName, VpnFinding, some_of};
 
+use super::sources::PeopleSettings;
 use crate::api::people::{DeviceSource, DeviceState};
 use crate::people::{Device, People, Person};
 
 /// The label by which an administrator says that a revoked certificate's user has moved to jeton.
 const MOVED: &str = "moved";
 
-/// Returns the warnings about devices that need attention, except those named in `ignore`.
-pub(crate) fn check_people(people: &People, ignore: &[String]) -> Vec<VpnFinding> {
+/// Returns the findings about devices that need attention, except those that the `settings` ignore.
+pub(crate) fn check_people(people: &People, settings: &PeopleSettings) -> Vec<VpnFinding> {
     let mut found: Vec<_> = people.users().filter_map(revoked_in_pki_only).collect();
     found.extend(expiring(people));
     let (with_old_root, changed): (Vec<_>, Vec<_>) = outdated_devices(people)
         .partition(|device| matches!(device.outdated_by, Some(ProfileChange::RootRenewed(_))));
     found.extend(outdated(&changed));
     found.extend(old_root(&with_old_root, people.now));
-    found.retain(|finding| !finding.is_among(ignore));
+    found.extend(escaped_rules(people, &settings.user_rules));
+    found.retain(|finding| !finding.is_among(&settings.ignore));
     found
+}
+
+/// Reports the devices that still have names of their own, so that a server does not apply the
+/// `rules` of their users.
+fn escaped_rules(people: &People, rules: &[UserRules]) -> Option<VpnFinding> {
+    // While new devices get such names too, the comparison with the servers reports the same cause.
+    if people.serves_any_user && !people.has_plain_names {
+        return None;
+    }
+    let mut escaping = Vec::new();
+    // The ledger stores no common names. But jeton knows the last connection of a device from its own
+    // CA only if a server has listed that device under a name of its own.
+    for device in people.devices().filter(|it| it.is_working() && it.last_seen.time().is_some()) {
+        if device.source() == DeviceSource::Jeton {
+            let (user, name) = (device.user.as_str(), device.name());
+            let level = rules.iter().filter_map(|it| it.escape_level(user, &name)).min();
+            escaping.extend(level.map(|level| (level, device)));
+        }
+    }
+    // Errors sort first, so that a long list still names the disabled users.
+    escaping.sort_by_key(|(level, _)| *level);
+    let (level, first) = *escaping.first()?;
+    let devices: Vec<_> = escaping.iter().map(|(_, device)| *device).collect();
+
+    let even = if level == Level::Fault { ", not even `disable`" } else { "" };
+    let cause = format!(
+        "the files in `client-config-dir` do not apply to devices that still have a common name of \
+         their own{even}: {} ({})",
+        describe(&devices),
+        some_of(devices.iter().map(|device| device.name()))
+    );
+    let remedy = format!(
+        "renew each with `jeton device renew --all {}`, and then revoke the old one with `jeton \
+         device revoke {}`; or link the user's file to the device's name, as \"Rules for one \
+         user\" in the manual shows",
+        shell::option("--user", first.user.as_str()),
+        shell::operand(&first.name())
+    );
+    Some(VpnFinding::about_devices(FindingName::NameRulesBypassed, level, cause, remedy))
 }
 
 fn expiring(people: &People) -> Option<VpnFinding> {
@@ -149,10 +192,15 @@ mod tests {
         DevicesExpire, DevicesHaveOldCa, DevicesOutdated, RevokedUserHasDownloads,
     };
     use super::*;
+    use crate::people::ClientNames;
     use crate::people::tests::{Office, day, user};
+    use jeton_ledger::{Command, DeviceId, DownloadRule};
 
     fn names(office: &Office) -> Vec<FindingName> {
-        check_people(&office.view(), &[]).iter().map(|finding| finding.name).collect()
+        check_people(&office.view(), &PeopleSettings::default())
+            .iter()
+            .map(|finding| finding.name)
+            .collect()
     }
 
     #[test]
@@ -170,13 +218,58 @@ mod tests {
     }
 
     #[test]
+    fn a_device_that_was_listed_under_its_own_name_escapes_the_file_of_its_user() {
+        use Level::{Fault, Warning};
+        let mut office = Office::new();
+        let id = office.issue("mira", 900);
+        let device = DeviceId::Jeton(id).name(&user("mira"));
+        let level = |office: &Office, files: &[(&str, bool)]| {
+            let files = files.iter().map(|(name, is_disabled)| ((*name).to_owned(), *is_disabled));
+            let found = escaped_rules(&office.view(), &[UserRules::from_files(files, false)])?;
+            assert!(found.cause.contains(&device) && !found.stops_downloads, "{found}");
+            Some(found.level)
+        };
+        let disabled = [("mira", true)];
+
+        office.has_plain_names = true;
+        office.connect(&["mira"]);
+        assert_eq!(level(&office, &disabled), None, "the ledger stores no common name");
+
+        office.connect(&[&device]);
+        // The ledger remembers the connection after a restart.
+        office.clients = ClientNames::default();
+        for (files, expected) in [
+            (&disabled[..], Some(Fault)),
+            (&[("mira", false)], Some(Warning)),
+            (&[("olga", true), ("DEFAULT", false)], None),
+            (&[("mira", true), (&device, true)], None),
+            (&[("mira", true), (&device, false)], Some(Fault)),
+        ] {
+            assert_eq!(level(&office, files), expected, "{files:?}");
+        }
+
+        office.has_plain_names = false;
+        assert_eq!(level(&office, &disabled), None, "the comparison of new profiles reports it");
+
+        office.has_plain_names = true;
+        let link = office.link("mira", Some(DeviceRef::Jeton(id)));
+        office.download(link, 900);
+        assert_eq!(level(&office, &disabled), Some(Fault), "a replaced device still connects");
+        let (token, number) = (id.token.nonce, id.number);
+        office.apply(Command::EndDownloads(DownloadRule::Download { token, number }));
+        assert_eq!(level(&office, &disabled), None);
+    }
+
+    #[test]
     fn warns_of_outdated_devices_while_their_user_has_access() {
         let mut office = Office::new();
         office.issue("carl", 100);
         office.register(RegistryChange::SetLastDay { user: user("carl"), until: Some(day(5)) });
         office.change = Some(ProfileChange::TlsKey);
         assert_eq!(names(&office), [DevicesOutdated]);
-        assert_eq!(check_people(&office.view(), &["devices-outdated".to_owned()]), []);
+        let ignore = vec!["devices-outdated".to_owned()];
+        let settings = PeopleSettings { ignore, ..PeopleSettings::default() };
+        assert_eq!(check_people(&office.view(), &settings), []);
 
         office.now = day(5);
         assert_eq!(names(&office), []);

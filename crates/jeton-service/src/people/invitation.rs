@@ -48,6 +48,13 @@ pub(super) fn visible_settings(
     UserSettings { invited_at: stored.invited_at.filter(is_visible), ..stored.clone() }
 }
 
+impl UserLink {
+    /// Returns `true` if nobody has used the link. The uses of an unlimited link may not be counted.
+    fn is_waiting(&self) -> bool {
+        self.state == TokenState::Unused && self.token.uses_left().is_some()
+    }
+}
+
 impl Person {
     /// Returns the invitation of a user who was given a link, and has no profile yet that works.
     pub(crate) fn invitation(&self) -> Option<Invitation> {
@@ -62,12 +69,10 @@ impl Person {
             return None;
         }
 
-        // The uses of an unlimited link may not be counted.
-        let is_counted = |link: &UserLink| link.token.uses_left().is_some();
-        let is_waiting = |link: &UserLink| link.state == TokenState::Unused && is_counted(link);
         let live_until = self.live_links().map(|link| link.token.record.expires_at).max();
         if let Some(expires_at) = live_until {
-            let is_invited = self.links.iter().any(is_waiting) || self.expired_at().is_some();
+            let is_invited =
+                self.links.iter().any(UserLink::is_waiting) || self.expired_at().is_some();
             return is_invited.then_some(Invitation { expired: false, expires_at });
         }
         let has_connected = self.devices.is_empty() && self.last_seen.time().is_some();
@@ -79,6 +84,17 @@ impl Person {
     /// the time of the note.
     fn expired_at(&self) -> Option<UnixSeconds> {
         self.missed_link.as_ref().map(|link| link.expires_at).or(self.settings.invited_at)
+    }
+
+    /// Returns the unused link that lasts longest.
+    pub(crate) fn waiting_link(&self) -> Option<&UserLink> {
+        let waiting = self.links.iter().filter(|link| link.is_waiting() && link.renews.is_none());
+        waiting.max_by_key(|link| link.token.record.expires_at)
+    }
+
+    /// Returns the latest link that has expired unused, while the ledger still has it.
+    pub(crate) const fn missed_link(&self) -> Option<&TokenRecord> {
+        self.missed_link.as_ref()
     }
 
     pub(crate) fn is_invited(&self) -> bool {

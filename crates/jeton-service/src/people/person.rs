@@ -6,7 +6,7 @@ use jeton_ledger::{
 };
 
 use super::device::{Device, Sighting};
-use crate::api::people::DeviceSource;
+use crate::api::people::{DeviceSource, DeviceState};
 
 /// Anyone with a profile, a device, a recorded link or a setting.
 #[derive(Clone, Debug)]
@@ -123,6 +123,19 @@ impl Person {
         self.devices.iter().filter(|device| {
             device.revocation_request.is_some()
                 || (device.revoked_at.is_some() && device.created_at.is_some())
+        })
+    }
+
+    /// Returns the replaced and outdated devices from before `lost` that still work. A phone keeps its
+    /// old profile beside a new one, so each of them may be on the lost device, too.
+    pub(crate) fn older_profiles(&self, lost: &Device) -> impl Iterator<Item = &Device> {
+        self.devices.iter().filter(move |device| {
+            // Revoking a replaced device is the ordinary end of a renewal, not a loss.
+            !lost.is_replaced()
+                && matches!(device.state, DeviceState::Replaced | DeviceState::Outdated)
+                && device.id != lost.id
+                // A certificate of the PKI has no date, and counts as older than jeton's own.
+                && device.created_at <= lost.created_at
         })
     }
 

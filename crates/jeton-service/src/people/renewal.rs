@@ -112,6 +112,7 @@ impl Device {
             RenewalReason::Due => self.is_due,
             RenewalReason::Outdated => self.is_working() && self.outdated_by.is_some(),
             RenewalReason::Pki => self.is_working() && self.source() == DeviceSource::Pki,
+            RenewalReason::All => self.is_working(),
         }
     }
 
@@ -172,7 +173,9 @@ fn profile_obstacle(
     match reason {
         RenewalReason::Due if is_capped => Some(RenewalObstacle::NoLaterExpiry),
         RenewalReason::Pki if !next.is_issued => Some(RenewalObstacle::NotIssuing),
-        RenewalReason::Due | RenewalReason::Outdated | RenewalReason::Pki => None,
+        RenewalReason::Due | RenewalReason::Outdated | RenewalReason::Pki | RenewalReason::All => {
+            None
+        }
     }
 }
 

@@ -9,6 +9,7 @@ use arc_swap::ArcSwap;
 use jeton_core::profile::{Fingerprint, ProfileError};
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{DeviceOrigin, Ledger, ProfileChange, SeenParts, StateVersion};
+use jeton_openvpn::findings::UserRules;
 use jeton_openvpn::findings::{PublishedPkis, ServerNames, VpnFinding};
 use jeton_openvpn::pki::PkiIndex;
 use jeton_openvpn::pki::reader::{PkiPlaces, PkiReader};
@@ -71,6 +72,7 @@ pub struct PeopleSettings {
     pub(crate) has_profile_files: bool,
     /// Whether it is certain that no server accepts a `tls-auth` or `tls-crypt` key.
     pub(crate) requires_tls_crypt_v2: bool,
+    pub(crate) user_rules: Vec<UserRules>,
     /// The names of the findings to leave out.
     pub ignore: Vec<String>,
 }
@@ -159,6 +161,7 @@ impl PeopleSources {
             clients: sources.clients,
             profile_users: &profile_users,
             serves_any_user: self.profiles.serves_any_user(),
+            delivers_exports: self.profiles.with_source(|source| source.delivers_exports()),
             has_plain_names: settings.has_plain_names,
             profile_change: &profile_change,
             saved_sighting: &|name| self.activity.last_seen.of_name(name),

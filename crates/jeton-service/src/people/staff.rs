@@ -92,7 +92,13 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
             continue;
         }
 
-        let is_protected = !list.include_pki && has_only_pki_certificates(person);
+        // A router's certificate in a PKI may share the name of a person who has left. An export is
+        // there because the administrator gave it to this user, so the list's word counts.
+        let has_export = people.delivers_exports
+            && (person.has_profile || person.devices.iter().any(Device::is_from_jeton));
+        let is_named_leaver = has_export && entry == StaffEntry::Disabled;
+        let is_protected =
+            !list.include_pki && !is_named_leaver && has_only_pki_certificates(person);
         let is_listed = mentions.is_match();
         // Someone who never opened the link has no access to lose.
         let has_lapsed = person.has_expired_invitation() && !people.has_own_profile(person);

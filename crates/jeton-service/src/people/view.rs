@@ -44,6 +44,7 @@ pub struct People {
     pub(crate) unindexed: Vec<UnindexedCertificate>,
     /// Whether each device gets a certificate, so that any user can have a profile.
     pub serves_any_user: bool,
+    pub(crate) delivers_exports: bool,
     pub(crate) has_plain_names: bool,
     /// Sorted by name.
     pub(super) persons: Vec<Person>,

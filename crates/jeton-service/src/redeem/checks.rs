@@ -18,7 +18,9 @@ pub(super) fn profile_end(
     now: UnixSeconds,
 ) -> Option<UnixSeconds> {
     let limited_end = standing.limits.map(|limits| limits.certificate_end(now));
-    let ends = [issued_until, limited_end, profile.not_after(), standing.access_until];
+    // A last day ends only the links of an export, which jeton cannot revoke.
+    let last_day = standing.access_until.filter(|_| !profile.is_export());
+    let ends = [issued_until, limited_end, profile.not_after(), last_day];
     ends.into_iter().flatten().min()
 }
 

@@ -1,11 +1,17 @@
 //! Records links, and lets only one of several runs renew a device.
 
 use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::{IpNetwork, TokenId};
 use jeton_ledger::{
     DeviceRef, Ledger, LedgerError, Note, RegistryChange, Revocation, TokenRecord, Unavailable,
 };
+use moka::policy::EvictionPolicy;
+use moka::sync::Cache;
 use thiserror::Error;
 use tokio::sync::Mutex;
+
+/// The most links whose network limits are remembered.
+const NETWORKS_MAX: u64 = 20_000;
 
 /// Why a link is not recorded.
 #[derive(Debug, Error)]
@@ -24,13 +30,47 @@ pub(crate) struct RenewedDevice {
 }
 
 /// Writes the records of links.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct LinkRecords {
     /// Held from the check of an exclusive link until the ledger has it.
     turn: Mutex<()>,
+    /// The network limits of the links that this process has recorded. The ledger stores none.
+    networks: Cache<TokenId, Option<IpNetwork>>,
+}
+
+/// The network from which a recorded link works.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum LinkNetwork {
+    Any,
+    Only(IpNetwork),
+    /// Another node has recorded the link, or this node did before its last start.
+    Unknown,
+}
+
+impl Default for LinkRecords {
+    fn default() -> Self {
+        let networks = Cache::builder().max_capacity(NETWORKS_MAX);
+        Self {
+            turn: Mutex::default(),
+            networks: networks.eviction_policy(EvictionPolicy::lru()).build(),
+        }
+    }
 }
 
 impl LinkRecords {
+    /// Remembers the network limit of a link, so that a link that replaces it can have the same.
+    pub(crate) fn note_network(&self, link: TokenId, network: Option<IpNetwork>) {
+        self.networks.insert(link, network);
+    }
+
+    pub(crate) fn network(&self, link: TokenId) -> LinkNetwork {
+        match self.networks.get(&link) {
+            Some(Some(network)) => LinkNetwork::Only(network),
+            Some(None) => LinkNetwork::Any,
+            None => LinkNetwork::Unknown,
+        }
+    }
+
     /// Records a link, and the device that it renews.
     pub(crate) async fn store(
         &self,

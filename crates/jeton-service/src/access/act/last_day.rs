@@ -72,7 +72,11 @@ impl Access {
             if day == Some(LastDay { until: *until, state: LastDayState::Enforced }) {
                 self.record_own_action(
                     Some(user),
-                    format!("revoked the devices of {user}: access ended at {until}"),
+                    if self.has_appliance() {
+                        format!("stopped the links of {user}: the last day ended at {until}")
+                    } else {
+                        format!("revoked the devices of {user}: access ended at {until}")
+                    },
                 );
             }
         }

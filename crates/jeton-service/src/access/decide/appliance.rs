@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use jeton_core::text::shell;
 use jeton_ledger::PkiSerial;
 
 use super::doubt::Doubt;
@@ -46,19 +47,23 @@ impl AccessFacts {
     }
 
     /// Says what to do about one revoked device, until its user has a file with another certificate.
+    ///
+    /// `--closed-elsewhere` is no answer here, because it would cover the user's next certificate, too.
     pub(super) fn appliance_device_way(
         &self,
         holdings: &Holdings,
         serial: PkiSerial,
     ) -> Option<WayIn> {
-        if holdings.is_password_closed || current_serial(holdings) != Some(serial) {
+        // Deleting the file stops the links, but is no sign that anything happened at the server.
+        if holdings.profile.is_some() && current_serial(holdings) != Some(serial) {
             return None;
         }
         let cause = format!("jeton cannot revoke the certificate {serial} at your VPN server");
+        let user = shell::option("--user", holdings.user.as_str());
         let remedy = format!(
             "revoke it there, export a profile with a new certificate for {}, and run `{}`",
             holdings.user,
-            self.commands.line("setup", "--profiles FILE")
+            self.commands.line("setup", &format!("--profiles FILE {user}"))
         );
         Some(WayIn::new(WayInKind::Profile, cause, remedy))
     }

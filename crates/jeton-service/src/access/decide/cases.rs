@@ -36,10 +36,13 @@ impl Judged {
         if let Self::User(user) = self { Some(user) } else { None }
     }
 
-    /// Returns the user who is judged, or whose device is.
-    pub(crate) const fn holder(&self) -> Option<&UserName> {
+    /// Returns the user who is judged, or whose device or link is.
+    pub(crate) fn holder(&self, state: &State) -> Option<UserName> {
         match self {
-            Self::User(user) | Self::Device(user, _) => Some(user),
+            Self::User(user) | Self::Device(user, _) => Some(user.clone()),
+            Self::Revocation(new) if new.is_about_one_link() => {
+                state.downloads().named_by(&new.rule()).next().map(|record| record.user.clone())
+            }
             Self::Revocation(_) => None,
         }
     }
@@ -111,6 +114,7 @@ impl Case {
         let device = devices.find(|device| device.id == id);
         let name = device.map(|device| device.name()).unwrap_or_default();
         let mut reasons = files.device_reasons(user, id);
+        reasons.doubts.extend(files.older_profile_doubts(user, &[id]));
 
         if matches!(id, DeviceId::Pki(_)) {
             files.facts.pki_doubts().for_each(|doubt| reasons.add_doubt(doubt));
@@ -145,7 +149,12 @@ impl Case {
         let records: Vec<_> = state.downloads().named_by(&rule).filter(is_revoked).collect();
 
         let subject = VerdictSubject::from(revocation);
-        let mut reasons = files.own_part(files.download_reasons(&records));
+        let mut reasons = files.download_reasons(&records);
+        if let Some(first) = records.first().filter(|_| revocation.is_about_one_link()) {
+            let ids: Vec<_> = records.iter().map(|record| DeviceId::Jeton(record.id)).collect();
+            reasons.doubts.extend(files.older_profile_doubts(&first.user, &ids));
+        }
+        let mut reasons = files.own_part(reasons);
         if !matches!(subject, VerdictSubject::Device(_)) {
             reasons.devices_revoked = records.len();
         }
@@ -307,6 +316,11 @@ fn not_recorded() -> WayIn {
 }
 
 impl NewRevocation {
+    /// Returns `true` for a link or one of its devices, which is how a lost device is revoked.
+    const fn is_about_one_link(&self) -> bool {
+        matches!(self, Self::Token(_) | Self::Download(_))
+    }
+
     /// Returns the rule for all downloads that it names.
     pub(crate) fn rule(&self) -> DownloadRule {
         match self {

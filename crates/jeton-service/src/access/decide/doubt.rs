@@ -6,6 +6,7 @@
 use std::path::PathBuf;
 
 use jeton_core::text::{counted, shell};
+use jeton_core::token::UnixSeconds;
 use jeton_core::token::UserName;
 use serde::{Deserialize, Serialize};
 
@@ -184,6 +185,12 @@ pub(crate) enum Doubt {
     DeviceOlderThanCa {
         device: String,
     },
+    /// A replaced or outdated device of the same user, which may be the revoked phone itself.
+    OlderProfile {
+        device: String,
+        label: String,
+        last_seen: Option<UnixSeconds>,
+    },
     /// The number of working devices that were recovered without their links.
     UnknownLinks {
         count: usize,
@@ -302,6 +309,7 @@ impl Doubt {
             | Self::FormerCa { .. }
             | Self::DeviceOfRevokedCa { .. }
             | Self::DeviceOlderThanCa { .. }
+            | Self::OlderProfile { .. }
             | Self::SharedProfile { .. }
             | Self::OpaqueProfile { .. }
             | Self::UnknownCertificate { .. }
@@ -348,6 +356,7 @@ impl Doubt {
             | Self::ServerUnreadable(_)
             | Self::NotRestarted { .. }
             | Self::OldRootLoaded { .. }
+            | Self::OlderProfile { .. }
             | Self::SharedProfile { .. }
             | Self::OpaqueProfile { .. }
             | Self::UnknownCertificate { .. }

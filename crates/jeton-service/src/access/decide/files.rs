@@ -56,6 +56,29 @@ impl FileEvidence<'_> {
         self.facts.judge_certificates(&holdings, |_| true)
     }
 
+    /// Returns a doubt for each older profile of `user` that may be on one of the `revoked` devices.
+    pub(super) fn older_profile_doubts(&self, user: &UserName, revoked: &[DeviceId]) -> Vec<Doubt> {
+        let Some(person) = self.people.user(user) else { return Vec::new() };
+        // What is older than one of the devices is also older than the newest of them.
+        let lost = person.devices.iter().filter(|it| revoked.contains(&it.id) && !it.is_replaced());
+        let Some(newest) = lost.max_by_key(|device| device.created_at) else { return Vec::new() };
+
+        let mut doubts = Vec::new();
+        for device in person.older_profiles(newest) {
+            // jeton never learns that an appliance has revoked a certificate, so a recorded
+            // revocation is all that the command in the doubt could achieve.
+            let is_handled = self.facts.has_appliance && device.revocation_request.is_some();
+            if !is_handled && !self.facts.has_discarded_root(device) {
+                doubts.push(Doubt::OlderProfile {
+                    device: device.name(),
+                    label: device.details.label.as_str().to_owned(),
+                    last_seen: device.last_seen.time(),
+                });
+            }
+        }
+        doubts
+    }
+
     /// Returns a doubt if a server has listed `user` as the common name of a certificate that jeton
     /// does not know. `lists` show how the servers name their tunnels.
     pub(super) fn unknown_certificate_doubt(

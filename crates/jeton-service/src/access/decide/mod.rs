@@ -36,7 +36,7 @@ pub(super) mod lost_devices;
 pub(super) mod members;
 pub(super) mod node_verdict;
 pub(crate) mod owners;
-pub(super) mod problems;
+pub(crate) mod problems;
 pub(super) mod reasons;
 mod remedy;
 mod roots;

@@ -31,9 +31,9 @@ const OVERDUE_AFTER_S: u64 = 5;
 /// The names under which the manual explains the problems.
 const WAY_IN_OPEN: &str = "way-in-open";
 const CONNECTED: &str = "blocked-user-connected";
-const BLOCKED_LOGIN: &str = "blocked-login-in-use";
+pub(crate) const BLOCKED_LOGIN: &str = "blocked-login-in-use";
 const UNCHECKED: &str = "block-unchecked";
-const LAST_DAY_HELD: &str = "last-day-held";
+pub(crate) const LAST_DAY_HELD: &str = "last-day-held";
 
 /// The problems that only the node on a server's machine can find.
 const RELAYED: [&str; 7] = [
@@ -328,6 +328,7 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::UnnamedServer { .. }
         | Doubt::NotRestarted { is_certain: true, .. }
         | Doubt::OldRootLoaded { .. }
+        | Doubt::OlderProfile { .. }
         | Doubt::UnknownLinks { .. }
         | Doubt::NoProcess { .. }
         | Doubt::NotTested { .. }

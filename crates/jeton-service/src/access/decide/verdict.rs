@@ -90,7 +90,7 @@ pub(crate) fn decide(
     } else if doubts.is_empty() {
         (Verdict::Out, out_summary(subject, reasons))
     } else {
-        (Verdict::Unchecked, unchecked_summary(subject, is_partial))
+        (Verdict::Unchecked, unchecked_summary(subject, is_partial, &doubts))
     };
     AccessVerdict {
         verdict,
@@ -226,7 +226,7 @@ fn possible_loss_summary(subject: &VerdictSubject) -> String {
     format!("the known devices of {owner} are revoked, but there may be others")
 }
 
-fn unchecked_summary(subject: &VerdictSubject, is_partial: bool) -> String {
+fn unchecked_summary(subject: &VerdictSubject, is_partial: bool, doubts: &[Doubt]) -> String {
     let (who, is) = subject.words();
     let done = match subject.user() {
         Some(JudgedUser { is_known: false, .. }) if !is_partial => {
@@ -234,6 +234,9 @@ fn unchecked_summary(subject: &VerdictSubject, is_partial: bool) -> String {
         }
         Some(JudgedUser { is_past_last_day: true, .. }) => "past the last day",
         Some(_) => "blocked",
+        None if doubts.contains(&Doubt::Appliance) => {
+            return format!("jeton cannot tell whether your VPN server has revoked {who}");
+        }
         None => "revoked",
     };
     format!("{who} {is} {done}, but jeton could not check everything")

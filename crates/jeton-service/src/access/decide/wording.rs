@@ -4,6 +4,8 @@ use std::slice;
 
 use jeton_core::text::counted;
 use jeton_core::text::plain_text::one_line;
+use jeton_core::text::shell;
+use jeton_core::token::UnixSeconds;
 use jeton_core::token::UserName;
 
 use super::doubt::{CommandLines, Doubt, NAME_IT, at_node, blocked_login, first, listed};
@@ -78,6 +80,9 @@ impl Doubt {
             Self::DeviceOlderThanCa { device } => format!(
                 "the device {device} is older than jeton's CA, so it may be from a former CA"
             ),
+            Self::OlderProfile { device, label, last_seen } => {
+                older_profile(device, label, *last_seen, commands)
+            }
             Self::UnknownLinks { count } => format!(
                 "jeton does not know the link of {} that the ledger had lost; revoke by user or \
                  by device instead",
@@ -135,6 +140,24 @@ impl Doubt {
             Self::AtNode { node, text, .. } => at_node(node, text),
         }
     }
+}
+
+fn older_profile(
+    device: &str,
+    label: &str,
+    last_seen: Option<UnixSeconds>,
+    commands: &CommandLines,
+) -> String {
+    let label = if label.is_empty() { "no label".to_owned() } else { format!("\"{label}\"") };
+    let connection = match last_seen {
+        Some(at) => format!("last connected at {at}"),
+        None => "no known connection".to_owned(),
+    };
+    format!(
+        "the older profile {device} ({label}, {connection}) can still connect. It may be on the same \
+         phone or on another machine; if it is lost too, run `{}`",
+        commands.line("device revoke", &shell::operand(device))
+    )
 }
 
 fn tunnel_names(names: &[Option<String>]) -> String {

@@ -22,6 +22,7 @@ use crate::api::servers::ServerConfirmation;
 use crate::api::ways_in::unlisted_certificates;
 use crate::error::ServiceError;
 use crate::people::connections::ServerTunnels;
+use crate::people::must_be_out;
 use crate::people::{People, ViewOf, ViewScope};
 use crate::redeem::ProfileStore;
 use crate::wake;
@@ -78,6 +79,37 @@ impl Access {
         Ok(self.machine.has_named_server() || !self.machine_facts().await?.unnamed.is_empty())
     }
 
+    /// Returns `true` if jeton has only exported profiles of the VPN server, and can revoke nothing.
+    pub(crate) fn has_appliance(&self) -> bool {
+        !self.machine.has_named_server()
+            && self.profiles.with_source(|source| source.delivers_exports())
+    }
+
+    /// Returns the users whose exported profile contains the key of a revoked device. All downloads of
+    /// a user share that file, so new links deliver the lost key.
+    pub(crate) async fn users_with_lost_keys(&self) -> Result<BTreeSet<UserName>, ServiceError> {
+        if !self.has_appliance() {
+            return Ok(BTreeSet::new());
+        }
+        let (state, store) = (self.state(), Arc::clone(&self.profiles));
+        let search = move || {
+            let mut users = BTreeSet::new();
+            for record in state.registry().pki_devices().filter(|it| it.revocation.is_some()) {
+                let user = &record.certificate.user;
+                // The links of a user who must be out deliver nothing.
+                if !must_be_out(&state, user)
+                    && let Some(HeldProfile::Certificate { serial, .. }) =
+                        read_profile(&store, user)
+                    && serial == record.certificate.serial
+                {
+                    users.insert(user.clone());
+                }
+            }
+            users
+        };
+        Ok(spawn_blocking(search).await?)
+    }
+
     /// Reads what the servers admit, and the profiles of `users`. The nodes in `covered` speak for
     /// their own servers.
     pub(in crate::access) async fn file_evidence<'a>(
@@ -88,8 +120,7 @@ impl Access {
     ) -> Result<FileEvidence<'a>, ServiceError> {
         let mut facts = self.machine_facts().await?;
         facts.can_revoke_downloads = self.profiles.has_download_keys();
-        facts.has_appliance = !self.machine.has_named_server()
-            && self.profiles.with_source(|source| source.delivers_exports());
+        facts.has_appliance = self.has_appliance();
         facts.add_pkis(people);
         facts.add_servers_elsewhere(self.coordinator.servers_elsewhere(), covered);
 

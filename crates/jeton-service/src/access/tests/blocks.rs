@@ -200,7 +200,8 @@ async fn a_list_of_tunnels_outweighs_the_remark_of_a_server() {
         assert_eq!(list.confirmation.servers[0].tunnels_left.is_none(), expected == Out);
 
         let name = id.common_name(&user("mira"));
-        assert_eq!(node.access.own_device_verdict(&user("mira"), &name).await, Some(expected));
+        let own = node.access.own_device_verdict(&user("mira"), &name).await.unwrap();
+        assert_eq!((own.verdict, own.older), (expected, Vec::new()));
         assert_eq!(node.access.own_device_verdict(&user("mira"), "another").await, None);
         assert_eq!(node.access.own_device_verdict(&user("olga"), &name).await, None);
     }

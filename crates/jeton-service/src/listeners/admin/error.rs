@@ -45,6 +45,8 @@ pub(super) enum AdminError {
     TooManyRevocations,
     #[error("all profiles share one TLS key, so jeton cannot revoke a single device")]
     SharedTlsKey,
+    #[error("jeton cannot revoke exported profiles, so nothing was revoked")]
+    ExportedProfiles,
     #[error("the request comes from a page of another site")]
     CrossSite,
     #[error("jeton does not answer for the host in the address")]
@@ -145,6 +147,9 @@ const NOT_ADMITTED_HINT: &str = "check that jeton trusts the admin key and that 
     revoked or older than the ledger";
 const LOGIN_HINT: &str =
     "the password is what `jeton admin-link --role operator --format token` prints";
+const EXPORTED_PROFILES_HINT: &str = "revoke only the links. `jeton device revoke` and `jeton user \
+                                      block` say what to revoke at your VPN server";
+
 const SHARED_TLS_KEY_HINT: &str = "revoke the user's certificate, or use tls-crypt-v2 and set \
     `profiles.tls_crypt_v2_server`, without a TLS key in the template; existing profiles \
                  are locked out unless the server also keeps its present TLS key";
@@ -198,6 +203,8 @@ impl AdminError {
             ),
             Self::Unlisted => ("unlisted", "revoke the links of its user, or ask an admin"),
             Self::SharedTlsKey => ("shared_tls_key", SHARED_TLS_KEY_HINT),
+            // Programs know this refusal by the code of the same case without exports.
+            Self::ExportedProfiles => ("shared_tls_key", EXPORTED_PROFILES_HINT),
             Self::TooManyRevocations => ("too_many_revocations", "ask an admin"),
             Self::Host => ("host", "use an IP address, or add the name to `hosts` in [admin]"),
             Self::OwnKey => {
@@ -421,6 +428,7 @@ impl ResponseError for AdminError {
             Self::OwnKey
             | Self::SignIn(_)
             | Self::SharedTlsKey
+            | Self::ExportedProfiles
             | Self::NoSigningKey
             | Self::NoMail
             | Self::UntrustedSigningKey

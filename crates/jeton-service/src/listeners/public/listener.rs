@@ -20,7 +20,7 @@ use super::redemption_log::{RedemptionLog, RequestContext};
 use super::refusal::Denial;
 use super::request_id::RequestIds;
 use super::route::Route;
-use crate::api::ways_in::Verdict;
+use crate::access::OwnDeviceVerdict;
 use crate::certificates::ca::ClientPublicKey;
 use crate::certificates::issuing::IssuingError;
 use crate::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
@@ -102,7 +102,11 @@ impl PublicListener {
     }
 
     /// Returns the verdict about the device with this `name`, if it is one of `user`.
-    pub(super) async fn device_verdict(&self, user: &UserName, name: &str) -> Option<Verdict> {
+    pub(super) async fn device_verdict(
+        &self,
+        user: &UserName,
+        name: &str,
+    ) -> Option<OwnDeviceVerdict> {
         self.service.as_ref()?.access.own_device_verdict(user, name).await
     }
 

@@ -350,6 +350,7 @@ fn configure_people(service: &Service, config: &Config, result: &Examination) {
         has_plain_names: profiles.is_some_and(ProfilesConfig::has_plain_names),
         has_profile_files: matches!(profiles, Some(ProfilesConfig::Directory { .. })),
         requires_tls_crypt_v2: result.requires_tls_crypt_v2,
+        user_rules: result.user_rules.clone(),
         ignore: config.openvpn.ignore.clone(),
     }));
 }

@@ -9,7 +9,7 @@ use super::{Office, day, user};
 use crate::api::renewals::RenewalObstacle::{
     AutologinDenied, Idle, LiveLink, NoLaterExpiry, NoProfile, Reminded,
 };
-use crate::api::renewals::RenewalReason::{Due, Outdated, Pki};
+use crate::api::renewals::RenewalReason::{All, Due, Outdated, Pki};
 use crate::api::renewals::{RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason};
 use crate::people::People;
 use crate::people::renewal::{NextProfile, plan};
@@ -185,4 +185,21 @@ fn gives_no_link_for_a_name_that_a_link_cannot_have() {
         office.pki(name, 20, None);
         assert_eq!(skipped(&office, Due), [expected], "{name:?}");
     }
+}
+
+#[test]
+fn all_renews_each_working_device_however_new_unless_it_is_replaced_or_has_a_link() {
+    let mut office = Office::new();
+    let old = office.issue("ann", 9_000);
+    office.pki("bob", 9_000, None);
+    office.pki("eve", 9_000, Some(0));
+    office.now = day(1);
+    assert_eq!(skipped(&office, Due), []);
+    assert_eq!(skipped(&office, All), [None, None]);
+
+    let link = office.link("ann", Some(DeviceRef::Jeton(old)));
+    assert_eq!(skipped(&office, All), [Some(LiveLink), None]);
+    // The successor takes the place of the replaced device.
+    office.download(link, 9_000);
+    assert_eq!(skipped(&office, All), [None, None]);
 }

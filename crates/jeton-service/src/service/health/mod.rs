@@ -70,7 +70,7 @@ impl Service {
 
         let mut findings = self.findings.load().to_vec();
         if let Some(about_people) = &survey.people_findings {
-            findings.retain(|finding| !finding.name.is_about_people());
+            findings.retain(|finding| !finding.is_about_people());
             findings.extend(about_people.iter().cloned());
         }
         let standings = self.coordinator.standings();

@@ -41,8 +41,7 @@ impl Service {
         provider_error: Option<String>,
     ) -> Survey {
         self.wait_for_current_findings().await;
-        let people_findings =
-            Some(check_people(people, &self.people_sources.settings.load().ignore));
+        let people_findings = Some(check_people(people, &self.people_sources.settings.load()));
         let faults = self.access.problems(people).await;
         Survey { people_findings, provider_error, ..self.survey(people, faults).await }
     }

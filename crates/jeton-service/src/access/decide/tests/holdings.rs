@@ -1,13 +1,13 @@
 //! What a user holds besides devices from jeton, and what follows from that.
 
-use jeton_ledger::{PkiDevice, RegistryChange};
+use jeton_ledger::{DeviceId, PkiDevice, RegistryChange, RevocationCause};
 use jeton_openvpn::pki::UnindexedCertificate;
 use jeton_openvpn::server::{Restart, TunnelNames};
 
 use super::scene::{Scene, assert_verdicts};
 use crate::access::decide::cases::Judged;
 use crate::access::decide::doubt::Doubt;
-use crate::access::decide::facts::{AccessFacts, HeldProfile, Holdings};
+use crate::access::decide::facts::{AccessFacts, HeldProfile};
 use crate::api::ways_in::Verdict::{Open, Out, Unchecked};
 use crate::api::ways_in::WayInKind;
 use crate::people::tests::{day, user};
@@ -157,14 +157,25 @@ fn a_block_at_an_appliance_is_open_until_it_is_confirmed_and_then_unchecked() {
 }
 
 #[test]
-fn a_revoked_device_at_an_appliance_is_open_while_links_deliver_its_certificate() {
-    let scene = Scene::after_all(&[use_appliance, add_profile]);
-    for (serial, is_password_closed, is_open) in
-        [("0A", false, true), ("0B", false, false), ("0A", true, false)]
-    {
-        let profile = scene.profiles.get(&user("mira")).cloned();
-        let holdings = Holdings { profile, is_password_closed, ..Holdings::new(user("mira")) };
-        let way = scene.facts.appliance_device_way(&holdings, serial.parse().unwrap());
-        assert_eq!(way.is_some(), is_open, "{serial}");
+fn a_revoked_device_at_an_appliance_is_open_until_its_user_has_another_certificate() {
+    let mut scene = Scene::after(use_appliance);
+    let certificate =
+        PkiDevice { serial: "0A".parse().unwrap(), user: user("noor"), not_after: day(100) };
+    let judged = Judged::Device(user("noor"), DeviceId::Pki(certificate.serial));
+    scene.request(certificate, RevocationCause::Device);
+    for user in ["noor", "mira"].map(user) {
+        scene.office.register(RegistryChange::SetClosedElsewhere { user, is_closed: true });
+    }
+
+    for (serial, verdict) in [(None, Open), (Some("0A"), Open), (Some("0B"), Unchecked)] {
+        let profile = serial.map(|serial| HeldProfile::Certificate {
+            serial: serial.parse().unwrap(),
+            fingerprint: String::new(),
+        });
+        scene.profiles.extend(profile.map(|profile| (user("noor"), profile)));
+        let judged = scene.verdict(judged.clone());
+        assert_eq!(judged.verdict, verdict, "{serial:?}");
+        assert!(!judged.summary.contains("is revoked"), "{judged:?}");
+        assert_eq!(scene.problems().len(), usize::from(verdict == Open), "{serial:?}");
     }
 }

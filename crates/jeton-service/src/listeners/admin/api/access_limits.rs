@@ -27,9 +27,10 @@ pub(super) async fn list(
     listener.enter(&request, AdminRole::Viewer)?;
     Fields::none(&request)?;
 
+    let lost_keys = listener.service.access.users_with_lost_keys().await?;
     let state = listener.service.ledger.copy().state;
     let blocked = state.access().blocked().iter().cloned().collect();
     let last_days = state.registry().last_days();
     let last_days = last_days.map(|(user, day)| AccessEnd { user: user.clone(), until: day.until });
-    Ok(Json(AccessLimits { blocked, last_days: last_days.collect() }))
+    Ok(Json(AccessLimits { blocked, last_days: last_days.collect(), lost_keys }))
 }

@@ -92,7 +92,8 @@ impl MailRequest {
 
 /// Returns the most urgent reason to renew `device`, for its user.
 fn notice(device: &Device) -> RenewalNotice {
-    let mut reasons = [RenewalReason::Outdated, RenewalReason::Due, RenewalReason::Pki].into_iter();
+    use RenewalReason::{All, Due, Outdated, Pki};
+    let mut reasons = [Outdated, Due, Pki, All].into_iter();
     RenewalNotice {
         reason: reasons.find(|reason| device.needs_renewal(*reason)).unwrap_or_default(),
         expires_at: device.expires_at,

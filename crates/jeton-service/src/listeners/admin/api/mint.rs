@@ -94,6 +94,7 @@ pub(super) async fn mint_and_record(
 
     let token = token_words(listener, minted.kind);
     let user = &minted.claims.user;
+    let delivers_lost_key = listener.service.access.users_with_lost_keys().await?.contains(user);
     let to =
         mail.as_ref().map(|mail| format!(", to be {MAILED_TO}{}", mail.to)).unwrap_or_default();
     let what = format!("minted {token} {} for {user}{to}", minted.claims.nonce);
@@ -101,6 +102,7 @@ pub(super) async fn mint_and_record(
     let kept_note = note.clone();
     let renews = renewed.map(|device| RenewedDevice { device: device.to_ref(), is_exclusive });
     let records = Arc::clone(&listener.service.link_records);
+    records.note_network(record.token, minted.claims.network);
     let record = |node: Changeable| async move {
         records.store(&*node.ledger, record, kept_note, renews).await
     };
@@ -125,8 +127,12 @@ pub(super) async fn mint_and_record(
         }
     }
 
-    let mut response =
-        MintedToken { profile_valid_until, mail, ..MintedToken::new(minted, note, qr_svg) };
+    let mut response = MintedToken {
+        profile_valid_until,
+        delivers_lost_key,
+        mail,
+        ..MintedToken::new(minted, note, qr_svg)
+    };
     response.recorded.stored_email = stored_email;
     Ok(response)
 }
@@ -266,6 +272,7 @@ impl MintedToken {
             scan_url: links.scan,
             qr_svg,
             profile_valid_until: None,
+            delivers_lost_key: false,
             mail: None,
         }
     }

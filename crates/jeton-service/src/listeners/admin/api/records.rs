@@ -97,6 +97,7 @@ async fn record_one(
     let link = TokenRecord::of(token.id(), kind, claims);
     let renewed = device.map(|device| RenewedDevice { device, is_exclusive: exclusive });
     let records = Arc::clone(&listener.service.link_records);
+    records.note_network(link.token, claims.network);
     let store = move |node: Changeable| async move {
         records.store(&*node.ledger, link.clone(), note, renewed).await?;
         let Some(to) = mailed_to else { return Ok(None) };

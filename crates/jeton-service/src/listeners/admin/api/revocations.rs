@@ -56,7 +56,12 @@ pub(super) async fn revoke(
         }
     }
     if new.ends_downloads() && !listener.service.redeemer.profiles.has_download_keys() {
-        return Err(AdminError::SharedTlsKey);
+        let has_appliance = listener.service.access.has_appliance();
+        return Err(if has_appliance {
+            AdminError::ExportedProfiles
+        } else {
+            AdminError::SharedTlsKey
+        });
     }
     if new.ends_downloads() {
         listener.service.note_keys().await?;

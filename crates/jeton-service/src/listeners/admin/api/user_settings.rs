@@ -159,7 +159,8 @@ fn changed(
     let ending_early = before.into_iter().flat_map(|person| person.left_behind_by(until));
     let devices = before.into_iter().flat_map(|person| person.working_devices());
     let outlasting = devices.filter(|device| until.is_some_and(|until| until < device.expires_at));
-    let revokes_in_pki = listener.service.access.machine.revokes_in_pki();
+    let has_appliance = listener.service.access.has_appliance();
+    let revokes_in_pki = listener.service.access.machine.revokes_in_pki() && !has_appliance;
     let (revocable, others): (Vec<_>, Vec<_>) =
         outlasting.partition(|device| revokes_in_pki || device.source() == DeviceSource::Jeton);
     let namesakes = names.namesakes(user.as_str()).cloned().collect();
@@ -173,6 +174,7 @@ fn changed(
         ending_early: ending_early.map(Device::name).collect(),
         will_revoke: revocable.into_iter().map(Device::name).collect(),
         cannot_revoke: others.into_iter().map(Device::name).collect(),
+        ends_only_links: has_appliance && until.is_some(),
         user,
     }
 }

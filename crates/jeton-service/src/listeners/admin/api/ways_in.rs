@@ -138,7 +138,11 @@ pub(super) async fn revoke_device(
     let operator = operator.changing(AccessEvent::revoking(&revoked));
     let revoke =
         |node: Changeable| async move { access::revoke_device(&*node.ledger, revoked).await };
-    let what = format!("revoked the device {}", device.name());
+    let what = if listener.service.access.has_appliance() {
+        format!("marked the device {} as lost", device.name())
+    } else {
+        format!("revoked the device {}", device.name())
+    };
     listener.change(operator.about(&device.user), what, revoke).await?;
     Ok(Json(listener.service.access.judge_revoked_device(device, since, deadline).await?))
 }

@@ -126,20 +126,23 @@ impl AccountVisit<'_> {
         let AccountAnswer::Devices(view) = self.ask(AccountRequest::Show(session)).await? else {
             return Err(other_answer());
         };
+        let mut older = Vec::new();
         let remark = match done {
             Some(FormAction::Rename) => Some("device-renamed"),
             Some(FormAction::Revoke) => {
-                let verdict = self.listener.device_verdict(&view.user, &device).await;
-                verdict.map(|verdict| match verdict {
-                    Verdict::Out => "device-revoked",
-                    Verdict::Unchecked => "device-unchecked",
-                    Verdict::Open => "device-still-connects",
+                self.listener.device_verdict(&view.user, &device).await.map(|judged| {
+                    older = judged.older;
+                    match judged.verdict {
+                        Verdict::Out => "device-revoked",
+                        Verdict::Unchecked => "device-unchecked",
+                        Verdict::Open => "device-still-connects",
+                    }
                 })
             }
             Some(FormAction::Add | FormAction::Replace | FormAction::SignOut) | None => None,
         };
         let label = Note::new(label).unwrap_or_default();
-        Ok(self.pages.devices(&view, &form_token, label.as_str(), remark))
+        Ok(self.pages.devices(&view, &form_token, label.as_str(), remark, &older))
     }
 
     async fn begin(&self) -> Result<HttpResponse, SignInRefusal> {

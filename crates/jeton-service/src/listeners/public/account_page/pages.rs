@@ -43,6 +43,8 @@ struct OwnDevicesPage<'a> {
     view: &'a AccountView,
     /// The message that says what the last form has done.
     remark: Option<&'static str>,
+    /// The names of the devices that may be older profiles on the device that was just revoked.
+    older: &'a [String],
     /// The path to which the forms are sent.
     action: String,
     form_token: &'a str,
@@ -81,6 +83,7 @@ impl<'a> AccountPages<'a> {
         form_token: &str,
         suggested_label: &str,
         remark: Option<&'static str>,
+        older: &[String],
     ) -> HttpResponse {
         let page = OwnDevicesPage {
             site: self.site,
@@ -88,6 +91,7 @@ impl<'a> AccountPages<'a> {
             now: self.listener.now(),
             view,
             remark,
+            older,
             action: self.path(Route::Account),
             form_token,
             suggested_label,

@@ -1,0 +1,75 @@
+//! The profiles that a lost phone may hold besides the revoked one.
+
+use jeton_ledger::{Command, DeviceId, DeviceRef, DownloadId, DownloadRule, ProfileChange};
+
+use super::scene::Scene;
+use crate::access::decide::cases::Judged;
+use crate::access::decide::doubt::Doubt;
+use crate::api::revocations::NewRevocation;
+use crate::api::ways_in::Verdict::{Out, Unchecked};
+use crate::people::tests::{day, user};
+
+/// Gives olga a further device a day later, which may renew her first one.
+fn add_device(scene: &mut Scene, renews: bool) -> DownloadId {
+    scene.office.now = scene.office.now.plus(86_400);
+    let link = scene.office.link("olga", renews.then_some(DeviceRef::Jeton(scene.olgas_device)));
+    scene.office.download(link, 100)
+}
+
+fn revoke(scene: &mut Scene, id: DownloadId) -> Judged {
+    let rule = DownloadRule::Download { token: id.token.nonce, number: id.number };
+    scene.office.apply(Command::EndDownloads(rule));
+    Judged::Device(user("olga"), DeviceId::Jeton(id))
+}
+
+fn listed(scene: &Scene, judged: Judged) -> Vec<String> {
+    let doubts = scene.cases(&[judged]).remove(0).reasons.doubts.into_iter();
+    let name =
+        |doubt| if let Doubt::OlderProfile { device, .. } = doubt { Some(device) } else { None };
+    doubts.filter_map(name).collect()
+}
+
+#[test]
+fn only_an_older_profile_that_is_replaced_or_outdated_changes_the_verdict() {
+    let outdated = Some(ProfileChange::Address);
+    for (renews, change, revokes_newer, verdict) in [
+        (false, None, true, Out),
+        (true, None, true, Unchecked),
+        (false, outdated, true, Unchecked),
+        // Revoking the replaced device is the end of a renewal.
+        (true, outdated, false, Out),
+        // The other device is outdated, but newer.
+        (false, outdated, false, Out),
+    ] {
+        let mut scene = Scene::new();
+        let (first, second) = (scene.olgas_device, add_device(&mut scene, renews));
+        scene.office.change = change;
+        let judged = revoke(&mut scene, if revokes_newer { second } else { first });
+
+        let case = format!("{renews} {change:?} {revokes_newer}");
+        assert_eq!(scene.verdict(judged.clone()).verdict, verdict, "{case}");
+        let older = (verdict == Unchecked).then(|| DeviceId::Jeton(first).name(&user("olga")));
+        assert_eq!(listed(&scene, judged), Vec::from_iter(older), "{case}");
+        assert_eq!(scene.problems(), [], "{case}");
+    }
+}
+
+#[test]
+fn the_older_profile_is_listed_with_its_label_and_last_connection_until_it_is_revoked() {
+    let mut scene = Scene::new();
+    let name = DeviceId::Jeton(scene.olgas_device).name(&user("olga"));
+    scene.office.connect(&[&name]);
+    scene.office.connect(&[]);
+    let second = add_device(&mut scene, true);
+    let judged = revoke(&mut scene, second);
+
+    let [doubt] = scene.verdict(judged.clone()).doubts.try_into().unwrap();
+    for part in ["\"phone\"", &day(0).to_string(), &format!("`jeton device revoke {name}`")] {
+        assert!(doubt.contains(part), "{doubt}");
+    }
+    let by_link = NewRevocation::token(second.token.nonce, None).with_downloads();
+    assert_eq!(listed(&scene, Judged::Revocation(by_link)), [name]);
+
+    scene.revoke_olgas_device();
+    assert_eq!(scene.verdict(judged).verdict, Out);
+}
