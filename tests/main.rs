@@ -15,6 +15,8 @@ mod cli;
 mod compat;
 #[cfg(feature = "server")]
 mod demo;
+#[cfg(feature = "server")]
+mod exports;
 mod fuzz_seeds;
 #[cfg(feature = "server")]
 mod join;

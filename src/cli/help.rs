@@ -7,11 +7,14 @@ use std::fmt::Write as _;
 use anstyle::Style;
 use clap::Command;
 
+use super::option_groups;
+
 /// The commands with which each form of the help begins.
 pub(super) const EVERYDAY: &str = concat!(
     "  jeton setup                   # run this once, as root on the VPN server\n",
     "  jeton mint --user alice --qr  # create a link that imports her profile\n",
     "  jeton user block alice        # revoke her links and devices, disconnect her\n",
+    "  jeton device revoke DEVICE    # revoke a lost device from `jeton device list`\n",
     "  jeton status                  # see the users, the VPN servers, and problems\n",
     "  jeton doctor                  # test that a link gives a working profile",
 );
@@ -39,12 +42,7 @@ const RARE: &[CommandGroup] = &[
 
 /// The options that overlap with the usual way to do a job, each after its command. They keep
 /// working, and only `-h` leaves them out.
-const OVERLAPPING_OPTIONS: &[(&str, &str)] = &[
-    ("init", "demo"),
-    ("mint", "unchecked"),
-    ("revoke", "downloads"),
-    ("cluster status", "check"),
-];
+const OVERLAPPING_OPTIONS: &[(&str, &str)] = &[("init", "demo"), ("cluster status", "check")];
 
 /// The subcommands that overlap with `setup` or `status`. Their lists show them last.
 const OVERLAPPING_COMMANDS: &[&str] = &["cluster join", "config check"];
@@ -61,6 +59,7 @@ pub(super) fn attach(root: Command, arguments: &[OsString]) -> Command {
     let is_full = arguments.iter().skip(1).any(|word| word == "help");
     let body = if is_full { full_list(&root) } else { summary() };
     let root = root.mut_subcommands(|command| play_down_overlaps(command, ""));
+    let root = option_groups::arrange(root, arguments);
     root.help_template(format!(
         "{{about}}\n\n{EVERYDAY}\n\n{{usage-heading}} {{usage}}\n\n\
          {HEADING}Commands:{HEADING:#}\n{body}\n\

@@ -1,5 +1,6 @@
 //! The options of minting, shared by `mint`, `device renew` and `sacli`.
 
+use std::io::{self, IsTerminal as _};
 use std::path::PathBuf;
 use std::thread;
 use std::time::Duration;
@@ -13,6 +14,7 @@ use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Batch, CLOCK_ALLOWANCE, KeyPurpose, UseLimit};
 use jeton_ledger::Note;
 use jeton_ledger::raft::Identity;
+use jeton_mint::link_text;
 use jeton_service::mint::permission::Permissions;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::{Minter, users_file};
@@ -104,6 +106,13 @@ pub(crate) fn open_minter(
     };
     let key = key_choice::choose(key, KeyPurpose::Profile, global, passphrase)?;
     Ok(Minter::new(&key, public_url))
+}
+
+/// Says which form of a link to send, if a person reads stderr. For output that has a download link.
+pub(crate) fn remind_of_share_link() {
+    if io::stderr().is_terminal() {
+        output::remark(link_text::SEND_THE_SHARE_LINK);
+    }
 }
 
 pub(crate) fn batch_remark(count: usize, batch: Batch) -> String {

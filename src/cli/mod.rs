@@ -19,6 +19,7 @@ mod key_choice;
 mod minting;
 mod node_choice;
 mod notice;
+mod option_groups;
 mod shutout;
 pub(crate) mod terminal;
 
@@ -99,6 +100,29 @@ mod tests {
             command.get_subcommands().for_each(check);
         }
         check(&Root::command());
+    }
+
+    fn help_of(command: &str, flag: &str) -> String {
+        let arguments = ["jeton", command, flag].map(OsString::from);
+        let root = help::attach(Root::command(), &arguments).term_width(80);
+        root.try_get_matches_from(arguments).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn the_short_help_of_the_everyday_commands_fits_one_screen() {
+        for command in ["mint", "setup", "revoke"] {
+            let short = help_of(command, "-h");
+            assert!(short.lines().count() <= 24, "{short}");
+
+            // Each other option is in the long help, below a heading of its own.
+            let long = help_of(command, "--help");
+            let (_, options) = long.split_once("\nOptions:\n").unwrap();
+            let first = options.lines().take_while(|line| line.is_empty() || line.starts_with(' '));
+            let names = first.filter(|line| line.starts_with("      --"));
+            for name in names.filter_map(|line| line.split_whitespace().next()) {
+                assert!(short.contains(name), "{command} {name}");
+            }
+        }
     }
 
     #[test]

@@ -1,12 +1,52 @@
 //! Warnings of names that may be mistyped, from the node's answers. The change is made all the same.
 
+use super::AdminClient;
 use jeton_core::problem::Problem;
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UserName;
 use jeton_service::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
 use jeton_service::api::users::UserInfo;
 use jeton_service::names::NameIndex;
+use std::collections::BTreeSet;
+
+/// A name that no user has, and the user whose name is closest to it.
+#[derive(Debug, Eq, PartialEq)]
+pub(crate) struct PossibleTypo {
+    pub(crate) typed: UserName,
+    pub(crate) meant: UserName,
+}
+
+/// Returns the unknown `names` that resemble a known one. An error of the service gives none, so that
+/// it keeps nobody from being blocked.
+pub(crate) fn possible_typos(node: &AdminClient, names: &[UserName]) -> Vec<PossibleTypo> {
+    let is_known = |name: &UserName| {
+        node.related_users(name).is_ok_and(|list| list.users.iter().any(|info| info.user == *name))
+    };
+    // The list of all users is slow to make, and the usual block needs none.
+    if matches!(names, [only] if is_known(only)) {
+        return Vec::new();
+    }
+    let users = node.users().map(|list| list.users).unwrap_or_default();
+    let known: Vec<_> = users.iter().map(|info| (&info.user, info.email.as_ref())).collect();
+    find_typos(&known, names)
+}
+
+fn find_typos(
+    known: &[(&UserName, Option<&MailAddress>)],
+    names: &[UserName],
+) -> Vec<PossibleTypo> {
+    let index = NameIndex::new(known.iter().copied());
+    let mut seen: BTreeSet<_> = known.iter().map(|(user, _)| *user).collect();
+    let mut typos = Vec::new();
+    for typed in names.iter().filter(|name| seen.insert(name)) {
+        if let Some(meant) = index.near(typed.as_str()).first() {
+            typos.push(PossibleTypo { typed: typed.clone(), meant: (*meant).clone() });
+        }
+    }
+    typos
+}
 
 /// Returns a warning if `user` may be the login of another known user.
 pub(crate) fn alike_warning(users: &[UserInfo], user: &UserName) -> Option<Problem> {

@@ -2,6 +2,7 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::token::{IpNetwork, Lifetime, NewUserName, ProfileKind, UnixSeconds, UseLimit};
+use jiff::Span;
 
 use crate::expiry::Expiry;
 use crate::minter::Order;
@@ -14,9 +15,9 @@ pub struct LinkArgs {
     pub profile_type: ProfileKind,
 
     /// When the link expires: a span such as 90m, 1h, 7d, `2 weeks`, the end of a day such as
-    /// 2026-12-01, or a time such as 2026-12-01T12:00Z; at most 366 days
-    #[arg(long, value_name = "WHEN", default_value = "1h", allow_hyphen_values = true)]
-    pub expires: Expiry,
+    /// 2026-12-01, or a time such as 2026-12-01T12:00Z; at most 366 days [default: 1h]
+    #[arg(long, value_name = "WHEN", allow_hyphen_values = true)]
+    expires: Option<Expiry>,
 
     /// Number of uses, or `unlimited`
     #[arg(long, value_name = "N", default_value_t = UseLimit::ONCE)]
@@ -28,6 +29,16 @@ pub struct LinkArgs {
 }
 
 impl LinkArgs {
+    /// Returns when the links expire: after an hour, as in Access Server, unless the option is given.
+    pub fn expires(&self) -> Expiry {
+        self.expires.clone().unwrap_or_else(|| Expiry::After(Span::new().hours(1)))
+    }
+
+    /// Returns `true` if `order` has the default lifetime because nobody has chosen one.
+    pub fn has_default_lifetime(&self, order: &Order) -> bool {
+        self.expires.is_none() && order.lifetime == Lifetime::HOUR
+    }
+
     /// Returns the order for `user`, with a lifetime from [`lifetime`].
     pub fn order(&self, user: &NewUserName, lifetime: Lifetime) -> Order {
         Order {

@@ -85,9 +85,24 @@ pub fn qr_code(minted: &Minted) -> Result<String, Failure> {
     ))
 }
 
-/// Returns a sentence about a link, and its share link. `is_refused` means that its user is known
-/// to have no access.
-pub fn brief(Minted { kind, claims, links, .. }: &Minted, is_refused: bool) -> String {
+/// What the command knows about a link besides its claims.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct LinkContext<'a> {
+    /// Whether the link's user is known to have no access.
+    pub is_refused: bool,
+    /// The name and the label of the device that the link renews.
+    pub renews: Option<(&'a str, &'a str)>,
+}
+
+/// Returns a sentence about a link, and its share link. Every command shows links like this on a
+/// terminal, because the other forms of a link must not be emailed.
+pub fn brief(Minted { kind, claims, links, .. }: &Minted, context: LinkContext<'_>) -> String {
+    let LinkContext { is_refused, renews } = context;
+    let device = match renews {
+        None => String::new(),
+        Some((name, "")) => format!(" renews {name},"),
+        Some((name, label)) => format!(" renews {name} ({label}),"),
+    };
     let kind = if *kind == ProfileKind::default() { String::new() } else { format!("{kind} ") };
     let uses = match claims.uses.count() {
         Some(1) => "once".to_owned(),
@@ -102,7 +117,7 @@ pub fn brief(Minted { kind, claims, links, .. }: &Minted, is_refused: bool) -> S
         format!("works {uses}{network}")
     };
     format!(
-        "The {kind}link for {} {state}, and expires on {expiry}:\n{}\n",
+        "The {kind}link for {}{device} {state}, and expires on {expiry}:\n{}\n",
         claims.user, links.share
     )
 }

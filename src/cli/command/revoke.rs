@@ -17,6 +17,7 @@ use jeton_service::api::revocations::{
     NewRevocation, RevocationInfo, RevokeKey, RevokeToken, RevokeUser,
 };
 use jeton_service::api::verdict::VerdictQuery;
+use jeton_service::node::config::Config;
 use jeton_service::node::config::ProfilesConfig;
 use serde::Serialize;
 
@@ -157,7 +158,7 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     }
     let Some(judged) = judged else {
         if may_have_devices(&done, &node, &config.keys.trusted) {
-            output::remark(&devices_remark(which.user.as_ref()));
+            output::remark(&devices_remark(which.user.as_ref(), config));
         }
         return Ok(());
     };
@@ -184,7 +185,11 @@ fn may_have_devices(done: &[DoneRevocation<'_>], node: &AdminClient, trusted: &P
     }
 }
 
-fn devices_remark(user: Option<&UserName>) -> String {
+fn devices_remark(user: Option<&UserName>, config: &Config) -> String {
+    if config.has_appliance() {
+        return "Devices that have a profile still connect, until you revoke it at your VPN server."
+            .to_owned();
+    }
     let remedy = match user {
         Some(user) => format!("jeton user block {}", shell::operand(user.as_str())),
         None => "repeat this with --downloads".to_owned(),

@@ -13,6 +13,7 @@ from mailbox_dir import Mailbox
 from operators import Operator
 from processes import ENVIRONMENT, JETON, TIMEOUT_S
 from sites import said, shared_server
+from terminal import converse, press_enter
 
 RENEW = "device", "renew", "--from-pki"
 
@@ -29,6 +30,50 @@ class Renewals(unittest.TestCase):
 
     def live_links(self) -> list[str]:
         return sorted(link["user"] for link in json.loads(self.world.must("list", "--format=json")))
+
+    def command(self, *words: str) -> list[str]:
+        return [str(JETON), *words, "--config", str(self.world.config)]
+
+    def test_a_terminal_gets_only_share_links_and_a_pipe_gets_csv(self) -> None:
+        table = self.world.dir / "people.csv"
+        table.write_text("user\nann\nbob\n")
+        for words in ("device", "renew", "--all"), ("mint", "--csv", str(table)):
+            code, screen = press_enter(self.command(*words), ENVIRONMENT)
+            self.assertEqual((code, screen.count("/t/")), (0, 2), screen)
+            self.assertNotIn("token=", screen)
+            self.world.must("revoke", "--user", "mira")
+            self.assertIn(",download_url,", self.world.must(*words))
+
+        self.world.must("revoke", "--user", "mira")
+        _, screen = press_enter(self.command(*RENEW, "--format", "csv"), ENVIRONMENT)
+        self.assertIn("Send the share link", screen)
+
+    def test_mint_mails_to_the_stored_addresses_and_names_its_short_default(self) -> None:
+        both = self.world.jeton("mint", "--user", "mira", "--user", "noor", "--mail")
+        self.assertIn("--expires 7d", said(both, 0))
+        self.assertEqual(sorted(self.mailbox.take()), ["mira", "noor"])
+        chosen = self.world.jeton("mint", "--user", "mira", "--mail", "--expires", "1h")
+        self.assertNotIn("--expires", said(chosen, 0))
+        self.mailbox.take()
+
+        unknown = self.world.jeton("mint", "--user", "mira", "--user", "ann", "--mail")
+        self.assertIn("none is stored for ann", said(unknown, 1))
+        self.assertFalse(self.mailbox.take())
+
+    def test_a_block_on_a_terminal_asks_about_a_typo_after_the_other_names(self) -> None:
+        def blocked() -> list[str]:
+            users = json.loads(self.world.must("user", "list", "--format=json"))
+            return [one["user"] for one in users if one["blocked"]]
+
+        block = self.command("user", "block", "--wait=0")
+        code, screen = press_enter([*block, "mirra", "zachary"], ENVIRONMENT)
+        self.assertRegex(screen, r"(?s)zachary.*Did you mean mira\?")
+        self.assertEqual((code, blocked()), (1, ["zachary"]))
+
+        converse([*block, "mirra"], ENVIRONMENT, [("[y/N] ", "y\n")])
+        _, screen = press_enter([*block, "--format=text", "nooor"], ENVIRONMENT)
+        self.assertNotIn("[y/N]", screen)
+        self.assertEqual(blocked(), ["mirra", "nooor", "zachary"])
 
     def test_runs_at_once_mail_each_link_once(self) -> None:
         api = Operator(self.world, "operator")

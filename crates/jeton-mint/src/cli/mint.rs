@@ -12,7 +12,7 @@ use jeton_core::token::{Batch, KeyPurpose, NewUserName};
 use crate::keys::file;
 use crate::keys::passphrase::PassphraseArgs;
 use crate::link_args::{self, LinkArgs};
-use crate::link_text::{self, LinksFormat};
+use crate::link_text::{self, LinkContext, LinksFormat};
 use crate::minter::{Minted, Minter};
 use crate::permission::Permissions;
 use crate::terminal::output;
@@ -61,7 +61,7 @@ pub(super) fn run(args: &OfflineMintArgs) -> Result<(), Failure> {
     let key = file::load(&args.key, KeyPurpose::Profile, &args.passphrase.read()?)?;
     // Read the clock only now, so that typing a passphrase does not shorten the links.
     let now = SystemClock.now();
-    let lifetime = link_args::lifetime(&args.link.expires, now)?;
+    let lifetime = link_args::lifetime(&args.link.expires(), now)?;
     let orders: Vec<_> = args.users.iter().map(|user| args.link.order(user, lifetime)).collect();
     let permissions =
         if args.allow_autologin { Permissions::Vouched } else { Permissions::Unknown };
@@ -76,7 +76,7 @@ pub(super) fn run(args: &OfflineMintArgs) -> Result<(), Failure> {
 fn show(args: &OfflineMintArgs, links: &[Minted]) -> Result<(), Failure> {
     let is_brief = args.format == LinksFormat::Text && !args.verbose && io::stdout().is_terminal();
     output::show(&if is_brief {
-        links.iter().map(|link| link_text::brief(link, false)).collect()
+        links.iter().map(|link| link_text::brief(link, LinkContext::default())).collect()
     } else {
         args.format.render(links)?
     })?;
@@ -89,7 +89,7 @@ fn show(args: &OfflineMintArgs, links: &[Minted]) -> Result<(), Failure> {
     if !is_brief && args.format != LinksFormat::Share {
         output::remark(link_text::SEND_THE_SHARE_LINK);
     }
-    if let Some(reading) = args.link.expires.reading() {
+    if let Some(reading) = args.link.expires().reading() {
         output::remark(&reading);
     }
     Ok(())

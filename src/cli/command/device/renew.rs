@@ -1,6 +1,7 @@
 //! `jeton device renew`: mints a link for each device that needs a new profile, and mails it.
 
 use std::collections::BTreeMap;
+use std::io::{self, IsTerminal as _};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
@@ -9,6 +10,7 @@ use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, Lifetime, NewUserName, UseLimit, UserName};
 use jeton_mint::link_args;
+use jeton_mint::link_text::{self, LinkContext};
 use jeton_service::api::renewals::{
     PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
 };
@@ -42,8 +44,9 @@ Examples:
   jeton device renew > links.csv           # pass the links on yourself
   jeton device renew --outdated --mail     # after a new TLS key, address or port
   jeton device renew --from-pki --mail     # replace the profiles from before jeton
+  jeton device renew --all --mail          # after another change, such as asking for passwords
 
-It is safe to run this each day. With the packages:
+Without --all, it is safe to run this each day. With the packages:
   systemctl enable --now jeton-renew.timer";
 
 /// Mint links for the devices that expire within 30 days, or have just expired
@@ -84,7 +87,8 @@ pub(super) struct RenewArgs {
     #[arg(long, value_name = "KEYID|FILE")]
     key: Option<KeyChoice>,
 
-    /// Output format [default: csv; text with --mail or --dry-run]
+    /// Output format [default: the share links on a terminal, and otherwise csv; text with --mail or
+    /// --dry-run]
     #[arg(long, value_enum)]
     format: Option<MintFormat>,
 }
@@ -98,6 +102,11 @@ struct RenewalSelection {
     /// Instead, renew the devices whose certificates come from your PKI
     #[arg(long, conflicts_with = "outdated")]
     from_pki: bool,
+
+    /// Instead, renew each working device that is not replaced, as after a change of the profiles that
+    /// jeton cannot detect. A later run renews the new devices, too
+    #[arg(long, conflicts_with_all = ["outdated", "from_pki"])]
+    all: bool,
 
     /// Only the devices of this user
     #[arg(long)]
@@ -178,6 +187,8 @@ impl RenewalSelection {
             RenewalReason::Outdated
         } else if self.from_pki {
             RenewalReason::Pki
+        } else if self.all {
+            RenewalReason::All
         } else {
             RenewalReason::Due
         }
@@ -243,11 +254,14 @@ impl RenewArgs {
         records.record(&links).map_err(|failure| records.withdraw_batch(batch, &failure))?;
 
         let mut part = MintedPart::default();
+        let mut brief = String::new();
         for (link, renewal) in links.into_iter().zip(renewals) {
             if !records.is_passed_over(&link) {
                 let email = renewal.email.as_ref().map(ToString::to_string).unwrap_or_default();
-                let label = renewal.label.as_str().to_owned();
-                part.other_cells.push(vec![renewal.device.clone(), label, email]);
+                let (device, label) = (renewal.device.as_str(), renewal.label.as_str());
+                let renews = Some((device, label));
+                brief += &link_text::brief(&link, LinkContext { is_refused: false, renews });
+                part.other_cells.push(vec![device.to_owned(), label.to_owned(), email]);
                 part.links.push(link);
             }
         }
@@ -257,9 +271,15 @@ impl RenewArgs {
         }
 
         let columns = ["device", "label", "email"].map(str::to_owned);
-        show::formatted(&part, self.format.unwrap_or(MintFormat::Csv), &columns, true)
-            .and_then(|text| output::show_all(&text))
+        let is_brief = self.format.is_none() && io::stdout().is_terminal();
+        let format = self.format.unwrap_or(MintFormat::Csv);
+        let text =
+            if is_brief { Ok(brief) } else { show::formatted(&part, format, &columns, true) };
+        text.and_then(|text| output::show_all(&text))
             .map_err(|failure| records.withdraw_batch(batch, &failure))?;
+        if !is_brief && format != MintFormat::Share {
+            minting::remind_of_share_link();
+        }
         output::remark(&minting::batch_remark(part.links.len(), batch));
         Ok(())
     }

@@ -17,14 +17,16 @@ Examples:
   jeton device revoke alice.4f3c2a10
 
 jeton revokes a certificate from your PKI only with `revoke_in_pki = true` under [openvpn].
-Otherwise it prints the command for you to run.
+Otherwise it prints the command for you to run. jeton cannot revoke an exported profile, and
+says what to do at your VPN server.
 
 Exit codes: 0 the device is out, or jeton lists what it could not check; 1 the device can
 still connect, or the revocation failed.";
 
 /// Revoke one device, such as a lost phone, and disconnect it
 ///
-/// This cannot be undone. The user's other devices and links keep working.
+/// This cannot be undone. The user's other devices and links keep working. jeton lists the user's
+/// replaced and outdated profiles, because the lost phone may hold them, too.
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct RevokeDeviceArgs {

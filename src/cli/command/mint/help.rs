@@ -10,6 +10,7 @@ Examples:
   jeton mint --user alice --save alice.ovpn            # a file instead of a link
   jeton mint --user carl --access-until 2027-03-31     # a contractor
   jeton mint --user alice --mail alice@example.com     # email the share link
+  jeton mint --user alice --mail --expires 7d          # to her stored address
   jeton mint --csv people.csv --mail --expires 7d      # to each address in the column email
   jeton mint --csv people.csv > links.csv              # a link for each line, in one batch
   jeton mint --csv export.xlsx --dry-run               # who would get what

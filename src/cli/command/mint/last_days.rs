@@ -53,17 +53,22 @@ pub(super) fn store(
 
 fn name(stored: ChangedUserSettings, until: UnixSeconds) {
     let (user, until) = (&stored.user, local_time::local(until));
-    output::remark(&format!("The access of {user} ends at {until}{}.", revoked_then(&stored)));
+    output::remark(&if stored.ends_only_links {
+        format!("The links of {user} stop working at {until}.")
+    } else {
+        format!("The access of {user} ends at {until}{}.", revoked_then(&stored))
+    });
 
     // A first link makes a new user, which is no sign of a typing error here.
     warnings(&ChangedUserSettings { is_new: false, ..stored }).iter().for_each(output::report);
 }
 
 /// Says what [`store`] would do.
-pub(super) fn preview(last_days: &BTreeMap<UserName, UnixSeconds>) {
+pub(super) fn preview(last_days: &BTreeMap<UserName, UnixSeconds>, has_appliance: bool) {
+    let what = if has_appliance { "links" } else { "access" };
     for (user, until) in last_days {
         let until = local_time::local(*until);
-        output::remark(&format!("The access of {user} would end at {until}."));
+        output::remark(&format!("The {what} of {user} would end at {until}."));
     }
 }
 

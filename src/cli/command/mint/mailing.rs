@@ -12,6 +12,7 @@ use jeton_core::os::durable;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::without_steering;
 use jeton_core::text::{counted, shell};
+use jeton_core::token::UserName;
 use jeton_core::token::{Batch, UnixSeconds};
 use jeton_service::mail::journal::Journal;
 use jeton_service::mail::recipients::{self, MAILS_MAX, Posting, PostingState};
@@ -25,6 +26,7 @@ use jeton_service::texts::humanize::local_time;
 use jeton_service::texts::share::Language;
 
 use super::blocked::BlockedOrders;
+use super::service::MintService;
 use crate::cli::global::Global;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::table::Table;
@@ -39,8 +41,8 @@ const LINE_AFTER_TIME: Duration = Duration::from_secs(10);
 
 #[derive(Args)]
 pub(super) struct MailingArgs {
-    /// Send the share link to this address, or with --csv to each address in the column `email`,
-    /// with the settings in `[mail]`. No link is shown without --format
+    /// Email the share link to this address, or else to the user's stored address; with --csv, to each
+    /// address in the column `email`. No link is shown without --format
     #[arg(long, value_name = "ADDRESS", num_args = 0..=1, conflicts_with_all = ["sheet", "qr"])]
     mail: Option<Option<MailAddress>>,
 
@@ -55,7 +57,7 @@ pub(super) struct MailingArgs {
 pub(super) struct Mailing {
     config: Config,
     destinations: Vec<Destination>,
-    /// `None` for one address on the command line.
+    /// `None` for the users on the command line.
     journal: Option<Journal>,
 }
 
@@ -79,6 +81,7 @@ impl MailingArgs {
         csv: Option<&Path>,
         orders: &Orders<'_>,
         language: Option<Language>,
+        service: Option<&MintService>,
         global: &Global,
     ) -> Result<Option<Mailing>, Failure> {
         let Some(address) = &self.mail else { return Ok(None) };
@@ -92,12 +95,7 @@ impl MailingArgs {
             (Some(_), _) => {
                 return Err(Failure::say("--mail ADDRESS sends the link of one --user", for_many));
             }
-            (None, None) => {
-                return Err(Failure::say(
-                    "--mail has no address",
-                    format!("give --mail ADDRESS; {for_many}"),
-                ));
-            }
+            (None, None) => (stored_destinations(orders, language, service)?, None),
             (None, Some(csv)) => {
                 let recipients = recipients_of(orders)?;
                 let destinations =
@@ -112,6 +110,39 @@ impl MailingArgs {
         };
         Ok(Some(Mailing { config, destinations, journal }))
     }
+}
+
+/// Returns the address that the service has stored for the user of each order.
+fn stored_destinations(
+    orders: &Orders<'_>,
+    language: Option<Language>,
+    service: Option<&MintService>,
+) -> Result<Vec<Destination>, Failure> {
+    let Some(service) = service else {
+        return Err(Failure::say(
+            "--mail has no address, and only the running service knows the stored one",
+            "give --mail ADDRESS; nothing was sent",
+        ));
+    };
+    let users: Vec<_> = orders.rows().flatten().map(|row| UserName::from(row.order.user)).collect();
+    let known = service.users_around(users.iter());
+
+    let mut destinations = Vec::new();
+    for user in &users {
+        let stored =
+            known.iter().find(|info| info.user == *user).and_then(|info| info.email.clone());
+        let address = stored.ok_or_else(|| {
+            Failure::say(
+                format!("--mail has no address, and none is stored for {user}"),
+                format!(
+                    "give --mail ADDRESS, or run `jeton user set --email ADDRESS {}`; nothing was sent",
+                    shell::operand(user.as_str())
+                ),
+            )
+        })?;
+        destinations.push(Destination::new(address, None, language));
+    }
+    Ok(destinations)
 }
 
 fn recipients_of(orders: &Orders<'_>) -> Result<Vec<Recipient>, Failure> {
@@ -170,7 +201,7 @@ impl Mailing {
         let result = if is_table {
             conclude(&postings, &journal, result)
         } else {
-            conclude_single(&postings, result)
+            conclude_named(&postings, result)
         };
         if !are_shown {
             output::show(&if is_table { table(&postings).to_csv()? } else { facts(&postings) })?;
@@ -203,13 +234,16 @@ pub(in crate::cli) fn send(
     let mut bar = ProgressBar::hidden();
     let mut said_at = Instant::now();
     let mut causes = BTreeSet::new();
+    // Only a journal or the records of renewals tell the next run who has got an email.
+    let can_resume = journal.path().is_some() || keeper.is_some();
     let mut report = |event: RunEvent<'_>| match event {
         RunEvent::Begun(count) if count > 1 => {
             let mails = counted(count, "email");
             let config = mailer.config();
+            let resume = " If this is interrupted, run the same command again to resume.";
+            let resume = if can_resume { resume } else { "" };
             output::remark(&format!(
-                "Sending {mails} through {}, at most {} a minute. If this is interrupted, run the \
-                 same command again to resume.",
+                "Sending {mails} through {}, at most {} a minute.{resume}",
                 config.carrier, config.per_minute
             ));
             bar = progress::bar(count, "sending");
@@ -244,8 +278,11 @@ pub(in crate::cli) fn send(
     Ok(result)
 }
 
-/// Returns the result of the mail to one address.
-fn conclude_single(postings: &[Posting], result: Result<(), Failure>) -> Result<(), Failure> {
+/// Returns the result of the mails to the users on the command line.
+fn conclude_named(postings: &[Posting], result: Result<(), Failure>) -> Result<(), Failure> {
+    if postings.len() > 1 {
+        report_failures(postings);
+    }
     let failed = postings.iter().find_map(|posting| posting.error().map(|error| (posting, error)));
     let Some((posting, error)) = failed else { return result };
     let revoke = posting
@@ -254,12 +291,7 @@ fn conclude_single(postings: &[Posting], result: Result<(), Failure>) -> Result<
     Err(Failure::say(&error.what, error.hint.clone() + &revoke.unwrap_or_default()))
 }
 
-/// Lists what failed and sums up the run. Returns its result.
-pub(in crate::cli) fn conclude(
-    postings: &[Posting],
-    journal: &Journal,
-    result: Result<(), Failure>,
-) -> Result<(), Failure> {
+fn report_failures(postings: &[Posting]) {
     for posting in postings {
         if let Some(error) = posting.error() {
             let line = format!(
@@ -269,6 +301,15 @@ pub(in crate::cli) fn conclude(
             output::remark(&without_steering(&line));
         }
     }
+}
+
+/// Lists what failed and sums up the run. Returns its result.
+pub(in crate::cli) fn conclude(
+    postings: &[Posting],
+    journal: &Journal,
+    result: Result<(), Failure>,
+) -> Result<(), Failure> {
+    report_failures(postings);
 
     let sent = postings.iter().filter(|posting| posting.is_sent()).count();
     let sent_now =

@@ -2,6 +2,7 @@
 
 mod blocked;
 mod dry_run;
+mod handing_out;
 mod help;
 mod last_days;
 pub(super) mod mailing;
@@ -13,38 +14,32 @@ mod sheet_file;
 pub(super) mod show;
 
 use std::io::ErrorKind::PermissionDenied;
-use std::io::{self, IsTerminal as _};
-use std::iter;
 use std::path::PathBuf;
 
 use clap::{ArgGroup, ValueHint};
-use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::os::{processors, random};
+use jeton_core::os::random;
 use jeton_core::profile::ProfileError;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{Batch, NewUserName, ProfileKind, UnixSeconds};
 use jeton_mint::link_args::{self, LinkArgs};
-use jeton_mint::link_text;
-use jeton_service::mint::Minter;
 use jeton_service::mint::access_end::AccessEnd;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
 use jeton_service::node::config::{Config, source};
 use jeton_service::tables::orders_csv::Orders;
-use jeton_service::tables::sheet::SheetDesign;
-use jeton_service::tables::{MintedPart, MintedParts, TableOptions, mint_in_parts, orders_csv};
-use jeton_service::texts::share::{Language, Sender};
+use jeton_service::tables::{MintedParts, TableOptions, mint_in_parts, orders_csv};
+use jeton_service::texts::share::Language;
 
 use self::blocked::BlockedOrders;
-use self::mailing::{Mailed, Mailing, MailingArgs};
+use self::mailing::MailingArgs;
 use self::outlook::LinkOutlook;
-use self::service::{CheckedLink, MintService, SentLinks};
+use self::service::{CheckedLink, MintService};
 use crate::cli::global::Global;
 use crate::cli::minting::{self, MinterArgs, PermissionArgs, RecordArgs};
 use crate::cli::terminal::format::MintFormat;
-use crate::cli::terminal::{output, progress};
+use crate::cli::terminal::output;
 use crate::client::AdminClient;
 
 /// The most cards of a sheet, whose links are held in memory. Such a sheet exceeds a gigabyte.
@@ -86,11 +81,11 @@ pub(crate) struct MintArgs {
     link: LinkArgs,
 
     /// Last day on which the users can connect, with any device: a day such as 2027-03-31, a span
-    /// such as 90d, or a time. Needs the running service
+    /// such as 90d, or a time. Needs the running service. With exported profiles, only the links end
     #[arg(long, value_name = "WHEN", conflicts_with = "offline")]
     access_until: Option<AccessEnd>,
 
-    /// Output format [default: text; csv with --csv; none with --sheet or --mail]
+    /// Output format [default: text; csv with --csv, unless it goes to a terminal; none with --sheet or --mail]
     #[arg(long, value_enum)]
     format: Option<MintFormat>,
 
@@ -169,6 +164,7 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     let mut last_days = last_days::collect(&orders, args.access_until.as_ref(), now)?;
     let is_stopped =
         !args.unchecked && refused::warn(&args.users, args.link.profile_type, global, now);
+    let has_lost_key = service.is_some_and(|service| service.warn_of_lost_keys(&orders));
     let blocked = match service {
         Some(it) => blocked::sort_out(
             &mut orders,
@@ -180,9 +176,10 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
         )?,
         None => BlockedOrders::default(),
     };
-    let mailing = args.mailing.open(args.csv.as_deref(), &orders, args.language, global)?;
+    let csv = args.csv.as_deref();
+    let mailing = args.mailing.open(csv, &orders, args.language, service, global)?;
     if args.dry_run {
-        last_days::preview(&last_days);
+        last_days::preview(&last_days, global.loaded().is_ok_and(Config::has_appliance));
         return dry_run::show(&orders, args.format, now).and_then(|()| blocked.conclude());
     }
 
@@ -217,7 +214,8 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     if !remarks.is_empty() {
         output::remark(&remarks.join(" "));
     }
-    if let Some(service) = service.filter(|_| !is_stopped) {
+    // The service would only repeat a problem that this run has already reported.
+    if let Some(service) = service.filter(|_| !is_stopped && !has_lost_key) {
         let url = args.minter.configured_url(global).filter(|_| args.recording.is_local());
         service.warn(&outlook, url);
     }
@@ -249,37 +247,6 @@ impl MintArgs {
             AdminClient::open(config, None, &self.minter.passphrase)
         };
         global.loaded().and_then(open).map_err(|cause| last_days::not_stored(&cause))
-    }
-
-    /// Writes the links to the sheet and to stdout, and records them.
-    fn print(
-        &self,
-        mut parts: MintedParts<'_>,
-        orders: &Orders<'_>,
-        blocked: &BlockedOrders,
-        batch: Batch,
-        service: Option<&MintService>,
-        global: &Global,
-    ) -> Result<(), Failure> {
-        // Write the sheet first: if this fails, no link was shown.
-        if let Some(path) = &self.sheet {
-            let minted = sheet_file::write(path, parts, orders.count, &self.design(global)?)?;
-            parts = Box::new(iter::once(Ok(minted)));
-        }
-        let shown =
-            self.show(parts, orders.count, &orders.other_columns, blocked, service.is_some());
-        let shown = shown.map_err(|failure| with_batch(&failure, batch))?;
-
-        if !self.is_brief() && self.format().is_some_and(|format| format != MintFormat::Share) {
-            output::remark(link_text::SEND_THE_SHARE_LINK);
-        }
-        if self.csv.is_some() || self.sheet.is_some() {
-            output::remark(&minting::batch_remark(orders.count, batch));
-        }
-        orders.remarks.iter().for_each(|remark| output::remark(remark));
-        minting::remark_on_devices(global, orders);
-        minting::remark_on_certificate(global);
-        service.map_or(Ok(()), |service| service.record(&shown).map(drop))
     }
 
     /// Returns the check that each order must pass.
@@ -350,7 +317,7 @@ impl MintArgs {
         service: Option<&MintService>,
         now: UnixSeconds,
     ) -> Result<Orders<'_>, Failure> {
-        let lifetime = link_args::lifetime(&self.link.expires, now)?;
+        let lifetime = link_args::lifetime(&self.link.expires(), now)?;
         let order = move |user: &NewUserName| self.link.order(user, lifetime);
 
         let is_user = |name: &str| service::is_user(name, service, check);
@@ -372,110 +339,7 @@ impl MintArgs {
             let error = format!("{} cards are more than the limit of {CARDS_MAX}", orders.count);
             return Err(Failure::say(error, "split the table; nothing was minted"));
         }
-        orders.remarks.extend(self.link.expires.reading());
+        orders.remarks.extend(self.link.expires().reading());
         Ok(orders)
     }
-
-    /// Shows each part of the links while the next one is minted. Returns the tokens and their
-    /// notes if they `are_kept`.
-    fn show(
-        &self,
-        parts: MintedParts<'_>,
-        count: usize,
-        other_columns: &[String],
-        blocked: &BlockedOrders,
-        are_kept: bool,
-    ) -> Result<SentLinks, Failure> {
-        let mut is_first = true;
-        let mut kept = SentLinks::default();
-        let bar = if output::is_to_file() {
-            progress::bar(count, "minting")
-        } else {
-            ProgressBar::hidden()
-        };
-
-        let mut show = |part: MintedPart| -> Result<(), Failure> {
-            if self.is_brief() {
-                output::show(&show::brief(&part.links, blocked))?;
-            } else if let Some(format) = self.format() {
-                output::show(&show::formatted(&part, format, other_columns, is_first)?)?;
-            }
-            if self.qr {
-                for link in &part.links {
-                    output::remark(&link_text::qr_code(link)?);
-                }
-            }
-            is_first = false;
-            bar.inc(part.links.len() as u64);
-            if are_kept {
-                kept.tokens.extend(part.links.into_iter().map(|minted| minted.token));
-                kept.notes.extend(part.recipients.into_iter().map(|recipient| recipient.note));
-            }
-            Ok(())
-        };
-
-        processors::prefetch(parts, |mut parts| parts.try_for_each(|part| show(part?)))?;
-        bar.finish_and_clear();
-        Ok(kept)
-    }
-
-    /// Mails the links. Shows and records each mailed link, even if other mails failed. Returns a
-    /// remark on the stored addresses.
-    fn mail(
-        &self,
-        mailing: Mailing,
-        minter: &Minter,
-        parts: MintedParts<'_>,
-        orders: &Orders<'_>,
-        blocked: &BlockedOrders,
-        service: Option<&MintService>,
-    ) -> Result<Option<String>, Failure> {
-        orders.remarks.iter().for_each(|remark| output::remark(remark));
-        let Mailed { part, addresses, result } =
-            mailing.send(minter, parts, self.format.is_some(), blocked)?;
-        let count = part.links.len();
-        let parts = Box::new(iter::once(Ok(part)));
-        let shown = self.show(parts, count, &orders.other_columns, blocked, true)?;
-        let mailed = SentLinks { addresses, ..shown };
-
-        let recorded = service.map_or(Ok(None), |service| service.record(&mailed));
-        result.and(recorded)
-    }
-
-    /// Returns how the sheet looks. A machine that only mints may have no configuration.
-    fn design(&self, global: &Global) -> Result<SheetDesign, Failure> {
-        let sender = match Config::load(global.config.as_deref()) {
-            Ok(config) => config.share.open()?,
-            Err(error) if error.is_missing() => Sender::default(),
-            Err(error) => {
-                let error = error_chain(&error);
-                output::warn(format!("the sheet is made without [share]: {error}"));
-                Sender::default()
-            }
-        };
-        let language = self.language.unwrap_or_else(|| sender.languages.first());
-        Ok(SheetDesign { sender, language, passwords: minting::passwords_of_all(global) })
-    }
-
-    /// Returns `true` if a person reads the links, and has not asked for details.
-    fn is_brief(&self) -> bool {
-        self.format() == Some(MintFormat::Text) && !self.verbose && io::stdout().is_terminal()
-    }
-
-    /// Returns the output format; `None` if the links go only to the sheet or by mail.
-    fn format(&self) -> Option<MintFormat> {
-        match (self.format, &self.csv, &self.sheet) {
-            (Some(format), ..) => Some(format),
-            (None, _, Some(_)) => None,
-            (None, ..) if self.mailing.is_wanted() => None,
-            (None, Some(_), None) => Some(MintFormat::Csv),
-            (None, None, None) => Some(MintFormat::Text),
-        }
-    }
-}
-
-/// Adds to the hint of a failure how to revoke the links that were shown before it.
-fn with_batch(failure: &Failure, batch: Batch) -> Failure {
-    let revoke = format!("To revoke links that were already shown: jeton revoke --batch {batch}");
-    Failure::say(failure.reason(), format!("{}. {revoke}", failure.hint()))
 }

@@ -25,6 +25,7 @@ use jeton_service::mint::Minted;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
+use jeton_service::tables::orders_csv::Orders;
 use jeton_service::tables::{MintedPart, MintedParts};
 use jeton_service::texts::humanize::local_time;
 
@@ -182,6 +183,25 @@ impl MintService {
             Err(error) if self.is_required => Err(error.into()),
             Err(_) => Ok(None),
         }
+    }
+
+    /// Warns of each user among the `orders` whose link delivers the key of a revoked device. Returns
+    /// `true` if there is one.
+    pub(super) fn warn_of_lost_keys(&self, orders: &Orders<'_>) -> bool {
+        if self.limits.lost_keys.is_empty() {
+            return false;
+        }
+        let users = orders.rows().flatten().map(|row| UserName::from(row.order.user));
+        let users: BTreeSet<_> = users.filter(|it| self.limits.lost_keys.contains(it)).collect();
+        for user in &users {
+            let cause = format!("the links of {user} deliver the key of a revoked device");
+            output::report(&Problem::warning(cause).with_remedy(format!(
+                "revoke that certificate at your VPN server, export a new profile, and run `jeton \
+                 setup --profiles FILE {}`",
+                shell::option("--user", user.as_str())
+            )));
+        }
+        !users.is_empty()
     }
 
     /// Warns, in at most one line, of whatever keeps the links from working, or else of the service's

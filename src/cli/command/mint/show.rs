@@ -2,7 +2,7 @@
 
 use jeton_core::failure::Failure;
 use jeton_mint::Minted;
-use jeton_mint::link_text::{self, LinksFormat};
+use jeton_mint::link_text::{self, LinkContext, LinksFormat};
 use jeton_service::tables::MintedPart;
 
 use super::blocked::BlockedOrders;
@@ -31,7 +31,11 @@ pub(in crate::cli) fn formatted(
 
 /// Returns two lines for each link: for whom it is and when it expires, and its share link.
 pub(super) fn brief(links: &[Minted], blocked: &BlockedOrders) -> String {
-    links.iter().map(|link| link_text::brief(link, blocked.is_refused(&link.claims.user))).collect()
+    let lines = links.iter().map(|link| {
+        let is_refused = blocked.is_refused(&link.claims.user);
+        link_text::brief(link, LinkContext { is_refused, renews: None })
+    });
+    lines.collect()
 }
 
 #[cfg(test)]
@@ -99,7 +103,7 @@ mod tests {
         assert_eq!(brief(&minted, &BlockedOrders::default()).lines().collect::<Vec<_>>(), expected);
 
         let alice = minted[0].claims.user.clone();
-        let limits = AccessLimits { blocked: vec![alice.clone()], last_days: Vec::new() };
+        let limits = AccessLimits { blocked: vec![alice.clone()], ..AccessLimits::default() };
         let blocked = BlockedOrders::find(
             [alice].into_iter(),
             &limits,

@@ -1,6 +1,7 @@
 //! `jeton user block` and `unblock`: one command for a user who leaves.
 
 use std::collections::BTreeSet;
+use std::io::{self, IsTerminal as _};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -8,6 +9,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
+use jeton_openvpn::findings::some_of;
 use jeton_service::api::users::BlockInfo;
 use jeton_service::api::verdict::VerdictQuery;
 use jeton_service::node::config::Config;
@@ -16,7 +18,9 @@ use serde_json::Value;
 use crate::cli::confirmation::WaitArgs;
 use crate::cli::shutout::{RecordedChanges, Shutout, ShutoutResult, pki_targets};
 use crate::cli::terminal::format::ChangeFormat;
+use crate::cli::terminal::question;
 use crate::cli::terminal::{output, table};
+use crate::client::typos::{PossibleTypo, possible_typos};
 use crate::client::{self, AdminClient};
 
 const BLOCK_EXAMPLES: &str = "\
@@ -26,8 +30,8 @@ Examples:
   jeton user list                           # shows who is blocked
 
 jeton revokes a certificate from your PKI only with `revoke_in_pki = true` under [openvpn].
-If the user can still connect in a way that jeton cannot stop, such as with a password, the
-output says what you must do.
+If the user can still connect in a way that jeton cannot stop, such as with a password or
+an exported profile, the output says what you must do.
 
 Exit codes: 0 the users are out, or jeton lists what it could not check; 1 a user can still
 connect, or the block failed. The first line of the output says which.";
@@ -41,6 +45,9 @@ Examples:
 ///
 /// Until you run `jeton user unblock`, jeton also refuses new links for these users, including
 /// links that are minted offline. The revoked links and devices stay revoked even then.
+///
+/// On a terminal and without --format, jeton asks before it blocks an unknown name that resembles a
+/// known one.
 #[derive(clap::Args)]
 #[command(after_help = BLOCK_EXAMPLES)]
 pub(super) struct BlockArgs {
@@ -51,9 +58,9 @@ pub(super) struct BlockArgs {
     #[command(flatten)]
     wait: WaitArgs,
 
-    /// Output format
-    #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
-    format: ChangeFormat,
+    /// Output format [default: text]
+    #[arg(long, value_enum)]
+    format: Option<ChangeFormat>,
 }
 
 /// Accept new links of a blocked user again
@@ -78,8 +85,45 @@ pub(super) struct BlockOutcome {
 }
 
 pub(super) fn block(args: &BlockArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
-    let outcome = block_users(&args.user, &[], args.wait, node, config)?;
-    match args.format {
+    // Scripts block a name before it has anything, so only a person is asked.
+    let may_ask = args.format.is_none() && question::is_possible() && io::stdout().is_terminal();
+    let typos = if may_ask { possible_typos(node, &args.user) } else { Vec::new() };
+
+    // An open question must not delay the block of the other users.
+    let is_certain = |user: &&UserName| typos.iter().all(|typo| typo.typed != **user);
+    let certain: Vec<_> = args.user.iter().filter(is_certain).cloned().collect();
+    let first = block_and_show(&certain, args, node, config);
+
+    let (mut confirmed, mut declined) = (Vec::new(), Vec::new());
+    for PossibleTypo { typed, meant } in typos {
+        output::remark(&format!("jeton knows no user {typed}. Did you mean {meant}?"));
+        if question::confirm(&format!("Block the name {typed} anyway?"))? {
+            confirmed.push(typed);
+        } else {
+            declined.push(PossibleTypo { typed, meant });
+        }
+    }
+    let second = block_and_show(&confirmed, args, node, config);
+    first.and(second)?;
+
+    let Some(PossibleTypo { meant, .. }) = declined.first() else { return Ok(()) };
+    Err(Failure::say(
+        format!("not blocked: {}", some_of(declined.iter().map(|typo| typo.typed.as_str()))),
+        format!("if you meant {meant}, run `jeton user block {}`", shell::operand(meant.as_str())),
+    ))
+}
+
+fn block_and_show(
+    users: &[UserName],
+    args: &BlockArgs,
+    node: &AdminClient,
+    config: &Config,
+) -> Result<(), Failure> {
+    if users.is_empty() {
+        return Ok(());
+    }
+    let outcome = block_users(users, &[], args.wait, node, config)?;
+    match args.format.unwrap_or(ChangeFormat::Text) {
         ChangeFormat::Text => output::show(&outcome.result.text())?,
         ChangeFormat::Json => {
             for line in outcome.to_json() {

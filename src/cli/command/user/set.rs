@@ -27,7 +27,8 @@ Examples:
 
 When the last day ends, jeton revokes the user's devices and refuses the user's links.
 Devices that the user adds from now on get certificates that expire by that day. If you
-extend the access later, these devices need new links.
+extend the access later, these devices need new links. With exported profiles, only the
+links end, and you have to revoke the profile at your VPN server on that day.
 
 A person sees a code if their sign-in needs your confirmation. Make sure who sent you the
 code: that account can then add and revoke the user's devices.";
@@ -109,6 +110,7 @@ pub(super) fn run(args: UserSetArgs, node: &AdminClient) -> Result<(), Failure> 
         }
         if new.until.is_none() {
             changed.cannot_revoke.clear();
+            changed.ends_only_links = false;
         }
         warnings(&changed).iter().for_each(output::report);
     }
@@ -146,6 +148,9 @@ fn describe(asked: &NewUserSettings, changed: &ChangedUserSettings) -> String {
     let mut lines = Vec::new();
     if asked.until.is_some() {
         lines.push(match changed.until {
+            Some(until) if changed.ends_only_links => {
+                format!("the links of {user} stop working at {}", local_time::both(until))
+            }
             Some(until) => format!(
                 "the access of {user} ends at {}{}",
                 local_time::both(until),
@@ -189,7 +194,14 @@ pub(in crate::cli) fn warnings(changed: &ChangedUserSettings) -> Vec<Problem> {
         let cause = format!("{namesake} is another user, for whom nothing has changed");
         warnings.push(Problem::warning(cause));
     }
-    if !changed.cannot_revoke.is_empty() {
+    if changed.ends_only_links {
+        let cause = format!(
+            "jeton cannot revoke the exported profile of {user}, so it keeps working after the last day"
+        );
+        warnings.push(Problem::warning(cause).with_remedy(
+            "on that day, revoke the certificate or disable the account at your VPN server",
+        ));
+    } else if !changed.cannot_revoke.is_empty() {
         let devices = changed.cannot_revoke.join(", ");
         let cause = format!("jeton cannot revoke these certificates of your PKI: {devices}");
         warnings.push(Problem::warning(cause).with_remedy(

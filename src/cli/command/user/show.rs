@@ -6,6 +6,7 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
 use jeton_service::api::users::{Invitation, UserConnection, UserDetails, UserLinkInfo};
+use jeton_service::node::config::Config;
 use jeton_service::texts::humanize::{byte_size, local_time};
 use serde_json::json;
 
@@ -33,7 +34,7 @@ pub(super) struct UserShowArgs {
     format: InspectFormat,
 }
 
-pub(super) fn run(args: &UserShowArgs, node: &AdminClient) -> Result<(), Failure> {
+pub(super) fn run(args: &UserShowArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
     let details = node.user(&args.user)?;
     output::show(&match args.format {
         InspectFormat::Text => for_people(&details),
@@ -45,6 +46,11 @@ pub(super) fn run(args: &UserShowArgs, node: &AdminClient) -> Result<(), Failure
             options = format!("{options} {}", shell::option("--mail", address.as_str()));
         }
         output::remark(&format!("To send a new link: jeton mint {options} --expires 7d"));
+    }
+    if args.format == InspectFormat::Text && details.until.is_some() && config.has_appliance() {
+        output::remark(
+            "Only the links end on the last day. Revoke the profile at your VPN server.",
+        );
     }
     details.warnings.iter().for_each(output::warn);
     Ok(())

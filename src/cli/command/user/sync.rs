@@ -162,9 +162,11 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
         return Err(explain(refusal, &plan));
     }
     if !leavers.is_empty() {
-        output::remark(
-            "No one was blocked. To block these users and revoke their devices, add --yes.",
-        );
+        let effect =
+            if config.has_appliance() { "stop their links" } else { "revoke their devices" };
+        output::remark(&format!(
+            "No one was blocked. To block these users and {effect}, add --yes."
+        ));
     }
     refuse_contradictions(&contradictions)
 }

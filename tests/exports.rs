@@ -1,0 +1,155 @@
+//! What the commands say about exported profiles, which jeton cannot revoke.
+
+use std::fs;
+use std::path::PathBuf;
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::support::process::{Running, fetch, free_port, jeton, link_in, text};
+
+/// A machine that delivers the exports of alice and bob, and has no VPN server.
+struct Appliance {
+    service: Option<Running>,
+    dir: TempDir,
+}
+
+impl Appliance {
+    fn new() -> Self {
+        let mut machine = Self { service: None, dir: tempfile::tempdir().unwrap() };
+        for dir in ["node", "exports"] {
+            fs::create_dir(machine.path(dir)).unwrap();
+        }
+        machine.export("alice", "exports/alice.ovpn");
+        machine.export("bob", "exports/bob.ovpn");
+        let url = format!("https://127.0.0.1:{}", free_port());
+        machine.must(&format!(
+            "setup --yes --no-acme --dir . --public-url {url} --profiles ../exports"
+        ));
+
+        let config = machine.path("node/jeton.toml");
+        let settings = fs::read_to_string(&config).unwrap();
+        fs::write(config, settings.replace(":8444", &format!(":{}", free_port()))).unwrap();
+        machine.service = Some(Running::serve(&machine.path("node")));
+        machine
+    }
+
+    fn path(&self, file: &str) -> PathBuf {
+        self.dir.path().join(file)
+    }
+
+    /// Writes a profile with a new certificate for `name`.
+    fn export(&self, name: &str, file: &str) {
+        let key = rcgen::KeyPair::generate().unwrap();
+        let mut params = rcgen::CertificateParams::default();
+        params.distinguished_name.push(rcgen::DnType::CommonName, name);
+        let (certificate, key) = (params.self_signed(&key).unwrap().pem(), key.serialize_pem());
+        let options = "client\ndev tun\nremote 192.0.2.1 1194\nremote-cert-tls server";
+        let blocks =
+            format!("<ca>\n{certificate}</ca>\n<cert>\n{certificate}</cert>\n<key>\n{key}</key>");
+        fs::write(self.path(file), format!("{options}\n{blocks}\n")).unwrap();
+    }
+
+    /// Returns whether the command has succeeded, and all that it has printed.
+    fn run(&self, command: &str) -> (bool, String) {
+        let output =
+            jeton(&self.path("node"), &Vec::from_iter(command.split(' '))).output().unwrap();
+        (output.status.success(), text(&output.stdout) + &text(&output.stderr))
+    }
+
+    #[track_caller]
+    fn must(&self, command: &str) -> String {
+        let (has_succeeded, said) = self.run(command);
+        assert!(has_succeeded, "{command}: {said}");
+        said
+    }
+
+    /// Returns the first JSON value that the command prints.
+    fn json(&self, command: &str) -> Value {
+        let (_, said) = self.run(&format!("{command} --format json"));
+        serde_json::Deserializer::from_str(&said).into_iter().next().unwrap().unwrap()
+    }
+
+    fn download(&self, user: &str) -> String {
+        let link = link_in(&self.must(&format!("mint --user {user}")));
+        let (status, profile) = fetch(&self.path("node"), &link);
+        assert_eq!(status, 200, "{profile}");
+        profile
+    }
+}
+
+#[test]
+fn a_lost_device_stays_open_until_its_user_has_another_certificate() {
+    let machine = Appliance::new();
+    machine.download("alice");
+    let devices = machine.json("device list --user alice");
+    let revoke = format!("device revoke {}", devices[0]["name"].as_str().unwrap());
+
+    assert!(machine.run("revoke --downloads --user alice").1.contains("cannot revoke exported"));
+    let (has_succeeded, said) = machine.run(&revoke);
+    assert!(!has_succeeded && said.contains("--profiles FILE --user alice"), "{said}");
+    assert!(!said.contains("--closed-elsewhere"), "{said}");
+    assert_eq!(machine.json(&revoke)["verdict"], "open");
+    assert!(machine.run("status").1.contains("error: way-in-open: a revoked device of alice"));
+    let minted = machine.must("mint --user bob --user alice");
+    assert_eq!(minted.matches("the key of a revoked device").count(), 1, "{minted}");
+    assert!(minted.contains("the links of alice deliver"), "{minted}");
+
+    // The replacement's certificate has another name, and the service needs no restart for it.
+    machine.export("client7", "new.ovpn");
+    fs::remove_file(machine.path("node/profiles/alice.ovpn")).unwrap();
+    assert_eq!(machine.json(&revoke)["verdict"], "open");
+    machine.must("setup --yes --no-acme --dir . --profiles ../new.ovpn --user alice");
+    assert!(
+        machine.download("alice").ends_with(&fs::read_to_string(machine.path("new.ovpn")).unwrap())
+    );
+
+    assert_eq!(machine.json(&revoke)["verdict"], "unchecked");
+    assert!(!machine.must(&revoke).contains("is revoked"));
+    assert!(!machine.run("status").1.contains("way-in-open"));
+    assert!(!machine.must("mint --user alice").contains("the key of a revoked device"));
+}
+
+#[test]
+fn a_last_day_ends_the_links_but_not_the_profile() {
+    let machine = Appliance::new();
+    for command in ["mint --user alice --access-until 30d", "user set bob --until 30d"] {
+        let said = machine.must(command);
+        assert!(said.contains("stop working at"), "{said}");
+        assert!(said.contains("jeton cannot revoke the exported profile"), "{said}");
+        assert!(!said.contains("valid for 30 days") && !said.contains("revoke_in_pki"), "{said}");
+    }
+    // The year in which rcgen's certificates expire.
+    assert!(machine.download("alice").contains("# valid until 4096-"));
+}
+
+#[test]
+fn a_sync_blocks_a_disabled_user_but_spares_a_name_that_the_list_lacks() {
+    let machine = Appliance::new();
+    machine.download("alice");
+    machine.download("bob");
+    fs::write(machine.path("staff.csv"), "user,status\nalice,disabled\ncarol,active\n").unwrap();
+    let said = machine.must("user sync ../staff.csv");
+    assert!(said.contains("block alice") && !said.contains("block bob"), "{said}");
+}
+
+#[test]
+fn a_key_moves_only_from_a_user_who_has_neither_a_device_nor_a_link() {
+    let mut machine = Appliance::new();
+    let give = |file| {
+        format!("setup --yes --no-acme --dir . --profiles ../exports/{file}.ovpn --user mira")
+    };
+    machine.download("alice");
+    machine.must("mint --user bob");
+    for file in ["alice", "bob"] {
+        let (has_succeeded, said) = machine.run(&give(file));
+        assert!(!has_succeeded && said.contains("has a device or a link"), "{said}");
+    }
+
+    machine.must("revoke --user bob");
+    machine.service = None;
+    assert!(!machine.run(&give("alice")).0);
+    machine.must(&give("bob"));
+    assert!(!machine.path("node/profiles/bob.ovpn").exists());
+    assert!(machine.path("node/profiles/mira.ovpn").exists());
+}
