@@ -43,7 +43,7 @@ async function revoke(page) {
   await confirm(row(page, 'alice'), /^revoke/i);
   const dialog = await outcome(page);
   // No VPN server runs in this test, and a stopped one reads the CRL before it admits a client.
-  assert.match(await dialog.innerText(), /^the device alice\S+ is out/);
+  assert.match(await dialog.innerText(), /^The device .*alice.* can no longer connect/);
   await close(dialog);
   await row(page, 'alice').waitFor({ state: 'hidden' });
   await page.getByLabel('State').selectOption('All');

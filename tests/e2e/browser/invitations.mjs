@@ -21,13 +21,12 @@ await runScenario(async (browser, options) => {
 
   await sendAgain('carol').click();
   await page.getByText('Emailed a new link for carol to carol@example.com').waitFor();
-  await sendAgain('carol').waitFor({ state: 'hidden' });
+  await page.locator('[data-user=carol] [data-earlier]').waitFor();
 
   await sendAgain('dave').click();
   const dialog = page.getByRole('dialog');
   const { downloadUrl } = await shownLinks(dialog);
   await close(dialog);
-  await sendAgain('dave').waitFor({ state: 'hidden' });
   assert.ok((await page.request.get(downloadUrl)).ok());
 
   await page.goto(`${options.adminUrl}/tokens`);
@@ -42,5 +41,25 @@ await runScenario(async (browser, options) => {
   await make(dialog, { note: 'second laptop' });
   await close(dialog);
   await row(page, 'second laptop').getByRole('link', { name: 'dave' }).waitFor();
+
+  // erin's link still works. It is for autologin, and for one network.
+  await page.goto(`${options.adminUrl}/users/erin`);
+  const minted = page.waitForResponse((response) => response.url().endsWith('/api/v1/tokens'));
+  await sendAgain('erin').click();
+  const { profile_type: kind, network } = await (await minted).json();
+  assert.deepEqual([kind, network], ['autologin', '192.0.2.0/24']);
+  await shownLinks(dialog);
+  await close(dialog);
+  await page.getByRole('row').getByText('Revoked').waitFor();
+
+  // The lifetime follows the address until the reader enters one.
+  await page.getByRole('button', { name: 'New Token URL' }).click();
+  const [hours, email] = [dialog.getByLabel(/hours/i), dialog.getByLabel(/^email to/i)];
+  assert.equal(await hours.inputValue(), '1');
+  await email.fill('erin@example.com');
+  assert.equal(await hours.inputValue(), '168');
+  await hours.fill('1');
+  await email.fill('erin@example.org');
+  assert.equal(await hours.inputValue(), '1');
   assert.deepEqual(errors, []);
 });

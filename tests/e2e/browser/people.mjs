@@ -115,7 +115,7 @@ async function blockWithEachAnswer(page, { adminUrl }) {
   for (const [verdict, expected] of [
     [{ verdict: 'open', summary: 'erik is in', open_ways: ways }, /^erik is in\s+Still open.*old CRL.*restart/is],
     [{ verdict: 'unchecked', summary: 'erik may be in', doubts: ['no socket'] }, /^erik may be in\s+Not checked.*no socket/is],
-    [{ verdict: 'out', summary: 'erik is out' }, /^erik is out\s+\w+\s*$/],
+    [{ verdict: 'out', summary: 'erik is out' }, /^erik can no longer connect\s+\w+\s*$/],
   ]) {
     await answerWith(page, verdict);
     const dialog = await block(page, 'erik');

@@ -198,6 +198,8 @@ class Browser(Case):
             return [one["user"] for one in users if (one["invitation"] or {}).get("expired")]
 
         wait_until("the links to expire", lambda: expired() == ["carol", "dave"])
+        world.must("user", "allow-autologin", "erin")
+        operator.mint("erin", profile_type="autologin", network="192.0.2.0/24")
         self.run_scenario("invitations", world)
         self.assertEqual([mail["To"] for mail in server.mails()], ["carol@example.com"])
         self.assertEqual(expired(), [])

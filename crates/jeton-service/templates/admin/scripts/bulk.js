@@ -2,7 +2,7 @@
 // of the API first, and acts only when the reader agrees.
 import { api, ApiError } from "./api.js";
 import { ask, openForm, showOutcome } from "./dialogs.js";
-import { $, errorLines, message, showToast, subject, withUnit } from "./dom.js";
+import { $, errorLines, hasAppliance, message, showToast, subject, withUnit } from "./dom.js";
 import { swap } from "./lists.js";
 import { INVITATION_HOURS } from "./new_link.js";
 import { reportRevocation } from "./outcome.js";
@@ -97,7 +97,9 @@ function showStaffPlan(opener, plan, remarks, rowOf) {
   const action = users.length ? `Block ${withUnit(users.length, "user")}` : `Finish ${withUnit(all.length, "block")}`;
   ask(opener, {
     title: `${action}?`,
-    text: "jeton refuses their links and revokes their devices. Unblocking does not restore the devices.",
+    text: hasAppliance()
+      ? "jeton refuses their links. It cannot revoke exported profiles, so it then tells you what to revoke at your VPN server."
+      : "jeton refuses their links and revokes their devices. Unblocking does not restore the devices.",
     details,
     action,
     send: () => blockAll(all),

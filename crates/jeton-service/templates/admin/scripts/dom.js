@@ -55,3 +55,9 @@ export async function busy(button, work) {
 /** Returns the data of the row or page that `button` belongs to. `user` is the exact name, and
  * `shown` is the name with escapes for invisible characters. */
 export const subject = (button) => button.closest("[data-user]").dataset;
+
+/** Returns the words for the device in the `data` of a row: its label and its user, or else its name. */
+export const deviceName = ({ id, label, shown }) => (label ? `the device "${label}" of ${shown}` : `the device ${id}`);
+
+/** Returns `true` if jeton delivers exported profiles, which it cannot revoke. */
+export const hasAppliance = () => $("#main").dataset.hasAppliance === "true";

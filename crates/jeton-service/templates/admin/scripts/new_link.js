@@ -1,7 +1,7 @@
 // The dialogs that create a link, for a user, a new user or a renewal, and show it once.
 import { api, ApiError, userPath } from "./api.js";
 import { open, openForm } from "./dialogs.js";
-import { $, $$, showError, showToast, subject } from "./dom.js";
+import { $, $$, deviceName, showError, showToast, subject } from "./dom.js";
 import { swap } from "./lists.js";
 import { formatDate, MINUTE_MS, untilFrom } from "./times.js";
 
@@ -43,20 +43,53 @@ function openForUser(button, { user, shown, email, mayAutologin }) {
 /** Returns `false` if the server asks for no password, so that all kinds of profile work alike. */
 const hasPasswords = () => $("[data-part=kind]", createDialog).dataset.passwords === "true";
 
-/** Replaces an expired invitation. Emails the new link if that is possible, and otherwise shows it. */
+/** Replaces an invitation. Emails the new link if that is possible, and otherwise shows it. */
 export async function sendAgain(button) {
   const { user, shown, email } = subject(button);
-  const canEmail = Boolean(email && createForm.email);
-  const token = await api("POST", "tokens", { user, lifetime: INVITATION_HOURS * 3600, email: canEmail ? email : undefined });
-  if (token.mail?.sent) showToast(`Emailed a new link for ${shown} to ${email}.`, `It works until ${formatDate(new Date(token.expires_at))}.`);
-  else showLinks(token, button);
+  const { kind, network, uses = "1", note = "" } = button.dataset;
+  // Without the earlier link's network, one click could make a link that works from anywhere.
+  if (network === undefined) {
+    const settings = { title: `Send again to ${shown}`, email, parts: ["email", "resending"], hours: INVITATION_HOURS };
+    openCreateDialog(button, settings, () => ({ user, profile_type: kind }), () => revokeEarlier(button));
+    createForm.uses.value = uses;
+    createForm.note.value = note;
+    return;
+  }
+
+  const token = await api("POST", "tokens", {
+    user,
+    profile_type: kind,
+    network: network || undefined,
+    uses: Number(uses),
+    note: note || undefined,
+    lifetime: INVITATION_HOURS * 3600,
+    email: email && createForm.email ? email : undefined,
+  });
+  // This comes second, so that a failure to make the new link leaves the user the earlier one.
+  await revokeEarlier(button);
+  if (token.mail?.sent && !token.delivers_lost_key) {
+    showToast(`Emailed a new link for ${shown} to ${email}.`, `It works until ${formatDate(new Date(token.expires_at))}.`);
+  } else {
+    showLinks(token, button);
+  }
   await swap();
 }
 
+/** Revokes the link that a new one has replaced. */
+async function revokeEarlier(button) {
+  const { earlier, expires } = button.dataset;
+  if (!earlier) return;
+  try {
+    await api("POST", "revocations", { token: earlier, expires_at: expires });
+  } catch (error) {
+    showToast("The earlier link still works. Revoke it under Links.", error.message, true);
+  }
+}
+
 export function renew(button) {
-  const { user, id, email } = subject(button);
-  const settings = { title: `Renew ${id}`, email, parts: ["email", "renewal"], hours: INVITATION_HOURS };
-  openCreateDialog(button, settings, () => ({ user, renews: id }));
+  const device = subject(button);
+  const settings = { title: `Renew ${deviceName(device)}`, email: device.email, parts: ["email", "renewal"], hours: INVITATION_HOURS };
+  openCreateDialog(button, settings, () => ({ user: device.user, renews: device.id }));
 }
 
 export function addUser(button) {
@@ -88,8 +121,12 @@ async function refuseKnownName(name) {
   throw invalid(createForm.user, `The user ${known.user} already exists`, hint);
 }
 
-/** Opens the form with the optional `parts`. `identify` returns the fields that say whose link it is. */
-function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAutologin = false }, identify) {
+// The lifetime of a link that is not emailed; `undefined` once the reader has entered a lifetime.
+let usualHours;
+
+/** Opens the form with the optional `parts`. `identify` returns the fields that say whose link it is, and
+ * `finish` runs once the link exists. */
+function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAutologin = false }, identify, finish) {
   $("h2", createDialog).textContent = title;
   for (const part of $$("[data-part]", createDialog)) {
     part.hidden = !parts.includes(part.dataset.part);
@@ -102,9 +139,10 @@ function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAuto
   openForm(createDialog, opener, async () => {
     const request = readForm();
     showLinks(await api("POST", "tokens", { ...request, ...(await identify()) }), opener);
+    await finish?.();
     swap();
   });
-  createForm.hours.value = hours;
+  usualHours = hours;
   if (createForm.email) createForm.email.value = email;
   updateForm();
   createForm.hours.focus();
@@ -118,8 +156,12 @@ function recipient() {
 }
 
 /** Shows until when the link will be valid, and whether it will be mailed. */
-function updateForm() {
+function updateForm(event) {
   const { hours, uses, unlimited } = createForm;
+  if (event?.target === hours) usualHours = undefined;
+  // An email may be read days later, so the lifetime follows the address until the reader chooses one.
+  if (usualHours !== undefined) hours.value = recipient() ? INVITATION_HOURS : usualHours;
+
   const end = new Date(Date.now() + hours.valueAsNumber * 60 * MINUTE_MS);
   $("#hours-hint").textContent = hours.validity.valid ? `Until ${formatDate(end)}` : "";
   $("[type=submit]", createForm).textContent = recipient() ? "Create and email" : "Create";
@@ -189,6 +231,7 @@ function showLinks(token, opener) {
   image.setAttribute("aria-label", "QR code that imports this profile into OpenVPN Connect");
   $("[data-qr]", linksDialog).replaceChildren(document.adoptNode(image));
   $("details", linksDialog).open = false;
+  $("[data-lost-key]", linksDialog).hidden = !token.delivers_lost_key;
   showMail(token);
   // A link that was mailed is not lost when the dialog closes.
   isCopied = token.mail?.sent === true;
@@ -202,6 +245,7 @@ function showMail({ mail, stored_email: stored }) {
   const mailed = $("[data-mailed]", linksDialog);
   const problem = $("[data-not-mailed]", linksDialog);
   mailed.hidden = !mail?.sent;
+  $("[data-unsent]", linksDialog).hidden = !mailed.hidden;
   const renewals = stored ? ` Renewal emails ${stored === mail.to ? "go there, too" : `still go to ${stored}`}.` : "";
   mailed.textContent = mail?.sent ? `The mail server has accepted the email to ${mail.to}.${renewals}` : "";
   problem.hidden = true;

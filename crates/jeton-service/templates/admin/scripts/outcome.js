@@ -14,9 +14,10 @@ const USERS_MAX = 60;
 const STYLES = { open: "problem", unchecked: "remark", out: "good" };
 
 /** Shows the verdicts in the `results` of the API. Unless all are `out`, it then waits for the VPN
- * servers, and asks again about the `users` or the `device`. */
-export async function reportRevocation(opener, { users, device }, results) {
-  const first = describe(results);
+ * servers, and asks again about the `users` or the `device`, which belongs to `owner` and is called `name`. */
+export async function reportRevocation(opener, { users, device, name, owner }, results) {
+  const titled = (verdicts) => verdicts.map((one, index) => ({ ...one, title: device ? deviceTitle(one, name) : userTitle(one, users[index]) }));
+  const first = describe(titled(results));
   const isDone = first.worst === "out";
   const waiting = message("p", "soft", "Waiting for the VPN servers.");
   showOutcome(opener, first.title, isDone ? first.lines : [...first.lines, waiting]);
@@ -25,9 +26,14 @@ export async function reportRevocation(opener, { users, device }, results) {
 
   let last;
   try {
-    last = describe(await askAgain(users, device, results[0].since));
+    last = describe(titled(await askAgain(users, device, results[0].since)));
   } catch (error) {
     last = { ...first, lines: [...first.lines, message("p", "remark", ...errorLines(error))] };
+  }
+  // Older profiles of the same phone have their Revoke buttons on the owner's page.
+  const page = owner && `/users/${encodeURIComponent(owner)}`;
+  if (page && last.worst === "unchecked" && page !== location.pathname) {
+    last.lines.push(Object.assign(message("a", "", "Show this user's other devices"), { href: page }));
   }
   // Bad news reopens the dialog, but never replaces the result of a later action.
   const isWorse = last.worst === "open" && first.worst !== "open";
@@ -46,13 +52,21 @@ async function askAgain(users, device, since) {
   return verdicts;
 }
 
-/** Returns the worst of the `verdicts`, its summary as the title, and the lines below that. */
+const userTitle = ({ verdict, summary }, user) => (verdict === "out" ? `${user} can no longer connect` : summary);
+
+function deviceTitle({ verdict }, name) {
+  const subject = name[0].toUpperCase() + name.slice(1);
+  if (verdict === "out") return `${subject} can no longer connect`;
+  return verdict === "open" ? `${subject} can STILL connect` : `jeton could not check that ${name} is locked out`;
+}
+
+/** Returns the worst of the `verdicts`, its title, and the lines below that. */
 function describe(verdicts) {
   const sorted = Object.keys(STYLES).flatMap((name) => verdicts.filter(({ verdict }) => verdict === name));
-  const lines = sorted.flatMap(({ verdict, summary, open_ways: ways, doubts }, index) => [
-    ...(index === 0 ? [] : [message("p", STYLES[verdict], `${summary}.`)]),
+  const lines = sorted.flatMap(({ verdict, title, open_ways: ways, doubts }, index) => [
+    ...(index === 0 ? [] : [message("p", STYLES[verdict], `${title}.`)]),
     ...ways.map((way) => message("p", "problem", `Still open: ${asSentence(way.cause)}`, `What to do: ${asSentence(way.remedy)}`)),
     ...doubts.map((doubt) => message("p", "remark", `Not checked: ${asSentence(doubt)}`)),
   ]);
-  return { worst: sorted[0].verdict, title: sorted[0].summary, lines };
+  return { worst: sorted[0].verdict, title: sorted[0].title, lines };
 }

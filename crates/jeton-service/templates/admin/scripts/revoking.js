@@ -1,7 +1,7 @@
 // Revokes links and devices, and blocks users.
 import { api, userPath } from "./api.js";
 import { ask } from "./dialogs.js";
-import { showToast, subject } from "./dom.js";
+import { deviceName, hasAppliance, showToast, subject } from "./dom.js";
 import { swap } from "./lists.js";
 import { reportRevocation } from "./outcome.js";
 
@@ -50,13 +50,16 @@ export function revokeBatch(button) {
 }
 
 export function revokeDevice(button) {
-  const { id, label, shown } = subject(button);
+  const device = subject(button);
+  const { id, shown } = device;
   ask(button, {
-    title: `Revoke this device of ${shown}?`,
-    text: `jeton asks the VPN servers to refuse and disconnect ${label ? `${label} (${id})` : id}. Other devices and the links of ${shown} keep working. This cannot be undone.`,
+    title: `Revoke ${deviceName(device)}?`,
+    text: hasAppliance()
+      ? `jeton cannot revoke an exported profile. It marks the certificate as lost, and tells you what to do at your VPN server. All devices of ${shown} share this certificate. This cannot be undone.`
+      : `jeton asks the VPN servers to refuse and disconnect ${id}. Other devices and the links of ${shown} keep working. This cannot be undone.`,
     action: "Revoke",
     send: () => api("POST", "devices/revocations", { device: id }),
-    report: (result) => reportRevocation(button, { device: result.device }, [result]),
+    report: (result) => reportRevocation(button, { device: result.device, name: deviceName(device), owner: device.user }, [result]),
   });
 }
 
@@ -64,7 +67,9 @@ export function block(button) {
   const { user, shown } = subject(button);
   ask(button, {
     title: `Block ${shown}?`,
-    text: `jeton refuses all links of ${shown} and revokes their devices. Unblocking does not restore the devices. jeton then checks whether ${shown} has any remaining access.`,
+    text: hasAppliance()
+      ? `jeton refuses all links of ${shown}. It cannot revoke an exported profile, so it then tells you what to revoke at your VPN server.`
+      : `jeton refuses all links of ${shown} and revokes their devices. Unblocking does not restore the devices. jeton then checks whether ${shown} has any remaining access.`,
     action: "Block",
     send: () => api("PUT", userPath(user, "blocked"), { blocked: true }),
     report: (result) => reportRevocation(button, { users: [user] }, [result]),
@@ -75,7 +80,7 @@ export function unblock(button) {
   const { user, shown, email } = subject(button);
   ask(button, {
     title: `Unblock ${shown}?`,
-    text: `Links that were created after the block will work. Older links and revoked devices stay revoked.`,
+    text: `Links that were created after the block will work. Older links ${hasAppliance() ? "" : "and revoked devices "}stay revoked.`,
     action: "Unblock",
     isHarmless: true,
     send: () => api("PUT", userPath(user, "blocked"), { blocked: false }),
@@ -90,8 +95,8 @@ export function confirmLastDay(button) {
   const { user, shown } = subject(button);
   ask(button, {
     title: `Has the last day of ${shown} really passed?`,
-    text: `The server's clock jumped past this date. If you confirm, jeton revokes the devices of ${shown}. This cannot be undone.`,
-    action: "Revoke the devices",
+    text: `The server's clock jumped past this date. If you confirm, jeton ${hasAppliance() ? "lists what you have to revoke for" : "revokes the devices of"} ${shown}. This cannot be undone.`,
+    action: hasAppliance() ? "Confirm" : "Revoke the devices",
     send: () => api("POST", "last-days/confirmations", { users: [user] }),
     report: ({ users: [access], since }) => (access ? reportRevocation(button, { users: [user] }, [{ ...access, since }]) : swap()),
   });

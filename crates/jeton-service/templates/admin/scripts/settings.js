@@ -1,7 +1,7 @@
 // Changes the settings of a user, and the label of a device.
 import { api, userPath } from "./api.js";
 import { openForm, showOutcome } from "./dialogs.js";
-import { $, message, showToast, subject } from "./dom.js";
+import { $, deviceName, message, showToast, subject } from "./dom.js";
 import { swap } from "./lists.js";
 import { formatDate, lastDayBefore, untilFrom } from "./times.js";
 
@@ -46,6 +46,14 @@ export function editSettings(button) {
 }
 
 function reportSettings(opener, title, saved, hasNewLastDay) {
+  if (saved.ends_only_links) {
+    const end = `The links stop working on ${formatDate(new Date(saved.until))}.`;
+    const task = "jeton cannot revoke an exported profile. On that day, revoke it at your VPN server.";
+    if (hasNewLastDay) showOutcome(opener, title, [message("p", "", end), message("p", "remark", task)]);
+    else showToast(`${title}.`, end);
+    return;
+  }
+
   const end = saved.until ? `Access ends on ${formatDate(new Date(saved.until))}.` : "Access has no last day.";
   const devices = [
     ["remark", "jeton will then revoke these devices:", saved.will_revoke],
@@ -63,7 +71,7 @@ function reportSettings(opener, title, saved, hasNewLastDay) {
 export function editLabel(button) {
   const { id, label } = subject(button);
   const dialog = $("#label");
-  $("h2", dialog).textContent = `Label for ${id}`;
+  $("h2", dialog).textContent = `Label for ${deviceName(subject(button))}`;
 
   const form = openForm(dialog, button, async () => {
     await api("POST", "devices/labels", { name: id, label: form.text.value.trim() });

@@ -187,7 +187,8 @@ impl ShownDevices {
             Self::Due => Some("due"),
             Self::Outdated => Some("outdated"),
             Self::Pki => Some("pki"),
-            Self::Valid | Self::All => None,
+            Self::Valid => Some("all"),
+            Self::All => None,
         }
     }
 }

@@ -24,6 +24,8 @@ pub(super) struct Frame {
     pub(super) is_alone: bool,
     /// Whether the VPN server asks for passwords. If not, all kinds of profile work alike.
     pub(super) has_passwords: bool,
+    /// Whether jeton delivers exported profiles, which it cannot revoke.
+    pub(super) has_appliance: bool,
     /// The most urgent problem, unless the page lists the problems itself.
     pub(super) notice: Option<ProblemInfo>,
 }
@@ -78,6 +80,7 @@ impl Frame {
             expires,
             now,
             is_alone,
+            has_appliance: listener.service.access.has_appliance(),
             has_passwords: listener.service.redeemer.profiles.passwords() != Passwords::None,
         })
     }

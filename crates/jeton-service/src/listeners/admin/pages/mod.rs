@@ -23,6 +23,8 @@ mod nodes;
 mod overview;
 mod provider;
 mod query;
+mod remedies;
+mod resending;
 mod response;
 mod rows;
 mod search;

@@ -12,6 +12,7 @@ use super::frame::Frame;
 use super::link::HasPage as _;
 use super::link::OVERVIEW;
 use super::link_form::LinkForm;
+use super::resending::Resending;
 use super::response::html;
 use super::rows::{ConnectionRow, DeviceTitle, ProblemRow, visible_email};
 use super::users::ShownUsers;
@@ -21,6 +22,7 @@ use crate::listeners::admin::AdminListener;
 use crate::people::People;
 use crate::people::connections::ServerTunnels;
 use crate::service::health::links::LinkInquiry;
+use crate::service::link_records::LinkRecords;
 use crate::texts::share::Language;
 
 /// The most entries that a card shows.
@@ -63,8 +65,8 @@ struct CardEntry {
     /// The lines below the name.
     lines: Vec<String>,
     at: Option<UnixSeconds>,
-    /// Set if the invitation can be sent again: the address, which is empty if none is known.
-    send_again_to: Option<String>,
+    /// Set if the invitation can be sent again. The address is empty if none is known.
+    send_again_to: Option<(String, Resending)>,
 }
 
 impl CardEntry {
@@ -82,16 +84,17 @@ pub(super) async fn show(
     let people = listener.service.people_live().await?;
 
     let Overview { problems, sign_in, .. } = listener.service.overview(&people).await;
-    let mut problems: Vec<_> = problems.into_iter().map(ProblemRow::from).collect();
+    let mut problems: Vec<_> =
+        problems.into_iter().map(|it| ProblemRow::with_link(it, &frame)).collect();
     let more_problems = problems.len().saturating_sub(PROBLEMS);
     problems.truncate(PROBLEMS);
 
     let tunnels = listener.service.people_sources.connections.tunnels(None);
     let mut cards = [
         connected(&people, &tunnels, &frame),
-        invited(&people, &frame),
+        invited(&people, &frame, &listener.service.link_records),
         due(&people),
-        leaving(&people),
+        leaving(&people, &frame),
     ];
     for card in &mut cards {
         card.entries.sort_by_key(|entry| entry.at);
@@ -154,13 +157,14 @@ fn connected(people: &People, tunnels: &[ServerTunnels], frame: &Frame) -> Overv
     }
 }
 
-fn invited(people: &People, frame: &Frame) -> OverviewCard {
+fn invited(people: &People, frame: &Frame, records: &LinkRecords) -> OverviewCard {
     let entries = people.users().filter_map(|person| {
         let invitation = person.invitation()?;
         let line = if invitation.expired { "The link has expired" } else { "The link expires" };
-        let can_send = invitation.expired && person.has_profile && person.has_access(people.now);
+        let can_send = person.has_profile && person.has_access(people.now);
+        let resending = Resending::new(person, records).filter(|_| can_send);
         Some(CardEntry {
-            send_again_to: can_send.then(|| visible_email(person, frame)),
+            send_again_to: resending.map(|resending| (visible_email(person, frame), resending)),
             ..CardEntry::new(&person.name, line, Some(invitation.expires_at))
         })
     });
@@ -182,16 +186,18 @@ fn due(people: &People) -> OverviewCard {
     });
     OverviewCard {
         title: "Devices that expire soon",
-        if_empty: "No device is due for renewal.",
+        if_empty: "No device expires within 30 days.",
         address: ShownDevices::Due.address(),
         entries: entries.collect(),
     }
 }
 
-fn leaving(people: &People) -> OverviewCard {
+fn leaving(people: &People, frame: &Frame) -> OverviewCard {
+    let line =
+        if frame.has_appliance { "Revoke the profile at your VPN server" } else { "Access ends" };
     let entries = ShownUsers::Leaving
         .select(people)
-        .map(|person| CardEntry::new(&person.name, "Access ends", person.until()));
+        .map(|person| CardEntry::new(&person.name, line, person.until()));
     OverviewCard {
         title: "Last days of access",
         if_empty: "No user's access is about to end.",

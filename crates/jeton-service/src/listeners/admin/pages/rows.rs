@@ -9,6 +9,8 @@ use jeton_ledger::ProfileChange;
 
 use super::frame::Frame;
 use super::listing::SortValue;
+use super::remedies::{RemedyLink, remedy_link};
+use super::resending::Resending;
 use crate::api::people::{DeviceSource, DeviceState, ProblemInfo};
 use crate::api::users::{Invitation, ProfileReadiness, UserConnection};
 use crate::listeners::admin::AdminListener;
@@ -48,6 +50,8 @@ pub(super) struct UserRow {
     /// Whether a new link would deliver a profile.
     pub(super) can_download: bool,
     pub(super) invitation: Option<Invitation>,
+    /// Set if the invitation can be sent again.
+    pub(super) resending: Option<Resending>,
 }
 
 /// How the pages call a device.
@@ -84,6 +88,8 @@ pub(super) struct DeviceRow {
     pub(super) remark: Option<&'static str>,
     pub(super) created: Option<Moment>,
     pub(super) expires: Moment,
+    /// When the device was revoked, after which its expiry means nothing.
+    pub(super) revoked: Option<Moment>,
     pub(super) last_connection: LastConnection,
     pub(super) is_working: bool,
     pub(super) can_renew: bool,
@@ -96,6 +102,8 @@ pub(super) struct ProblemRow {
     pub(super) is_fault: bool,
     pub(super) cause: String,
     pub(super) remedy: Option<String>,
+    /// The page with the buttons for the remedy.
+    pub(super) link: Option<RemedyLink>,
 }
 
 impl LastConnection {
@@ -133,7 +141,9 @@ impl UserRow {
         let infos = listener.service.with_readiness(infos).await;
         let rows = users.iter().zip(infos).map(|(person, info)| {
             let has_way_in = faults.iter().any(|(user, _)| user.as_ref() == Some(&person.name));
-            Self::new(person, info.ready.unwrap_or_default(), has_way_in, frame)
+            let row = Self::new(person, info.ready.unwrap_or_default(), has_way_in, frame);
+            let resending = Resending::new(person, &listener.service.link_records);
+            Self { resending: resending.filter(|_| row.can_download), ..row }
         });
         rows.collect()
     }
@@ -153,12 +163,13 @@ impl UserRow {
             is_blocked: person.is_blocked,
             can_download: has_profile && person.has_access(frame.now),
             invitation: person.invitation(),
+            resending: None,
         }
     }
 
-    /// Returns `true` if the invitation has expired, and a new link would work.
-    pub(super) fn can_send_again(&self) -> bool {
-        self.can_download && self.invitation.is_some_and(|invitation| invitation.expired)
+    /// Returns `true` if *Send again* is all that the user needs.
+    pub(super) fn has_only_expired_link(&self) -> bool {
+        self.resending.as_ref().is_some_and(|resending| resending.earlier.is_none())
     }
 }
 
@@ -250,6 +261,7 @@ pub(super) fn is_from_pki(device: &Device) -> bool {
 impl DeviceRow {
     pub(super) fn new(person: &Person, device: &Device, frame: &Frame) -> Self {
         let download = device.download_name().map(|name| format!(", download {name}"));
+        let revoked_at = device.revoked_at.filter(|_| device.state == DeviceState::Revoked);
         let is_renewable = !matches!(device.state, DeviceState::Revoked | DeviceState::Replaced);
         Self {
             name: device.name(),
@@ -265,9 +277,10 @@ impl DeviceRow {
             title: DeviceTitle::new(device),
             origin: subtitle(device, frame),
             badge: device_badge(device.state),
-            remark: device_remark(person, device),
+            remark: device_remark(person, device, frame),
             created: device.created_at.map(|at| frame.moment(&at)),
             expires: frame.moment(&device.expires_at),
+            revoked: revoked_at.map(|at| frame.moment(&at)),
             last_connection: LastConnection::new(device.is_connected, device.last_seen, frame),
             is_working: device.is_working(),
             can_renew: is_renewable && person.has_profile && person.has_access(frame.now),
@@ -289,12 +302,16 @@ const fn device_badge(state: DeviceState) -> Badge {
     Badge { class, text }
 }
 
-fn device_remark(person: &Person, device: &Device) -> Option<&'static str> {
+fn device_remark(person: &Person, device: &Device, frame: &Frame) -> Option<&'static str> {
     if !device.is_working() {
         return None;
     }
     if device.revocation_request.is_some() {
-        return Some("NOT yet revoked in your PKI");
+        return Some(if frame.has_appliance {
+            "Works until you revoke it at your VPN server"
+        } else {
+            "NOT yet revoked in your PKI"
+        });
     }
     if device.state == DeviceState::Replaced {
         return Some("Valid until it expires or you revoke it");
@@ -312,12 +329,17 @@ fn device_remark(person: &Person, device: &Device) -> Option<&'static str> {
     })
 }
 
+fn source_title(device: &Device, frame: &Frame) -> Option<&'static str> {
+    let title = if frame.has_appliance { "Exported profile" } else { "From your PKI" };
+    is_from_pki(device).then_some(title)
+}
+
 fn subtitle(device: &Device, frame: &Frame) -> String {
     let name = DeviceTitle::new(device).name;
     let has_label = !device.details.label.is_empty();
     let parts = [
         name.as_deref(),
-        is_from_pki(device).then_some("From your PKI"),
+        source_title(device, frame),
         device.details.platform().title().filter(|_| has_label),
         device.kind.and_then(|kind| frame.kind_title(&kind)),
     ];
@@ -327,12 +349,18 @@ fn subtitle(device: &Device, frame: &Frame) -> String {
 /// Returns the source, the platform and the kind of profile, for a search.
 pub(super) fn origin(device: &Device, frame: &Frame) -> String {
     let platform = device.details.platform().title();
-    let source = is_from_pki(device).then_some("From your PKI");
+    let source = source_title(device, frame);
     let parts = [source, platform, device.kind.and_then(|kind| frame.kind_title(&kind))];
     parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
 impl ProblemRow {
+    /// Returns the row with a link to the remedy, if the pages have one that the reader may use.
+    pub(super) fn with_link(problem: ProblemInfo, frame: &Frame) -> Self {
+        let link = problem.name.as_deref().and_then(|name| remedy_link(name, frame.role));
+        Self { link, ..problem.into() }
+    }
+
     /// Returns a warning for each reason why certificates of the PKI may be missing from a list.
     pub(super) fn pki_doubts(people: &People) -> Vec<Self> {
         people.doubts().into_iter().map(|doubt| Problem::warning(doubt).into()).collect()
@@ -351,6 +379,7 @@ impl From<ProblemInfo> for ProblemRow {
             is_fault: problem.level == Level::Fault.as_str(),
             cause: problem.cause,
             remedy: problem.remedy,
+            link: None,
         }
     }
 }

@@ -107,7 +107,9 @@ async fn an_expired_invitation_stays_on_each_page_and_can_be_sent_again() {
         assert!(body.contains("<bdi>alice</bdi>"), "{uri}: {body}");
         (body.contains(" expired"), body.contains(r#"data-task="sendAgain""#))
     };
-    assert_eq!(offers(AdminRole::Operator, "/overview").await, (false, false));
+    for uri in ["/overview", "/users?state=invited", "/users/alice"] {
+        assert_eq!(offers(AdminRole::Operator, uri).await, (false, true), "{uri}");
+    }
 
     world.clock.set(UnixSeconds::new(NOW + 60));
     world.listener.service.note_expired_invitations().await.unwrap();
