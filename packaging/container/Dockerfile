@@ -5,6 +5,10 @@
 # With `--build-arg SOURCE_COMMIT=$(git rev-parse HEAD)`, `jeton --version` names the commit.
 #
 # docs/guide/containers.md shows how to run it. It must build with Docker 20.10 (Debian 12).
+
+# The image that provides jeton: the one that is compiled here, or that of a release.
+ARG JETON_IMAGE=compiled
+
 FROM rust:1.95-slim-trixie AS build
 # hadolint ignore=DL3008
 RUN apt-get update && \
@@ -16,18 +20,7 @@ COPY . .
 ARG SOURCE_COMMIT
 RUN packaging/static.sh && packaging/container/root.sh target/dist/jeton /image
 
-# The services `openvpn` and `enforce` of compose.yaml.
-FROM debian:trixie-slim AS openvpn
-# hadolint ignore=DL3008
-RUN apt-get update && \
-    apt-get install -y --no-install-recommends easy-rsa iptables openvpn && \
-    rm -rf /var/lib/apt/lists/*
-COPY --from=build /image/usr/bin/jeton /usr/bin/jeton
-COPY packaging/container/openvpn.sh /usr/bin/openvpn.sh
-HEALTHCHECK --start-period=1m --interval=5s CMD ["test", "-e", "/etc/openvpn/server/enforce.toml"]
-CMD ["openvpn.sh"]
-
-FROM scratch
+FROM scratch AS compiled
 COPY --from=build /image/ /
 USER 65532:65532
 WORKDIR /var/lib/jeton
@@ -38,3 +31,20 @@ EXPOSE 8443
 HEALTHCHECK --start-period=5m --interval=10s CMD ["jeton", "healthcheck"]
 ENTRYPOINT ["jeton"]
 CMD ["serve", "--wait"]
+
+# The builder skips the two stages above if this names another image.
+# hadolint ignore=DL3006
+FROM ${JETON_IMAGE} AS jeton
+
+# The services `openvpn` and `enforce` of compose.yaml.
+FROM debian:trixie-slim AS openvpn
+# hadolint ignore=DL3008
+RUN apt-get update && \
+    apt-get install -y --no-install-recommends easy-rsa iptables openvpn && \
+    rm -rf /var/lib/apt/lists/*
+COPY --from=jeton /usr/bin/jeton /usr/bin/jeton
+COPY packaging/container/openvpn.sh /usr/bin/openvpn.sh
+HEALTHCHECK --start-period=1m --interval=5s CMD ["test", "-e", "/etc/openvpn/server/enforce.toml"]
+CMD ["openvpn.sh"]
+
+FROM jeton

@@ -6,9 +6,14 @@
 #
 # docs/guide/containers.md says what is next: a certificate for that host.
 name: jeton
+x-build: &build
+  context: ../..
+  dockerfile: packaging/container/Dockerfile
+  # Export this variable with the name of a released image, and nothing is compiled.
+  args: {JETON_IMAGE: "${JETON_IMAGE:-compiled}"}
 services:
   openvpn:
-    build: {context: ../.., dockerfile: packaging/container/Dockerfile, target: openvpn}
+    build: {<<: *build, target: openvpn}
     environment:
       JETON_PUBLIC_URL: ${JETON_PUBLIC_URL:?set it to https://HOST}
       VPN_DNS: ${VPN_DNS:-}
@@ -23,7 +28,7 @@ services:
       - jeton:/var/lib/jeton
       - management:/run/openvpn-server
   jeton:
-    build: {context: ../.., dockerfile: packaging/container/Dockerfile}
+    build: *build
     restart: unless-stopped
     # Lets downloads whose use is already counted finish.
     stop_grace_period: 60s
@@ -46,7 +51,7 @@ services:
   # Disconnects revoked devices, and confirms that the server refuses them. The service `jeton`
   # gets no management socket.
   enforce:
-    build: {context: ../.., dockerfile: packaging/container/Dockerfile, target: openvpn}
+    build: {<<: *build, target: openvpn}
     entrypoint: [jeton]
     # Root has its own settings, because the service `jeton` can write jeton.toml.
     working_dir: /etc/openvpn/server

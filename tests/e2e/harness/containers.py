@@ -55,7 +55,7 @@ def documented(start):
 
 
 class Image:
-    """The last stage of the Dockerfile. If the program is not static, its libraries are added."""
+    """The stage `compiled` of the Dockerfile. If the program is not static, its libraries are added."""
 
     def __init__(self, case, binary=JETON):
         self.root = Path(tempfile.mkdtemp(prefix="jeton-e2e-image-"))
@@ -68,7 +68,7 @@ class Image:
             target = self.root / library[1:]
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(library, target)
-        stage = (PACKAGING / "Dockerfile").read_text().split("\nFROM ")[-1]
+        stage = (PACKAGING / "Dockerfile").read_text().partition(" AS compiled\n")[2].partition("\nFROM ")[0]
         words = dict(re.findall(r"(?m)^([A-Z]+) (.*)$", stage))
         self.user, self.workdir = words["USER"], words["WORKDIR"]
         self.entrypoint, self.command = json.loads(words["ENTRYPOINT"]), json.loads(words["CMD"])

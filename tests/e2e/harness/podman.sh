@@ -4,6 +4,7 @@
 #   podman.sh make ROOT   creates a Debian 13 system with podman and Docker's clients, for machine.sh
 #   podman.sh start       in that machine: starts podman, with stand-ins for the base images.
 #                         It needs the sources in /root/src, and the two binaries in /root/given
+#   podman.sh debian      imports only the stand-in for Debian's image
 set -euo pipefail
 
 # debian TARGET OPTION...
@@ -45,9 +46,13 @@ CONF
 # base STAGE: prints the base image of a stage of the Dockerfile.
 base() { sed -n "s/^FROM \(.*\) AS $1\$/\1/p" /root/src/packaging/container/Dockerfile; }
 
+import_debian() {
+    podman import --quiet --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' /srv/debian.tar "$(base openvpn)"
+}
+
 # In the stand-in for Rust's image, `cargo` only copies the given binaries and their libraries.
 import_base_images() {
-    podman import --quiet --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' /srv/debian.tar "$(base openvpn)"
+    import_debian
     cd /root/given
     cp /etc/ssl/certs/ca-certificates.crt .
     install /dev/stdin cargo <<'SCRIPT'
@@ -65,7 +70,8 @@ RUN for tool in apt-get rustup; do ln -s /bin/true /usr/local/bin/\$tool; done
 IMAGE
 }
 
-case ${1:?usage: podman.sh make ROOT | start} in
+case ${1:?usage: podman.sh make ROOT | start | debian} in
+debian) import_debian ;;
 make) make_root "$2" ;;
 start)
     configure

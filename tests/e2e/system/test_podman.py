@@ -105,3 +105,17 @@ class Podman(Case):
         self.dial(bob)
         wait_until("bob's tunnel", self.has_tunnel)
         self.assertIn("bob is out", self.shell(f"{JETON_IN_COMPOSE} user block bob --wait=60s"))
+
+    def test_compose_starts_from_a_released_image_without_compiling(self):
+        self.shell("docker build -f packaging/container/Dockerfile -t released .")
+        # Without Rust's image and the cached layers, any attempt to compile fails.
+        self.shell("podman save --output /root/released.tar released; podman rmi --all --force")
+        self.shell("podman load --input /root/released.tar; cd; ./podman.sh debian")
+        notes = (ROOT / "packaging/release-notes.md.in").read_text()
+        self.exports.append(re.search(r"(?m)^export .*", notes)[0].replace("@IMAGE@", "released"))
+
+        *start, mint, block = steps("Docker Compose with OpenVPN")
+        self.follow(*start)
+        self.dial(self.download(self.follow(mint)))
+        wait_until("alice's tunnel", self.has_tunnel)
+        self.follow(block)
