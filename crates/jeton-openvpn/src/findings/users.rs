@@ -9,7 +9,7 @@ use super::finding::VpnFinding;
 use super::pair::some_of;
 
 const RENEW_ALL: &str =
-    ". If you change the profiles, send existing devices new ones with `jeton device renew --all`";
+    " (if you change the profiles, send existing devices new ones with `jeton device renew --all`)";
 
 /// One user's profiles, compared with the servers.
 pub(super) struct UserProfiles<'a> {
