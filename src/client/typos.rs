@@ -2,7 +2,6 @@
 
 use super::AdminClient;
 use jeton_core::problem::Problem;
-use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UserName;
 use jeton_service::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
@@ -29,16 +28,8 @@ pub(crate) fn possible_typos(node: &AdminClient, names: &[UserName]) -> Vec<Poss
         return Vec::new();
     }
     let users = node.users().map(|list| list.users).unwrap_or_default();
-    let known: Vec<_> = users.iter().map(|info| (&info.user, info.email.as_ref())).collect();
-    find_typos(&known, names)
-}
-
-fn find_typos(
-    known: &[(&UserName, Option<&MailAddress>)],
-    names: &[UserName],
-) -> Vec<PossibleTypo> {
-    let index = NameIndex::new(known.iter().copied());
-    let mut seen: BTreeSet<_> = known.iter().map(|(user, _)| *user).collect();
+    let mut seen: BTreeSet<_> = users.iter().map(|info| &info.user).collect();
+    let index = NameIndex::of_names(seen.iter().copied());
     let mut typos = Vec::new();
     for typed in names.iter().filter(|name| seen.insert(name)) {
         if let Some(meant) = index.near(typed.as_str()).first() {

@@ -31,6 +31,7 @@ use crate::cli::global::Global;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::table::Table;
 use crate::cli::terminal::{output, progress};
+use crate::client::ClientError;
 
 /// The journal of a table that is no file, such as stdin.
 const JOURNAL_OF_STREAM: &str = "jeton.mail-journal";
@@ -124,13 +125,16 @@ fn stored_destinations(
             "give --mail ADDRESS; nothing was sent",
         ));
     };
-    let users: Vec<_> = orders.rows().flatten().map(|row| UserName::from(row.order.user)).collect();
-    let known = service.users_around(users.iter());
 
     let mut destinations = Vec::new();
-    for user in &users {
-        let stored =
-            known.iter().find(|info| info.user == *user).and_then(|info| info.email.clone());
+    for row in orders.rows() {
+        let user = UserName::from(row?.order.user);
+        let stored = match service.recorder.node().user(&user) {
+            Ok(details) => details.email,
+            // A first link is for a name that the service does not know yet.
+            Err(ClientError::Refused { status: 404, .. }) => None,
+            Err(error) => return Err(error.into()),
+        };
         let address = stored.ok_or_else(|| {
             Failure::say(
                 format!("--mail has no address, and none is stored for {user}"),
