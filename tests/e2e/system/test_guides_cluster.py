@@ -21,6 +21,7 @@ from web import REST
 NODES = ("node1", "node2", "node3", "node4")
 HOSTS = "".join(f"192.0.2.{at} {name}.example.com\n" for at, name in enumerate(NODES, 1))
 LINKS = "links.example.com"
+BALANCER = 10
 # One more than root revokes in a day on the word of the service.
 LEAVERS = [f"leaver{letter}" for letter in "abcdefghijk"]
 BACKUP = "/root/vpn.tar.gz"
@@ -58,6 +59,7 @@ class ThreeMachines(Case):
     def setUp(self):
         vpn.require_tunnel()
         self.machines = {name: Machine(self) for name in NODES[:3]}
+        self.links_address = "192.0.2.1"
         self.first, self.second, self.third = self.machines.values()
         # The switch is in the third machine, which stays on. It also answers ARP for that machine,
         # and without a fixed address, it would change its address when a port is added.
@@ -72,13 +74,15 @@ class ThreeMachines(Case):
         self.first.must(f"jeton setup --yes --restart-openvpn --no-acme --public-url https://{NAME}")
         ((_, command),) = commands_of("Give the links their own host name")
         self.first.must(f"{command} --yes --no-acme")
+        add = r"sed -i '/^\[public\]/r /dev/stdin' /etc/jeton/jeton.toml; systemctl restart jeton"
+        self.first.must(add, input=block_of("Trust the load balancer"))
 
     def plug_in(self, at, machine):
         peer = ["peer", "name", "eth0", "netns", machine.pid]
         must(["ip", "link", "add", f"port{at}", "netns", self.third.pid, "type", "veth", *peer])
         self.third.must(f"ip link set port{at} master switch up")
         machine.must(f"ip address add 192.0.2.{at}/24 dev eth0; ip link set eth0 up")
-        machine.must("cat >> /etc/hosts", input=f"{HOSTS}127.0.0.1 {LINKS}\n")
+        machine.must("cat >> /etc/hosts", input=f"{HOSTS}{self.links_address} {LINKS}\n")
         machine.install_jeton()
 
     def follow_the_five_commands(self):
@@ -104,17 +108,30 @@ class ThreeMachines(Case):
         self.third.must("systemctl unmask --quiet jeton")
 
     def start_haproxy(self):
-        """Starts it on the third machine, beside the port of that node."""
-        settings = block_of("Put a load balancer in front").replace("bind :443", "bind :8443")
-        self.third.must("rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 > /etc/resolv.conf")
-        self.third.must("cat >> /etc/haproxy/haproxy.cfg; systemctl start haproxy", input=settings)
-        self.third.file("/root/links.pem").write_text(
-            self.first.must("cat /etc/jeton/tls/cert.pem")
-        )
+        """Starts it on a machine of its own, and points the name of the links at that."""
+        self.balancer = Machine(self)
+        self.plug_in(BALANCER, self.balancer)
+        settings = block_of("Put a load balancer in front")
+        self.balancer.must("rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 > /etc/resolv.conf")
+        self.balancer.must("cat >> /etc/haproxy/haproxy.cfg; systemctl start haproxy", input=settings)
+        self.links_address = f"192.0.2.{BALANCER}"
+        for machine in self.machines.values():
+            machine.must(f"sed -i 's/.* {LINKS}$/{self.links_address} {LINKS}/' /etc/hosts")
+            machine.file("/root/links.pem").write_text(self.first.must("cat /etc/jeton/tls/cert.pem"))
 
-    def curl(self, token):
-        url = f'url = "https://{LINKS}:8443{REST}?token={token}"'
-        return self.third.run("curl -sSf --cacert links.pem --config -", input=url)
+    def curl(self, token, client=None):
+        url = f'url = "https://{LINKS}{REST}?token={token}"'
+        return (client or self.third).run("curl -sSf --cacert links.pem --config -", input=url)
+
+    def assert_the_balancer_tells_clients_apart(self):
+        """A link for one client's address works from there only, and the checks pass on each node."""
+        minted = self.first.must("jeton mint --user kim --uses 9 --network 192.0.2.2/32 --format json")
+        token = json.loads(minted)["token"]
+        wait_until("a profile for the second machine", lambda: self.curl(token, self.second).stdout)
+        self.assertEqual({self.curl(token, self.third).stdout for _ in range(4)}, {""})
+        for machine in self.machines.values():
+            self.assertIn("answers from here", machine.must("jeton status"))
+        self.assertNotRegex(self.first.must("jeton doctor 2>&1"), "(?m)^error")
 
     def download(self, token):
         """Returns the profile that a link gives through HAProxy, if it gives one."""
@@ -155,7 +172,7 @@ class ThreeMachines(Case):
 
     def follow_a_new_organization(self):
         said = self.first.must("jeton setup --yes --no-acme --organization 'Example Ltd'")
-        self.assertNotIn("503", said)
+        self.assertNotRegex(said, r"\b503\b")
         wait_until("the differences", lambda: len(self.differences(self.third)) == 2)
         for machine in self.second, self.third:
             self.assertIn("restart jeton", machine.must("jeton setup --yes"))
@@ -215,6 +232,7 @@ class ThreeMachines(Case):
         backup = self.first.file(BACKUP).read_bytes()
         self.follow_a_new_organization()
         self.start_haproxy()
+        self.assert_the_balancer_tells_clients_apart()
         self.restart_each_node_under_load()
         three = self.mint("mira", 3)
         profiles = [self.download(three) for _ in range(5)]
@@ -232,7 +250,7 @@ class ThreeMachines(Case):
         self.assertEqual([self.download(later) for _ in range(3)], [""] * 3)
 
         fourth, said = self.replace_the_first_machine(backup)
-        self.assertRegex(said, r"(?s)leaverk .*revocations .* are lost.*Example Ltd")
+        self.assertRegex(said, r"(?s)leaverk .*Example Ltd.*revocations .* are lost")
         index = fourth.must("cat /etc/openvpn/server/easy-rsa/pki/index.txt")
         self.assertCountEqual(re.findall(r"(?m)^R.*CN=(\w+)", index), LEAVERS)
         self.assertFalse(self.connects(before_block, fourth))
@@ -273,7 +291,7 @@ class ThreeMachines(Case):
         fourth.must("cat > /srv/cluster.secret", input=self.first.must("cat /etc/jeton/cluster.secret"))
         start = "cat > start.sh; systemd-run --unit download sh /root/start.sh"
         fourth.must(start, input=block_of("Add download nodes"))
-        self.third.must("cat > names.py; systemd-run python3 /root/names.py", input=NAME_SERVER)
+        self.balancer.must("cat > names.py; systemd-run python3 /root/names.py", input=NAME_SERVER)
         log = "journalctl --unit download"
         wait_until("its audit log", lambda: self.download(self.many) and "delivered" in fourth.must(log))
 
