@@ -104,6 +104,51 @@ class People(Tasks):
         self.assert_connects(laptop)
 
 
+class RulesForOneUser(Tasks):
+    def connect(self, profile: str) -> str:
+        """Returns the log of a client that connects."""
+        self.assert_connects(profile)
+        return str(self.must("cat device.ovpn.log"))
+
+    def is_reported(self) -> bool:
+        return "name-rules-bypassed" in self.machine.run("jeton status").stdout
+
+    def test_each_rule_reaches_a_new_device_and_one_that_the_user_already_has(self) -> None:
+        self.must("jeton setup --yes --several-devices")
+        old = self.profile_of("alice")
+        [device] = self.devices("alice")
+        # jeton asks the server for its clients whenever it lists devices.
+        self.file("/root/old.ovpn").write_text(old)
+        self.must("systemd-run --unit old openvpn --config /root/old.ovpn --ifconfig-noexec --route-noexec")
+        wait_until("her connection", lambda: self.devices("alice")[0]["last_seen"])
+        self.must("systemctl stop old")
+
+        text = section("users.md", "Rules for one user")
+        suspension, address, route = re.findall(r"(?m)\| `([^`]+)` \|$", text)
+        rules = self.file(re.findall(r"here `(/\S+)`", text)[0])
+        rules.write_text(f"{address}\n{route}\n")
+        rules.chmod(0o644)
+        setting = re.findall(r"`(common_name = [^`]+)`", text)[0]
+        self.must(f"sed -i 's/^common_name = .*/{setting}/' /etc/jeton/jeton.toml; systemctl reload jeton")
+        wait_until("her device in the problem", lambda: device["name"] in self.machine.run("jeton status").stdout)
+        new = self.profile_of("alice")
+        self.assertNotIn(address.replace("-push", ""), self.connect(old))
+
+        self.follow("users.md", "Rules for one user", **{"alice.4f3c2a10": device["name"]})
+        wait_until("the end of the problem", lambda: not self.is_reported())
+        for profile in old, new:
+            log = self.connect(profile)
+            self.assertIn(address.replace("-push", ""), log)
+            self.assertIn(route.split('"')[1], log)
+
+        rules.write_text(f"{suspension}\n")
+        for profile in old, new:
+            self.file("/root/device.ovpn").write_text(profile)
+            self.must(vpn.SOURCE + vpn.fails("device.ovpn", "AUTH_FAILED"))
+        rules.write_text("")
+        self.assert_connects(old)
+
+
 class Mail(Tasks):
     def take_mails(self) -> dict[str, str]:
         """Empties the mail server, and returns the text for each local part of an address."""
