@@ -83,7 +83,7 @@ class Transports(MailCase):
                     environment = {**ENVIRONMENT, "JETON_MAIL_PASSWORD": PASSWORD.replace(" ", "-")}
                     done = self.mail_one(env=environment)
                     self.assertEqual(done.returncode, 0, done)
-                    self.assertRegex(done.stderr, r"\AThe link for alice expires on .*\n\Z")
+                    self.assertRegex(done.stderr, r"\A.* --expires 7d\.\nThe link for alice expires on .*\n\Z")
                     token = link_in(server.mails()[-1]).rpartition("/")[2]
                     self.assertNotIn(token, done.stdout)
                     self.assert_profile(self.world.press(token), "alice")
@@ -138,7 +138,7 @@ class Transports(MailCase):
         client = {"token_url": f"https://127.0.0.1:{endpoint.server_port}/token", "scope": "smtp"}
         configure(self.world, server.port, **self.login, **client, client_id="jeton")
         direct = {**ENVIRONMENT, "NO_PROXY": "127.0.0.1", "no_proxy": "127.0.0.1"}
-        self.assertEqual(self.mail_one("--offline", env=direct).stderr, "")
+        self.assertEqual(self.mail_one("--offline", "--expires=1h", env=direct).stderr, "")
         self.assertEqual(
             server.logins,
             [

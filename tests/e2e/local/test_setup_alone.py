@@ -265,7 +265,7 @@ class Setup(Case):
 
         # The port is free now, but the proxy may only be restarting.
         freed = place.setup("--yes")
-        self.assertIn("finds no reverse proxy", freed.stderr)
+        self.assertIn(f"nothing listens on TCP port {port}", freed.stderr)
         self.assertIn("--yes --no-proxy", freed.stderr)
         self.assertIn(f"listen on 127.0.0.1:{port}", place.setup("--yes", "--no-proxy").stdout)
         self.assertIn("Nothing needs to change.", place.setup().stdout)

@@ -162,6 +162,21 @@ class Devices(SignInCase):
                 self.assert_says(bob.submit(action, device=name, label="x"), 404, "no-device-text")
         self.assertEqual(alice.devices(), {device: "her phone"})
 
+    def test_revoking_a_device_names_the_older_profile_that_it_may_hold(self):
+        self.serve()
+        alice = self.signed_in("alice")
+        old = alice.add("old profile")
+        # A new address outdates the first profile, and she adds the next one to the same phone.
+        [template] = re.findall(r'(?m)^template = "(.*)"', self.world.config.read_text())
+        file = self.world.dir / template
+        file.write_text(re.sub(r"(?m)^remote \S+", "remote new.example.com", file.read_text()))
+        wait_until("the outdated profile", lambda: "needs a new profile" in alice.page())
+        new = alice.add("phone")
+
+        page = alice.send(alice.submit("revoke", device=new).header("Location"))
+        self.assert_says(page, 200, "device-older-profile")
+        self.assertRegex(text_of(page), rf"{old}\s*\(\s*old profile")
+
     def test_refuses_forms_from_another_site(self):
         self.serve()
         alice, bob = self.signed_in("alice"), self.signed_in("bob")

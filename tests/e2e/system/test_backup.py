@@ -240,7 +240,7 @@ class OtherServer(InstalledServer):
         self.must("chown nobody /etc/openvpn/server/crl.pem")
         access = "stat --format '%a %U' / /etc /etc/openvpn/server/{,crl.pem,easy-rsa/pki}"
         before = self.must(access)
-        restore, acknowledge, _ = self.move[2:]
+        restore, acknowledge = self.move[-2:]
         self.assertIn("will stop working (ute)", self.must(f"{restore.command} --yes 2>&1"))
         self.assert_connects("olga")
         self.assertIn("the known devices of olga are revoked", self.machine.run("jeton user block olga").stdout)
