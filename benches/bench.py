@@ -21,7 +21,7 @@ import matplotlib.pyplot as plot
 
 import costs as model_costs
 from download_nodes import DownloadNodes, megabytes
-from overload import CALM_S, distant_learner, slow_node, slow_signer
+from overload import CALM_S, distant_learner, slow_node, slow_node_behind_nginx, slow_signer
 from pages import DOCS, here_and_now, pages_with, table
 from peers import NGINX_GUARDS, QUIET, Contenders, minted, thread_seconds
 from processes import JETON, must, wait_until
@@ -257,19 +257,24 @@ def overload(report, contenders):
     # A debug build needs a larger share of a CPU.
     factors, seconds, share, clients = ([3], 3, 0.5, 4) if IS_SMOKE else ([3, 8], 15, 0.1, CLIENTS)
     rows = []
-    for place, start, limit in ("one node", slow_node, share), ("one signer", slow_signer, share / 2):
+    for place, start, limit in (
+        ("one node", slow_node, share),
+        ("one signer", slow_signer, share / 2),
+        ("behind nginx", slow_node_behind_nginx, share),
+    ):
         for name, program in BUILDS.items():
             with ExitStack() as stack:
                 bottleneck = start(contenders, stack, program, limit)
                 capacity = bottleneck.capacity(clients, seconds // 3)
                 for factor in factors:
-                    burst = bottleneck.burst(capacity, factor, seconds)
-                    recovery = burst.recovery()
-                    rows.append([f"{name}, {place}", f"{number(capacity)}/s", f"{factor} times"])
-                    rows[-1] += [f"{burst.rate() / capacity:.0%}", f"{burst.burned():,} of {len(burst.visits):,}"]
-                    rows[-1].append(f"over {CALM_S} s" if recovery is None else f"{recovery:.1f} s")
+                    bursts = [bottleneck.burst(capacity, factor, seconds) for _ in range(min(ROUNDS, 3))]
+                    recoveries = [burst.recovery() for burst in bursts]
+                    wasted, links = sum(one.burned() for one in bursts), sum(len(one.visits) for one in bursts)
+                    rows.append([f"{name}, {place}" if BESIDE else place, f"{number(capacity)}/s", f"{factor} times"])
+                    rows[-1] += [spread([100 * one.rate() / capacity for one in bursts], "%"), f"{wasted:,} of {links:,}"]
+                    rows[-1].append(f"over {CALM_S} s" if None in recoveries else f"{max(recoveries):.1f} s")
                     print(*rows[-1], sep="; ", flush=True)
-    report.table("overload", ["", "capacity", "load", "delivered / capacity", "links wasted", "recovery"], rows)
+    report.table("overload", ["", "capacity", "load", "delivered / capacity", "links wasted", "slowest recovery"], rows)
 
 
 def anatomy(report, contenders):

@@ -21,8 +21,8 @@ from cluster import take_the_lead
 from fixtures import World, vpn_directory
 from fleet import Fleet, download_node_of, share_secret
 from namespaces import Network
-from peers import NEW_USERS, QUIET, Contenders, Server, counting, node_of
-from processes import wait_until
+from peers import NEW_USERS, QUIET, Contenders, Server, counting, node_of, running
+from processes import free_port, wait_until
 from user_jobs import process_seconds
 
 # A client gives up after this many seconds, and does not retry.
@@ -35,6 +35,29 @@ PERIOD_S, CHECK_S = 0.1, 0.002
 # An upper bound of downloads per CPU second, to mint enough links.
 RATE_MAX = 8_000
 ROUND_TRIP_S = 0.1
+# The proxy of docs/guide/https.md, with room for all clients of a burst.
+NGINX_PROXY = """
+daemon off;
+worker_rlimit_nofile 20000;
+error_log {dir}/error.log emerg;
+pid {dir}/pid;
+events {{ worker_connections 19000; }}
+http {{
+    access_log off;
+    server {{
+        listen 127.0.0.1:{port} ssl;
+        ssl_certificate {tls}/cert.pem;
+        ssl_certificate_key {tls}/key.pem;
+        ssl_protocols TLSv1.3;
+        location / {{
+            proxy_pass http://127.0.0.1:{upstream};
+            proxy_http_version 1.1;
+            proxy_set_header Host $host;
+            proxy_set_header X-Forwarded-For 192.0.2.1;
+        }}
+    }}
+}}
+"""
 
 
 @contextmanager
@@ -178,6 +201,23 @@ def slow_node(contenders: Contenders, stack: ExitStack, program: str, share: flo
     world = stack.enter_context(contenders.issuing_world(program))
     world.serve(*QUIET)
     return Bottleneck(contenders, counting([world], NEW_USERS), world, share)
+
+
+def slow_node_behind_nginx(
+    contenders: Contenders, stack: ExitStack, program: str, share: float
+) -> Bottleneck:
+    """Starts a single node with plain HTTP. nginx ends TLS, and its CPU time is not limited."""
+    world = stack.enter_context(contenders.issuing_world(program))
+    world.behind_a_proxy()
+    world.serve(*QUIET)
+    directory, port = contenders.directory(), free_port()
+    configuration = directory / "nginx.conf"
+    places = {"dir": directory, "tls": world.dir / "tls", "port": port, "upstream": world.port}
+    configuration.write_text(NGINX_PROXY.format(**places))
+    stack.enter_context(running(["nginx", "-c", configuration]))
+    wait_until("nginx", (directory / "pid").exists)
+    server = counting([world], NEW_USERS)
+    return Bottleneck(contenders, server._replace(nodes=[node_of(world, port)]), world, share)
 
 
 def slow_signer(contenders: Contenders, stack: ExitStack, program: str, share: float) -> Bottleneck:
