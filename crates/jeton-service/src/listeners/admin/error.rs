@@ -147,6 +147,8 @@ const NOT_ADMITTED_HINT: &str = "check that jeton trusts the admin key and that 
     revoked or older than the ledger";
 const LOGIN_HINT: &str =
     "the password is what `jeton admin-link --role operator --format token` prints";
+const NO_CLUSTER_LISTENER_HINT: &str = "on its machine, run `jeton cluster invite --address HOST`, \
+    which adds [cluster] to its jeton.toml and restarts it";
 const EXPORTED_PROFILES_HINT: &str = "revoke only the links. `jeton device revoke` and `jeton user \
                                       block` say what to revoke at your VPN server";
 
@@ -247,11 +249,7 @@ impl AdminError {
                 "replacement_is_voter",
                 "name a learner to replace it with; `jeton cluster remove` removes a learner",
             ),
-            Self::NoClusterListener => (
-                "no_cluster_door",
-                "on its machine, run `jeton cluster invite --address HOST`, which adds [cluster] to \
-                 its jeton.toml and restarts it",
-            ),
+            Self::NoClusterListener => ("no_cluster_door", NO_CLUSTER_LISTENER_HINT),
             Self::Invite(_) => {
                 ("no_invitation", "use an open invitation, or wait 15 minutes until it expires")
             }
