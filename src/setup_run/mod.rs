@@ -18,7 +18,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{State, TokenState};
+use jeton_ledger::State;
 
 pub(crate) use self::undo::{undo, warn_before_removal};
 use crate::cluster::{ClusterOptions, ClusterSetup, NextStage};
@@ -28,8 +28,7 @@ use crate::host::plan::{RunPlan, StepOffer};
 use crate::host::restart::RestartAnswer;
 use crate::init::staging;
 use crate::recovery::reading::read_ledger;
-use crate::setup::ExportRequest;
-use crate::setup::{ExportPlan, Offer, SetupPlan, SetupRequest, Surroundings};
+use crate::setup::{ExportPlan, ExportRequest, Offer, SetupPlan, SetupRequest, Surroundings};
 
 /// What the administrator has asked for.
 pub(crate) struct SetupRun<'a> {
@@ -154,7 +153,7 @@ fn has_device_or_link(state: &State, user: &UserName, now: UnixSeconds) -> bool 
     let mut links =
         state.links().filter(|it| it.record.user == *user && now < it.record.expires_at);
     certificates.any(|certificate| certificate.user == *user && now < certificate.not_after)
-        || links.any(|link| matches!(state.state_of(&link), TokenState::Unused | TokenState::InUse))
+        || links.any(|link| state.state_of(&link).is_live())
 }
 
 /// Adds the `restart` of the VPN servers to `plan` if an option `is_given` for it. Otherwise returns

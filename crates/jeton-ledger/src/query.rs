@@ -167,6 +167,12 @@ impl State {
 }
 
 impl TokenState {
+    /// Returns `true` if the token can still deliver a profile.
+    #[must_use]
+    pub const fn is_live(self) -> bool {
+        matches!(self, Self::Unused | Self::InUse)
+    }
+
     /// All states.
     pub const ALL: [Self; 4] = [Self::Unused, Self::InUse, Self::UsedUp, Self::Revoked];
 
@@ -205,7 +211,7 @@ impl StateFilter {
 
     fn admits(self, state: TokenState) -> bool {
         match self {
-            Self::Live => matches!(state, TokenState::Unused | TokenState::InUse),
+            Self::Live => state.is_live(),
             Self::Only(wanted) => state == wanted,
             Self::All => true,
         }

@@ -12,6 +12,7 @@ use super::document::OvpnDocument;
 use super::lint::{Subject, has_fingerprint, is_encrypted_key, lint_document};
 use super::{Clients, Finding, Findings, Profile, ProfileError, Rule, file, network_manager, pem};
 use crate::os::copies::locate_entry;
+use crate::os::durable;
 use crate::text::encoding;
 use crate::token::{NewUserName, ProfileKind, UnixSeconds, UserName};
 
@@ -56,9 +57,7 @@ impl ExportedProfile {
     /// Returns the file that says which certificate was given to the user of the copy at `path`. It is
     /// separate from the copy, so that no export can claim a user, and no download contains it.
     pub fn assignment_path(path: &Path) -> PathBuf {
-        let mut name = path.as_os_str().to_owned();
-        name.push(".assigned");
-        name.into()
+        durable::with_suffix(path, ".assigned")
     }
 
     /// Returns the content of that file for this profile's certificate.

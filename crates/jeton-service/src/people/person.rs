@@ -42,7 +42,7 @@ pub struct UserLink {
 impl UserLink {
     /// Returns `true` if the link has uses left and is not revoked.
     pub(crate) const fn is_live(&self) -> bool {
-        matches!(self.state, TokenState::Unused | TokenState::InUse)
+        self.state.is_live()
     }
 }
 
