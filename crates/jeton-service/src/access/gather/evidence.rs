@@ -22,8 +22,7 @@ use crate::api::servers::ServerConfirmation;
 use crate::api::ways_in::unlisted_certificates;
 use crate::error::ServiceError;
 use crate::people::connections::ServerTunnels;
-use crate::people::must_be_out;
-use crate::people::{People, ViewOf, ViewScope};
+use crate::people::{People, ViewOf, ViewScope, must_be_out};
 use crate::redeem::ProfileStore;
 use crate::wake;
 
@@ -86,8 +85,12 @@ impl Access {
     }
 
     /// Returns the users whose exported profile contains the key of a revoked device. All downloads of
-    /// a user share that file, so new links deliver the lost key.
-    pub(crate) async fn users_with_lost_keys(&self) -> Result<BTreeSet<UserName>, ServiceError> {
+    /// a user share that file, so new links deliver the lost key. With `only`, it reads no other
+    /// user's file.
+    pub(crate) async fn users_with_lost_keys(
+        &self,
+        only: Option<UserName>,
+    ) -> Result<BTreeSet<UserName>, ServiceError> {
         if !self.has_appliance() {
             return Ok(BTreeSet::new());
         }
@@ -96,8 +99,10 @@ impl Access {
             let mut users = BTreeSet::new();
             for record in state.registry().pki_devices().filter(|it| it.revocation.is_some()) {
                 let user = &record.certificate.user;
+                let is_wanted = only.as_ref().is_none_or(|only| only == user);
                 // The links of a user who must be out deliver nothing.
-                if !must_be_out(&state, user)
+                if is_wanted
+                    && !must_be_out(&state, user)
                     && let Some(HeldProfile::Certificate { serial, .. }) =
                         read_profile(&store, user)
                     && serial == record.certificate.serial

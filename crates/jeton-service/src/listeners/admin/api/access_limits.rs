@@ -27,7 +27,7 @@ pub(super) async fn list(
     listener.enter(&request, AdminRole::Viewer)?;
     Fields::none(&request)?;
 
-    let lost_keys = listener.service.access.users_with_lost_keys().await?;
+    let lost_keys = listener.service.access.users_with_lost_keys(None).await?;
     let state = listener.service.ledger.copy().state;
     let blocked = state.access().blocked().iter().cloned().collect();
     let last_days = state.registry().last_days();

@@ -94,7 +94,8 @@ pub(super) async fn mint_and_record(
 
     let token = token_words(listener, minted.kind);
     let user = &minted.claims.user;
-    let delivers_lost_key = listener.service.access.users_with_lost_keys().await?.contains(user);
+    let lost_keys = listener.service.access.users_with_lost_keys(Some(user.clone())).await?;
+    let delivers_lost_key = lost_keys.contains(user);
     let to =
         mail.as_ref().map(|mail| format!(", to be {MAILED_TO}{}", mail.to)).unwrap_or_default();
     let what = format!("minted {token} {} for {user}{to}", minted.claims.nonce);
