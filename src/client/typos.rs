@@ -1,6 +1,7 @@
 //! Warnings of names that may be mistyped, from the node's answers. The change is made all the same.
 
-use super::AdminClient;
+use std::collections::BTreeSet;
+
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
 use jeton_service::api::revocations::{
@@ -8,7 +9,8 @@ use jeton_service::api::revocations::{
 };
 use jeton_service::api::users::UserInfo;
 use jeton_service::names::NameIndex;
-use std::collections::BTreeSet;
+
+use super::AdminClient;
 
 /// A name that no user has, and the user whose name is closest to it.
 #[derive(Debug, Eq, PartialEq)]

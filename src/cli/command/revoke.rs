@@ -17,8 +17,7 @@ use jeton_service::api::revocations::{
     NewRevocation, RevocationInfo, RevokeKey, RevokeToken, RevokeUser,
 };
 use jeton_service::api::verdict::VerdictQuery;
-use jeton_service::node::config::Config;
-use jeton_service::node::config::ProfilesConfig;
+use jeton_service::node::config::{Config, ProfilesConfig};
 use serde::Serialize;
 
 use crate::cli::confirmation::WaitArgs;

@@ -10,11 +10,9 @@ use jeton_core::text::shell;
 use jeton_core::token::UserName;
 use jeton_service::node::config::{Config, ProfilesConfig};
 
-use super::matching::StoredExports;
-use super::matching::UserExport;
+use super::matching::{StoredExports, UserExport};
 use crate::host::layout::Layout;
-use crate::setup::changes::real;
-use crate::setup::changes::{WRITE_HINT, write_keeping_old};
+use crate::setup::changes::{WRITE_HINT, real, write_keeping_old};
 
 /// Returns the directory for the copies of `source`. Rejects an installation whose users would lose
 /// their profiles, or whose devices jeton could no longer revoke.

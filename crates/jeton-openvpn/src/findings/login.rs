@@ -1,10 +1,8 @@
 //! What the server asks of a login, and the rules that depend on the common name.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use jeton_core::problem::Level;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Level, Problem};
 
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;

@@ -196,7 +196,8 @@ pub fn route_missing(template: &str) -> VpnFinding {
                  except that to its own addresses";
     let remedy = format!(
         "to send all traffic through it, write `{DEFAULT_ROUTE}` in {template}, and give existing \
-         devices new profiles with `jeton device renew --all`. If this is intended, add \"route-missing\" to `openvpn.ignore`"
+         devices new profiles with `jeton device renew --all`. If this is intended, add \
+         \"route-missing\" to `openvpn.ignore`"
     );
     VpnFinding::warning(FindingName::RouteMissing, cause, remedy)
 }

@@ -21,8 +21,7 @@ use crate::api::verdict::{AccessVerdict, VerdictList};
 use crate::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
 use crate::error::ServiceError;
 use crate::peers::calls::NodeTopic;
-use crate::people::Device;
-use crate::people::{People, ViewOf, ViewScope};
+use crate::people::{Device, People, ViewOf, ViewScope};
 use crate::wake;
 
 /// How long a request waits for what is about to close, unless it says otherwise.

@@ -9,8 +9,7 @@ use jeton_ledger::{Cursor, Note, TokenState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::plain_note;
-use super::schemas;
+use super::{plain_note, schemas};
 use crate::texts::share::Language;
 
 /// One page of a list.

@@ -4,8 +4,7 @@ use jeton_core::problem::Level;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::ProfileChange;
-use jeton_openvpn::findings::UserRules;
-use jeton_openvpn::findings::{FindingName, VpnFinding, some_of};
+use jeton_openvpn::findings::{FindingName, UserRules, VpnFinding, some_of};
 
 use super::sources::PeopleSettings;
 use crate::api::people::{DeviceSource, DeviceState};

@@ -18,8 +18,7 @@ use serde_json::Value;
 use crate::cli::confirmation::WaitArgs;
 use crate::cli::shutout::{RecordedChanges, Shutout, ShutoutResult, pki_targets};
 use crate::cli::terminal::format::ChangeFormat;
-use crate::cli::terminal::question;
-use crate::cli::terminal::{output, table};
+use crate::cli::terminal::{output, question, table};
 use crate::client::typos::{PossibleTypo, possible_typos};
 use crate::client::{self, AdminClient};
 

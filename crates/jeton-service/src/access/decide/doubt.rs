@@ -6,8 +6,7 @@
 use std::path::PathBuf;
 
 use jeton_core::text::{counted, shell};
-use jeton_core::token::UnixSeconds;
-use jeton_core::token::UserName;
+use jeton_core::token::{UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::intrusions::Intrusion;

@@ -7,13 +7,11 @@ use jeton_core::token::UserName;
 use serde::{Deserialize, Serialize};
 
 use super::doubt::{CommandLines, Doubt, DoubtSource, Limitation, first, listed};
-use super::reasons::UnmanagedServer;
-use super::reasons::{OpenTunnel, Reasons};
+use super::reasons::{OpenTunnel, Reasons, UnmanagedServer};
 use crate::api::connections::SocketState;
 use crate::api::revocations::NewRevocation;
 use crate::api::verdict::AccessVerdict;
-use crate::api::ways_in::FINISH_MOVE;
-use crate::api::ways_in::{Verdict, WayIn, WayInKind};
+use crate::api::ways_in::{FINISH_MOVE, Verdict, WayIn, WayInKind};
 
 /// What is judged.
 #[derive(Clone, Debug, Deserialize, Serialize)]

@@ -5,8 +5,7 @@ use std::slice;
 use jeton_core::text::counted;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::text::shell;
-use jeton_core::token::UnixSeconds;
-use jeton_core::token::UserName;
+use jeton_core::token::{UnixSeconds, UserName};
 
 use super::doubt::{CommandLines, Doubt, NAME_IT, at_node, blocked_login, first, listed};
 
