@@ -54,5 +54,7 @@ pub mod redeem;
 pub mod service;
 pub mod sign_in;
 pub mod tables;
+#[cfg(test)]
+mod test_log;
 pub mod texts;
 pub mod wake;

@@ -106,29 +106,20 @@ fn is_quoted(text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::io::{Read as _, Seek as _};
-    use std::sync::Arc;
-
     use jeton_core::text::plain_text::STEERING;
 
     use super::*;
+    use crate::test_log;
 
     /// Returns what the closure logs as text, without time and level.
     fn text_of(log: impl FnOnce()) -> String {
-        let file = Arc::new(tempfile::tempfile().unwrap());
-        let subscriber = tracing_subscriber::fmt()
+        let lines = tracing_subscriber::fmt()
             .fmt_fields(text_fields())
-            .with_writer(Arc::clone(&file))
             .without_time()
             .with_level(false)
             .with_target(false)
-            .with_ansi(false)
-            .finish();
-        tracing::subscriber::with_default(subscriber, log);
-        let mut text = String::new();
-        (&*file).rewind().unwrap();
-        (&*file).read_to_string(&mut text).unwrap();
-        text
+            .with_ansi(false);
+        test_log::capture(|writer| lines.with_writer(writer).finish(), log)
     }
 
     #[test]

@@ -1,60 +1,28 @@
 //! What is logged, and what never is.
 
-use std::io;
-use std::sync::{Arc, Mutex};
-
 use actix_web::http::Method;
 use actix_web::test::{TestRequest, call_service, init_service, read_body};
 use actix_web::{App, rt};
 use jeton_core::token::url::REST_PATH as R;
 use jeton_ledger::{LedgerError, RequestId};
-use tracing_subscriber::fmt::MakeWriter;
 
 use super::fixture::{Fixture, NOW, SECRET_LINE, limits, link};
 use crate::activity::EventLine;
 use crate::activity::metrics::Readings;
 use crate::listeners::public::{TrustedProxies, configure, request_id};
+use crate::test_log;
 
-/// Collects log lines.
-#[derive(Clone, Default)]
-struct LogBuffer(Arc<Mutex<Vec<u8>>>);
+struct Log(String);
 
-impl io::Write for LogBuffer {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.lock().unwrap().extend_from_slice(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
-impl<'a> MakeWriter<'a> for LogBuffer {
-    type Writer = Self;
-
-    fn make_writer(&'a self) -> Self {
-        self.clone()
-    }
-}
-
-impl LogBuffer {
+impl Log {
     fn lines(&self, target: &str) -> Vec<String> {
-        let text = String::from_utf8(self.0.lock().unwrap().clone()).unwrap();
-        text.lines().filter(|line| line.contains(target)).map(str::to_owned).collect()
+        self.0.lines().filter(|line| line.contains(target)).map(str::to_owned).collect()
     }
 }
 
 /// Sends requests at the most verbose level and returns the log.
-fn log_of(fixture: &Fixture, requests: &[(Method, String)]) -> LogBuffer {
-    let log = LogBuffer::default();
-    let subscriber = tracing_subscriber::fmt()
-        .with_writer(log.clone())
-        .with_ansi(false)
-        .with_max_level(tracing::Level::TRACE)
-        .finish();
-    let _logging = tracing::subscriber::set_default(subscriber);
-    rt::System::new().block_on(async {
+fn log_of(fixture: &Fixture, requests: &[(Method, String)]) -> Log {
+    let send = async {
         let listener = fixture.listener(&limits(), TrustedProxies::default());
         let app = init_service(App::new().configure(|app| configure(app, &listener))).await;
         for (method, uri) in requests {
@@ -62,8 +30,12 @@ fn log_of(fixture: &Fixture, requests: &[(Method, String)]) -> LogBuffer {
             let request = request.peer_addr("192.0.2.1:5".parse().unwrap()).to_request();
             read_body(call_service(&app, request).await).await;
         }
-    });
-    log
+    };
+    let lines = tracing_subscriber::fmt().with_ansi(false).with_max_level(tracing::Level::TRACE);
+    Log(test_log::capture(
+        |writer| lines.with_writer(writer).finish(),
+        || rt::System::new().block_on(send),
+    ))
 }
 
 #[test]
