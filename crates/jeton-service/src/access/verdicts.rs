@@ -21,7 +21,7 @@ use crate::api::verdict::{AccessVerdict, VerdictList};
 use crate::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
 use crate::error::ServiceError;
 use crate::peers::calls::NodeTopic;
-use crate::people::{Device, People, ViewOf, ViewScope};
+use crate::people::{People, ViewOf, ViewScope};
 use crate::wake;
 
 /// How long a request waits for what is about to close, unless it says otherwise.
@@ -81,6 +81,10 @@ pub(crate) struct OwnDeviceVerdict {
     pub(crate) verdict: Verdict,
     /// The names of the user's older devices, which may be the same phone.
     pub(crate) older: Vec<String>,
+}
+
+impl OwnDeviceVerdict {
+    const UNCHECKED: Self = Self { verdict: Verdict::Unchecked, older: Vec::new() };
 }
 
 /// The reasons for each subject, in the order of the request.
@@ -322,17 +326,19 @@ impl Access {
     ) -> Option<OwnDeviceVerdict> {
         let deadline = Instant::now() + DEFAULT_WAIT;
         let Ok(people) = self.view(ViewScope::Devices, ViewOf::users([user])).await else {
-            return Some(OwnDeviceVerdict { verdict: Verdict::Unchecked, older: Vec::new() });
+            return Some(OwnDeviceVerdict::UNCHECKED);
         };
         let person = people.user(user)?;
         let mut devices = person.devices.iter();
         // A user revokes no certificate of the PKI.
         let device = devices.find(|one| one.name() == name && one.pki_certificate().is_none())?;
-        let list = self.verdicts(&[Judged::Device(user.clone(), device.id)], None, deadline).await;
-        let verdict = list.ok().and_then(|list| Some(list.verdicts.first()?.verdict));
-        Some(OwnDeviceVerdict {
-            verdict: verdict.unwrap_or(Verdict::Unchecked),
-            older: person.older_profiles(device).map(Device::name).collect(),
+        let judged = [Judged::Device(user.clone(), device.id)];
+        let Ok(Judgment { cases, commands, .. }) = self.judge(&judged, None, deadline).await else {
+            return Some(OwnDeviceVerdict::UNCHECKED);
+        };
+        cases.first().map(|case| OwnDeviceVerdict {
+            verdict: decide(&case.subject, &case.reasons, &commands).verdict,
+            older: case.reasons.older_profiles().into_iter().collect(),
         })
     }
 

@@ -3,6 +3,8 @@
 //! Only the node on a VPN server's machine reads that server's files, its PKI and its tunnels. A name
 //! is judged last, because a user whom one node does not know may be in the PKI of another.
 
+use std::collections::BTreeSet;
+
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::UserName;
 use serde::{Deserialize, Serialize};
@@ -26,6 +28,8 @@ pub(crate) struct NodeVerdict {
     /// The doubts of `verdict` with their data; `None` from jeton 0.4.0.
     #[serde(default)]
     doubts: Option<Vec<SentDoubt>>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    older_profiles: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -65,6 +69,7 @@ impl NodeVerdict {
             devices_revoked: reasons.devices_revoked,
             connections_closed: reasons.connections_closed,
             doubts: Some(doubts.iter().map(|doubt| SentDoubt::new(doubt, commands)).collect()),
+            older_profiles: reasons.older_profiles(),
         }
     }
 
@@ -121,6 +126,7 @@ impl Case {
                 .extend(theirs.tunnels_left.iter().map(|it| at_node(node, it)));
         }
 
+        reasons.older_profiles_elsewhere.extend(other.older_profiles.iter().cloned());
         reasons.pki_certificate = reasons.pki_certificate.max(theirs.pki_certificate);
         reasons.devices_revoked = reasons.devices_revoked.max(other.devices_revoked);
         reasons.connections_closed =

@@ -1,5 +1,7 @@
 //! Why a subject is not out. Pure.
 
+use std::collections::BTreeSet;
+
 use jeton_core::token::UserName;
 use jeton_openvpn::probe::RemoteAddress;
 
@@ -19,6 +21,8 @@ pub(crate) struct Reasons {
     pub(crate) doubts: Vec<Doubt>,
     /// What other nodes have said about tunnels that are or may be left.
     pub(crate) tunnels_elsewhere: Vec<String>,
+    /// The devices that other nodes have found to be older profiles. `doubts` has those only as text.
+    pub(crate) older_profiles_elsewhere: Vec<String>,
     /// Whether the PKI has a valid certificate of the user; `None` if that is not known.
     pub(crate) pki_certificate: Option<bool>,
     pub(crate) devices_revoked: usize,
@@ -51,6 +55,14 @@ impl Reasons {
     /// Returns `true` if jeton is about to close a way in, so that it is worth waiting.
     pub(crate) fn is_closing(&self) -> bool {
         self.open_ways.iter().any(|way| way.closing)
+    }
+
+    /// Returns the names of the older devices that still connect, and may be the same phone.
+    pub(crate) fn older_profiles(&self) -> BTreeSet<String> {
+        let here = self.doubts.iter().filter_map(|doubt| {
+            if let Doubt::OlderProfile { device, .. } = doubt { Some(device) } else { None }
+        });
+        here.chain(&self.older_profiles_elsewhere).cloned().collect()
     }
 
     pub(super) fn add_doubt(&mut self, doubt: Doubt) {

@@ -1,10 +1,16 @@
 //! The profiles that a lost phone may hold besides the revoked one.
 
-use jeton_ledger::{Command, DeviceId, DeviceRef, DownloadId, DownloadRule, ProfileChange};
+use jeton_ledger::{
+    BasisDigest, Command, DeviceId, DeviceRef, DownloadId, DownloadRule, ProfileBasis,
+    ProfileChange,
+};
+use jeton_openvpn::findings::TrustedRoots;
+use serde_json::json;
 
 use super::scene::Scene;
 use crate::access::decide::cases::Judged;
-use crate::access::decide::doubt::Doubt;
+use crate::access::decide::doubt::CommandLines;
+use crate::access::decide::node_verdict::NodeVerdict;
 use crate::api::revocations::NewRevocation;
 use crate::api::ways_in::Verdict::{Out, Unchecked};
 use crate::people::tests::{day, user};
@@ -23,10 +29,7 @@ fn revoke(scene: &mut Scene, id: DownloadId) -> Judged {
 }
 
 fn listed(scene: &Scene, judged: Judged) -> Vec<String> {
-    let doubts = scene.cases(&[judged]).remove(0).reasons.doubts.into_iter();
-    let name =
-        |doubt| if let Doubt::OlderProfile { device, .. } = doubt { Some(device) } else { None };
-    doubts.filter_map(name).collect()
+    Vec::from_iter(scene.cases(&[judged])[0].reasons.older_profiles())
 }
 
 #[test]
@@ -72,4 +75,41 @@ fn the_older_profile_is_listed_with_its_label_and_last_connection_until_it_is_re
 
     scene.revoke_olgas_device();
     assert_eq!(scene.verdict(judged).verdict, Out);
+}
+
+#[test]
+fn an_older_profile_is_listed_only_while_a_server_trusts_its_root() {
+    for (trusted, is_listed) in [(["old", "new"].as_slice(), true), (&["new"], false)] {
+        let mut scene = Scene::new();
+        let keys = trusted.iter().copied().map(Into::into).collect();
+        scene.facts.servers[0].roots = Some(TrustedRoots { keys, since: day(0) });
+        let mut issue_under = |root: &str, renewed: Option<DownloadId>| {
+            let roots = vec![BasisDigest::new([root])];
+            scene.office.basis = Some(ProfileBasis { roots, ..ProfileBasis::default() }.into());
+            let link = scene.office.link("olga", renewed.map(DeviceRef::Jeton));
+            scene.office.download(link, 100)
+        };
+        let older = issue_under("old", None);
+        let newer = issue_under("new", Some(older));
+
+        let judged = revoke(&mut scene, newer);
+        let expected = is_listed.then(|| DeviceId::Jeton(older).name(&user("olga")));
+        assert_eq!(listed(&scene, judged), Vec::from_iter(expected), "{trusted:?}");
+    }
+}
+
+#[test]
+fn a_node_without_a_server_lists_what_the_node_with_one_finds() {
+    let mut scene = Scene::new();
+    let name = DeviceId::Jeton(scene.olgas_device).name(&user("olga"));
+    let second = add_device(&mut scene, true);
+    let judged = [revoke(&mut scene, second)];
+    let commands = CommandLines::default();
+    let sent = json!(NodeVerdict::new(scene.cases(&judged).remove(0), &commands));
+
+    scene.is_relayed = true;
+    let mut case = scene.cases(&judged).remove(0);
+    assert!(case.reasons.older_profiles().is_empty());
+    case.add_nodes(&[("vpn:7443", &serde_json::from_value(sent).unwrap())], &[], &commands);
+    assert_eq!(case.reasons.older_profiles(), [name].into());
 }
