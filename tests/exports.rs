@@ -12,11 +12,13 @@ use crate::support::process::{Running, fetch, free_port, jeton, link_in, text};
 struct Appliance {
     service: Option<Running>,
     dir: TempDir,
+    admin_port: u16,
 }
 
 impl Appliance {
     fn new() -> Self {
-        let mut machine = Self { service: None, dir: tempfile::tempdir().unwrap() };
+        let admin_port = free_port();
+        let mut machine = Self { service: None, dir: tempfile::tempdir().unwrap(), admin_port };
         for dir in ["node", "exports"] {
             fs::create_dir(machine.path(dir)).unwrap();
         }
@@ -29,7 +31,7 @@ impl Appliance {
 
         let config = machine.path("node/jeton.toml");
         let settings = fs::read_to_string(&config).unwrap();
-        fs::write(config, settings.replace(":8444", &format!(":{}", free_port()))).unwrap();
+        fs::write(config, settings.replace(":8444", &format!(":{admin_port}"))).unwrap();
         machine.service = Some(Running::serve(&machine.path("node")));
         machine
     }
@@ -121,6 +123,28 @@ fn a_last_day_ends_the_links_but_not_the_profile() {
     }
     // The year in which rcgen's certificates expire.
     assert!(machine.download("alice").contains("# valid until 4096-"));
+}
+
+#[test]
+fn a_command_on_another_machine_knows_that_the_node_delivers_exports() {
+    let machine = Appliance::new();
+    machine.download("alice");
+    machine.must("user set bob --until 30d");
+    fs::write(machine.path("staff.csv"), "user,status\nalice,disabled\nbob,active\n").unwrap();
+    let node = format!("http://127.0.0.1:{}", machine.admin_port);
+
+    for (command, expected) in [
+        ("user show bob", "Only the links end on the last day."),
+        ("user sync staff.csv", "block these users and stop their links"),
+        ("mint --user bob --access-until 9d --dry-run --record", "The links of bob would end"),
+        ("revoke --user alice", "until you revoke it at your VPN server"),
+    ] {
+        // This directory has no jeton.toml.
+        let mut remote = jeton(machine.dir.path(), &Vec::from_iter(command.split(' ')));
+        remote.args(["--node", &node]).env("JETON_KEYS_SIGNING", machine.path("node/keys/signing"));
+        let said = text(&remote.output().unwrap().stderr);
+        assert!(said.contains(expected), "{command}: {said}");
+    }
 }
 
 #[test]

@@ -17,7 +17,7 @@ use jeton_service::api::revocations::{
     NewRevocation, RevocationInfo, RevokeKey, RevokeToken, RevokeUser,
 };
 use jeton_service::api::verdict::VerdictQuery;
-use jeton_service::node::config::{Config, ProfilesConfig};
+use jeton_service::node::config::ProfilesConfig;
 use serde::Serialize;
 
 use crate::cli::confirmation::WaitArgs;
@@ -157,7 +157,7 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     }
     let Some(judged) = judged else {
         if may_have_devices(&done, &node, &config.keys.trusted) {
-            output::remark(&devices_remark(which.user.as_ref(), config));
+            output::remark(&devices_remark(which.user.as_ref(), &node));
         }
         return Ok(());
     };
@@ -184,8 +184,8 @@ fn may_have_devices(done: &[DoneRevocation<'_>], node: &AdminClient, trusted: &P
     }
 }
 
-fn devices_remark(user: Option<&UserName>, config: &Config) -> String {
-    if config.has_appliance() {
+fn devices_remark(user: Option<&UserName>, node: &AdminClient) -> String {
+    if node.has_appliance() {
         return "Devices that have a profile still connect, until you revoke it at your VPN server."
             .to_owned();
     }

@@ -16,6 +16,10 @@ pub struct AccessLimits {
     /// The users whose exported profile contains the key of a revoked device; missing if there are none.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub lost_keys: BTreeSet<UserName>,
+    /// Whether a block or a last day ends only links, because the profiles are exports that jeton
+    /// cannot revoke; missing if not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ends_only_links: bool,
 }
 
 /// The end of a user's access.

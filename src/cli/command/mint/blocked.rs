@@ -161,9 +161,9 @@ mod tests {
         let now = UnixSeconds::new(100);
         let last_day = |name, until| AccessEnd { user: user(name), until: UnixSeconds::new(until) };
         let limits = AccessLimits {
-            lost_keys: BTreeSet::new(),
             blocked: vec![user("lars"), user("Tim"), user("OLD"), user("Ex"), user("zoe\u{308}")],
             last_days: vec![last_day("old", 100), last_day("soon", 101), last_day("extended", 1)],
+            ..AccessLimits::default()
         };
         let new_last_days = BTreeMap::from([(user("extended"), UnixSeconds::new(200))]);
 

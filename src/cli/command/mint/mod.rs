@@ -179,7 +179,11 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     let csv = args.csv.as_deref();
     let mailing = args.mailing.open(csv, &orders, args.language, service, global)?;
     if args.dry_run {
-        last_days::preview(&last_days, global.loaded().is_ok_and(Config::has_appliance));
+        let has_appliance = match service {
+            Some(service) => service.limits.ends_only_links,
+            None => global.loaded().is_ok_and(Config::has_appliance),
+        };
+        last_days::preview(&last_days, has_appliance);
         return dry_run::show(&orders, args.format, now).and_then(|()| blocked.conclude());
     }
 
@@ -215,9 +219,9 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
         output::remark(&remarks.join(" "));
     }
     // The service would only repeat a problem that this run has already reported.
-    if let Some(service) = service.filter(|_| !is_stopped && !has_lost_key) {
+    if let Some(service) = service.filter(|_| !is_stopped) {
         let url = args.minter.configured_url(global).filter(|_| args.recording.is_local());
-        service.warn(&outlook, url);
+        service.warn(&outlook, url, has_lost_key);
     }
     blocked.conclude()
 }

@@ -206,7 +206,7 @@ impl MintService {
 
     /// Warns, in at most one line, of whatever keeps the links from working, or else of the service's
     /// most urgent problem. `url` is the public URL in the service's `jeton.toml`.
-    pub(super) fn warn(&self, outlook: &LinkOutlook, url: Option<&PublicUrl>) {
+    pub(super) fn warn(&self, outlook: &LinkOutlook, url: Option<&PublicUrl>, has_lost_key: bool) {
         if let Some(warning) = outlook.warning() {
             return output::warn(warning);
         }
@@ -220,7 +220,8 @@ impl MintService {
                 "the link may not work, because the service runs with the public URL {running}; if \
                  you have changed `public_url`, run `systemctl restart jeton`"
             ));
-        } else if let Some(problem) = problem {
+        } else if let Some(problem) = problem.filter(|_| !has_lost_key) {
+            // After the warning about a lost key, the problem would be the same one again.
             notice::mention(&problem);
         }
     }

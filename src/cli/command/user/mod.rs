@@ -101,7 +101,7 @@ pub(crate) fn run(args: UserArgs, global: &Global) -> Result<(), Failure> {
 fn dispatch(command: UserCommand, node: &AdminClient, config: &Config) -> Result<(), Failure> {
     match command {
         UserCommand::List(args) => list::run(&args, node),
-        UserCommand::Show(args) => show::run(&args, node, config),
+        UserCommand::Show(args) => show::run(&args, node),
         UserCommand::Set(args) => set::run(args, node),
         UserCommand::Block(args) => block::block(&args, node, config),
         UserCommand::Sync(args) => sync::run(&args, node, config),

@@ -6,7 +6,6 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
 use jeton_service::api::users::{Invitation, UserConnection, UserDetails, UserLinkInfo};
-use jeton_service::node::config::Config;
 use jeton_service::texts::humanize::{byte_size, local_time};
 use serde_json::json;
 
@@ -34,7 +33,7 @@ pub(super) struct UserShowArgs {
     format: InspectFormat,
 }
 
-pub(super) fn run(args: &UserShowArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
+pub(super) fn run(args: &UserShowArgs, node: &AdminClient) -> Result<(), Failure> {
     let details = node.user(&args.user)?;
     output::show(&match args.format {
         InspectFormat::Text => for_people(&details),
@@ -47,7 +46,7 @@ pub(super) fn run(args: &UserShowArgs, node: &AdminClient, config: &Config) -> R
         }
         output::remark(&format!("To send a new link: jeton mint {options} --expires 7d"));
     }
-    if args.format == InspectFormat::Text && details.until.is_some() && config.has_appliance() {
+    if args.format == InspectFormat::Text && details.until.is_some() && node.has_appliance() {
         output::remark(
             "Only the links end on the last day. Revoke the profile at your VPN server.",
         );

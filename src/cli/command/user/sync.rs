@@ -162,8 +162,7 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
         return Err(explain(refusal, &plan));
     }
     if !leavers.is_empty() {
-        let effect =
-            if config.has_appliance() { "stop their links" } else { "revoke their devices" };
+        let effect = if node.has_appliance() { "stop their links" } else { "revoke their devices" };
         output::remark(&format!(
             "No one was blocked. To block these users and {effect}, add --yes."
         ));

@@ -32,5 +32,6 @@ pub(super) async fn list(
     let blocked = state.access().blocked().iter().cloned().collect();
     let last_days = state.registry().last_days();
     let last_days = last_days.map(|(user, day)| AccessEnd { user: user.clone(), until: day.until });
-    Ok(Json(AccessLimits { blocked, last_days: last_days.collect(), lost_keys }))
+    let ends_only_links = listener.service.access.has_appliance();
+    Ok(Json(AccessLimits { blocked, last_days: last_days.collect(), lost_keys, ends_only_links }))
 }
