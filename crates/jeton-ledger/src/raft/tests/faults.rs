@@ -133,6 +133,8 @@ fn a_forward_that_reaches_a_new_leader_after_the_time_leapt_is_not_counted_again
                 world.crash(node).await;
             }
             for node in 1..=3 {
+                // With the right time, the leader would know by its clock that the forward is too old.
+                world.set_clock(node, -600);
                 world.start(node).await;
             }
             let leader = loop {
@@ -143,6 +145,7 @@ fn a_forward_that_reaches_a_new_leader_after_the_time_leapt_is_not_counted_again
             };
             let head = world.node(1 + leader % 3).peers.head(NodeId(leader), None).unwrap();
             deliver(&world, &head, &request).await;
+            (1..=3).for_each(|node| world.set_clock(node, 0));
             assert_eq!(world.converged().await.token(spend(1, 3, 1).token).unwrap().used, 1);
         });
     }
