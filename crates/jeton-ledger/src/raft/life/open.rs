@@ -430,8 +430,7 @@ fn config(kept_entries: u64, timeout: ElectionTimeout) -> Result<Config, openraf
         // What it may lack then are entries of earlier leaders, which it receives again.
         allow_log_reversion: Some(true),
         enable_pre_vote: Some(true),
-        // A leader sends entries before its own disk has them. If it is killed then, it must be
-        // elected again: in the same term, it would reuse their indexes for other entries.
+        // A former leader would otherwise campaign at its start, whatever `enable_elect` says.
         enable_leader_restore: Some(false),
         ..Config::default()
     }
