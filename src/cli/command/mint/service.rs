@@ -221,7 +221,7 @@ impl MintService {
                  you have changed `public_url`, run `systemctl restart jeton`"
             ));
         } else if let Some(problem) = problem.filter(|_| !has_lost_key) {
-            // After the warning about a lost key, the problem would be the same one again.
+            // A lost key is an error of the service too, and this run has already warned of it.
             notice::mention(&problem);
         }
     }

@@ -1,5 +1,5 @@
 //! `GET /api/v1/access-limits`: the blocks and last days. Unlike the list of users, this reads no
-//! file and no device, so `jeton mint` can ask each time.
+//! file but the exports of users with a revoked device, so `jeton mint` can ask each time.
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
