@@ -29,6 +29,7 @@ pub(crate) struct RestoredPki<'a> {
     /// The directories, as a message names them.
     name: String,
     targets: Vec<PkiTarget>,
+    is_root: bool,
 }
 
 impl<'a> RestoredPki<'a> {
@@ -36,6 +37,7 @@ impl<'a> RestoredPki<'a> {
     pub(crate) fn read(
         config: &'a Config,
         passphrase: &PassphraseArgs,
+        is_root: bool,
     ) -> Result<Option<Self>, Failure> {
         let indexes = PkiReader::default().read(&config.pki_places());
         if config.openvpn.config.is_empty() || indexes.is_empty() {
@@ -51,12 +53,12 @@ impl<'a> RestoredPki<'a> {
         let clients = indexes.iter().flat_map(|index| &index.clients);
         let dirs: Vec<_> = indexes.iter().map(|index| index.dir.clone()).collect();
         let targets = to_revoke(clients, &blocked, &recorded, SystemClock.now());
-        Ok(Some(Self { config, name: wording::paths(&dirs), targets }))
+        Ok(Some(Self { config, name: wording::paths(&dirs), targets, is_root }))
     }
 
     /// Names each user, because root revokes on the administrator's word, not on that of the service.
     pub(crate) fn run_plan(&self) -> RunPlan {
-        if self.targets.is_empty() || !self.config.openvpn.revoke_in_pki {
+        if self.targets.is_empty() || !local_pki::may_revoke(self.config, self.is_root) {
             return RunPlan::default();
         }
         let lines =
@@ -84,15 +86,19 @@ impl<'a> RestoredPki<'a> {
         if self.targets.is_empty() {
             return Ok(None);
         }
-        let outcome = LocalPki::lock(self.config).revoke(&self.targets, &passphrase.read()?);
+        let lock = || LocalPki::lock_as(self.config, self.is_root);
+        let outcome = lock().revoke(&self.targets, &passphrase.read()?);
         // `jeton enforce` closes the tunnels that this misses, and the checks report a missing socket.
         local_pki::disconnect(self.config, &users_of(&outcome.revoked));
 
-        let left = LocalPki::lock(self.config).still_valid(&self.targets);
+        let left = lock().still_valid(&self.targets);
         let left = users_of(left.as_deref().unwrap_or(&self.targets));
         let why = match outcome.obstacles.first() {
             Some(obstacle) => obstacle.cause.as_str(),
             None if left.is_empty() => return Ok(None),
+            None if self.config.openvpn.revoke_in_pki && !self.is_root => {
+                "only root may revoke there"
+            }
             None => "jeton may not revoke there",
         };
         let all = if left.is_empty() { users_of(&self.targets) } else { left };
@@ -160,21 +166,25 @@ mod tests {
     #[test]
     fn names_each_user_whose_certificate_it_will_revoke_or_has_to_leave_valid() {
         let machine = Machine::new();
-        for (may_revoke, count) in [(true, 1), (true, 0), (false, 1), (false, 0)] {
+        for (revoke_in_pki, is_root, count, is_planned, is_left) in [
+            (true, true, 1, true, false),
+            (true, true, 0, false, false),
+            (false, true, 1, false, true),
+            (true, false, 1, false, true),
+            (false, false, 0, false, false),
+        ] {
             let mut config = machine.config("");
-            config.openvpn.revoke_in_pki = may_revoke;
+            config.openvpn.revoke_in_pki = revoke_in_pki;
             let targets = vec![certificate("mira", "01", 200).into(); count];
-            let pki = RestoredPki { config: &config, name: "/old/pki".to_owned(), targets };
+            let name = "/old/pki".to_owned();
+            let pki = RestoredPki { config: &config, name, targets, is_root };
             let named: Vec<_> =
                 pki.run_plan().changes().map(|step| step.text().contains("mira")).collect();
-            assert_eq!(named, vec![true; if may_revoke { count } else { 0 }]);
+            assert_eq!(named, Vec::from_iter(is_planned.then_some(true)));
             assert!(pki.warning().cause.contains("/old/pki"));
-            if !may_revoke {
+            if !is_planned {
                 let left = pki.apply_blocks(&PassphraseArgs::default()).unwrap();
-                assert_eq!(
-                    left.map(|task| task.text().contains("mira")),
-                    (count > 0).then_some(true)
-                );
+                assert_eq!(left.map(|task| task.text().contains("mira")), is_left.then_some(true));
             }
         }
     }

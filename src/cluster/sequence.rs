@@ -270,7 +270,8 @@ impl<'a, 'console> MemberRun<'a, 'console> {
     /// Applies the cluster's blocks to the PKI of a VPN host that joins.
     fn apply_blocks(&mut self) -> Result<(), Failure> {
         let passphrase = self.setup.request.passphrase;
-        if let Some(pki) = RestoredPki::read(self.node.config(), passphrase)?
+        let is_root = self.setup.surroundings.is_root();
+        if let Some(pki) = RestoredPki::read(self.node.config(), passphrase, is_root)?
             && agree(self.dialog, &pki.run_plan())?
         {
             self.dialog.result.extend(pki.apply_blocks(passphrase)?);

@@ -26,10 +26,14 @@ pub(crate) struct LocalPki<'a> {
 
 impl<'a> LocalPki<'a> {
     pub(crate) fn lock(config: &'a Config) -> Self {
+        Self::lock_as(config, geteuid().is_root())
+    }
+
+    /// Like [`Self::lock`], for a command whose plan has already asked whether it `is_root`.
+    pub(crate) fn lock_as(config: &'a Config, is_root: bool) -> Self {
         publish(config);
-        let may_revoke = config.openvpn.revoke_in_pki && geteuid().is_root();
         let lock = || PkiRevoker::lock(&config.pki_places().find_all(), &config.openvpn.config);
-        Self { config, revoker: may_revoke.then(lock) }
+        Self { config, revoker: may_revoke(config, is_root).then(lock) }
     }
 
     /// Returns the `targets` that are still valid; `None` if this command may not revoke.
@@ -52,6 +56,11 @@ impl<'a> LocalPki<'a> {
         }
         outcome
     }
+}
+
+/// Returns `true` if a command revokes in the PKI by itself.
+pub(crate) const fn may_revoke(config: &Config, is_root: bool) -> bool {
+    config.openvpn.revoke_in_pki && is_root
 }
 
 /// Lets the service see the files as they are now. Root's own services do that a second later.

@@ -10,6 +10,7 @@ use jeton_openvpn::probe::routes;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Public};
+use rustix::process::geteuid;
 
 use crate::client::health::{self, ProxyHeader};
 use crate::diagnose::doctor::{self, DoctorCheck};
@@ -21,6 +22,9 @@ use crate::server_edit::address_move::{NAT_UNIT, NatUnit};
 use crate::server_edit::confinement::Confinement;
 
 pub(crate) trait Surroundings {
+    /// Returns `true` if root runs the command.
+    fn is_root(&self) -> bool;
+
     fn listening_sockets(&self) -> Vec<ListeningSocket>;
 
     /// Returns this machine's address in its local network, if `url` reaches it through NAT.
@@ -61,6 +65,10 @@ pub(crate) trait Surroundings {
 pub(crate) struct RealSurroundings;
 
 impl Surroundings for RealSurroundings {
+    fn is_root(&self) -> bool {
+        geteuid().is_root()
+    }
+
     fn listening_sockets(&self) -> Vec<ListeningSocket> {
         network::listening_sockets()
     }

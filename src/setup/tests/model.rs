@@ -206,6 +206,11 @@ fn require(condition: bool, otherwise: &'static str) -> Result<(), &'static str>
 }
 
 impl Surroundings for ModelMachine {
+    /// Whoever runs the test owns the model's files, and so stands for root.
+    fn is_root(&self) -> bool {
+        true
+    }
+
     fn listening_sockets(&self) -> Vec<ListeningSocket> {
         let mut programs = self.programs.clone();
         if let Some(config) = self.config() {

@@ -131,7 +131,8 @@ fn a_vpn_host_with_an_old_pki_revokes_a_blocked_user_after_consent_to_that_step(
 
     let run = setup(&second, "--yes", pipe()).succeeded();
     assert!(run.step(ApplyBlocks).unwrap().text().contains("bob"));
-    assert_eq!(["alice", "bob"].map(|user| is_revoked(&second, user)), [false, true]);
+    let revoked = ["alice", "bob"].map(|user| is_revoked(&second, user));
+    assert_eq!(revoked, [false, true], "{}", run.screen);
     assert_eq!(run.problems, ["pki-may-be-old"]);
     assert!(
         !second.machine.path("node/unfinished-join").exists() && !run.says_nothing_changes(),
