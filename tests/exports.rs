@@ -96,6 +96,7 @@ fn a_lost_device_stays_open_until_its_user_has_another_certificate() {
     let minted = machine.must("mint --user bob --user alice");
     assert_eq!(minted.matches("the key of a revoked device").count(), 1, "{minted}");
     assert!(minted.contains("the links of alice deliver"), "{minted}");
+    assert!(!minted.contains("way-in-open"), "{minted}");
 
     // The replacement's certificate has another name, and the service needs no restart for it.
     machine.export("client7", "new.ovpn");

@@ -16,6 +16,9 @@ pub const SERVER_NOT_RUNNING: &str = "server-not-running";
 /// The profiles lead to a server that accepts revoked devices.
 pub const SERVER_NOT_MANAGED: &str = "server-not-managed";
 
+/// A blocked user or a revoked device can still connect.
+pub const WAY_IN_OPEN: &str = "way-in-open";
+
 /// The names in this module that `openvpn.ignore` accepts.
 pub(crate) const IGNORABLE: [&str; 3] =
     [LINKS_UNREACHABLE, LINKS_PORT_CLOSED, VPN_ADDRESS_UNREACHABLE];

@@ -19,6 +19,8 @@ use jeton_service::activity::Reason;
 use jeton_service::api::access_limits::AccessLimits;
 use jeton_service::api::inspection::Forecast;
 use jeton_service::api::notice::ServiceNotice;
+use jeton_service::api::people::ProblemInfo;
+use jeton_service::api::problem_names::WAY_IN_OPEN;
 use jeton_service::api::tokens::{LinkRecord, RecordedToken};
 use jeton_service::api::users::UserInfo;
 use jeton_service::mint::Minted;
@@ -220,8 +222,7 @@ impl MintService {
                 "the link may not work, because the service runs with the public URL {running}; if \
                  you have changed `public_url`, run `systemctl restart jeton`"
             ));
-        } else if let Some(problem) = problem.filter(|_| !has_lost_key) {
-            // A lost key is an error of the service too, and this run has already warned of it.
+        } else if let Some(problem) = problem.filter(|it| !is_repetition(it, has_lost_key)) {
             notice::mention(&problem);
         }
     }
@@ -261,6 +262,11 @@ impl MintService {
             Err(failure) => Err(failure),
         }
     }
+}
+
+/// Returns `true` if this run has warned of a lost key, which the service reports as `problem` too.
+fn is_repetition(problem: &ProblemInfo, has_lost_key: bool) -> bool {
+    has_lost_key && problem.name.as_deref() == Some(WAY_IN_OPEN)
 }
 
 /// Warns of each link that went to another address than the stored one. Returns a remark on the
@@ -309,4 +315,23 @@ fn dates_remark(link: &Minted, profile_valid_until: Option<UnixSeconds>) -> Stri
         seconds => counted(seconds.saturating_add(DAY_S / 2) / DAY_S, "day"),
     };
     format!("{remark} Its profile is valid for {span}, until {}.", local_time::on_paper(until))
+}
+
+#[cfg(test)]
+mod tests {
+    use jeton_service::api::problem_names::LINKS_UNREACHABLE;
+
+    use super::*;
+
+    #[test]
+    fn the_warning_of_a_lost_key_hides_no_other_problem() {
+        for (name, has_lost_key, is_hidden) in [
+            (WAY_IN_OPEN, true, true),
+            (WAY_IN_OPEN, false, false),
+            (LINKS_UNREACHABLE, true, false),
+        ] {
+            let problem = Problem::fault("a cause").named(name).into();
+            assert_eq!(is_repetition(&problem, has_lost_key), is_hidden, "{name}");
+        }
+    }
 }

@@ -16,6 +16,7 @@ use super::reasons::Reasons;
 use super::servers::ServerEvidence;
 use super::verdict::{JudgedUser, unmanaged_way};
 use crate::api::connections::{SocketLoss, SocketState};
+use crate::api::problem_names::WAY_IN_OPEN;
 use crate::api::ways_in::{WayIn, WayInKind};
 use crate::people::Person;
 
@@ -29,7 +30,6 @@ const PASSWORDS_MAX: usize = 60;
 const OVERDUE_AFTER_S: u64 = 5;
 
 /// The names under which the manual explains the problems.
-const WAY_IN_OPEN: &str = "way-in-open";
 const CONNECTED: &str = "blocked-user-connected";
 pub(crate) const BLOCKED_LOGIN: &str = "blocked-login-in-use";
 const UNCHECKED: &str = "block-unchecked";
