@@ -44,10 +44,10 @@ impl AdminClient {
         self.parse(&self.read_bytes(response)?).map(Some)
     }
 
-    /// Returns `true` if the node says that it delivers exports, which it cannot revoke. With
-    /// `--node`, the configuration on this machine does not show that.
-    pub(crate) fn has_appliance(&self) -> bool {
-        self.access_limits().ok().flatten().is_some_and(|limits| limits.ends_only_links)
+    /// Returns whether the node delivers exports, which it cannot revoke; `None` if it does not answer.
+    /// With `--node`, the configuration on this machine does not show that.
+    pub(crate) fn has_appliance(&self) -> Option<bool> {
+        Some(self.access_limits().ok()?.is_some_and(|limits| limits.ends_only_links))
     }
 
     /// Returns the most urgent problem; `None` if the node is slow, or too old for the route.

@@ -46,7 +46,10 @@ pub(super) fn run(args: &UserShowArgs, node: &AdminClient) -> Result<(), Failure
         }
         output::remark(&format!("To send a new link: jeton mint {options} --expires 7d"));
     }
-    if args.format == InspectFormat::Text && details.until.is_some() && node.has_appliance() {
+    if args.format == InspectFormat::Text
+        && details.until.is_some()
+        && node.has_appliance() == Some(true)
+    {
         output::remark(
             "Only the links end on the last day. Revoke the profile at your VPN server.",
         );

@@ -162,10 +162,12 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
         return Err(explain(refusal, &plan));
     }
     if !leavers.is_empty() {
-        let effect = if node.has_appliance() { "stop their links" } else { "revoke their devices" };
-        output::remark(&format!(
-            "No one was blocked. To block these users and {effect}, add --yes."
-        ));
+        let effect = match node.has_appliance() {
+            Some(true) => " and stop their links",
+            Some(false) => " and revoke their devices",
+            None => "",
+        };
+        output::remark(&format!("No one was blocked. To block these users{effect}, add --yes."));
     }
     refuse_contradictions(&contradictions)
 }

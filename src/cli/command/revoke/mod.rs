@@ -1,25 +1,22 @@
 //! `jeton revoke`: revokes links, and ends downloads.
 
-use std::path::Path;
-use std::time::{Duration, Instant};
-use std::{slice, thread};
+mod still_connecting;
+
+use std::thread;
+use std::time::Duration;
 
 use jeton_core::failure::Failure;
-use jeton_core::keyring::Keyring;
 use jeton_core::os::clock::{Clock, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_core::profile::DownloadName;
 use jeton_core::text::shell;
-use jeton_core::token::{
-    Batch, KeyId, KeyPurpose, Nonce, ProfileKind, TrustedKeys as _, UnixSeconds, UserName,
-};
-use jeton_service::api::revocations::{
-    NewRevocation, RevocationInfo, RevokeKey, RevokeToken, RevokeUser,
-};
+use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
+use jeton_service::api::revocations::{NewRevocation, RevocationInfo, RevokeUser};
 use jeton_service::api::verdict::VerdictQuery;
 use jeton_service::node::config::ProfilesConfig;
 use serde::Serialize;
 
+use self::still_connecting::{devices_remark, may_have_devices, report_other_ways};
 use crate::cli::confirmation::WaitArgs;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
@@ -28,7 +25,6 @@ use crate::cli::shutout::{RecordedChanges, ShutoutResult};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
-use crate::client::blocks::ways_in;
 use crate::client::link_verifier::LinkVerifier;
 use crate::client::typos::{alike_warning, kind_and_id, unmatched_warning};
 
@@ -157,7 +153,7 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     }
     let Some(judged) = judged else {
         if may_have_devices(&done, &node, &config.keys.trusted) {
-            output::remark(&devices_remark(which.user.as_ref(), &node));
+            output::remark(&devices_remark(which.user.as_ref(), node.has_appliance()));
         }
         return Ok(());
     };
@@ -165,35 +161,6 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
         report_other_ways(&node, user);
     }
     judged.conclude()
-}
-
-/// Returns `false` if no revoked link can have given a profile: it is unused, unknown, or for the
-/// admin pages.
-fn may_have_devices(done: &[DoneRevocation<'_>], node: &AdminClient, trusted: &Path) -> bool {
-    if done.iter().all(|(_, info)| info.matched == Some(false)) {
-        return false;
-    }
-    match done {
-        [(NewRevocation::Token(RevokeToken { token, .. }), _)] => {
-            let link = node.token(*token).ok().flatten();
-            link.is_none_or(|link| link.used > 0 || link.uses.is_none())
-        }
-        [(NewRevocation::Key(RevokeKey { key, .. }), _)] => !Keyring::load(trusted)
-            .is_ok_and(|keys| keys.find(*key).is_some_and(|key| key.purpose == KeyPurpose::Admin)),
-        _ => true,
-    }
-}
-
-fn devices_remark(user: Option<&UserName>, node: &AdminClient) -> String {
-    if node.has_appliance() {
-        return "Devices that have a profile still connect, until you revoke it at your VPN server."
-            .to_owned();
-    }
-    let remedy = match user {
-        Some(user) => format!("jeton user block {}", shell::operand(user.as_str())),
-        None => "repeat this with --downloads".to_owned(),
-    };
-    format!("Devices that have a profile still connect. To revoke them too: {remedy}")
 }
 
 fn recorded(done: &[DoneRevocation<'_>]) -> RecordedChanges {
@@ -206,15 +173,6 @@ fn recorded(done: &[DoneRevocation<'_>]) -> RecordedChanges {
             .flat_map(|(_, info)| [info.since, info.position])
             .flatten()
             .collect(),
-    }
-}
-
-/// Names the ways in that `user` keeps. An error of the node is ignored: the revocation is done.
-fn report_other_ways(node: &AdminClient, user: &UserName) {
-    let users = ways_in(node, slice::from_ref(user), Instant::now()).unwrap_or_default();
-    for way in users.into_iter().flat_map(|access| access.open_ways) {
-        let warning = Problem::warning(format!("{user} can still connect: {}", way.cause));
-        output::report(&warning.with_remedy(way.remedy));
     }
 }
 
@@ -390,9 +348,11 @@ fn own_key(id: KeyId) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use jeton_core::keyring::write_new;
     use jeton_core::os::clock::ManualClock;
-    use jeton_core::token::SigningKey;
+    use jeton_core::token::{KeyPurpose, SigningKey};
 
     use super::*;
     use crate::samples::{mint, order};
