@@ -208,6 +208,21 @@ async fn a_list_of_tunnels_outweighs_the_remark_of_a_server() {
 }
 
 #[tokio::test]
+async fn a_user_who_revokes_a_renewed_device_learns_of_its_older_profile() {
+    let site = Site::new();
+    let node = site.node().await;
+    let older = site.issue("mira").await;
+    site.clock.set(day(1));
+    let newer = site.issue_instead_of("mira", Some(DeviceRef::Jeton(older))).await;
+    revoke_device(&*site.ledger, DeviceRef::Jeton(newer)).await.unwrap();
+    site.report(NodeId(1), |_| ()).await;
+
+    let [older, newer] = [older, newer].map(|id| id.common_name(&user("mira")));
+    let own = node.access.own_device_verdict(&user("mira"), &newer).await.unwrap();
+    assert_eq!((own.verdict, own.older), (Unchecked, vec![older]));
+}
+
+#[tokio::test]
 async fn a_block_waits_for_the_first_result_about_the_other_addresses() {
     let site = Site::new();
     let node = site.node().await;

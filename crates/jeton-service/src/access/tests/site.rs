@@ -15,8 +15,9 @@ use jeton_core::profile::{Profile, ProfileError, ProfileSource};
 use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use jeton_ledger::volatile::VolatileLedger;
 use jeton_ledger::{
-    AccessChange, DownloadId, Issuance, Ledger, MemberList, Membership, MembershipFuture, NodeId,
-    PublicKeyHash, RequestId, ServerReport, StateVersion, TokenRecord,
+    AccessChange, DeviceOrigin, DeviceRef, DeviceSpend, DownloadId, Issuance, Ledger, MemberList,
+    Membership, MembershipFuture, NodeId, Note, Platform, PublicKeyHash, RegistryChange, RequestId,
+    ServerReport, StateVersion, TokenRecord,
 };
 use jeton_openvpn::findings::{Admissions, ServerAdmission};
 use jeton_openvpn::pki::reader::PkiPlaces;
@@ -241,6 +242,15 @@ impl Site {
 
     /// Gives `name` a device.
     pub(crate) async fn issue(&self, name: &str) -> DownloadId {
+        self.issue_instead_of(name, None).await
+    }
+
+    /// Issues a device with a link that `renews` another one, if there is one.
+    pub(super) async fn issue_instead_of(
+        &self,
+        name: &str,
+        renews: Option<DeviceRef>,
+    ) -> DownloadId {
         let token = TokenId { key_id: KeyId([1; 4]), nonce: Nonce(random::bytes().unwrap()) };
         let now = self.ledger.now();
         let record = TokenRecord {
@@ -251,6 +261,11 @@ impl Site {
             uses: UseLimit::ONCE,
             user: user(name),
         };
+        if renews.is_some() {
+            let (record, note) = (record.clone(), Note::default());
+            let link = RegistryChange::RecordLink { record, note, renews, limits: None };
+            self.ledger.register(vec![link]).await.unwrap();
+        }
         let issuance = Issuance {
             token: record,
             request_id: RequestId(token.nonce.0),
@@ -259,7 +274,10 @@ impl Site {
             not_after: day(100),
             node: NodeId(1),
         };
-        let _grant = self.ledger.issue(issuance).await.unwrap().unwrap();
+        let kind = issuance.token.kind;
+        let origin = DeviceOrigin { platform: Platform::Ios, kind, network: None, basis: None };
+        let spend = DeviceSpend::Issued { issuance, origin };
+        let _grant = self.ledger.spend_on_device(spend).await.unwrap().unwrap();
         DownloadId { token, number: 1 }
     }
 
