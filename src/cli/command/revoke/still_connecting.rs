@@ -8,9 +8,8 @@ use jeton_core::keyring::Keyring;
 use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::{KeyPurpose, TrustedKeys as _, UserName};
-use jeton_service::api::revocations::{NewRevocation, RevokeKey, RevokeToken};
+use jeton_service::api::revocations::{NewRevocation, RevocationInfo, RevokeKey, RevokeToken};
 
-use super::DoneRevocation;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
 use crate::client::blocks::ways_in;
@@ -18,7 +17,7 @@ use crate::client::blocks::ways_in;
 /// Returns `false` if no revoked link can have given a profile: it is unused, unknown, or for the
 /// admin pages.
 pub(super) fn may_have_devices(
-    done: &[DoneRevocation<'_>],
+    done: &[(&NewRevocation, RevocationInfo)],
     node: &AdminClient,
     trusted: &Path,
 ) -> bool {
