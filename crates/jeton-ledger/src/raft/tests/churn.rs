@@ -131,12 +131,19 @@ fn is_settled(world: &World, wanted: usize) -> bool {
 /// Checks each change of the members until the clients stop.
 async fn watch_members(world: World, history: ClientHistory) -> BTreeSet<ChurnEvent> {
     let (mut events, mut before) = (BTreeSet::new(), world.membership());
+    let mut joined = BTreeSet::new();
     while !history.is_over() {
         sleep(Duration::from_millis(50)).await;
         let now = world.membership();
         assert!(now.voter_ids().all(|id| id.0 < EPHEMERAL_IDS), "an ephemeral node votes");
         for node in world.ids().into_iter().filter(|id| *id < EPHEMERAL_IDS) {
-            assert_ne!(world.read(node, RaftLedger::is_removed), Some(true), "node {node}");
+            // A new leader may drop an admission that was not committed. The new node is then rightly
+            // refused as a non-member, until its next attempt succeeds (seed 607).
+            if world.read(node, RaftLedger::is_removed) == Some(true) {
+                assert!(!joined.contains(&node), "node {node} takes itself for removed");
+            } else if now.get_node(&NodeId(node)).is_some() {
+                joined.insert(node);
+            }
         }
         if now.log_id() <= before.log_id() || now.membership().get_joint_config().len() > 1 {
             continue;
