@@ -57,7 +57,8 @@ impl ChurnEvent {
 struct Orchestrator {
     world: World,
     started: u64,
-    joins: Vec<JoinHandle<()>>,
+    /// Each task returns its node, if the leader has refused it for good.
+    joins: Vec<JoinHandle<Option<u64>>>,
 }
 
 pub(super) async fn run(world: World, faults: &Faults) -> BTreeSet<ChurnEvent> {
@@ -96,7 +97,9 @@ pub(super) async fn run(world: World, faults: &Faults) -> BTreeSet<ChurnEvent> {
     injector.end_faults().await;
     world.last_late_message().await;
     within(60, "all nodes join", || orchestrator.joins.iter().all(JoinHandle::is_finished)).await;
-    settle(&world, wanted as usize).await;
+    let joins = join_all(orchestrator.joins).await;
+    let refused = joins.into_iter().filter_map(Result::unwrap).collect();
+    settle(&world, wanted as usize, &refused).await;
     liveness::check_healed(&world).await;
 
     history.end();
@@ -107,9 +110,9 @@ pub(super) async fn run(world: World, faults: &Faults) -> BTreeSet<ChurnEvent> {
 }
 
 /// Waits until the members have settled. Fails with the leader's list if that takes over 90 s.
-async fn settle(world: &World, wanted: usize) {
+async fn settle(world: &World, wanted: usize, refused: &BTreeSet<u64>) {
     let give_up = Instant::now() + Duration::from_secs(90);
-    while !is_settled(world, wanted) {
+    while !is_settled(world, wanted, refused) {
         if Instant::now() >= give_up {
             let members = world.call(world.ids()[0], async |ledger| ledger.members().await).await;
             panic!("the members do not settle with {wanted} voters: {members:?}");
@@ -119,9 +122,10 @@ async fn settle(world: &World, wanted: usize) {
 }
 
 /// Returns `true` if all members run, and as many of them vote as can and should.
-fn is_settled(world: &World, wanted: usize) -> bool {
+fn is_settled(world: &World, wanted: usize, refused: &BTreeSet<u64>) -> bool {
     let members = world.members();
-    let persistent = world.ids().into_iter().filter(|id| *id < EPHEMERAL_IDS);
+    let persistent =
+        world.ids().into_iter().filter(|id| *id < EPHEMERAL_IDS && !refused.contains(id));
     let possible = if persistent.clone().count() < 5 { 3 } else { 5 };
     members.iter().all(|id| world.running(*id).is_some())
         && members.is_superset(&persistent.collect())
@@ -138,7 +142,7 @@ async fn watch_members(world: World, history: ClientHistory) -> BTreeSet<ChurnEv
         assert!(now.voter_ids().all(|id| id.0 < EPHEMERAL_IDS), "an ephemeral node votes");
         for node in world.ids().into_iter().filter(|id| *id < EPHEMERAL_IDS) {
             // A new leader may drop an admission that was not committed. The new node is then rightly
-            // refused as a non-member, until its next attempt succeeds (seed 607).
+            // refused as a non-member (seed 607).
             if world.read(node, RaftLedger::is_removed) == Some(true) {
                 assert!(!joined.contains(&node), "node {node} takes itself for removed");
             } else if now.get_node(&NodeId(node)).is_some() {
@@ -215,11 +219,14 @@ impl Orchestrator {
                 let (peer, address) = (members[world.roll(members.len())], address.clone());
                 let admitted =
                     world.call(peer, async move |it| it.admit(NodeId(node), address, traits).await);
-                if let Some(Ok(()) | Err(MembershipError::WasMember(_))) = admitted.await {
-                    return;
+                match admitted.await {
+                    Some(Ok(())) => return None,
+                    // The leader has met the node before, so it needs a new directory.
+                    Some(Err(MembershipError::WasMember(_))) => return Some(node),
+                    Some(Err(_)) | None => wait_secs(1).await,
                 }
-                wait_secs(1).await;
             }
+            None
         }));
     }
 }
