@@ -171,6 +171,7 @@ mod tests {
             (true, true, 0, false, false),
             (false, true, 1, false, true),
             (true, false, 1, false, true),
+            (false, false, 1, false, true),
             (false, false, 0, false, false),
         ] {
             let mut config = machine.config("");
@@ -184,7 +185,10 @@ mod tests {
             assert!(pki.warning().cause.contains("/old/pki"));
             if !is_planned {
                 let left = pki.apply_blocks(&PassphraseArgs::default()).unwrap();
-                assert_eq!(left.map(|task| task.text().contains("mira")), is_left.then_some(true));
+                let says = |part: &str| left.as_ref().map(|task| task.text().contains(part));
+                assert_eq!(says("mira"), is_left.then_some(true));
+                // Root helps only where the setting allows revocations.
+                assert_eq!(says("only root"), is_left.then_some(revoke_in_pki));
             }
         }
     }
