@@ -214,6 +214,7 @@ impl Orchestrator {
             (self.world.clone(), address.unwrap_or_else(|| format!("node-{node}")));
         world.start_new(node, &address).await;
         self.joins.push(tokio::spawn(async move {
+            let mut is_first_attempt = true;
             while world.ids().contains(&node) {
                 let members = Vec::from_iter(world.members());
                 let (peer, address) = (members[world.roll(members.len())], address.clone());
@@ -221,10 +222,14 @@ impl Orchestrator {
                     world.call(peer, async move |it| it.admit(NodeId(node), address, traits).await);
                 match admitted.await {
                     Some(Ok(())) => return None,
-                    // The leader has met the node before, so it needs a new directory.
-                    Some(Err(MembershipError::WasMember(_))) => return Some(node),
+                    // The leader has met the node in a failed attempt, so it needs a new directory.
+                    Some(Err(MembershipError::WasMember(_))) => {
+                        assert!(!is_first_attempt, "the new node {node} is taken for a former one");
+                        return Some(node);
+                    }
                     Some(Err(_)) | None => wait_secs(1).await,
                 }
+                is_first_attempt = false;
             }
             None
         }));
