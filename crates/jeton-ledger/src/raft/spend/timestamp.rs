@@ -43,8 +43,9 @@ impl LeaderClock {
     /// something contradicts that clock.
     pub(crate) fn reading(&self, timestamp: UnixSeconds) -> Option<Command> {
         let now = self.peers.clock.now();
-        // The two may have been read in different seconds.
-        let is_useful = timestamp.plus(1) < now
+        // A busy log is often one second behind. That matters too, because verdicts ask whether a
+        // connection began after a revocation.
+        let is_useful = timestamp < now
             && self.peers.applied.version() >= StateVersion::CLOCK_READINGS
             && self.peers.clock.fault(timestamp).is_none();
         is_useful.then_some(Command::ClockReading(now))

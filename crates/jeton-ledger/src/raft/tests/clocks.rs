@@ -1,8 +1,10 @@
 //! Clocks that are wrong for a while, on one node and on three.
 
+use tokio::time::sleep;
+
 use super::world::{World, simulate};
 use super::*;
-use crate::{TimeRange, Unready};
+use crate::{AccessChange, TimeRange, Unready};
 
 const HOUR: i64 = 3_600;
 const DAY: i64 = 24 * HOUR;
@@ -138,5 +140,29 @@ fn a_sole_voter_with_a_wrong_clock_keeps_its_learners_fresh() {
         wait_secs(60).await;
         assert!(world.node(1).peers.is_clock_off());
         assert_eq!([2, 3].map(|node| world.node(node).status().ready), [Ok(()), Ok(())]);
+    });
+}
+
+/// After an entry late in a second, the log's time is behind early in the next one. If it dated a
+/// block, a connection from just before that block would seem to have come back.
+#[test]
+fn a_block_has_the_time_of_the_clock_even_if_the_log_is_a_second_behind() {
+    simulate(1, async |world: World| {
+        world.create_cluster(1).await;
+        wait_secs(5).await;
+        let leader = world.node(world.leader().await);
+        let mut was_behind = false;
+        // Each pair of blocks begins a tenth of a second later in its second.
+        for (number, pause_ms) in [1_800, 300].repeat(10).into_iter().enumerate() {
+            sleep(Duration::from_millis(pause_ms)).await;
+            let user = UserName::new(format!("user{number}")).unwrap();
+            let now = UnixSeconds::new(world.true_time());
+            let block = AccessChange::Block { user: user.clone(), at: now };
+            leader.change_access(block).await.unwrap();
+            let state = leader.copy().state;
+            assert!(state.access().revoked_at(&user) >= Some(now), "block {number}");
+            was_behind |= state.log_time() < now;
+        }
+        assert!(was_behind);
     });
 }
