@@ -2,7 +2,7 @@
 CARGO ?= cargo
 MAKEFLAGS += --no-print-directory
 # The last release, which the tests of upgrades run beside the present program.
-RELEASE = 403e0056
+RELEASE = f0fc8d4a
 TEST = $(CARGO) test --locked --no-fail-fast
 # Selecting this package builds nothing more, and gives one crate the features of the whole workspace.
 SAME_FEATURES = -p jeton-benches
