@@ -18,7 +18,7 @@ mod result;
 pub(crate) mod tests;
 
 use jeton_core::failure::Failure;
-use jeton_core::text::plain_text::without_steering;
+use jeton_core::text::plain_text::safe_for_terminal;
 
 pub(crate) use self::conclusion::check_lines;
 pub(crate) use self::consent::{Consent, ConsentQuestions, MainQuestion};
@@ -135,7 +135,7 @@ impl<'a> Dialog<'a> {
 /// and from other nodes. Line ends stay.
 fn printable(text: &str) -> String {
     let lines =
-        text.split('\n').map(|line| without_steering(&line.replace('\t', "    ")).into_owned());
+        text.split('\n').map(|line| safe_for_terminal(&line.replace('\t', "    ")).into_owned());
     lines.collect::<Vec<_>>().join("\n")
 }
 

@@ -113,7 +113,11 @@ pub use state_version::{StateVersion, UnknownStateVersion};
 pub use time_range::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};
 pub use token_record::{TokenRecord, TokenUse};
 #[cfg(feature = "raft")]
-pub use topic::Topic;
+pub use topic::WatchTopic;
+// The name up to 0.8.0, which other programs can reach as `jeton::ledger::Topic`.
+#[doc(hidden)]
+#[cfg(feature = "raft")]
+pub use topic::WatchTopic as Topic;
 pub use user_settings::{AccountHash, LastDay, LastDayState, UserSettings};
 
 /// How long a download may take once it has asked the ledger for a use. A use is never given back, so
@@ -236,7 +240,7 @@ pub trait Ledger: fmt::Debug + Send + Sync {
     ///
     /// The default returns a closed channel, for an implementation that cannot announce changes.
     #[cfg(feature = "raft")]
-    fn watch(&self, _topic: Topic) -> tokio::sync::watch::Receiver<()> {
+    fn watch(&self, _topic: WatchTopic) -> tokio::sync::watch::Receiver<()> {
         tokio::sync::watch::channel(()).1
     }
 }

@@ -6,7 +6,7 @@ use crate::{Command, RegistryChange};
 
 /// The changes that a task can [wait for](crate::Ledger::watch).
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Topic {
+pub enum WatchTopic {
     /// Every entry, so also each download. A task that waits for this has to pace itself.
     All,
     /// Everything except downloads, records of links and connections, and the empty entries that keep
@@ -15,7 +15,7 @@ pub enum Topic {
     Access,
 }
 
-impl Topic {
+impl WatchTopic {
     /// Returns the narrowest topic that covers `commands`, unless they revoke a device in passing.
     pub(crate) fn of(commands: &[Command]) -> Self {
         let is_routine = |command: &Command| {
@@ -45,17 +45,17 @@ pub(crate) struct Topics {
 }
 
 impl Topics {
-    pub(crate) fn watch(&self, topic: Topic) -> watch::Receiver<()> {
+    pub(crate) fn watch(&self, topic: WatchTopic) -> watch::Receiver<()> {
         match topic {
-            Topic::All => self.all.subscribe(),
-            Topic::Access => self.access.subscribe(),
+            WatchTopic::All => self.all.subscribe(),
+            WatchTopic::Access => self.access.subscribe(),
         }
     }
 
     /// Wakes the tasks that wait for `topic`. Call this once they can read the change.
-    pub(crate) fn announce(&self, topic: Topic) {
+    pub(crate) fn announce(&self, topic: WatchTopic) {
         self.all.send_replace(());
-        if topic == Topic::Access {
+        if topic == WatchTopic::Access {
             self.access.send_replace(());
         }
     }

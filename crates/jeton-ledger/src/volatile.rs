@@ -17,7 +17,7 @@ use super::{
     TokenPage, TokenQuery, TokenRecord, TokenUse, Unavailable, Unready,
 };
 #[cfg(feature = "raft")]
-use crate::topic::{Topic, Topics};
+use crate::topic::{Topics, WatchTopic};
 #[cfg(feature = "raft")]
 use crate::{DownloadSpend, Requester};
 
@@ -93,7 +93,7 @@ impl VolatileLedger {
         let entry = Entry { timestamp: self.clock.now(), commands: vec![command] };
         let outcome = self.state().apply(&entry)[0];
         #[cfg(feature = "raft")]
-        self.topics.announce(Topic::of(&entry.commands));
+        self.topics.announce(WatchTopic::of(&entry.commands));
         Ok(outcome)
     }
 
@@ -252,7 +252,7 @@ impl Ledger for VolatileLedger {
     }
 
     #[cfg(feature = "raft")]
-    fn watch(&self, topic: Topic) -> tokio::sync::watch::Receiver<()> {
+    fn watch(&self, topic: WatchTopic) -> tokio::sync::watch::Receiver<()> {
         self.topics.watch(topic)
     }
 }

@@ -122,8 +122,9 @@ impl Minter {
         let orders: Vec<_> = orders.iter().zip(nonces).collect();
 
         let mint = |(order, nonce): &(&Order, Nonce)| self.mint_with(*nonce, order, now);
-        let shares =
-            processors::share(&orders, 1, |share| share.iter().map(mint).collect::<Vec<_>>());
+        let shares = processors::map_in_parallel(&orders, 1, |share| {
+            share.iter().map(mint).collect::<Vec<_>>()
+        });
         shares.into_iter().flatten().collect()
     }
 

@@ -5,7 +5,7 @@ use std::{iter, mem};
 
 use anstyle::Style;
 use jeton_core::failure::Failure;
-use jeton_core::text::plain_text::without_steering;
+use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::UseLimit;
 pub(crate) use jeton_mint::terminal::output::to_json;
 use jeton_service::texts::cell::as_text;
@@ -225,8 +225,8 @@ fn for_people(cell: &Value) -> Cow<'_, str> {
     match (cell.as_bool(), shown(cell)) {
         (Some(true), _) => "yes".into(),
         (Some(false), _) => "no".into(),
-        (None, Cow::Borrowed(text)) => without_steering(text),
-        (None, Cow::Owned(text)) => without_steering(&text).into_owned().into(),
+        (None, Cow::Borrowed(text)) => safe_for_terminal(text),
+        (None, Cow::Owned(text)) => safe_for_terminal(&text).into_owned().into(),
     }
 }
 

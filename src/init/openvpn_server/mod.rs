@@ -33,7 +33,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::{Problem, Topic};
-use jeton_core::text::plain_text::without_steering;
+use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::text::shell;
 use jeton_openvpn::client::{VpnAddress, login};
 use jeton_openvpn::pki::{PkiCommands, ca_key_file, certificates_at, follow_link};
@@ -157,7 +157,7 @@ impl FoundServer {
         let mut text = String::new();
         for paragraph in paragraphs {
             text.push('\n');
-            text.extend(paragraph.lines().map(|line| format!("{}\n", without_steering(line))));
+            text.extend(paragraph.lines().map(|line| format!("{}\n", safe_for_terminal(line))));
         }
         text
     }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_core::profile::Passwords;
-use jeton_core::text::plain_text::without_steering;
+use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_openvpn::pki;
 use jeton_openvpn::server::{ControlChannelKind, VpnServer};
 use jeton_service::node::config::GATE_RULES;
@@ -62,7 +62,7 @@ pub(super) struct ServerSettings<'a> {
 impl ServerSettings<'_> {
     /// Returns the sections, and adds the reasons for its choices to `remarks`.
     pub(super) fn to_toml(&self, remarks: &mut RunPlan) -> Result<String, Failure> {
-        let origin = without_steering(&self.server.file.to_string_lossy()).replace('\n', " ");
+        let origin = safe_for_terminal(&self.server.file.to_string_lossy()).replace('\n', " ");
         let mut lines = vec![format!("[profiles]\n# Derived from {origin}.")];
         lines.push(self.source(remarks)?);
         lines.push(format!("template = {}", quoted(self.template)?));

@@ -32,3 +32,11 @@ mod since_0_2 {
 mod since_0_3 {
     use jeton::sign_in;
 }
+
+/// Internal items that 0.8.0 has under these names.
+#[cfg(feature = "server")]
+mod renamed_in_0_9 {
+    use jeton::ledger::Topic;
+    use jeton::os::processors::share;
+    use jeton::plain_text::without_steering;
+}

@@ -7,7 +7,11 @@ use std::thread::{self, ScopedJoinHandle};
 
 /// Splits `items` into one share for each processor, but none with fewer than `min` items, except
 /// for the last. Returns what `work` makes of each share, in their order.
-pub fn share<T: Sync, R: Send>(items: &[T], min: usize, work: impl Fn(&[T]) -> R + Sync) -> Vec<R> {
+pub fn map_in_parallel<T: Sync, R: Send>(
+    items: &[T],
+    min: usize,
+    work: impl Fn(&[T]) -> R + Sync,
+) -> Vec<R> {
     // Counting the processors reads files of the kernel, which takes longer than a little work.
     let processors = || thread::available_parallelism().map_or(1, NonZero::get);
     let len = if items.len() <= min { min } else { items.len().div_ceil(processors()).max(min) };
@@ -22,6 +26,10 @@ pub fn share<T: Sync, R: Send>(items: &[T], min: usize, work: impl Fn(&[T]) -> R
         results.map(|result| result.unwrap_or_else(|panic| resume_unwind(panic))).collect()
     })
 }
+
+// The name up to 0.8.0, which other programs can reach as `jeton::os::processors::share`.
+#[doc(hidden)]
+pub use map_in_parallel as share;
 
 /// Passes `items` to `consume`, while another thread makes the next one. That thread stops when
 /// `consume` returns.
@@ -49,10 +57,10 @@ mod tests {
     fn each_item_is_in_one_share_and_none_is_too_small() {
         let items: Vec<u32> = (0..100).collect();
         for min in [1, 7, 60, 100, 200] {
-            let shares = share(&items, min, <[u32]>::to_vec);
+            let shares = map_in_parallel(&items, min, <[u32]>::to_vec);
             assert_eq!(shares.concat(), items);
             assert!(shares.iter().rev().skip(1).all(|share| share.len() >= min));
         }
-        assert_eq!(share(&[0; 0], 1, <[u32]>::len), [0]);
+        assert_eq!(map_in_parallel(&[0; 0], 1, <[u32]>::len), [0]);
     }
 }

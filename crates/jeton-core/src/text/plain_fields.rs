@@ -4,7 +4,7 @@
 use serde::{Deserialize, Deserializer};
 use zeroize::Zeroizing;
 
-use crate::text::plain_text::without_steering;
+use crate::text::plain_text::safe_for_terminal;
 
 /// A type that holds text for people.
 pub trait Plain: Sized {
@@ -24,13 +24,13 @@ where
 
 impl Plain for String {
     fn plain(self) -> Self {
-        without_steering(&self).into_owned()
+        safe_for_terminal(&self).into_owned()
     }
 }
 
 impl Plain for Zeroizing<String> {
     fn plain(self) -> Self {
-        Self::new(without_steering(&self).into_owned())
+        Self::new(safe_for_terminal(&self).into_owned())
     }
 }
 

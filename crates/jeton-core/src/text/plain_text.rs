@@ -62,10 +62,14 @@ pub fn is_invisible(c: char) -> bool {
 }
 
 /// Returns `text` with each character that [`steers`] replaced.
-pub fn without_steering(text: &str) -> Cow<'_, str> {
+pub fn safe_for_terminal(text: &str) -> Cow<'_, str> {
     let is_printable = text.bytes().all(|byte| matches!(byte, b' '..=b'~'));
     if is_printable { text.into() } else { text.replace(steers, "\u{fffd}").into() }
 }
+
+// The name up to 0.8.0, which other programs can reach through `jeton::plain_text`.
+#[doc(hidden)]
+pub use safe_for_terminal as without_steering;
 
 /// Returns the same JSON with escapes such as `\\u202e` for characters that steer a terminal or do
 /// not show.
@@ -88,7 +92,7 @@ pub fn visible_json(json: String) -> String {
 
 /// Returns `text` in one line. Characters that [`steers`] matches are replaced.
 pub fn one_line(text: &str) -> String {
-    without_steering(&text.split_whitespace().collect::<Vec<_>>().join(" ")).into_owned()
+    safe_for_terminal(&text.split_whitespace().collect::<Vec<_>>().join(" ")).into_owned()
 }
 
 /// Returns the messages of `error` and its sources in one line. Skips a message that the text

@@ -5,14 +5,14 @@ use std::path::Path;
 
 use shlex::Quoter;
 
-use super::plain_text::without_steering;
+use super::plain_text::safe_for_terminal;
 
 /// Returns `text` as one word, in quotes if it needs them.
 #[must_use]
 pub fn word(text: &str) -> String {
     // No NUL is left, which is all that cannot be quoted.
     let quote = |part: &str| Quoter::new().quote(part).unwrap_or_default().into_owned();
-    let text = without_steering(text);
+    let text = safe_for_terminal(text);
     // A message joins adjacent blanks, so quotes keep them apart.
     if text.contains("  ") { text.split_inclusive(' ').map(quote).collect() } else { quote(&text) }
 }

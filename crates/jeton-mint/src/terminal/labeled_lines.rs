@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use anstyle::Style;
-use jeton_core::text::plain_text::without_steering;
+use jeton_core::text::plain_text::safe_for_terminal;
 
 /// Labels and values; the values are aligned.
 #[derive(Default)]
@@ -22,7 +22,7 @@ impl Facts {
         let mut text = String::new();
         for (label, value) in &self.0 {
             // Writing to a string cannot fail.
-            let _ = writeln!(text, "{dim}{label:width$}{dim:#}  {}", without_steering(value));
+            let _ = writeln!(text, "{dim}{label:width$}{dim:#}  {}", safe_for_terminal(value));
         }
         text
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jeton_core::os::{durable, input};
 use jeton_core::token::{AdminRole, UnixSeconds, UserName};
-use jeton_ledger::{Ledger, State, StateVersion, Topic};
+use jeton_ledger::{Ledger, State, StateVersion, WatchTopic};
 use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 
@@ -87,7 +87,7 @@ impl Access {
 
     /// Completes once this node has applied the upgrade to `version`.
     pub(crate) async fn version_in_force(&self, version: StateVersion) {
-        let mut changes = self.ledger.watch(Topic::Access);
+        let mut changes = self.ledger.watch(WatchTopic::Access);
         while self.state().version() < version {
             wake::next(&mut changes).await;
         }

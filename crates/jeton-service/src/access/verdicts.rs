@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jeton_core::token::UserName;
-use jeton_ledger::{NodeId, RevocationPosition, Topic};
+use jeton_ledger::{NodeId, RevocationPosition, WatchTopic};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -187,7 +187,7 @@ impl Access {
             self.complete_cases(&mut cases, &files, &confirmation, inquiry).await;
             let is_recovering = cases.iter().any(Case::awaits_lost_device);
             if is_recovering && Instant::now() < inquiry.deadline {
-                wake::changed(&mut self.ledger.watch(Topic::Access), wake::POLL).await;
+                wake::changed(&mut self.ledger.watch(WatchTopic::Access), wake::POLL).await;
                 continue;
             }
             let is_settled = !is_closing && !is_recovering && confirmation.is_settled();
@@ -381,7 +381,7 @@ impl Access {
 
     /// Completes once this node is current, and has applied the revocation at `position`.
     async fn applied(&self, position: RevocationPosition) {
-        let mut changes = self.ledger.watch(Topic::All);
+        let mut changes = self.ledger.watch(WatchTopic::All);
         while self.is_stale() || self.state().access().position() < position {
             wake::changed(&mut changes, wake::POLL).await;
         }

@@ -4,7 +4,7 @@ use std::fmt::{self, Debug};
 use std::io;
 
 use jeton_core::failure::Failure;
-use jeton_core::text::plain_text::{steers, without_steering};
+use jeton_core::text::plain_text::{safe_for_terminal, steers};
 use tracing::field::Field;
 use tracing_subscriber::Registry;
 use tracing_subscriber::field::MakeExt as _;
@@ -80,7 +80,7 @@ fn text_fields() -> impl for<'line> FormatFields<'line> + 'static {
 fn write_field(line: &mut Writer<'_>, field: &Field, value: &dyn Debug) -> fmt::Result {
     let text = format!("{value:?}");
     match field.name() {
-        "message" => line.write_str(&without_steering(&text)),
+        "message" => line.write_str(&safe_for_terminal(&text)),
         name if is_word(&text) || is_quoted(&text) => write!(line, "{name}={text}"),
         name => write!(line, "{name}={text:?}"),
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jeton_core::os::file_version::{ObservedFiles, observe};
-use jeton_ledger::{Ledger, RegistryChange, StateVersion, Topic};
+use jeton_ledger::{Ledger, RegistryChange, StateVersion, WatchTopic};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -59,7 +59,7 @@ impl Runner {
 
     /// Looks again after each change, and at the start of each minute.
     async fn follow_people(&self) {
-        let mut entries = self.service.ledger.watch(Topic::All);
+        let mut entries = self.service.ledger.watch(WatchTopic::All);
         let mut lists = self.service.people_sources.connections.watch();
         // Each comparison may give the view of users other settings.
         let mut settings = self.service.compared_files.subscribe();

@@ -46,7 +46,7 @@ use std::future::pending;
 use std::io;
 use std::time::Duration;
 
-use jeton_ledger::Topic;
+use jeton_ledger::WatchTopic;
 use tokio::time::sleep;
 
 use super::Runner;
@@ -173,7 +173,7 @@ impl Runner {
     }
 
     async fn wipe_secrets(&self) {
-        let mut revocations = self.service.ledger.watch(Topic::Access);
+        let mut revocations = self.service.ledger.watch(WatchTopic::Access);
         loop {
             let has_keys = self.service.redeemer.issuing.forget();
             let has_invitations = self.link.as_ref().is_some_and(|link| link.forget_invitations());

@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use jeton_ledger::Topic;
+use jeton_ledger::WatchTopic;
 use jeton_ledger::raft::DailyBackups;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
@@ -27,7 +27,7 @@ impl Service {
 
     /// Backs up the ledger at startup and after changes. Never returns.
     pub(crate) async fn keep_backing_up(&self, backups: &DailyBackups) {
-        let mut changes = self.ledger.watch(Topic::All);
+        let mut changes = self.ledger.watch(WatchTopic::All);
         loop {
             // A member that is still catching up may know less than its last backup.
             while self.ledger.status().ready.is_err() {

@@ -1,7 +1,7 @@
 //! From the provider's claims to an account, and which rules the account matches. Pure.
 
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::text::plain_text::without_steering;
+use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::{AdminRole, UserName};
 use jeton_ledger::AccountHash;
 use serde_json::Value;
@@ -75,7 +75,7 @@ impl<'a> ProviderAccount<'a> {
     pub(super) fn shown_name(&self) -> String {
         let claims = [&*self.settings.name_claim, "email", "name", &*self.settings.subject_claim];
         let name = claims.into_iter().filter_map(|it| self.text(it)).find(|it| !it.is_empty());
-        without_steering(name.unwrap_or_default()).chars().take(UserName::LEN_MAX).collect()
+        safe_for_terminal(name.unwrap_or_default()).chars().take(UserName::LEN_MAX).collect()
     }
 
     /// Returns the address for reminders, which carry no secret. Many providers do not say whether

@@ -10,7 +10,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
 use jeton_core::os::durable;
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::text::plain_text::without_steering;
+use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::{Batch, UnixSeconds, UserName};
 use jeton_service::mail::journal::Journal;
@@ -301,7 +301,7 @@ fn report_failures(postings: &[Posting]) {
                 "not emailed: {} <{}>: {}",
                 posting.minted.claims.user, posting.to.address, error.what
             );
-            output::remark(&without_steering(&line));
+            output::remark(&safe_for_terminal(&line));
         }
     }
 }

@@ -36,7 +36,7 @@ use crate::raft::runtime::{Instant, Panics, off_thread, sleep, spawn, timeout};
 use crate::raft::spend::Forwarder;
 use crate::raft::store::{Compactor, Raft};
 use crate::size::Size;
-use crate::{State, Topic};
+use crate::{State, WatchTopic};
 
 const LOG_TARGET: &str = "jeton::ledger::raft::node::maintenance";
 
@@ -329,7 +329,7 @@ impl MaintenanceLoop {
         let is_believed = peers.clock.is_believed();
         if (is_believed, fault.is_some()) != (self.is_clock_believed, self.is_clock_wrong) {
             self.is_clock_believed = is_believed;
-            peers.applied.topics().announce(Topic::Access);
+            peers.applied.topics().announce(WatchTopic::Access);
         }
         if fault.is_some() != self.is_clock_wrong {
             self.is_clock_wrong = fault.is_some();

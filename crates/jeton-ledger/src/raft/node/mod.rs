@@ -43,7 +43,7 @@ use crate::{
     DownloadRecord, DownloadRule, DownloadRules, DownloadSpend, Grant, Issuance, Ledger,
     LedgerError, LedgerFuture, LedgerStatus, Note, Outcome, OutcomeUnknown, RegistryChange,
     RequestId, Requester, Revocation, Spend, SpendRefusal, Standing, State, StateAt, StateVersion,
-    TimeRange, TokenPage, TokenQuery, TokenRecord, Topic, Unavailable, Unready,
+    TimeRange, TokenPage, TokenQuery, TokenRecord, Unavailable, Unready, WatchTopic,
 };
 
 pub(crate) use announcement::Announcement;
@@ -409,7 +409,7 @@ impl Ledger for RaftLedger {
         Box::pin(async move {
             if !matches!(self.clock_fault(), Some(ClockFault::OtherClocks(_))) {
                 self.peers.clock.believe();
-                self.applied.topics().announce(Topic::Access);
+                self.applied.topics().announce(WatchTopic::Access);
                 self.set_time_back().await?;
             }
             self.clock_fault().map_or(Ok(()), |fault| Err(unready(Unready::Clock(fault))))
@@ -465,7 +465,7 @@ impl Ledger for RaftLedger {
         self.applied.copy()
     }
 
-    fn watch(&self, topic: Topic) -> watch::Receiver<()> {
+    fn watch(&self, topic: WatchTopic) -> watch::Receiver<()> {
         self.applied.topics().watch(topic)
     }
 }

@@ -19,7 +19,7 @@ use super::snapshot_files::{Snapshot, SnapshotFiles, SnapshotSource};
 use super::steps::{Step, report};
 use crate::raft::runtime::{Instant, off_thread, sleep, spawn};
 use crate::raft::types::{LogId, Member, RaftEntry, SnapshotMeta, StoredMembership, TypeConfig};
-use crate::topic::{Topic, Topics};
+use crate::topic::{Topics, WatchTopic};
 use crate::{
     LedgerError, MemberTraits, NodeId, Outcome, State, StateAt, StateVersion, Unavailable,
     UnknownStateVersion, snapshot,
@@ -200,7 +200,7 @@ impl Applied {
     /// node does not know the rules by which the next entry is to be applied.
     fn change<T>(
         &self,
-        topic: Topic,
+        topic: WatchTopic,
         change: impl FnOnce(&mut Inner) -> T,
     ) -> Result<T, io::Error> {
         let mut inner = self.writable()?;
@@ -213,7 +213,7 @@ impl Applied {
             io::Error::other(format!("{unknown}: install the version of the other nodes"))
         })?;
         self.freshness.set_applied(index);
-        self.topics.announce(if has_revoked { Topic::Access } else { topic });
+        self.topics.announce(if has_revoked { WatchTopic::Access } else { topic });
         Ok(changed)
     }
 
@@ -298,8 +298,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         while let Some((entry, responder)) = entries.try_next().await? {
             let id = entry.log_id;
             let topic = match &entry.payload {
-                EntryPayload::Normal(entry) => Topic::of(&entry.commands),
-                EntryPayload::Blank | EntryPayload::Membership(_) => Topic::Access,
+                EntryPayload::Normal(entry) => WatchTopic::of(&entry.commands),
+                EntryPayload::Blank | EntryPayload::Membership(_) => WatchTopic::Access,
             };
             let (outcomes, to_hash) = self.applied.change(topic, |inner| inner.apply(entry))?;
             report(|| Step::Apply(id, outcomes.clone()));
@@ -339,7 +339,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 Err(_) => sleep(INSTALL_AGAIN).await,
             }
         }
-        self.applied.change(Topic::Access, |inner| *inner = Inner::new(state, meta))
+        self.applied.change(WatchTopic::Access, |inner| *inner = Inner::new(state, meta))
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, io::Error> {

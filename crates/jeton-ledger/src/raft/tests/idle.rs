@@ -4,7 +4,7 @@ use openraft::type_config::async_runtime::watch::WatchReceiver as _;
 
 use super::world::{World, simulate};
 use super::*;
-use crate::Topic;
+use crate::WatchTopic;
 
 #[tokio::test]
 async fn a_download_wakes_only_those_who_wait_for_everything() {
@@ -12,7 +12,7 @@ async fn a_download_wakes_only_those_who_wait_for_everything() {
     let ledger = open(&dir).await.unwrap();
     // The first look at the clock is announced, too.
     wait_secs(1).await;
-    let mut channels = [Topic::All, Topic::Access].map(|topic| ledger.watch(topic));
+    let mut channels = [WatchTopic::All, WatchTopic::Access].map(|topic| ledger.watch(topic));
     let mut changed = || channels.each_mut().map(|it| it.borrow_and_update().has_changed());
     assert_eq!(changed(), [false, false]);
 

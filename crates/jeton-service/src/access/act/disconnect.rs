@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use jeton_core::token::UserName;
-use jeton_ledger::{RevocationPosition, Topic};
+use jeton_ledger::{RevocationPosition, WatchTopic};
 use tokio::time::{Instant, sleep};
 
 use crate::access::decide::cases::{Case, Judged};
@@ -68,7 +68,7 @@ impl Access {
         let mut file = NoteFile::open(dir.join("intrusions"), &empty);
         self.intrusions.lock().restore(&file.saved);
 
-        let mut changes = self.ledger.watch(Topic::Access);
+        let mut changes = self.ledger.watch(WatchTopic::Access);
         let mut lists = self.people.connections.watch();
         let mut watch = IntruderWatch::default();
         loop {

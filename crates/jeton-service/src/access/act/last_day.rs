@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{LastDay, LastDayState, RegistryChange, Topic};
+use jeton_ledger::{LastDay, LastDayState, RegistryChange, WatchTopic};
 use tokio::time::sleep;
 
 use crate::access::decide::due::{due_last_days, pending_last_days};
@@ -21,7 +21,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(3);
 impl Access {
     /// Acts on each last day of access when it comes. Never returns.
     pub(crate) async fn enforce_last_days(&self) {
-        let mut changes = self.ledger.watch(Topic::Access);
+        let mut changes = self.ledger.watch(WatchTopic::Access);
         loop {
             let (state, time) = (self.state(), self.ledger.time());
             let due = due_last_days(&state, time.earliest);

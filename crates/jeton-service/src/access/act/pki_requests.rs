@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use jeton_ledger::{AccessChange, StateVersion, Topic};
+use jeton_ledger::{AccessChange, StateVersion, WatchTopic};
 use tokio::time::sleep;
 
 use crate::access::decide::due::{request, shut_out_since, unrequested};
@@ -24,7 +24,7 @@ const UNREADY_PAUSE: Duration = Duration::from_millis(500);
 impl Access {
     /// Follows the blocks and last days of the other nodes. Never returns.
     pub(crate) async fn follow_blocks(&self) {
-        let mut changes = self.ledger.watch(Topic::Access);
+        let mut changes = self.ledger.watch(WatchTopic::Access);
         loop {
             if self.nodes.members().is_empty() {
                 wake::next(&mut changes).await;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use jeton_core::token::UserName;
 use jeton_ledger::raft::PeerAddress;
-use jeton_ledger::{NodeId, RegistryChange, StateVersion, Topic};
+use jeton_ledger::{NodeId, RegistryChange, StateVersion, WatchTopic};
 use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tokio::time::{Instant, sleep};
@@ -130,7 +130,7 @@ impl Access {
             () = self.keep_asking_members(&mut file) => {}
         }
 
-        let mut changes = self.ledger.watch(Topic::Access);
+        let mut changes = self.ledger.watch(WatchTopic::Access);
         let mut settings = self.machine.watch();
         while !self.state().nodes().is_ephemeral(self.ledger.status().node_id) {
             let members = self.member_ids();
@@ -166,7 +166,7 @@ impl Access {
 
     /// Asks the members whether they have a VPN server, and saves the answers. Never returns.
     async fn keep_asking_members(&self, file: &mut NoteFile) {
-        let mut changes = self.ledger.watch(Topic::Access);
+        let mut changes = self.ledger.watch(WatchTopic::Access);
         let mut ask_all_at = Instant::now();
         loop {
             let has_answered = |node: &PeerAddress| self.members.lock().has_answered(node.node_id);

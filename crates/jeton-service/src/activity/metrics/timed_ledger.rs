@@ -9,7 +9,7 @@ use jeton_ledger::{
     AccessChange, DeviceSpend, DownloadId, DownloadPage, DownloadQuery, DownloadRecord,
     DownloadRule, DownloadRules, DownloadSpend, Grant, Issuance, Ledger, LedgerError, LedgerFuture,
     LedgerStatus, Note, RegistryChange, Requester, Revocation, Spend, SpendRefusal, Standing,
-    StateAt, TimeRange, TokenPage, TokenQuery, TokenRecord, Topic,
+    StateAt, TimeRange, TokenPage, TokenQuery, TokenRecord, WatchTopic,
 };
 use tokio::sync::watch;
 
@@ -142,7 +142,7 @@ impl Ledger for TimedLedger {
         self.ledger.copy()
     }
 
-    fn watch(&self, topic: Topic) -> watch::Receiver<()> {
+    fn watch(&self, topic: WatchTopic) -> watch::Receiver<()> {
         self.ledger.watch(topic)
     }
 }

@@ -38,7 +38,7 @@ use jeton_core::token::{
 };
 use jeton_core::x509::KeyCurve;
 use jeton_ledger::{
-    AccessChange, CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, Ledger, RequestId, Topic,
+    AccessChange, CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, Ledger, RequestId, WatchTopic,
 };
 use tokio::sync::Mutex;
 use tokio::task::yield_now;
@@ -251,7 +251,7 @@ impl Issuing {
     /// Returns a download once this node has applied it; `None` if that takes more than 3 s.
     pub async fn applied(&self, id: DownloadId) -> Option<DownloadRecord> {
         let deadline = Instant::now() + APPLIED_WITHIN;
-        let mut entries = self.ledger.watch(Topic::All);
+        let mut entries = self.ledger.watch(WatchTopic::All);
         loop {
             if let Some(download) = self.ledger.download(id) {
                 return Some(download);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use jeton_ledger::Topic;
+use jeton_ledger::WatchTopic;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -33,7 +33,7 @@ impl Coordinator {
     }
 
     async fn follow_ledger(self: &Arc<Self>) {
-        let mut changes = self.ledger.watch(Topic::Access);
+        let mut changes = self.ledger.watch(WatchTopic::Access);
         let last_revocation = || self.ledger.copy().state.access().last_real_position();
         let mut announced = last_revocation();
         loop {
@@ -54,7 +54,7 @@ impl Coordinator {
     /// Announces that this node has lost or regained the others, which causes no entry. `jeton enforce`
     /// then turns to another node.
     async fn follow_cluster(&self) {
-        let mut changes = self.ledger.watch(Topic::Access);
+        let mut changes = self.ledger.watch(WatchTopic::Access);
         let mut was_stale = false;
         loop {
             let is_stale = self.ledger.status().staleness.is_stale();

@@ -9,7 +9,7 @@ use std::time::Duration;
 use jeton_core::os::file_version::FileWatch;
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
-use jeton_ledger::Topic;
+use jeton_ledger::WatchTopic;
 use jeton_openvpn::findings::VpnFinding;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
@@ -61,7 +61,7 @@ impl Service {
 
     /// Repeats the survey in the background after each change. Never returns.
     pub(crate) async fn keep_surveying(&self) {
-        let mut changes = self.ledger.watch(Topic::Access);
+        let mut changes = self.ledger.watch(WatchTopic::Access);
         let mut lists = self.people_sources.connections.watch();
         let mut files = self.access.machine.watch();
         let mut took_before = Duration::ZERO;

@@ -149,7 +149,7 @@ impl Ledger for Replica {
         end_downloads(DownloadRule) -> LedgerFuture<'_, ()>;
         permit(UserName, bool) -> LedgerFuture<'_, ()>;
         record(TokenRecord, Note) -> LedgerFuture<'_, ()>;
-        watch(jeton_ledger::Topic) -> tokio::sync::watch::Receiver<()>;
+        watch(jeton_ledger::WatchTopic) -> tokio::sync::watch::Receiver<()>;
         trust_clock() -> LedgerFuture<'_, ()>;
         standing(&VerifiedToken) -> Result<Standing, LedgerError>;
         last_known_standing(&VerifiedToken) -> Result<Standing, LedgerError>;

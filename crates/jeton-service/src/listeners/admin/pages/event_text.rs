@@ -1,7 +1,7 @@
 //! Events as sentences, such as "alice downloaded a profile".
 
 use jeton_core::text::counted;
-use jeton_core::text::plain_text::without_steering;
+use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::{Nonce, UserName};
 
 use super::frame::Frame;
@@ -39,7 +39,7 @@ impl EventText {
             EventKind::Delivered { uses_left, device, .. } => {
                 let mut sentence = format!("{user} downloaded a profile");
                 if let Some(device) = device {
-                    sentence = format!("{sentence} for the device {}", without_steering(device));
+                    sentence = format!("{sentence} for the device {}", safe_for_terminal(device));
                 }
                 (sentence, Some(link_state(token, *uses_left, frame)))
             }

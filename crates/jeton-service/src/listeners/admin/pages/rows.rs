@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use jeton_core::problem::{Level, Problem};
-use jeton_core::text::plain_text::without_steering;
+use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::ProfileChange;
 
@@ -175,7 +175,7 @@ impl UserRow {
 
 impl DeviceTitle {
     pub(super) fn new(device: &Device) -> Self {
-        let name = without_steering(&device.name()).into_owned();
+        let name = safe_for_terminal(&device.name()).into_owned();
         let label = Some(device.details.label.as_str()).filter(|label| !label.is_empty());
         match label.or_else(|| device.details.platform().title()) {
             Some(title) => Self { title: title.to_owned(), name: Some(name) },
@@ -265,7 +265,7 @@ impl DeviceRow {
         let is_renewable = !matches!(device.state, DeviceState::Revoked | DeviceState::Replaced);
         Self {
             name: device.name(),
-            shown_name: without_steering(&device.name()).into_owned(),
+            shown_name: safe_for_terminal(&device.name()).into_owned(),
             other_names: format!(
                 "serial number {}{}",
                 device.serial(),
