@@ -12,7 +12,7 @@ SELECTED = $(if $(wildcard tests/$(F).rs tests/$(F)/mod.rs),--test main -- $(F):
 # Tests of the ledger, optimized.
 TEST_OPTIMIZED = $(TEST) --profile simulation -p jeton-ledger
 # The tests of the ledger's engine that `make test` runs, and those that even `make test-engine` skips.
-ENGINE_QUICK = $(patsubst %,raft::tests::%::,bytes copies damage deadlines disks formats idle messages ordered_watch registry seeds trace upgrade world)
+ENGINE_QUICK = $(patsubst %,raft::tests::%::,bytes copies damage deadlines disks formats hung_logs idle messages ordered_watch registry seeds trace upgrade world)
 ENGINE_SLOW = $(shell grep '^[a-z]' xtask/slow-engine-tests.txt)
 # With an example beside it, the program has the dependencies that `cargo test` builds.
 BUILD_TESTED = $(CARGO) build --locked --bin jeton --bin jeton-mint --example inspect

@@ -252,7 +252,7 @@ pub enum MembershipError {
     /// The node's clock differs from the leader's.
     #[error("the clock of node {0} is off: it cannot lead")]
     WrongClock(NodeId),
-    /// The node does not answer.
+    /// The node does not answer, or its log hangs.
     #[error("node {0} does not answer")]
     Silent(NodeId),
     /// An ephemeral node was to be promoted.

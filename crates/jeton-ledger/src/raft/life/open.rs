@@ -41,8 +41,9 @@ pub const JOINED: &str = "joined";
 /// How long applying the log may take at a start.
 const RECOVERY_MAX: Duration = Duration::from_secs(300);
 
-/// How many bytes of log make a snapshot due. A new leader finds the last entry that it shares with
-/// each follower by binary search, one request at a time: with a shorter log, it leads sooner.
+/// How many bytes of log make a snapshot due. If a follower lacks the last entry of a new leader,
+/// the leader finds their last shared entry by binary search, one request at a time. With a shorter
+/// log, that follower catches up sooner.
 pub(crate) const SNAPSHOT_EVERY: u64 = 1024 * 1024;
 
 /// How many entries that a snapshot covers are kept, for nodes that lag a little. An entry is a

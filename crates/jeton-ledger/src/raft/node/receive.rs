@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use jeton_core::os::disk_fault::DiskFault;
 use jeton_core::token::UnixSeconds;
 use openraft::errors::RaftError;
 use openraft::raft;
@@ -147,6 +148,11 @@ impl RaftLedger {
         if result.is_ok() {
             self.peers.note_membership();
             self.applied.freshness().leader_heard(arrived);
+        }
+        // openraft answers a heartbeat without waiting for the disk, but the leader takes an answer
+        // as a sign of health. openraft still gets the request, or this node would start elections.
+        if self.log.is_hung() {
+            return failed(DiskFault::Hung);
         }
         Response::Append(AppendResponse::new(&result, last))
     }

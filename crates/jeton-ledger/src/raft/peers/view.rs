@@ -195,8 +195,9 @@ impl View {
 
     /// Returns how long ago a member acknowledged a heartbeat. Only a leader knows it.
     ///
-    /// A member acknowledges only once its disk holds everything that it was sent, so one whose
-    /// engine has stopped or whose disk hangs falls silent here, even if it answers other messages.
+    /// A member falls silent here, even if it answers other messages, when its engine has stopped,
+    /// while it installs a snapshot, and while its log hangs (see `RaftLedger::append`). A slow disk
+    /// does not delay the acknowledgement, which therefore says nothing about stored entries.
     pub(crate) fn acknowledged(&self, id: NodeId) -> Option<Duration> {
         self.metrics(|metrics| {
             let last = metrics.heartbeat.as_ref()?.get(&id).copied().flatten()?;

@@ -107,8 +107,8 @@ impl LogStore {
         Some(error.dir().map_or(fault, |dir| fault.at(dir)))
     }
 
-    /// Returns `true` if the log has not answered for [`ANSWER_MAX`]. What is submitted now may
-    /// still be written, long after its caller has given up.
+    /// Returns `true` if the log has made nothing durable for [`ANSWER_MAX`], because its disk hangs
+    /// or is full. What is submitted now may still be written, long after its caller has given up.
     pub(crate) fn is_hung(&self) -> bool {
         let inner = self.progress.0.lock();
         inner.pending > 0 && inner.since.is_some_and(|since| since.elapsed() > ANSWER_MAX)

@@ -36,7 +36,7 @@ impl World {
         self.node(1).register(reports.collect()).await.unwrap();
     }
 
-    async fn join(&self, node: u64, traits: MemberTraits) {
+    pub(super) async fn join(&self, node: u64, traits: MemberTraits) {
         self.join_at(node, format!("node-{node}"), traits).await;
     }
 
@@ -192,6 +192,19 @@ fn a_voter_is_demoted_after_five_minutes_under_one_leader() {
         world.start(3).await;
         world.converged().await;
         assert_eq!((world.voters(), world.members().len()), ([1, 2, 4].into(), 4));
+    });
+}
+
+#[test]
+fn a_spare_replaces_a_voter_whose_log_hangs_so_that_another_voter_may_fail() {
+    simulate(1, async |world| {
+        world.inner().voters = VoterCount::new(3);
+        world.create_cluster(3).await;
+        world.join(4, PERSISTENT).await;
+        world.hang_log(3);
+        within(310, "the spare votes", || world.voters() == [1, 2, 4].into()).await;
+        world.crash(2).await;
+        assert!(world.node(1).spend(spend(1, 1, 1)).await.unwrap().is_ok());
     });
 }
 

@@ -13,6 +13,7 @@ mod faults;
 mod forgetting;
 mod formats;
 mod history;
+mod hung_logs;
 mod idle;
 mod link;
 mod liveness;

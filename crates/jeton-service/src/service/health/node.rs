@@ -145,7 +145,7 @@ fn silence_remedy(member: &MemberStatus, list: &MemberList, wanted: Option<Voter
         (_, None) => format!("join a new node, and run `jeton cluster replace {id} --by NEW`"),
         (_, Some(_)) => "add a persistent node, which then takes its place".to_owned(),
     };
-    format!("start it. If it is gone for good, {action}")
+    format!("start it, or check its network and its disk. If it is gone for good, {action}")
 }
 
 /// Returns the fault for revocations that a VPN server had and the ledger lacked.
