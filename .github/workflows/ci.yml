@@ -1,5 +1,5 @@
-# Runs the Rust tests and the linters, and tests jeton-mint on each of its systems. The end-to-end
-# tests need a dedicated Debian machine; .ci/run runs them.
+# Runs the Rust tests and the linters, and tests jeton-mint on each of its systems. e2e.yml has the
+# end-to-end tests.
 name: ci
 on:
   pull_request:

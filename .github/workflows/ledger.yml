@@ -1,5 +1,5 @@
-# Every Monday, runs the tests of the ledger's engine that take too long for a pull request, and the
-# simulation with seeds that no earlier run has tried.
+# Every Monday, runs the tests of the ledger's engine that take too long for a pull request, the
+# simulation with seeds that no earlier run has tried, and every planted bug.
 name: ledger
 on:
   schedule:
@@ -21,3 +21,11 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: make simulate SEEDS=3000 FIRST=$((GITHUB_RUN_NUMBER * 3000))
+
+  # Fails if a planted bug no longer compiles, has lost its effect, or is no longer found.
+  planted:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v6
+      - run: make planted
