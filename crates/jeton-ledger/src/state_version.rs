@@ -21,7 +21,7 @@
 //! With version 5, an expired invitation was noted as an email to a placeholder address. The upgrade
 //! to version 6 removes that address from any user who still has it.
 //!
-//! `docs/reference/formats.md` says when a change needs a new version, and how to add one.
+//! `CONTRIBUTING.md` says when a change needs a new version, and how to add one.
 
 use std::error::Error;
 use std::fmt;
