@@ -18,7 +18,8 @@ clusterSecret: ""
 voters: 3
 learners: 0
 
-# Download nodes, which have no volume and no signing key. They run only with clusterSecret.
+# Download nodes, which have no volume and no signing key. They hold the cluster's other keys, so you
+# must trust them like the voters. They run only with clusterSecret.
 downloads:
   replicas: 2
   # With maxReplicas, an autoscaler runs between `replicas` and that many pods.
