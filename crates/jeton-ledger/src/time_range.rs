@@ -1,4 +1,20 @@
 //! How sure a node is of the time.
+//!
+//! Three things can contradict a node's clock (`raft/store/clock_watch.rs`): most other nodes, a
+//! later ledger entry, and the machine's uptime. The time then becomes a [`TimeRange`], and the node
+//! is not ready. Tokens are checked against the latest time, and get 503 instead of 410 if they
+//! would be valid at the earliest. One-minute admin tokens use the earliest time, so that operators
+//! are not locked out.
+//!
+//! After a boot or a forward jump of up to 25 minutes, certificates and TLS keys are dated with the
+//! earliest time. Any other contradiction stops issuing them, because their dates determine what a
+//! revocation covers.
+//!
+//! The ledger follows a forward jump only after the clock has run steadily for an hour. A clock that
+//! is corrected in time therefore does no harm, and a node that was off for a weekend needs no
+//! attention. `jeton ledger trust-clock` can set the ledger's time back, but not before the
+//! *horizon*, because older counters may already be gone (`state/forgetting.rs`). Events such as
+//! revocations are dated by the leader's clock in the meantime (`state/event_time.rs`).
 
 use std::fmt;
 
