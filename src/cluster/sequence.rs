@@ -89,7 +89,7 @@ impl ClusterSetup<'_> {
                 ));
             }
         };
-        MemberRun::new(self, dialog, node, true).run()
+        MemberRun::joining(self, dialog, node).run()
     }
 
     /// Runs the stages on a member. Its join goes on if it is unfinished, or if the machine has got one
@@ -103,7 +103,7 @@ impl ClusterSetup<'_> {
         }
         let mut node = NodeStart::new(layout, config);
         if servers.is_empty() && !NodeStart::is_unfinished(layout) {
-            return MemberRun::new(self, dialog, node, false).run();
+            return MemberRun::established(self, dialog, node).run();
         }
 
         let mut plan = servers.run_plan();
@@ -117,7 +117,7 @@ impl ClusterSetup<'_> {
             return Ok(NextStage::End);
         }
         if servers.is_empty() || node.add_servers(&servers)? {
-            return MemberRun::new(self, dialog, node, true).run();
+            return MemberRun::joining(self, dialog, node).run();
         }
         // The running service does not know the servers yet, so it cannot list their blocks.
         dialog.result.add(self.postponed_blocks(TaskKind::RestartService, "Restart"));
@@ -152,84 +152,154 @@ fn agree(dialog: &mut Dialog<'_>, plan: &RunPlan) -> Result<bool, Failure> {
     Ok(dialog.agree(plan, ConsentQuestions::default())?.is_some() || !plan.has_changes())
 }
 
+/// What the machine is to its cluster in this run.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum MemberCase {
+    /// This run makes or finishes the join of a node without a VPN server.
+    JoiningNode,
+    /// This run makes or finishes the join of a VPN host.
+    JoiningVpnHost,
+    /// A node without a VPN server that is a member already.
+    EstablishedNode,
+    /// A VPN host that has joined in an earlier run, and takes its files from the other nodes.
+    FollowingVpnHost,
+    /// The VPN host on which the cluster began, and from which the other nodes take their files.
+    FirstVpnHost,
+}
+
+impl MemberCase {
+    const fn is_joining(self) -> bool {
+        matches!(self, Self::JoiningNode | Self::JoiningVpnHost)
+    }
+
+    const fn has_server(self) -> bool {
+        matches!(self, Self::JoiningVpnHost | Self::FollowingVpnHost | Self::FirstVpnHost)
+    }
+
+    /// Returns `true` if the plan for the VPN server must run whatever the state of the cluster, because
+    /// that plan repairs the machine.
+    const fn is_established_server(self) -> bool {
+        matches!(self, Self::FollowingVpnHost | Self::FirstVpnHost)
+    }
+}
+
+/// What this run knows about the node's service.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum MemberService {
+    /// It does not run, because this is a dry run or the administrator has to act first.
+    Stopped,
+    /// It was running before, and this run has not waited for it.
+    Running,
+    /// This run has seen it become ready.
+    Ready,
+}
+
 /// The stages after the join.
 struct MemberRun<'a, 'console> {
     setup: &'a ClusterSetup<'a>,
     dialog: &'a mut Dialog<'console>,
     node: NodeStart<'a>,
-    /// Whether this run makes or finishes a join.
-    is_joining: bool,
-    /// Whether the node takes its files from another one, rather than being their origin.
-    is_follower: bool,
-    has_server: bool,
-    /// Whether this run has seen the node become ready.
-    is_ready: bool,
+    case: MemberCase,
 }
 
 impl<'a, 'console> MemberRun<'a, 'console> {
-    fn new(
+    /// Returns the stages of a run that makes or finishes a join.
+    fn joining(
         setup: &'a ClusterSetup<'a>,
         dialog: &'a mut Dialog<'console>,
         node: NodeStart<'a>,
-        is_joining: bool,
     ) -> Self {
-        let is_follower = is_joining || is_joined(node.config());
-        // A follower serves only the VPN servers that its join has named. Others may have another CA.
-        let has_server = !node.config().openvpn.config.is_empty()
-            || !is_follower && setup.request.finds_server();
-        Self { setup, dialog, node, is_joining, is_follower, has_server, is_ready: false }
+        let case = if node.config().openvpn.config.is_empty() {
+            MemberCase::JoiningNode
+        } else {
+            MemberCase::JoiningVpnHost
+        };
+        Self { setup, dialog, node, case }
+    }
+
+    /// Returns the stages for a machine that is a member already.
+    fn established(
+        setup: &'a ClusterSetup<'a>,
+        dialog: &'a mut Dialog<'console>,
+        node: NodeStart<'a>,
+    ) -> Self {
+        let names_server = !node.config().openvpn.config.is_empty();
+        let case = if is_joined(node.config()) {
+            // A follower serves only the VPN servers that its join has named. Others may have another CA.
+            if names_server { MemberCase::FollowingVpnHost } else { MemberCase::EstablishedNode }
+        } else if names_server || setup.request.finds_server() {
+            MemberCase::FirstVpnHost
+        } else {
+            MemberCase::EstablishedNode
+        };
+        Self { setup, dialog, node, case }
     }
 
     fn run(mut self) -> Result<NextStage, Failure> {
-        if !self.has_server && self.setup.request.organization.is_some() {
+        if !self.case.has_server() && self.setup.request.organization.is_some() {
             let hint = "run that on the node with the VPN server, and then `jeton setup` here";
             return Err(Failure::say("--organization needs a VPN server on this machine", hint));
         }
-        if self.is_established_server() {
-            self.start_beside_server()?;
-            self.follow()?;
-        } else if self.start()? {
-            // The blocks are first, because a blocked user may be able to connect until then.
-            self.apply_blocks()?;
-            if self.follow()? && !self.dialog.is_dry_run() {
-                self.test()?;
+        match self.case {
+            MemberCase::JoiningNode | MemberCase::EstablishedNode => {
+                self.start_follow_and_test()?;
+                Ok(NextStage::End)
+            }
+            MemberCase::JoiningVpnHost => {
+                self.start_follow_and_test()?;
+                // A new VPN host cannot be checked before the administrator has copied the users' keys.
+                Ok(match self.node.missing_copies() {
+                    Some(_) => NextStage::End,
+                    None => NextStage::Server { keeps_certificate: true },
+                })
+            }
+            MemberCase::FollowingVpnHost => {
+                self.start_beside_server()?;
+                self.follow()?;
+                Ok(NextStage::Server { keeps_certificate: true })
+            }
+            // The plan for the server starts the service of the first node.
+            MemberCase::FirstVpnHost => {
+                self.follow()?;
+                // A run that only trusts a key must not begin to order certificates.
+                let keeps_certificate = !self.setup.options.trusted_keys.is_empty();
+                Ok(NextStage::Server { keeps_certificate })
             }
         }
+    }
 
-        // A new VPN host cannot be checked before the administrator has copied the users' keys.
-        if self.has_server && self.node.missing_copies().is_none() || self.is_established_server() {
-            // A run that only trusts a key must not begin to order certificates.
-            let keeps_certificate = self.is_follower || !self.setup.options.trusted_keys.is_empty();
-            return Ok(NextStage::Server { keeps_certificate });
+    fn start_follow_and_test(&mut self) -> Result<(), Failure> {
+        let service = self.start()?;
+        if service == MemberService::Stopped {
+            return Ok(());
         }
-        Ok(NextStage::End)
+        // The blocks are first, because a blocked user may be able to connect until then.
+        self.apply_blocks()?;
+        if self.follow()? && !self.dialog.is_dry_run() {
+            self.test(service)?;
+        }
+        Ok(())
     }
 
-    /// Returns `true` on a VPN host that joined in an earlier run, or is the first node. The plan for
-    /// its server must run whatever the state of the cluster, because that plan repairs the machine.
-    const fn is_established_server(&self) -> bool {
-        self.has_server && !self.is_joining
-    }
-
-    /// Starts the service if necessary. Returns `false` if it does not run afterwards.
-    fn start(&mut self) -> Result<bool, Failure> {
+    /// Starts the service if necessary.
+    fn start(&mut self) -> Result<MemberService, Failure> {
         // Do not wait for a running member, which may need the files of the others to become ready.
-        if !self.is_joining && self.node.is_running() {
-            return Ok(true);
+        if !self.case.is_joining() && self.node.is_running() {
+            return Ok(MemberService::Running);
         }
         let plan = RunPlan::from_iter(self.node.steps());
         // Without a service there is no comparison, which would otherwise check the URL.
-        if !self.is_joining && !plan.has_changes() {
+        if !self.case.is_joining() && !plan.has_changes() {
             self.setup.check_url(self.node.config().public_url.as_ref())?;
         }
-        Ok(agree(self.dialog, &plan)? && self.wait_until_ready()?)
+        let is_ready = agree(self.dialog, &plan)? && self.wait_until_ready()?;
+        Ok(if is_ready { MemberService::Ready } else { MemberService::Stopped })
     }
 
-    /// Starts the service of a joined VPN host, so that it can follow the others in this run. On the
-    /// first node, the plan for the server starts it.
+    /// Starts the service of a joined VPN host, so that it can follow the others in this run.
     fn start_beside_server(&mut self) -> Result<(), Failure> {
         let plan = RunPlan::from_iter(NodeStart::steps_for(&self.setup.request.layout, false));
-        if !is_joined(self.node.config()) || !plan.has_changes() || !agree(self.dialog, &plan)? {
+        if !plan.has_changes() || !agree(self.dialog, &plan)? {
             return Ok(());
         }
         // The plan for the server comes next, and may repair what keeps the node from starting.
@@ -248,11 +318,11 @@ impl<'a, 'console> MemberRun<'a, 'console> {
     fn wait_until_ready(&mut self) -> Result<bool, Failure> {
         let request = self.setup.request;
         let outcome = self.node.carry_out(request.passphrase, |text| self.dialog.say(text))?;
-        self.is_ready = matches!(outcome, StartOutcome::Ready(_));
+        let is_ready = matches!(outcome, StartOutcome::Ready(_));
         let tasks = match outcome {
             StartOutcome::Ready(next) => next,
             StartOutcome::LacksCopies(task) => vec![task],
-            StartOutcome::NotStarted if self.has_server => {
+            StartOutcome::NotStarted if self.case.has_server() => {
                 vec![self.setup.postponed_blocks(TaskKind::StartService, "Start")]
             }
             StartOutcome::NotStarted => {
@@ -264,7 +334,7 @@ impl<'a, 'console> MemberRun<'a, 'console> {
             }
         };
         self.dialog.result.extend(tasks);
-        Ok(self.is_ready)
+        Ok(is_ready)
     }
 
     /// Applies the cluster's blocks to the PKI of a VPN host that joins.
@@ -286,12 +356,14 @@ impl<'a, 'console> MemberRun<'a, 'console> {
         let trusted_keys = setup.options.trusted_keys;
         let mut plan = match FollowPlan::new(&setup.request.layout, &config) {
             // A comparison needs the service, which the plan for the server may have to repair first.
-            Err(_) if self.is_established_server() && trusted_keys.is_empty() => return Ok(false),
+            Err(_) if self.case.is_established_server() && trusted_keys.is_empty() => {
+                return Ok(false);
+            }
             plan => plan?,
         };
         plan.unanswered().map_or(Ok(()), |problem| self.warn(problem))?;
         // Only a VPN host changes the public URL. Elsewhere, the option confirms that of the cluster.
-        if !self.is_established_server() && setup.public_url != config.public_url.as_ref() {
+        if !self.case.is_established_server() && setup.public_url != config.public_url.as_ref() {
             setup.check_url(plan.followed_url().as_ref())?;
         }
         confirm_changes(&mut plan, trusted_keys, setup.public_url, self.dialog)?;
@@ -318,7 +390,7 @@ impl<'a, 'console> MemberRun<'a, 'console> {
     /// Gets consent to `plan`. Without a VPN server, this is the last plan, so it includes the test.
     fn agree_to_follow(&mut self, plan: &FollowPlan<'_>) -> Result<bool, Failure> {
         let mut steps = plan.run_plan();
-        if self.has_server {
+        if self.case.has_server() {
             return agree(self.dialog, &steps);
         }
         steps.extend(self.node.steps());
@@ -354,7 +426,8 @@ impl<'a, 'console> MemberRun<'a, 'console> {
             result.add(PlanStep::new(TaskKind::ResolveDifferencesFirst, text));
         }
         // A run that only joins, or only sets up the server, has done its job despite the differences.
-        let is_about_following = !self.is_joining && (!self.has_server || has_changes);
+        let is_about_following =
+            !self.case.is_joining() && (!self.case.has_server() || has_changes);
         if let Some(other) = plan.followed().filter(|_| is_about_following) {
             let error = format!("this node still differs from {other}");
             result.failure = Some(Failure::say(error, "see above"));
@@ -363,19 +436,19 @@ impl<'a, 'console> MemberRun<'a, 'console> {
     }
 
     /// Downloads a profile from a node that this run has joined or started, or that is still untested.
-    fn test(&mut self) -> Result<(), Failure> {
+    fn test(&mut self, service: MemberService) -> Result<(), Failure> {
         let is_due = self.setup.options.line.is_some() || !self.node.steps().is_empty();
-        if !(self.is_ready || is_due && self.wait_until_ready()?) {
+        if !(service == MemberService::Ready || is_due && self.wait_until_ready()?) {
             return Ok(());
         }
         let text = match self.node.test_download(self.setup.request.passphrase) {
             // "Ready" is for the last stage of a run that leaves nothing to do.
-            Ok(None) if self.has_server || self.dialog.result.has_required_tasks() => {
+            Ok(None) if self.case.has_server() || self.dialog.result.has_required_tasks() => {
                 "A test download from this node has worked.".to_owned()
             }
             Ok(None) => "Ready. A test download from this node has worked.".to_owned(),
             // A download may fail until the server has jeton's lines. The checks after that say why.
-            Ok(Some(_)) | Err(_) if self.has_server => return Ok(()),
+            Ok(Some(_)) | Err(_) if self.case.has_server() => return Ok(()),
             Ok(Some(why)) => format!("This node runs, but jeton tested no download: {why}."),
             Err(failure) => return Err(failure),
         };
