@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::os::address::is_own;
 use jeton_core::profile::server::option_list::OptionList;
 use jeton_core::profile::server::syntax::ConfigOption;
+use jeton_openvpn::probe::LeadsHere;
 
 use crate::host::plan::{Due, PlanStep, TaskKind};
 use crate::host::wording;
@@ -90,19 +91,22 @@ pub(super) fn host_task(
     surroundings: &dyn Surroundings,
 ) -> Option<PlanStep> {
     let resolved = surroundings.resolve(host);
-    if resolved.iter().any(|address| surroundings.is_own(*address)) {
-        return None;
-    }
+    let elsewhere = match LeadsHere::decide(host, &resolved, |address| surroundings.is_own(address))
+    {
+        LeadsHere::Yes => return None,
+        LeadsHere::No => resolved.first(),
+        LeadsHere::CannotTell => None,
+    };
     let is_behind_nat =
         url_at(host, 443, "").is_some_and(|url| surroundings.address_behind_nat(&url).is_some());
-    let (text, due) = match resolved.first() {
+    let (text, due) = match elsewhere {
         Some(address) if !is_behind_nat || old.contains(address) => (
             format!(
                 "{host} still leads to {address}. Point that name at this machine, and stop the old VPN server."
             ),
             Due::Now,
         ),
-        // The name leads to a router, and jeton cannot see to which machine that forwards.
+        // jeton sees neither where a router forwards, nor the DNS record behind `/etc/hosts`.
         Some(_) | None => (
             format!(
                 "If you have not done so yet, point {host} or your router here, and stop the old VPN server."

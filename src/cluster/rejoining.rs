@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::{Path, absolute};
 
 use jeton_core::failure::Failure;
-use jeton_core::os::address::is_own;
+use jeton_openvpn::probe::LeadsHere;
 use jeton_openvpn::probe::routes::resolve;
 use jeton_service::listeners::cluster::{JoinLine, NodeAddress};
 use jeton_service::node::config::{ClusterAddresses, Config};
@@ -127,9 +127,10 @@ pub(super) fn choose_listener(
     kept.cloned().map_or_else(|| joining::addresses(line, listen, address), Ok)
 }
 
-/// Returns `true` if the address leads to this machine.
+/// Returns `true` unless the address is known to belong to another machine.
 fn is_local(known: &ClusterAddresses) -> bool {
-    resolve(known.address.host(), 0).iter().any(|address| is_own(address.ip()))
+    let host = known.address.host();
+    LeadsHere::find(host, &resolve(host, 0)) != LeadsHere::No
 }
 
 /// Rejects a missing ledger in an unusual place, whose disk may just not be mounted.

@@ -4,9 +4,9 @@ use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use jeton_core::os::address::{is_foreign, is_own, source_for};
+use jeton_core::os::address::{is_foreign, source_for};
 use jeton_core::os::input;
-use jeton_openvpn::probe::routes;
+use jeton_openvpn::probe::{LeadsHere, routes};
 
 use super::public_host::is_public;
 
@@ -104,8 +104,9 @@ pub(crate) fn address_behind_nat(host: &str) -> Option<Ipv4Addr> {
     if local.is_private() && is_public(host) && host.parse::<IpAddr>().is_err() {
         return Some(local);
     }
-    let mut addresses = routes::resolve(host, 0).into_iter().filter(SocketAddr::is_ipv4);
-    (!addresses.any(|address| is_own(address.ip()))).then_some(local)
+    let mut resolved = routes::resolve(host, 0);
+    resolved.retain(SocketAddr::is_ipv4);
+    (LeadsHere::find(host, &resolved) == LeadsHere::No).then_some(local)
 }
 
 /// Returns the address that this machine has instead of `old`; `None` if it has `old`.

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use jeton_openvpn::probe::routes::{self, Locality, RouteAttempt, SILENCE, VpnRoute};
-use jeton_openvpn::probe::{Handshake, Probe};
+use jeton_openvpn::probe::routes::{self, RouteAttempt, SILENCE, VpnRoute};
+use jeton_openvpn::probe::{Handshake, LeadsHere, Probe, is_loopback_host};
 use jeton_openvpn::server::{ConfigLine, VpnServer};
 
 use super::check::CheckResult::{self, Fault, NotTested, Warning};
@@ -14,8 +14,8 @@ use super::check::DoctorCheck;
 /// The remedy for a refusal whose reason the client does not learn.
 pub(super) const SEE_LOG: &str = "the log of the VPN server has the reason";
 
-/// How long to wait at another machine's address beside a known server. Silence there proves
-/// nothing: many routers do not send packets back into their own network.
+/// How long to wait beside a known server at a host that is not known to lead here. Silence there
+/// proves nothing: many routers do not send packets back into their own network.
 const SILENCE_OUTSIDE: Duration = Duration::from_millis(1_500);
 
 /// Whose profile is tried.
@@ -41,8 +41,8 @@ pub(super) struct Connecting<'a> {
 
 impl<'a> Connecting<'a> {
     pub(super) fn run(probe: &'a Probe, owner: ProfileOwner<'a>, servers: &'a [VpnServer]) -> Self {
-        let silence = |locality| {
-            if servers.is_empty() || locality != Locality::Elsewhere {
+        let silence = |leads_here| {
+            if servers.is_empty() || leads_here == LeadsHere::Yes {
                 SILENCE
             } else {
                 SILENCE_OUTSIDE
@@ -149,7 +149,12 @@ impl<'a> Connecting<'a> {
         let say = |result, what: &str| {
             DoctorCheck::new(result, name, format!("{}: {what}", route.label()))
         };
-        let unanswered = self.if_unanswered(route, attempt.locality);
+        if self.tells_nothing(route, attempt) {
+            let what = "this machine resolves the name to a loopback address, probably in \
+                        /etc/hosts, so jeton cannot see where it leads users";
+            return say(NotTested, what).hint("connect once from another machine");
+        }
+        let unanswered = self.if_unanswered(route, attempt.leads_here);
         let outside =
             "check that the server runs there, and that a router forwards this port to it";
         let start = if route.server.is_some() {
@@ -230,18 +235,29 @@ impl<'a> Connecting<'a> {
         (NotTested, what, "try a user's profile: jeton doctor FILE.ovpn")
     }
 
-    /// Returns the result for a route on which nothing answers. Only loopback looks the same from
+    /// Returns `true` if `attempt` went to a loopback address that users do not get for that name. If no
+    /// server is known, an answer there still counts, because it is the only handshake.
+    fn tells_nothing(&self, route: &VpnRoute<'_>, attempt: &RouteAttempt) -> bool {
+        let is_unanswered = matches!(
+            attempt.handshake,
+            Handshake::Silent | Handshake::Unreachable(_) | Handshake::Unresolved
+        );
+        attempt.leads_here == Some(LeadsHere::CannotTell)
+            && route.server.is_none()
+            && (is_unanswered || !self.servers.is_empty())
+    }
+
+    /// Returns the result for a route on which nothing answers. Only a loopback host looks the same from
     /// everywhere: a port may be forwarded, and a name may resolve only outside.
-    fn if_unanswered(&self, route: &VpnRoute<'_>, locality: Option<Locality>) -> CheckResult {
-        if route.server.is_some() || locality == Some(Locality::Loopback) {
+    fn if_unanswered(&self, route: &VpnRoute<'_>, leads_here: Option<LeadsHere>) -> CheckResult {
+        if route.server.is_some() || is_loopback_host(&route.remote.host) {
             return Fault;
         }
         if self.servers.is_empty() {
-            let is_certain =
-                locality == Some(Locality::ThisMachine) || self.owner == ProfileOwner::File;
+            let is_certain = leads_here == Some(LeadsHere::Yes) || self.owner == ProfileOwner::File;
             return if is_certain { Fault } else { Warning };
         }
-        if locality == Some(Locality::Elsewhere) { NotTested } else { Warning }
+        if leads_here == Some(LeadsHere::No) { NotTested } else { Warning }
     }
 
     /// Returns the line by which the server may refuse the reserved name although it admits all users.

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use jeton_core::problem::{Problem, Topic};
 use jeton_openvpn::probe::Handshake::{self, Dropped, Silent, Unresolved};
+use jeton_openvpn::probe::LeadsHere::{self, CannotTell, No, Yes};
 use jeton_openvpn::probe::Probe;
-use jeton_openvpn::probe::routes::Locality::{self, Elsewhere, Loopback, ThisMachine};
 use jeton_openvpn::probe::routes::{self, ControlledAttempt, RouteAttempt};
 use jeton_openvpn::server::VpnServer;
 
@@ -31,8 +31,8 @@ fn probe(lines: &str) -> Probe {
     Probe::from_download(text.as_bytes()).unwrap()
 }
 
-fn at(locality: Locality, handshake: Handshake) -> RouteAttempt {
-    RouteAttempt { locality: Some(locality), handshake }
+fn at(leads_here: LeadsHere, handshake: Handshake) -> RouteAttempt {
+    RouteAttempt { leads_here: Some(leads_here), handshake }
 }
 
 /// Pairs the routes, first to `servers` and then to the other remotes, with `attempts`.
@@ -72,7 +72,7 @@ fn tries_each_listener_and_each_other_remote_once() {
 #[test]
 fn does_not_blame_the_tls_key_for_a_lost_local_address() {
     let (probe, servers) = (probe("remote 203.0.113.99"), [server("local 203.0.113.99")]);
-    let check = connecting(&probe, &servers, vec![at(Elsewhere, Silent)]).checks().remove(0);
+    let check = connecting(&probe, &servers, vec![at(No, Silent)]).checks().remove(0);
     assert!(check.is_fault() && check.hint.unwrap().contains("jeton setup"));
 }
 
@@ -91,7 +91,7 @@ fn judges_each_handshake_with_a_local_server() {
         (Handshake::Invalid("why".into()), Fault, "refuses the profile: why"),
         (Handshake::NotRun("why".into()), NotTested, "why"),
     ] {
-        let check = connecting(&probe, &servers, vec![at(Loopback, handshake)]).checks().remove(0);
+        let check = connecting(&probe, &servers, vec![at(Yes, handshake)]).checks().remove(0);
         assert_eq!((check.name, check.result), ("handshake", result), "{check:?}");
         assert!(check.detail.contains(words), "{check:?}");
         assert_eq!(check.hint.is_some(), result == Fault, "{check:?}");
@@ -100,23 +100,45 @@ fn judges_each_handshake_with_a_local_server() {
 
 #[test]
 fn silence_is_a_fault_only_where_users_would_meet_it_too() {
-    let probe = probe("remote vpn.example");
     let servers = [server("")];
     // The results beside a known server, without a known server, and for a file.
-    for (locality, beside, alone, for_file) in [
-        (Some(Loopback), Fault, Fault, Fault),
-        (Some(ThisMachine), Warning, Fault, Fault),
-        (Some(Elsewhere), NotTested, Warning, Fault),
-        (None, Warning, Warning, Fault),
+    for (host, leads_here, beside, alone, for_file) in [
+        ("127.0.0.2", Some(Yes), Fault, Fault, Fault),
+        ("localhost", Some(Yes), Fault, Fault, Fault),
+        ("vpn.example", Some(Yes), Warning, Fault, Fault),
+        ("vpn.example", Some(CannotTell), NotTested, NotTested, NotTested),
+        ("vpn.example", Some(No), NotTested, Warning, Fault),
+        ("vpn.example", None, Warning, Warning, Fault),
     ] {
-        let silent = || RouteAttempt { locality, handshake: Silent };
-        let known = connecting(&probe, &servers, vec![at(Loopback, PASSED), silent()]);
-        assert_eq!(results(&known), [Passes, beside], "{locality:?}");
+        let probe = probe(&format!("remote {host}"));
+        // Over UDP a server is silent, and over TCP the connection is refused.
+        for handshake in [Silent, Handshake::Unreachable(String::new())] {
+            let silent = || RouteAttempt { leads_here, handshake: handshake.clone() };
+            let known = connecting(&probe, &servers, vec![at(Yes, PASSED), silent()]);
+            assert_eq!(results(&known), [Passes, beside], "{host} {leads_here:?}");
 
-        let mut unknown = connecting(&probe, &[], vec![silent()]);
-        assert_eq!(results(&unknown), [alone], "{locality:?}");
-        unknown.owner = ProfileOwner::File;
-        assert_eq!(results(&unknown), [for_file], "{locality:?}");
+            let mut unknown = connecting(&probe, &[], vec![silent()]);
+            assert_eq!(results(&unknown), [alone], "{host} {leads_here:?}");
+            unknown.owner = ProfileOwner::File;
+            assert_eq!(results(&unknown), [for_file], "{host} {leads_here:?}");
+        }
+    }
+}
+
+#[test]
+fn a_name_at_a_loopback_address_confirms_nothing_and_excuses_no_local_server() {
+    let (probe, servers) = (probe("remote vpn.example"), [server("")]);
+    for (direct, by_name, expected) in [
+        (PASSED, PASSED, [Passes, NotTested]),
+        (PASSED, Unresolved, [Passes, NotTested]),
+        (Silent, Silent, [Fault, NotTested]),
+        (REFUSED, REFUSED, [Fault, NotTested]),
+    ] {
+        let attempts = vec![at(Yes, direct), at(CannotTell, by_name)];
+        assert_eq!(results(&connecting(&probe, &servers, attempts)), expected);
+    }
+    for (only, expected) in [(PASSED, Passes), (REFUSED, Fault)] {
+        assert_eq!(results(&connecting(&probe, &[], vec![at(CannotTell, only)])), [expected]);
     }
 }
 
@@ -130,7 +152,7 @@ fn a_failed_server_is_a_warning_if_the_profile_may_reach_another_server() {
         ("tcp", REFUSED, [Fault, Passes, Fault]),
     ] {
         let probe = probe(&format!("remote vpn.example 443 {protocol}"));
-        let attempts = vec![at(Loopback, Silent), at(Loopback, PASSED), at(Elsewhere, outside)];
+        let attempts = vec![at(Yes, Silent), at(Yes, PASSED), at(No, outside)];
         assert_eq!(results(&connecting(&probe, &servers, attempts)), expected);
     }
 }
@@ -146,7 +168,7 @@ fn a_refusal_proves_nothing_if_only_the_probe_may_be_refused() {
     ] {
         let probe = probe(&format!("remote 127.0.0.1\n{profile_lines}"));
         let servers = [server(server_lines)];
-        let run = Connecting { owner, ..connecting(&probe, &servers, vec![at(Loopback, REFUSED)]) };
+        let run = Connecting { owner, ..connecting(&probe, &servers, vec![at(Yes, REFUSED)]) };
         assert_eq!(results(&run), [expected], "{server_lines}{profile_lines}");
     }
 }
@@ -161,7 +183,7 @@ fn proves_a_revocation_once_for_each_server_that_accepted_the_device() {
         ([REFUSED, Silent, Silent], 0, true),
         ([Silent, Dropped, Silent], 0, false),
     ] {
-        let attempts = handshakes.map(|handshake| at(Loopback, handshake));
+        let attempts = handshakes.map(|handshake| at(Yes, handshake));
         let run = connecting(&probe, &servers, attempts.into());
         assert_eq!((run.passed().len(), run.is_refused()), (passed, is_refused));
     }
@@ -171,15 +193,15 @@ fn proves_a_revocation_once_for_each_server_that_accepted_the_device() {
 fn a_refusal_counts_only_beside_a_control_that_passes() {
     let route = routes::all(&[], &probe("remote vpn.example")).remove(0);
     for (revoked, control, expected) in [
-        (at(Loopback, REFUSED), PASSED, Passes),
-        (at(Loopback, Silent), PASSED, Passes),
-        (at(Elsewhere, Dropped), PASSED, Passes),
-        (at(Loopback, Silent), Silent, Fault),
-        (at(Loopback, REFUSED), REFUSED, Fault),
-        (at(Loopback, Handshake::Distrusted(String::new())), PASSED, NotTested),
-        (at(Loopback, PASSED), PASSED, Fault),
-        (at(ThisMachine, PASSED), Silent, Fault),
-        (at(Elsewhere, PASSED), PASSED, Fault),
+        (at(Yes, REFUSED), PASSED, Passes),
+        (at(Yes, Silent), PASSED, Passes),
+        (at(No, Dropped), PASSED, Passes),
+        (at(Yes, Silent), Silent, Fault),
+        (at(Yes, REFUSED), REFUSED, Fault),
+        (at(Yes, Handshake::Distrusted(String::new())), PASSED, NotTested),
+        (at(Yes, PASSED), PASSED, Fault),
+        (at(Yes, PASSED), Silent, Fault),
+        (at(No, PASSED), PASSED, Fault),
     ] {
         let attempt = ControlledAttempt { revoked, control };
         let check = revocation::judge(&route, &attempt, Duration::ZERO, false);

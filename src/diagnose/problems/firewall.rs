@@ -1,9 +1,8 @@
 //! Notices a firewall that keeps recipients out. The service's own request does not pass it.
 
-use std::net::IpAddr;
-
 use jeton_core::problem::Problem;
 use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::probe::is_loopback_host;
 use jeton_service::api::problem_names::LINKS_PORT_CLOSED;
 use jeton_service::node::config::{Config, Public};
 
@@ -31,8 +30,7 @@ pub(super) fn incoming_port(
     public: &Public,
     has_public_listener: impl Fn(u16) -> bool,
 ) -> Option<u16> {
-    let host = url.host();
-    if host == "localhost" || host.parse::<IpAddr>().is_ok_and(|host| host.is_loopback()) {
+    if is_loopback_host(url.host()) {
         None
     } else if public.listen.ip().is_loopback() {
         has_public_listener(url.port()).then(|| url.port())

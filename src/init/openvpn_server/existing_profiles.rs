@@ -14,11 +14,12 @@ use jeton_core::x509::Certificate;
 use jeton_openvpn::client::routes::DEFAULT_ROUTE;
 use jeton_openvpn::client::{self, VpnAddress, is_private};
 use jeton_openvpn::pki;
+use jeton_openvpn::probe::is_loopback_host;
 use jeton_openvpn::server::{IMAGE_SETTINGS, VpnServer};
 use rustix::process::geteuid;
 
 use super::container::image_setting;
-use super::remotes::{is_loopback, parse_vpn_host};
+use super::remotes::parse_vpn_host;
 
 /// The options that a generated template inherits. None contains a secret, a file, a program or a
 /// user's name. Whatever must match the server comes from the server's configuration instead.
@@ -94,7 +95,7 @@ fn usual_addresses(profiles: &[ExistingOptions]) -> Vec<VpnAddress> {
     for address in profiles.iter().flat_map(|profile| &profile.addresses) {
         if let Some(count) = counts.remove(&address.to_string())
             && parse_vpn_host(&address.host).is_ok()
-            && !is_loopback(&address.host)
+            && !is_loopback_host(&address.host)
             && (count > profiles.len() / 2 || !address.host.parse().is_ok_and(is_private))
         {
             counted.push((count, address));

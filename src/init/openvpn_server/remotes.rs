@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv6Addr};
 
 use jeton_openvpn::client::{ClientRemote, Fit, HostKind, VpnAddress};
+use jeton_openvpn::probe::is_loopback_host;
 use jeton_openvpn::server::{IpFamily, VpnListener, VpnProtocol, VpnServer};
 
 use super::template::ClientTemplate;
@@ -69,7 +70,7 @@ pub(super) fn first_host(template: &ClientTemplate) -> Option<String> {
 /// Returns the host by which clients reach `listener`. That is `known_host`, unless the server
 /// listens only on another address. A router presumably forwards to a private address.
 pub(super) fn host(listener: &VpnListener, known_host: &str) -> String {
-    let is_local_trial = is_loopback(known_host);
+    let is_local_trial = is_loopback_host(known_host);
     let is_address = known_host.parse::<IpAddr>().is_ok();
     if let Some(local) = listener.local_address()
         && !local.is_unspecified()
@@ -95,10 +96,6 @@ const fn is_public(address: IpAddr) -> bool {
         IpAddr::V4(address) => !(address.is_private() || address.is_loopback()),
         IpAddr::V6(address) => !(address.is_unique_local() || address.is_loopback()),
     }
-}
-
-pub(crate) fn is_loopback(host: &str) -> bool {
-    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
 /// Where the profiles of a template should connect.
@@ -163,7 +160,7 @@ impl RemoteTargets<'_> {
 
         for old in &remotes {
             let is_sample = HostKind::classify(&old.host).is_to_be_replaced();
-            let is_direct = is_loopback(&old.host) && !has_container;
+            let is_direct = is_loopback_host(&old.host) && !has_container;
             let has_wrong_port = !is_reached && (is_sample || is_direct || !may_be_forwarded);
 
             let mut new = old.clone();
@@ -222,7 +219,7 @@ impl RemoteTargets<'_> {
 
 /// Returns `true` for a socket that other machines are not known to reach.
 fn is_internal(listener: &VpnListener, server: &VpnServer) -> bool {
-    let is_local = listener.local.as_deref().is_some_and(is_loopback);
+    let is_local = listener.local.as_deref().is_some_and(is_loopback_host);
     let is_unpublished = server.has_own_network && listener.published_port.is_none();
     is_local || is_unpublished || listener.port == 0
 }

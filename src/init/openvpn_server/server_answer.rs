@@ -1,15 +1,15 @@
 //! Finds out whether an address leads to a VPN server of this machine.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::slice;
 
 use jeton_core::os::address::is_own;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::client::data_channel::server_digest;
 use jeton_openvpn::pki::certificates_at;
-use jeton_openvpn::probe::{self, knock, routes};
+use jeton_openvpn::probe::{self, LeadsHere, knock, routes};
 use jeton_openvpn::server::process::ServerProcess;
-use jeton_openvpn::server::{ControlChannelKind, VpnServer};
+use jeton_openvpn::server::{ControlChannelKind, VpnListener, VpnServer};
 use zeroize::Zeroizing;
 
 use super::{certificates, remotes, tls_key};
@@ -23,6 +23,8 @@ pub(crate) enum ServerAnswer {
     /// A server with the same TLS key answers, for example through a router.
     Forwarded,
     Silent,
+    /// The server has this port, but the host is a name at a loopback address, which cannot be tried.
+    OwnName,
     /// jeton cannot try the address, usually because the server is not running.
     Unknown,
 }
@@ -34,11 +36,9 @@ impl ServerAnswer {
         if !is_running && address.host.parse::<IpAddr>().is_err() {
             return Self::Unknown;
         }
-        let mut resolved = routes::resolve(&address.host, 0).into_iter();
-        if let Some(own) =
-            resolved.find(|ip| is_own(ip.ip()) && listens_at(server, ip.ip(), address))
-        {
-            return Self::Own(own.ip());
+        let resolved = Vec::from_iter(routes::resolve(&address.host, 0).iter().map(SocketAddr::ip));
+        if let Some(answer) = Self::without_knock(address, &resolved, server, is_own) {
+            return answer;
         }
 
         let Some(profile) = is_running.then(|| knocking_profile(server, address)).flatten() else {
@@ -48,6 +48,27 @@ impl ServerAnswer {
             Some(result) if result.has_answered => Self::Forwarded,
             Some(_) => Self::Silent,
             None => Self::Unknown,
+        }
+    }
+
+    /// Returns what the `resolved` addresses of the host show; `None` if only a knock can tell.
+    pub(crate) fn without_knock(
+        address: &VpnAddress,
+        resolved: &[IpAddr],
+        server: &VpnServer,
+        is_own: impl Fn(IpAddr) -> bool,
+    ) -> Option<Self> {
+        match LeadsHere::decide(&address.host, resolved, &is_own) {
+            LeadsHere::Yes => {
+                let own =
+                    resolved.iter().find(|ip| is_own(**ip) && listens_at(server, **ip, address));
+                own.copied().map(Self::Own)
+            }
+            LeadsHere::No => None,
+            LeadsHere::CannotTell => {
+                let is_served = server.listeners.iter().any(|listener| has_port(listener, address));
+                Some(if is_served { Self::OwnName } else { Self::Unknown })
+            }
         }
     }
 
@@ -62,9 +83,12 @@ fn listens_at(server: &VpnServer, own: IpAddr, address: &VpnAddress) -> bool {
     let lost = server.missing_local_address();
     server.listeners.iter().any(|listener| {
         let limit = listener.local_address().filter(|ip| !ip.is_unspecified() && Some(*ip) != lost);
-        (listener.public_port(), listener.protocol) == (address.port, address.protocol)
-            && limit.is_none_or(|ip| ip == own)
+        has_port(listener, address) && limit.is_none_or(|ip| ip == own)
     })
+}
+
+fn has_port(listener: &VpnListener, address: &VpnAddress) -> bool {
+    (listener.public_port(), listener.protocol) == (address.port, address.protocol)
 }
 
 /// Returns the smallest profile for `address` whose first packet `server` answers.
@@ -119,6 +143,23 @@ mod tests {
                 expected,
                 "{line} {remote}"
             );
+        }
+    }
+
+    #[test]
+    fn never_knocks_at_a_name_that_has_a_loopback_address() {
+        let machine = Machine::new();
+        for (line, port, expected) in [
+            ("", 1194, ServerAnswer::OwnName),
+            ("local 127.0.0.3", 1194, ServerAnswer::OwnName),
+            ("", 1195, ServerAnswer::Unknown),
+        ] {
+            let file =
+                machine.write("server.conf", &format!("server 10.8.0.0 255.255.255.0\n{line}\n"));
+            let address = &VpnAddress::all_in(&format!("remote vpn.test {port}"))[0];
+            let (resolved, server) = ([[127, 0, 1, 1].into()], VpnServer::read(&file).unwrap());
+            let answer = ServerAnswer::without_knock(address, &resolved, &server, is_own);
+            assert_eq!(answer, Some(expected), "{line} {port}");
         }
     }
 

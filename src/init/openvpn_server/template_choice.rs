@@ -276,7 +276,10 @@ impl TemplateNeeds<'_> {
         } else {
             let (answer, server) = (self.answer, &self.instances.first);
             let answers = at_once(existing, |address| answer(address, server));
-            match existing.iter().zip(answers).find(|(_, answer)| answer.is_reached()) {
+            // Nothing speaks against the name that both the profiles and the machine itself have.
+            let may_work =
+                |answer: ServerAnswer| answer.is_reached() || answer == ServerAnswer::OwnName;
+            match existing.iter().zip(answers).find(|(_, answer)| may_work(*answer)) {
                 Some((address, _)) => address,
                 None => return existing.first().cloned(),
             }

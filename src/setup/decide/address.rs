@@ -5,9 +5,10 @@ use std::net::IpAddr;
 use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::client::is_private;
+use jeton_openvpn::probe::is_loopback_host;
 
 use crate::host::wording;
-use crate::init::openvpn_server::{ServerAnswer, is_loopback};
+use crate::init::openvpn_server::ServerAnswer;
 use crate::server_edit::address_move::AddressMove;
 
 /// The addresses in this machine's files, and what the administrator has said about them.
@@ -198,7 +199,7 @@ impl AddressFacts {
         let second = second.filter(|second| is_alternative(second.host(), old));
         let others = self.other_candidates(old, lookup);
         // A loopback address leads to a program on the client, such as stunnel.
-        if is_loopback(old) || second.is_none() && others.is_empty() {
+        if is_loopback_host(old) || second.is_none() && others.is_empty() {
             return None;
         }
 
@@ -232,7 +233,8 @@ impl AddressFacts {
     /// answer is `present`.
     fn is_better(&self, old: &str, present: ServerAnswer, other: ServerAnswer) -> bool {
         match (present, other) {
-            (ServerAnswer::Own(_), _) | (_, ServerAnswer::Silent | ServerAnswer::Unknown) => false,
+            (ServerAnswer::Own(_), _)
+            | (_, ServerAnswer::Silent | ServerAnswer::OwnName | ServerAnswer::Unknown) => false,
             (_, ServerAnswer::Own(own)) => self.can_replace(old, own),
             (_, ServerAnswer::Forwarded) => !present.is_reached(),
         }
@@ -246,7 +248,7 @@ impl AddressFacts {
         lookup: &dyn AddressLookup,
     ) -> bool {
         match answer {
-            ServerAnswer::Own(_) | ServerAnswer::Forwarded => false,
+            ServerAnswer::Own(_) | ServerAnswer::Forwarded | ServerAnswer::OwnName => false,
             ServerAnswer::Silent => true,
             // A stopped server answers nowhere, so an IP address needs another sign that it is gone.
             ServerAnswer::Unknown => {
@@ -286,7 +288,7 @@ impl AddressFacts {
 }
 
 fn is_alternative(host: &str, old: &str) -> bool {
-    !host.eq_ignore_ascii_case(old) && !is_loopback(host)
+    !host.eq_ignore_ascii_case(old) && !is_loopback_host(host)
 }
 
 fn is_ip(host: &str) -> bool {

@@ -4,12 +4,13 @@
 //! a `relay`, which withholds the last packet, on each of the [`routes`] to the servers.
 //! A [`trial`] compares the handshakes of a revoked and of a valid profile. [`remotes`] finds
 //! the servers on other machines that accept the revoked one. A [`knock`] only asks whether a server
-//! answers.
+//! answers, and [`LeadsHere`] judges a host without sending a packet.
 
 mod configuration;
 mod control_failure;
 mod handshake;
 pub mod knock;
+mod leads_here;
 mod outcome;
 mod relay;
 pub mod remotes;
@@ -19,6 +20,7 @@ pub mod trial;
 pub use configuration::Probe;
 pub use control_failure::{ControlFailure, FailureStage};
 pub use handshake::Handshake;
+pub use leads_here::{LeadsHere, is_loopback_host};
 pub use outcome::{ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
 pub use remotes::RemoteAddress;
 

@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use super::configuration::Probe;
 use super::handshake::Handshake;
+use super::leads_here::{LeadsHere, stays_here};
 use super::outcome::ProbeProfiles;
-use super::routes::{self, Locality, VpnRoute};
+use super::routes::{self, VpnRoute};
 use crate::server::VpnProtocol;
 
 /// The most addresses in a result, which has to fit into an entry of the ledger.
@@ -61,12 +62,13 @@ pub fn accepting(
     Some(accepting.into_iter().flatten().take(ACCEPTING_MAX).collect())
 }
 
-/// Returns `true` if each `remote` of the profiles is an address of this machine.
+/// Returns `true` if each `remote` of the profiles certainly leads to this machine alone.
 pub fn are_all_here(profiles: &ProbeProfiles) -> bool {
     let Ok(control) = Probe::from_download(profiles.control.as_bytes()) else { return false };
     routes::all(&[], &control).iter().all(|route| {
         let mut addresses = route.addresses().peekable();
-        addresses.peek().is_some() && addresses.all(|it| Locality::find(it) != Locality::Elsewhere)
+        addresses.peek().is_some()
+            && addresses.all(|it| LeadsHere::find(&route.remote.host, &[it]) == LeadsHere::Yes)
     })
 }
 
@@ -106,8 +108,7 @@ fn candidates(control: &Probe, have_accepted: &[RemoteAddress]) -> Vec<Candidate
 
     for (route, addresses) in named.iter().zip(resolved) {
         // The probe of each server tries the ports of this machine.
-        for address in addresses.into_iter().filter(|it| Locality::find(*it) == Locality::Elsewhere)
-        {
+        for address in addresses.into_iter().filter(|it| !stays_here(*it)) {
             add(route, RemoteAddress { address, protocol: route.remote.protocol }, true);
         }
     }

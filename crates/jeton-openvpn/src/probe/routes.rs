@@ -6,10 +6,9 @@ use std::sync::{OnceLock, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use jeton_core::os::address::is_own;
-
 use super::configuration::{Probe, ProbeRemote};
 use super::handshake::{Handshake, shake};
+use super::leads_here::LeadsHere;
 use crate::server::{IpFamily, VpnListener, VpnServer};
 
 /// How long a server may be silent. A client repeats a lost packet after two seconds, and PAM
@@ -46,8 +45,9 @@ pub struct VpnRoute<'a> {
 
 /// A handshake, and where it ended.
 pub struct RouteAttempt {
-    /// `None` if no address was tried.
-    pub locality: Option<Locality>,
+    /// Whether the route leads users to this machine; `None` if its host has no usable address, or
+    /// a proxy resolves it.
+    pub leads_here: Option<LeadsHere>,
     pub handshake: Handshake,
 }
 
@@ -145,14 +145,23 @@ impl VpnRoute<'_> {
         format!("{host} {port}/{protocol}")
     }
 
-    /// Resolves the route's host.
+    /// Returns the addresses that a client tries.
     pub(super) fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
-        let remote = &self.remote;
-        let hosts = [remote.host.as_str()].into_iter().chain(self.other_host);
-        let is_wanted = |address: &SocketAddr| {
-            remote.family.is_none_or(|family| address.is_ipv6() == (family == IpFamily::V6))
+        self.usable(self.resolve_host())
+    }
+
+    fn resolve_host(&self) -> Vec<SocketAddr> {
+        let hosts = [self.remote.host.as_str()].into_iter().chain(self.other_host);
+        hosts.flat_map(|host| resolve(host, self.remote.port)).collect()
+    }
+
+    /// Returns those of the `resolved` addresses that a client tries.
+    fn usable(&self, resolved: Vec<SocketAddr>) -> impl Iterator<Item = SocketAddr> {
+        let family = self.remote.family;
+        let is_wanted = move |address: &SocketAddr| {
+            family.is_none_or(|family| address.is_ipv6() == (family == IpFamily::V6))
         };
-        hosts.flat_map(|host| resolve(host, remote.port)).filter(is_wanted).take(ADDRESSES_MAX)
+        resolved.into_iter().filter(is_wanted).take(ADDRESSES_MAX)
     }
 
     /// Returns the route to one of its addresses.
@@ -166,7 +175,7 @@ impl VpnRoute<'_> {
     pub fn attempt(
         &self,
         probe: &Probe,
-        silence: impl Fn(Locality) -> Duration,
+        silence: impl Fn(LeadsHere) -> Duration,
         may_give_up: impl Fn() -> bool,
     ) -> RouteAttempt {
         self.attempt_noting(probe, silence, may_give_up, &AtomicBool::default())
@@ -176,24 +185,28 @@ impl VpnRoute<'_> {
     fn attempt_noting(
         &self,
         probe: &Probe,
-        silence: impl Fn(Locality) -> Duration,
+        silence: impl Fn(LeadsHere) -> Duration,
         may_give_up: impl Fn() -> bool,
         has_sent_all: &AtomicBool,
     ) -> RouteAttempt {
-        let mut attempt = RouteAttempt { locality: None, handshake: Handshake::Unresolved };
         let remote = &self.remote;
         if remote.has_proxy {
             let handshake = Handshake::NotRun("the profile connects through a proxy".to_owned());
-            return RouteAttempt { handshake, ..attempt };
+            return RouteAttempt { leads_here: None, handshake };
         }
 
-        for address in self.addresses() {
-            let locality = Locality::find(address);
+        let resolved = self.resolve_host();
+        // One loopback address discredits all addresses of a name, in both families.
+        let doubt = Some(LeadsHere::find(&remote.host, &resolved))
+            .filter(|answer| *answer == LeadsHere::CannotTell);
+        let mut attempt = RouteAttempt { leads_here: doubt, handshake: Handshake::Unresolved };
+        for (index, address) in self.usable(resolved).enumerate() {
+            let leads_here = doubt.unwrap_or_else(|| LeadsHere::find(&remote.host, &[address]));
             let handshake =
-                shake(probe, remote, address, silence(locality), &may_give_up, has_sent_all);
+                shake(probe, remote, address, silence(leads_here), &may_give_up, has_sent_all);
             let is_unreachable = matches!(handshake, Handshake::Unreachable(_));
-            if attempt.locality.is_none() || !is_unreachable {
-                attempt = RouteAttempt { locality: Some(locality), handshake };
+            if index == 0 || !is_unreachable {
+                attempt = RouteAttempt { leads_here: Some(leads_here), handshake };
             }
             if !is_unreachable {
                 break;
@@ -291,27 +304,6 @@ pub fn resolve(host: &str, port: u16) -> Vec<SocketAddr> {
     // The system's resolver has no deadline, so the thread may be left behind.
     thread::spawn(move || sender.send((host, port).to_socket_addrs()));
     receiver.recv_timeout(RESOLVING).into_iter().flatten().flatten().collect()
-}
-
-/// Where an address is, as seen from this machine.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Locality {
-    Loopback,
-    /// Another address of this machine.
-    ThisMachine,
-    Elsewhere,
-}
-
-impl Locality {
-    pub(super) fn find(address: SocketAddr) -> Self {
-        if address.ip().is_loopback() {
-            Self::Loopback
-        } else if is_own(address.ip()) {
-            Self::ThisMachine
-        } else {
-            Self::Elsewhere
-        }
-    }
 }
 
 /// Calls `work` for all `items` at once, and returns the results in their order.

@@ -14,8 +14,9 @@ use jeton_core::failure::Failure;
 use super::configuration::Probe;
 use super::control_failure::{ControlFailure, FailureStage};
 use super::handshake::Handshake;
+use super::leads_here::stays_here;
 use super::routes::{
-    self, ControlledAttempt, Locality, REFUSING_SILENCE, RevocationProof, SILENCE, VpnRoute,
+    self, ControlledAttempt, REFUSING_SILENCE, RevocationProof, SILENCE, VpnRoute,
 };
 use crate::probe::{ProbeOutcome, ProbeProfiles, ServerLocation};
 use crate::server::{ServerFault, VpnServer};
@@ -98,8 +99,7 @@ impl<'a> Trial<'a> {
             return None;
         }
 
-        let is_here = |address: &SocketAddr| Locality::find(*address) != Locality::Elsewhere;
-        let route = route.at(route.addresses().find(is_here)?);
+        let route = route.at(route.addresses().find(|address| stays_here(*address))?);
         let attempt = route.attempt(revoked, |_| REFUSING_SILENCE, || true);
         attempt.handshake.has_passed().then(|| ProbeOutcome::Accepted(route.address()))
     }
@@ -194,7 +194,7 @@ impl<'a> Trial<'a> {
                 if found.iter().all(|known| known.route.address() != route.address()) {
                     found.push(TrialRoute {
                         route,
-                        is_elsewhere: Locality::find(address) == Locality::Elsewhere,
+                        is_elsewhere: !stays_here(address),
                         is_attributed: is_attributed(self.location, address),
                     });
                 }
@@ -330,7 +330,7 @@ mod tests {
             ("<tls-crypt-v2>\nk\n</tls-crypt-v2>\n", Handshake::Silent, true),
         ] {
             let probe = Probe::from_download(profile.as_bytes()).unwrap();
-            let revoked = routes::RouteAttempt { locality: None, handshake };
+            let revoked = routes::RouteAttempt { leads_here: None, handshake };
             let attempt = ControlledAttempt { revoked, control: Handshake::Passed(Duration::ZERO) };
             assert_eq!(judge(&attempt, &probe, "here", true) == ProbeOutcome::Refused, is_refusal);
             assert_ne!(judge(&attempt, &probe, "here", false), ProbeOutcome::Refused);

@@ -82,6 +82,7 @@ fn lists_what_still_leads_to_the_old_machine() {
     for (record, has_router, expected) in [
         (ADDRESS, false, Some(Due::Now)),
         (NEW, false, None),
+        ("127.0.1.1", false, Some(Due::Later)),
         ("192.0.2.1", true, Some(Due::Later)),
     ] {
         let mut model = installed(&format!("--vpn-host {HOST}"));

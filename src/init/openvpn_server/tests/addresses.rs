@@ -3,7 +3,7 @@
 use super::generated::with_ca;
 use super::*;
 
-/// Searches on a machine whose server answers at each host that does not begin with `old`.
+/// Searches on a machine whose server answers at each host except `old.test` and `own.test`.
 fn found(machine: &Machine, vpn_host: Option<&str>) -> FoundServer {
     let search = ServerSearch {
         paths: &[machine.path("server")],
@@ -19,7 +19,11 @@ fn found(machine: &Machine, vpn_host: Option<&str>) -> FoundServer {
         devices: DevicesWish::Cautious,
     };
     find_with(&search, &Layout::in_one(&machine.path("node")), |address, _| {
-        if address.host.starts_with("old") { ServerAnswer::Silent } else { ServerAnswer::Forwarded }
+        match address.host.as_str() {
+            "old.test" => ServerAnswer::Silent,
+            "own.test" => ServerAnswer::OwnName,
+            _ => ServerAnswer::Forwarded,
+        }
     })
     .unwrap()
 }
@@ -28,6 +32,7 @@ fn found(machine: &Machine, vpn_host: Option<&str>) -> FoundServer {
 fn a_generated_template_takes_the_address_of_existing_profiles_if_the_server_answers_there() {
     for (remotes, named, expected, other) in [
         (&["a.test 5"][..], None, "a.test, UDP 5", None),
+        (&["own.test 5"], None, "own.test, UDP 5", None),
         (&["a.test 5 tcp"], None, "a.test, UDP 1195", None),
         (&["old.test 5"], None, "links.test, UDP 1195", Some("old.test")),
         (&["old.test 5", "old.test 5", "a.test 6"], None, "a.test, UDP 6", None),

@@ -8,6 +8,7 @@ use core::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use jeton_core::problem::Problem;
 use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::probe::LeadsHere;
 
 use super::checks::LinkOutcome;
 use crate::api::links::LinkHealth;
@@ -148,11 +149,15 @@ impl Deployment {
             IpAddr::V4(own) => own.is_private() || own.is_loopback(),
             IpAddr::V6(own) => own.is_unique_local() || own.is_loopback(),
         };
+        // Only the machine's own name gets the benefit of the doubt. An administrator who maps
+        // another name to 127.0.0.1 wants this check to reach the local proxy.
+        let is_own_name = LeadsHere::decide(host, &[own], |_| true) == LeadsHere::CannotTell
+            && (own == OWN_NAME_ADDRESS || is_hostname);
         let is_exposed = !self.listen.ip().is_loopback();
         // A local DNS record bypasses the router, which forwards port 443 to jeton's port.
         let is_forwarded = self.has_tls && self.url.port() == 443 && self.listen.port() != 443;
 
-        (is_name && (own == OWN_NAME_ADDRESS || (own.is_loopback() && is_hostname)))
+        is_own_name
             || (is_exposed && is_name && is_private && is_forwarded)
             // The host publishes a container's port under any number.
             || (is_exposed && self.is_container && is_private)

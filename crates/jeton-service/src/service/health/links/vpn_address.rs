@@ -1,17 +1,17 @@
 //! Checks that the addresses in the profiles still lead to the VPN server.
 //!
 //! An address of this machine needs no packet. At any other address, such as a router's, the prober
-//! knocks.
+//! knocks. A name that resolves to a loopback address here stays unchecked.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::pin::pin;
 use std::time::Duration;
 
-use jeton_core::os::address::is_own;
 use jeton_core::problem::Problem;
 use jeton_core::token::{ProfileKind, UserName};
 use jeton_openvpn::client::VpnAddress;
-use jeton_openvpn::probe::routes;
+use jeton_openvpn::probe::{LeadsHere, routes};
 use tokio::time::{Instant, timeout};
 
 use super::checks::{CHECKED_EVERY, LinkOutcome, RETRIED_EVERY, VpnTarget};
@@ -37,6 +37,8 @@ pub(super) enum AddressState {
     Silent,
     /// The address belongs to another machine, and there was no knock.
     Untried,
+    /// This machine cannot tell where the name leads, and a knock would not show it either.
+    Unknowable,
 }
 
 pub(super) struct CheckedAddress {
@@ -48,7 +50,7 @@ pub(super) struct CheckedAddress {
 impl CheckedAddress {
     fn has_stopped(&self) -> bool {
         match self.now {
-            AddressState::Seen(_) => false,
+            AddressState::Seen(_) | AddressState::Unknowable => false,
             AddressState::Silent => self.before.is_some(),
             AddressState::Untried => self.before == Some(Sighting::Own),
         }
@@ -73,9 +75,7 @@ impl Service {
             }
             // Profiles that are unreadable for a moment must not erase the history.
             if !checked.is_empty() {
-                let seen =
-                    checked.iter().map(|it| (it.address.to_string(), it.sighting())).collect();
-                history.update(seen).await;
+                history.update(sightings(&checked)).await;
             }
 
             let outcome = judge(&checked);
@@ -137,22 +137,32 @@ async fn locate(target: &VpnTarget, history: &AddressHistory) -> Vec<CheckedAddr
         return Vec::new();
     }
     let addresses = target.addresses.clone();
-    let states = on_own_thread(move || routes::at_once(&addresses, state_without_knock)).await;
+    let states = on_own_thread(move || {
+        routes::at_once(&addresses, |VpnAddress { host, port, .. }| {
+            state_without_knock(host, &observe::resolve(host, *port))
+        })
+    })
+    .await;
     let checked = target.addresses.iter().zip(states.unwrap_or_default()).map(|(address, now)| {
         CheckedAddress { before: history.get(&address.to_string()), address: address.clone(), now }
     });
     checked.collect()
 }
 
-fn state_without_knock(address: &VpnAddress) -> AddressState {
-    let resolved = observe::resolve(&address.host, address.port);
-    if resolved.is_empty() {
-        AddressState::Silent
-    } else if resolved.into_iter().any(|found| is_own(found.ip())) {
-        AddressState::Seen(Sighting::Own)
-    } else {
-        AddressState::Untried
+pub(super) fn state_without_knock(host: &str, resolved: &[SocketAddr]) -> AddressState {
+    match LeadsHere::find(host, resolved) {
+        LeadsHere::Yes => AddressState::Seen(Sighting::Own),
+        LeadsHere::No if resolved.is_empty() => AddressState::Silent,
+        LeadsHere::No => AddressState::Untried,
+        LeadsHere::CannotTell => AddressState::Unknowable,
     }
+}
+
+/// Returns what the history keeps. It forgets a name at a loopback address, which jeton 0.8.0 recorded
+/// as this machine's own, or correcting `/etc/hosts` behind a router would look like a move.
+pub(super) fn sightings(checked: &[CheckedAddress]) -> Vec<(String, Option<Sighting>)> {
+    let knowable = checked.iter().filter(|it| it.now != AddressState::Unknowable);
+    knowable.map(|it| (it.address.to_string(), it.sighting())).collect()
 }
 
 pub(super) fn judge(checked: &[CheckedAddress]) -> LinkOutcome {

@@ -9,8 +9,8 @@ use jeton_openvpn::probe::ProbeOutcome;
 use jeton_openvpn::probe::knock::KnockResult;
 
 use super::history::Sighting::{Answered, Own};
-use super::vpn_address::AddressState::{Seen, Silent, Untried};
-use super::vpn_address::{CheckedAddress, judge};
+use super::vpn_address::AddressState::{Seen, Silent, Unknowable, Untried};
+use super::vpn_address::{CheckedAddress, judge, sightings, state_without_knock};
 use super::*;
 use crate::access::tests::site::Site;
 use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
@@ -35,6 +35,7 @@ fn only_an_address_that_has_led_here_can_be_a_warning() {
         ("a lapsed name", vec![(Some(Own), Silent)], false, true),
         ("a lost forwarding rule", vec![(Some(Answered), Silent)], false, true),
         ("one of two", vec![(Some(Own), Seen(Own)), (Some(Own), Silent)], false, true),
+        ("the machine's own name", vec![(Some(Own), Unknowable)], false, false),
         ("no profile", vec![], false, false),
     ] {
         let checked = addresses.into_iter().map(|(before, now)| CheckedAddress {
@@ -45,6 +46,23 @@ fn only_an_address_that_has_led_here_can_be_a_warning() {
         let LinkOutcome { health, problem, .. } = judge(&Vec::from_iter(checked));
         assert_eq!(health == LinkHealth::Working, is_confirmed, "{situation}");
         assert_eq!(problem.map(|it| it.is_fault()), warns.then_some(false), "{situation}");
+    }
+}
+
+#[test]
+fn a_name_at_a_loopback_address_is_neither_confirmed_nor_remembered() {
+    for (host, resolved, expected, is_remembered) in [
+        ("vpn.test", Some("127.0.1.1:1194"), Unknowable, false),
+        ("vpn.test", Some("[::1]:1194"), Unknowable, false),
+        ("vpn.test", Some("203.0.113.9:1194"), Untried, true),
+        ("vpn.test", None, Silent, true),
+        ("localhost", Some("127.0.0.1:1194"), Seen(Own), true),
+    ] {
+        let resolved = Vec::from_iter(resolved.map(|text| text.parse().unwrap()));
+        let now = state_without_knock(host, &resolved);
+        assert_eq!(now, expected, "{resolved:?}");
+        let checked = CheckedAddress { address: router().remove(0), before: Some(Own), now };
+        assert_eq!(!sightings(&[checked]).is_empty(), is_remembered, "{resolved:?}");
     }
 }
 
