@@ -61,7 +61,8 @@ impl Dialog<'_> {
 
         stages?;
         if errors > 0 {
-            let what = format!("`jeton doctor` has found {}, see above", counted(errors, "error"));
+            let what =
+                format!("the final checks have found {}, see above", counted(errors, "error"));
             return Err(Failure::say(what, "fix the first error, and run this again"));
         }
         self.result.failure.take().map_or(Ok(()), Err)
@@ -73,16 +74,25 @@ impl Dialog<'_> {
         if self.options.is_verbose() {
             return proof.checks.clone();
         }
-        let mut checks = proof.remarkable();
-        // An error is always shown, because it decides the exit code.
-        checks.retain(|check| check.is_fault() || !self.is_told_otherwise(check));
+        let mut checks = Vec::new();
+        for check in proof.remarkable() {
+            // An error is always shown, because it decides the exit code.
+            if check.is_fault() || !self.is_told_otherwise(&check, &checks) {
+                checks.push(check);
+            }
+        }
         checks
     }
 
-    /// Returns `true` if a plan has shown the problem that `check` reports, or if a task fixes it.
-    fn is_told_otherwise(&self, check: &DoctorCheck) -> bool {
+    /// Returns `true` if a plan or one of the `earlier` checks has shown the problem that `check` reports,
+    /// or if a task fixes it.
+    fn is_told_otherwise(&self, check: &DoctorCheck, earlier: &[DoctorCheck]) -> bool {
         let Some(known) = &check.reports else { return false };
-        self.shown.has_problem(&known.problem) || self.result.is_fixed_by_task(&known.name)
+        // One check may list several problems of one name, such as one for each user.
+        let others = earlier.iter().filter(|other| other.name != check.name);
+        others.flat_map(|other| &other.reports).any(|other| other.name == known.name)
+            || self.shown.has_problem(&known.problem)
+            || self.result.is_fixed_by_task(&known.name)
     }
 
     /// Returns the problems of the result that no plan has shown.

@@ -226,6 +226,21 @@ fn a_warning_appears_once_whether_a_plan_a_check_or_a_task_tells_it() {
 }
 
 #[test]
+fn a_problem_that_two_checks_and_the_service_report_appears_once() {
+    let record = ScriptedConsole::default().record(YES, |dialog| {
+        let failed = || Problem::fault("open the port").named("x");
+        let mut proof = reporting(CheckResult::Fault, failed());
+        let first = proof.checks[0].clone();
+        proof.checks.push(DoctorCheck { name: "links", result: CheckResult::Warning, ..first });
+        dialog.result.proof = Some(proof);
+        dialog.find_unchanged(|| vec![known(failed())]);
+        dialog.conclude(Ok(()))
+    });
+    assert_eq!(record.screen.matches("open the port").count(), 1, "{}", record.screen);
+    assert!(!record.failure.unwrap().reason().contains("doctor"));
+}
+
+#[test]
 fn an_error_of_the_checks_fails_the_run_and_keeps_its_tasks() {
     let record = ScriptedConsole::default().record(YES, |dialog| {
         dialog.result.add(PlanStep::new(TaskKind::OpenFirewall, "open it").fixing("x"));

@@ -26,7 +26,7 @@ pub(super) fn to_check(
     is_setup: bool,
 ) -> Option<DoctorCheck> {
     let name = known.name.as_str();
-    if IN_OTHER_CHECKS.contains(&name) || (has_acme && name == "links-certificate-overdue") {
+    if IN_OTHER_CHECKS.contains(&name) || (has_acme && name == CertificateState::OVERDUE) {
         return None;
     }
     let check = DoctorCheck {

@@ -2,11 +2,13 @@
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
+use jeton_core::problem::{Level, Problem};
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::probe::routes;
 use jeton_service::api::links::LinkHealth;
 use jeton_service::api::problem_names::LINKS_UNREACHABLE;
+use jeton_service::certificates::acme::{AcmeStatus, LETS_ENCRYPT};
 use jeton_service::net::trusted_roots;
 use jeton_service::node::config::Config;
 use jeton_service::service::{CertificateState, PublicEndpoint};
@@ -17,7 +19,9 @@ use crate::client::START_HINT;
 use crate::client::health::{self, ProxyHeader};
 use crate::client::link_client::LinkClient;
 use crate::diagnose::check::is_self_signed;
-use crate::diagnose::problems::Diagnosis;
+use crate::diagnose::problems::{Diagnosis, KnownProblem, ProblemSource};
+
+const CERTIFICATE: &str = "certificate";
 
 /// Asks the node on this machine whether it is ready.
 pub(super) fn node(config: &Config) -> DoctorCheck {
@@ -37,22 +41,29 @@ pub(super) fn node(config: &Config) -> DoctorCheck {
 
 /// Checks the certificate of the links, if the service gets it by ACME.
 pub(super) fn certificate(config: &Config, now: UnixSeconds) -> Option<DoctorCheck> {
-    const NAME: &str = "certificate";
-    let status = match config.acme.as_ref()?.stored_status(now) {
-        Ok(status) => status,
+    Some(match config.acme.as_ref()?.stored_status(now) {
+        Ok(status) => describe_order(&status),
         Err(error) => {
             let detail = format!("cannot read the service's files: {error}");
-            return Some(DoctorCheck::new(NotTested, NAME, detail));
+            DoctorCheck::new(NotTested, CERTIFICATE, detail)
         }
-    };
+    })
+}
+
+/// Returns the check of an order. While there is no certificate, the check `reports` that problem.
+fn describe_order(status: &AcmeStatus) -> DoctorCheck {
     let Some(trouble) = status.trouble() else {
         let detail = format!("issued; the next one is ordered at {}", status.next_attempt);
-        return Some(DoctorCheck::new(CheckResult::Ok, NAME, detail));
+        return DoctorCheck::new(CheckResult::Ok, CERTIFICATE, detail);
     };
 
-    let is_missing = !status.has_certificate && status.last_error.is_some();
-    let result = if is_missing { Fault } else { Warning };
-    Some(DoctorCheck::new(result, NAME, trouble).hint(status.remedy()))
+    let has_failed = !status.has_certificate && status.last_error.is_some();
+    let level = if has_failed { Level::Fault } else { Level::Warning };
+    let problem =
+        Problem::new(level, trouble).named(CertificateState::OVERDUE).with_remedy(status.remedy());
+    let known = KnownProblem::new(ProblemSource::Service, problem.clone());
+    let reports = (!status.has_certificate).then(|| known.into());
+    DoctorCheck { name: CERTIFICATE, reports, ..problem.into() }
 }
 
 /// Returns `true` if jeton answers at `url`, with any certificate.
@@ -61,24 +72,27 @@ pub(crate) fn is_reached(url: &PublicUrl) -> bool {
 }
 
 /// Reports the service's judgment of `url`. Also returns a client for the test link, if the URL's
-/// certificate is valid or is the certificate of this machine.
+/// certificate is valid or is the certificate of this machine. `order` is the check `certificate`.
 pub(super) fn public_url(
     config: &Config,
     url: &PublicUrl,
     diagnosis: &Diagnosis,
+    order: Option<&DoctorCheck>,
     is_setup: bool,
 ) -> (DoctorCheck, Option<LinkClient>) {
     let (is_trusted, client) = match diagnosis.links.as_ref().map(|links| links.state) {
         None | Some(LinkHealth::Unchecked) => (!is_self_signed(config), None),
         Some(LinkHealth::Working | LinkHealth::Dead) => verified_client(config, url),
     };
-    let check = describe(url, diagnosis, is_trusted, config.acme.is_some());
+    let directory = config.acme.as_ref().map(|acme| acme.directory.as_str());
+    let check = describe(url, diagnosis, is_trusted, order, directory);
     // `setup` does not fail while the administrator still has to set up a proxy.
     let may_await_proxy = is_setup
         && check.is_fault()
         && diagnosis.problems.iter().any(|known| known.name == LINKS_UNREACHABLE)
         && !routes::resolve(url.host(), url.port()).iter().any(|it| it.ip().is_loopback());
-    (if may_await_proxy { check.into_warning() } else { check }, client)
+    let is_explained = order.is_some_and(DoctorCheck::is_fault);
+    (if may_await_proxy || is_explained { check.into_warning() } else { check }, client)
 }
 
 /// Returns whether this machine's root certificates vouch for `url`, and a client that accepts it.
@@ -98,7 +112,8 @@ fn describe(
     url: &PublicUrl,
     diagnosis: &Diagnosis,
     is_trusted: bool,
-    has_acme: bool,
+    order: Option<&DoctorCheck>,
+    acme_directory: Option<&str>,
 ) -> DoctorCheck {
     const NAME: &str = "links";
     let names = [LINKS_UNREACHABLE, CertificateState::REFUSED];
@@ -120,13 +135,24 @@ fn describe(
         .map(|why| format!(": {why}"))
         .unwrap_or_default();
     let say = |result, what: &str| DoctorCheck::new(result, NAME, format!("{url} {what}"));
-    let hint = if has_acme {
-        "see the check `certificate`; recipients must trust the root of a private ACME server"
-    } else {
-        "get a certificate for this host from a public CA: run `jeton setup`, or see \
-         \"HTTPS\" in the manual"
+    let hint = match acme_directory {
+        Some(LETS_ENCRYPT) => "see the check `certificate`",
+        Some(_) => "recipients must trust the root of your ACME server",
+        None => {
+            "get a certificate for this host from a public CA: run `jeton setup`, or see \
+             \"HTTPS\" in the manual"
+        }
     };
-    match links.map_or(LinkHealth::Unchecked, |links| links.state) {
+    let state = links.map_or(LinkHealth::Unchecked, |links| links.state);
+    // The service gives the failed order as the reason, which the check `certificate` has told already.
+    if let Some(order) = order.filter(|order| order.reports.is_some())
+        && (state == LinkHealth::Dead || !is_trusted)
+    {
+        let check =
+            say(Warning, "has no trusted certificate yet").hint("see the check `certificate`");
+        return DoctorCheck { reports: order.reports.clone(), ..check };
+    }
+    match state {
         LinkHealth::Dead => say(Fault, &format!("does not work{detail}")).hint(hint),
         LinkHealth::Working | LinkHealth::Unchecked if !is_trusted => {
             let what = "has a certificate that is self-signed, or from a CA not trusted here: \
@@ -141,12 +167,11 @@ fn describe(
 
 #[cfg(test)]
 mod tests {
-    use jeton_core::problem::{Level, Problem};
     use jeton_service::api::links::LinkOverview;
+    use jeton_service::certificates::acme::ReloadEffect;
 
     use super::LinkHealth::{Dead, Unchecked, Working};
     use super::*;
-    use crate::diagnose::problems::{KnownProblem, ProblemSource};
 
     #[test]
     fn follows_the_judgment_of_the_service() {
@@ -167,9 +192,50 @@ mod tests {
                 &"https://vpn.test".parse().unwrap(),
                 &Diagnosis { problems, links },
                 is_trusted,
-                false,
+                None,
+                None,
             );
             assert_eq!((check.result, check.is_obstacle), expected, "{check:?}");
+        }
+    }
+
+    /// Returns the checks `certificate` and `links` for links in this `state`, without a trusted certificate.
+    fn checks(state: LinkHealth, has_certificate: bool, directory: &str) -> [DoctorCheck; 2] {
+        let status = AcmeStatus {
+            has_certificate,
+            next_attempt: UnixSeconds::default(),
+            last_error: Some("open the port".to_owned()),
+            reload: ReloadEffect::Orders { left: 4 },
+        };
+        let links = Some(LinkOverview { url: String::new(), state, detail: status.trouble() });
+        let (url, diagnosis) =
+            ("https://vpn.test".parse().unwrap(), Diagnosis { problems: Vec::new(), links });
+        let order = describe_order(&status);
+        let links = describe(&url, &diagnosis, false, Some(&order), Some(directory));
+        [order, links]
+    }
+
+    #[test]
+    fn both_checks_report_a_failed_order_as_one_problem_whose_cause_appears_once() {
+        for state in [Dead, Unchecked, Working] {
+            let [order, links] = checks(state, false, "https://acme.test");
+            assert_eq!((order.result, links.result), (Fault, Warning));
+            assert!(
+                order.detail.starts_with("open the port")
+                    && !links.detail.contains("open the port")
+            );
+            for check in [order, links] {
+                assert_eq!(check.reports.unwrap().name, CertificateState::OVERDUE);
+            }
+        }
+    }
+
+    #[test]
+    fn mentions_the_root_only_for_an_acme_server_of_the_administrator() {
+        for (directory, is_mentioned) in [(LETS_ENCRYPT, false), ("https://acme.test", true)] {
+            let [order, links] = checks(Working, true, directory);
+            assert_eq!((order.result, links.result), (Warning, Warning));
+            assert_eq!(links.hint.unwrap().contains("root"), is_mentioned);
         }
     }
 }

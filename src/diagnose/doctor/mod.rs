@@ -90,12 +90,12 @@ fn examine(
     let damage = if is_ready { None } else { crate::recovery::damaged_ledger::diagnose(config) };
     checks.extend(damage.map(|failure| DoctorCheck::from_failure(Fault, "ledger", &failure)));
     checks.push(readiness);
-    checks.extend(links::certificate(config, SystemClock.now()));
+    let order = links::certificate(config, SystemClock.now());
+    checks.extend(order.clone());
     let mut client = None;
     if is_ready && let Some(url) = &config.public_url {
-        let (check, public) = links::public_url(config, url, &diagnosis, is_setup);
-        let is_explained = checks.iter().any(|it| it.name == "certificate" && it.is_fault());
-        checks.push(if is_explained { check.into_warning() } else { check });
+        let (check, public) = links::public_url(config, url, &diagnosis, order.as_ref(), is_setup);
+        checks.push(check);
         client = Some(public.unwrap_or_else(|| LinkClient::local(config)));
     }
 

@@ -166,7 +166,7 @@ class Acme(ClusterCase):
         use_acme(world, pebble, challenge="tls-alpn-01")
         world.start()
         said, pause = wait_for_failure(world)
-        self.assertRegex(said, f"was not issued: the ACME server says .*TCP port 443 of {NAME}")
+        self.assertRegex(said, f"open TCP port 443 of {NAME} .*the ACME server says .*not issued")
         self.assertTrue(0 < pause <= 60, pause)
         self.assertTrue(any("was not issued" in alarm for alarm in alarms(world)))
         for _ in range(3):

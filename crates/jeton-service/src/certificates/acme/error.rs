@@ -80,6 +80,9 @@ impl AcmeError {
     }
 
     /// Explains why an order has become invalid. `method` is the challenge, if validation failed.
+    ///
+    /// For a closed port and a wrong name, which are by far the commonest causes, the message begins
+    /// with what to do, because the ACME server's own words are long.
     pub(super) fn invalid_order(
         problem: Option<&Problem>,
         method: Option<ChallengeMethod>,
@@ -87,14 +90,22 @@ impl AcmeError {
     ) -> Self {
         let open_port = method.map(|method| {
             let port = if method == ChallengeMethod::TlsAlpn { HTTPS_PORT } else { HTTP_PORT };
-            format!("TCP port {port} of {host} must lead to jeton from the internet")
+            format!(
+                "open TCP port {port} of {host} in your firewall and router, or correct that name"
+            )
         });
         let message = match (problem, open_port) {
             (Some(problem), Some(open_port)) if is_about_reaching_the_host(problem) => {
-                describe(problem, &open_port)
+                format!("{open_port}, because {}", describe(problem, ""))
             }
+            (Some(problem), _) if problem_type(problem) == "dns" => format!(
+                "correct the name {host}, or give it an A or AAAA record in the public DNS, because {}",
+                describe(problem, "")
+            ),
             (Some(problem), _) => describe(problem, &remedy(problem, host)),
-            (None, Some(open_port)) => format!("the ACME server could not validate. {open_port}"),
+            (None, Some(open_port)) => {
+                format!("{open_port}, because the ACME server could not validate it")
+            }
             (None, None) => "the ACME server has closed the order, and gives no reason".to_owned(),
         };
         Self::new(OrderEffect::Refused, message)

@@ -181,13 +181,14 @@ impl Schedule {
 }
 
 impl AcmeStatus {
-    /// Returns what an operator should know, unless all is well.
+    /// Returns what an operator should know, unless all is well. The error comes first, because it may
+    /// begin with what to do.
     #[must_use]
     pub fn trouble(&self) -> Option<String> {
         let failed = if self.has_certificate { "was not renewed" } else { "was not issued" };
         match &self.last_error {
             Some(error) => Some(format!(
-                "the HTTPS certificate {failed}: {error}. The next attempt is at {}",
+                "{error}. The HTTPS certificate {failed}, and the next attempt is at {}",
                 self.next_attempt
             )),
             None if self.has_certificate => None,
@@ -370,8 +371,12 @@ mod tests {
 
             schedule.fail("closed", None, now);
             let status = schedule.status(false, now);
-            let end = format!("closed (at {now}). The next attempt is at {}", status.next_attempt);
-            assert!(status.trouble().unwrap().ends_with(&end), "{status:?}");
+            let trouble = status.trouble().unwrap();
+            assert!(trouble.starts_with(&format!("closed (at {now}).")), "{trouble}");
+            assert!(
+                trouble.ends_with(&format!("attempt is at {}", status.next_attempt)),
+                "{trouble}"
+            );
             assert!(!status.is_pending(now));
             assert_eq!(status.can_retry_now(), second < 4);
             assert!(status.remedy().contains(remedy), "{status:?}");

@@ -27,6 +27,9 @@ impl CertificateState {
     /// The name of the fault about a certificate that clients refuse.
     pub const REFUSED: &str = "links-certificate-refused";
 
+    /// The name of the problem about a certificate that should have been issued or renewed.
+    pub const OVERDUE: &str = OVERDUE;
+
     /// Returns the problems of the certificate.
     #[must_use]
     pub fn problems(&self) -> Vec<Problem> {

@@ -63,7 +63,13 @@ fn only_a_validation_that_did_not_reach_jeton_blames_the_port() {
     ] {
         let problem = kind.map(|kind| problem(400, kind, "failed"));
         let error = AcmeError::invalid_order(problem.as_ref(), method, "vpn.test");
-        assert_eq!(error.message.contains("TCP port 443 of vpn.test"), blames_port, "{kind:?}");
+        assert_eq!(
+            error.message.starts_with("open TCP port 443 of vpn.test"),
+            blames_port,
+            "{error}"
+        );
+        let blames_name = error.message.starts_with("correct the name vpn.test");
+        assert_eq!(blames_name, kind == Some("dns"), "{error}");
     }
 }
 
