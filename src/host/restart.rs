@@ -52,7 +52,9 @@ impl WaitingCost {
             Self::GateFails => "jeton's key check may fail, which locks everyone out",
             Self::OldCaExpires => "the server may keep the old certificate of jeton's CA",
             Self::BlocksUnchecked => "jeton cannot check that a blocked user is locked out",
-            Self::SomeAppsRefused => "Passepartout and similar apps cannot use profiles from jeton",
+            Self::SomeAppsRefused => {
+                "a few VPN apps, such as Passepartout on iOS, cannot use new profiles"
+            }
         }
     }
 }
@@ -177,7 +179,7 @@ mod tests {
     fn enter_restarts_unless_users_are_connected_and_only_the_optional_capath_waits() {
         let gate = "tls-crypt-v2-verify jeton-gate.sh";
         for (lines, has_own_key_check, is_needed, worst) in [
-            (&["capath jeton-cas"][..], false, false, "Passepartout"),
+            (&["capath jeton-cas"][..], false, false, "a few VPN apps"),
             (&["capath jeton-cas", "management s unix"], true, true, "a revoked device"),
             (&["capath jeton-cas", "crl-verify c"], false, true, "revoked devices may"),
             (&["script-security 2", gate], false, true, "revoked devices may"),

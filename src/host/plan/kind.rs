@@ -38,6 +38,8 @@ pub(crate) enum StepTopic {
     Template,
     /// What the service can read.
     Secrets,
+    /// What the service must not read.
+    Denials,
     /// The service, and its HTTPS certificate.
     Links,
     /// The ports that jeton opens.
@@ -73,7 +75,8 @@ macro_rules! change_kinds {
 change_kinds! {
     Keys: CreateNode, ChooseCertificates, CreateCa, AddMintingKey, ChangeSetting;
     Template: WriteTemplate, CopyTlsKey, CopyExports, MoveExport;
-    Secrets: ShareSecrets, GrantAccess, RestrictAccess;
+    Secrets: ShareSecrets, GrantAccess;
+    Denials: RestrictAccess;
     Links: ServeLinks, MoveListener, OrderCertificate, StopAcme, ReplaceCertificate,
         DisableSocketUnit, StartServices, RestartServices;
     Firewall: OpenPort;

@@ -228,7 +228,7 @@ impl<'a> SetupPlan<'a> {
         };
         for (kind, action, files) in [
             (ChangeKind::GrantAccess, "give jeton's service access to", opened),
-            (ChangeKind::RestrictAccess, "keep jeton's service away from", closed),
+            (ChangeKind::RestrictAccess, "for safety, deny jeton access to", closed),
         ] {
             let brief = format!("{action} {}", wording::paths(&files));
             let step = PlanStep::new(kind, format!("{brief}, with an ACL entry")).briefly(brief);
