@@ -122,7 +122,7 @@ impl NodeSettings {
             let (section, name) = name.split_once('.').unwrap_or(("", name));
             sections.entry(section).or_default().push_str(&format!("{name} = {value}\n"));
         }
-        sections.entry("admin").or_default().push_str(layout.socket());
+        sections.entry("admin").or_default().push_str(&layout.socket());
 
         let mut text = "# Created by `jeton setup --join`. `jeton config example` prints every \
                         setting with its default.\n\n"

@@ -41,6 +41,7 @@ pub(crate) use self::needs::{named_files, readable_secrets};
 use self::plan::GrantPlan;
 pub(crate) use self::removal::take_back;
 use self::secrets::ServerSecrets;
+use crate::host::package;
 
 /// After what time all files are looked at again although no watched path has changed.
 const REFRESH: Duration = Duration::from_secs(60);
@@ -50,7 +51,7 @@ const RECHECK_PER_PATH: Duration = Duration::from_millis(10);
 
 /// Lets the service read what `config` names. Returns what changed and what was left out.
 pub(crate) fn grant(config: &Config) -> Result<Vec<Remark>, Failure> {
-    let user = config.service_user()?;
+    let user = package::user_of(config)?;
     if user == 0 {
         return Ok(vec![Remark::info("jeton runs as root, who can read everything")]);
     }
@@ -86,7 +87,7 @@ pub(crate) fn files_to_change(config: &Config) -> [Vec<PathBuf>; 2] {
 
 /// Returns the service's user and the plan of the next grant, unless that user is root.
 fn preview(config: &Config) -> Option<(u32, GrantPlan)> {
-    let user = config.service_user().ok().filter(|user| *user != 0)?;
+    let user = package::user_of(config).ok().filter(|user| *user != 0)?;
     Some((user, GrantPlan::new(config, &Account::with_groups(user)).ok()?))
 }
 
@@ -122,7 +123,7 @@ pub(crate) fn lacks(config: &Config) -> Vec<Lack> {
 /// Returns what tells the service about the VPN servers, unless it runs as root or as this user.
 pub(crate) fn publisher_for_node(config: &Config) -> Option<Publisher> {
     let own = rustix::process::geteuid().as_raw();
-    publisher(config, config.service_user().ok().filter(|user| ![0, own].contains(user))?)
+    publisher(config, package::user_of(config).ok().filter(|user| ![0, own].contains(user))?)
 }
 
 fn publisher(config: &Config, user: u32) -> Option<Publisher> {
@@ -230,7 +231,7 @@ impl Granting {
     }
 
     fn follow(&mut self, config: Config) -> Result<(), Failure> {
-        let user = config.service_user()?;
+        let user = package::user_of(&config)?;
         let service = (config, user);
         if self.service.as_ref() != Some(&service) {
             self.publisher = if user == 0 { None } else { publisher(&service.0, user) };

@@ -15,13 +15,14 @@ use super::needs::Needs;
 use super::plan::own_dir;
 use super::reach::{directories_to, reach};
 use super::secrets::ServerSecrets;
+use crate::host::package;
 
 const AS_ROOT: &str = "run this as root";
 
 /// Deletes the copies, and removes the service's ACL entries outside jeton's own directory, which
 /// restores the modes. Returns the paths that had an entry. The service must be stopped.
 pub(crate) fn take_back(config: &Config) -> Result<Vec<PathBuf>, Failure> {
-    let user = config.service_user()?;
+    let user = package::user_of(config)?;
     if user == 0 {
         return Ok(Vec::new());
     }

@@ -1,21 +1,16 @@
 //! Where the files of a new node are.
 
-use std::fs;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::text::shell;
-use rustix::process::geteuid;
+
+use super::package::{self, PackageDir};
 
 /// The directory of the ledger.
 pub(crate) const LEDGER: &str = "ledger";
 
-/// The directory of the configuration and the keys of a service.
-const CONFIG: &str = "/etc/jeton";
-
-/// The directory for the ledger of a service. The packages create it for the user of the service.
-const STATE: &str = "/var/lib/jeton";
+const AUDIT_LOG: &str = "audit.jsonl";
 
 /// Where the files of a new node are: all in one directory, or, for the service of the packages, in
 /// those of the system.
@@ -29,7 +24,7 @@ pub(crate) struct Layout {
 
 /// Returns `true` if a package has created its directories.
 fn is_installed() -> bool {
-    fs::metadata(STATE).is_ok_and(|state| state.uid() != 0)
+    package::user().is_some_and(|user| user != 0)
 }
 
 impl Layout {
@@ -43,8 +38,8 @@ impl Layout {
     pub(crate) fn choose(dir: Option<&Path>) -> Self {
         match dir {
             Some(dir) => Self::in_one(dir),
-            None if geteuid().is_root() && is_installed() => {
-                Self { dir: CONFIG.into(), service: true }
+            None if package::may_administer() && is_installed() => {
+                Self { dir: PackageDir::Config.path(), service: true }
             }
             None => Self::in_one(Path::new(".")),
         }
@@ -69,13 +64,13 @@ impl Layout {
     }
 
     /// Returns the directory of the ledger, if it is not the one of jeton.toml.
-    pub(crate) fn state_dir(&self) -> Option<&Path> {
-        self.service.then(|| Path::new(STATE))
+    pub(crate) fn state_dir(&self) -> Option<PathBuf> {
+        self.service.then(|| PackageDir::State.path())
     }
 
     /// Returns the user of the packages' service, if the node is that service.
     pub(crate) fn service_user(&self) -> Option<u32> {
-        Some(fs::metadata(self.state_dir()?).ok()?.uid())
+        if self.service { package::user() } else { None }
     }
 
     /// Returns the options that name the configuration to other commands, with a blank before them:
@@ -98,10 +93,11 @@ impl Layout {
     /// Returns the sections of jeton.toml about what the node writes.
     pub(crate) fn sections(&self) -> String {
         let (ledger, log) = if self.service {
-            (format!("{STATE}/{LEDGER}"), "/var/log/jeton/audit.jsonl")
+            (self.path(LEDGER), PackageDir::Log.path().join(AUDIT_LOG))
         } else {
-            (LEDGER.to_owned(), "audit.jsonl")
+            (LEDGER.into(), AUDIT_LOG.into())
         };
+        let (ledger, log) = (ledger.display(), log.display());
         format!(
             "\
 [ledger]
@@ -115,7 +111,10 @@ audit = \"{log}\"
     }
 
     /// Returns the setting in `[admin]` for the socket of the command line, if it has one.
-    pub(crate) fn socket(&self) -> &'static str {
-        if self.service { "socket = \"/run/jeton/admin.sock\"\n" } else { "" }
+    pub(crate) fn socket(&self) -> String {
+        if !self.service {
+            return String::new();
+        }
+        format!("socket = \"{}\"\n", PackageDir::Runtime.path().join("admin.sock").display())
     }
 }

@@ -1,8 +1,8 @@
 //! This machine: where jeton's files are, and the tools that change its settings.
 //!
-//! [`layout`] locates the files, [`settings_file`] edits `jeton.toml`, and [`key_trust`] the trusted
-//! keys. [`systemd`], [`firewall`] and [`network`] talk to the system. [`plan`] and [`wording`]
-//! describe a change before it is made.
+//! [`layout`] and [`package`] locate the files, [`settings_file`] edits `jeton.toml`, and
+//! [`key_trust`] the trusted keys. [`systemd`], [`firewall`] and [`network`] talk to the system.
+//! [`plan`] and [`wording`] describe a change before it is made.
 
 pub(crate) mod config_block;
 pub(crate) mod firewall;
@@ -12,6 +12,7 @@ pub(crate) mod managed;
 #[cfg(test)]
 pub(crate) mod model_programs;
 pub(crate) mod network;
+pub(crate) mod package;
 pub(crate) mod plan;
 pub(crate) mod program;
 pub(crate) mod public_host;

@@ -108,7 +108,7 @@ impl Staging {
         };
         let target = TargetDir { path: target.to_owned(), is_ours };
         let hidden = hidden_in(&target.path)?;
-        let hidden_state = layout.state_dir().map(PinnedDir::hidden_in).transpose()?;
+        let hidden_state = layout.state_dir().as_deref().map(PinnedDir::hidden_in).transpose()?;
         Ok(Self { hidden, hidden_state, target, layout: layout.clone() })
     }
 
@@ -138,7 +138,8 @@ impl Staging {
 
     /// Moves `names` to their targets. If one cannot be moved, moves the others back.
     pub(crate) fn publish(mut self, names: &[&str]) -> Result<(), Failure> {
-        if let Some(state) = self.layout.state_dir() {
+        let state_dir = self.layout.state_dir();
+        if let Some(state) = &state_dir {
             ledger::give_to_owner_of(state, &self.path(LEDGER))?;
         }
         for (at, name) in names.iter().enumerate() {
@@ -152,7 +153,7 @@ impl Staging {
             }
         }
         self.target.is_ours = false;
-        for target in [&*self.layout.dir].into_iter().chain(self.layout.state_dir()) {
+        for target in [&*self.layout.dir].into_iter().chain(state_dir.as_deref()) {
             let synced = File::open(target).and_then(|dir| dir.sync_all());
             let synced = synced.and_then(|()| durable::sync_name(target));
             synced.map_err(|error| cannot("write to", target, &error))?;
@@ -196,7 +197,7 @@ pub(crate) fn finish_interrupted(layout: &Layout) -> Result<(), Failure> {
         }
     }
     remove_hidden(&layout.dir)?;
-    layout.state_dir().map_or(Ok(()), remove_hidden)
+    layout.state_dir().as_deref().map_or(Ok(()), remove_hidden)
 }
 
 /// Removes the hidden directories that this user's interrupted runs have left in `dir`.

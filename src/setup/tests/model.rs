@@ -25,9 +25,9 @@ use crate::dialog::ConsentQuestions;
 use crate::dialog::tests::{RunRecord, ScriptedConsole, YES};
 use crate::host::firewall::Firewalls;
 use crate::host::layout::Layout;
-use crate::host::model_programs;
 use crate::host::network::ListeningSocket;
 use crate::host::sandbox::UnitSandbox;
+use crate::host::{model_programs, systemd};
 use crate::init::openvpn_server::ServerAnswer;
 use crate::server_edit::address_move::NatUnit;
 use crate::server_edit::apparmor::LocalRules;
@@ -84,8 +84,8 @@ impl ModelMachine {
     }
 
     pub(crate) fn request(&self) -> SetupRequest<'_> {
-        let request =
-            SetupRequest::new(Layout::in_one(&self.machine.path("node")), &self.passphrase);
+        let dir = model_programs::package_root().is_none().then(|| self.machine.path("node"));
+        let request = SetupRequest::new(Layout::choose(dir.as_deref()), &self.passphrase);
         SetupRequest { openvpn: &self.openvpn, acme: None, ..request }
     }
 
@@ -260,7 +260,7 @@ impl Surroundings for ModelMachine {
     }
 
     fn has_service(&self, _: &Public) -> bool {
-        self.is_started
+        self.is_started || model_programs::are_installed() && systemd::is_active("jeton")
     }
 
     fn obstacles(&self, _: &Config) -> Vec<KnownProblem> {

@@ -33,7 +33,7 @@ use crate::host::plan::{
 };
 use crate::host::restart::{self, Outage, RestartReasons};
 use crate::host::systemd::{self, SERVICES, ServerStart};
-use crate::host::{config_block, wording};
+use crate::host::{config_block, package, wording};
 use crate::server_edit::ca_directory::{self, entries};
 use crate::server_edit::server_file::ServerFile;
 use crate::server_edit::task_limit::TaskLimitDropIn;
@@ -265,8 +265,7 @@ impl UndoPlan {
     }
 
     fn has_service_user(&self) -> bool {
-        rustix::process::geteuid().is_root()
-            && self.config.service_user().is_ok_and(|user| user != 0)
+        package::may_administer() && package::user_of(&self.config).is_ok_and(|user| user != 0)
     }
 
     /// Returns the units of the running VPN servers whose lines change.

@@ -2,6 +2,7 @@
 //! compare the identities of steps, tasks and problems, and what has become of the machine.
 
 mod joining;
+mod packaged;
 mod restore;
 mod setup;
 mod undo;
@@ -11,6 +12,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Command, FromArgMatches};
+use jeton_core::os::acl::Acl;
 
 use super::setup::SetupArgs;
 use crate::cli::global::Global;
@@ -60,19 +62,28 @@ fn setup(model: &ModelMachine, options: &str, console: ScriptedConsole) -> RunRe
     let [dir, vpn] = ["node", "vpn"].map(|name| model.machine.path(name));
     // No test may plan to reach a real ACME server, and a join takes that setting from the cluster.
     let acme = if options.contains("--join") { "" } else { "--no-acme" };
-    let args: SetupArgs =
-        parse(&format!("--dir {} --openvpn {} {acme} {options}", dir.display(), vpn.display()));
+    let dir = match model_programs::package_root() {
+        Some(_) => String::new(),
+        None => format!("--dir {}", dir.display()),
+    };
+    run_setup(model, &format!("{dir} --openvpn {} {acme} {options}", vpn.display()), console)
+}
+
+/// Runs `jeton setup` with exactly these `arguments`.
+fn run_setup(model: &ModelMachine, arguments: &str, console: ScriptedConsole) -> RunRecord {
+    let args: SetupArgs = parse(arguments);
     console.record(args.dialog_options(), |dialog| args.run(&Global::default(), model, dialog))
 }
 
-/// Returns the content of each file of the machine.
-fn files(model: &ModelMachine) -> BTreeMap<PathBuf, Vec<u8>> {
-    fn add(dir: &Path, files: &mut BTreeMap<PathBuf, Vec<u8>>) {
+/// Returns the content and the permissions of each file of the machine.
+fn files(model: &ModelMachine) -> BTreeMap<PathBuf, (Vec<u8>, Acl)> {
+    fn add(dir: &Path, files: &mut BTreeMap<PathBuf, (Vec<u8>, Acl)>) {
         for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
             if path.is_dir() {
                 add(&path, files);
             }
-            files.insert(path.clone(), fs::read(path).unwrap_or_default());
+            let permissions = Acl::read(&path, &path.symlink_metadata().unwrap());
+            files.insert(path.clone(), (fs::read(path).unwrap_or_default(), permissions));
         }
     }
     let mut files = BTreeMap::new();
