@@ -89,7 +89,7 @@ impl Dialog<'_> {
     /// Shows the parts of `plan` that no earlier plan of this run had.
     pub(crate) fn show_plan(&mut self, plan: &RunPlan) -> Result<(), Failure> {
         let mut new = plan.clone();
-        new.steps.retain(|step| !self.shown.has_step(step.id()));
+        new.steps.retain(|step| !self.shown.contains(step));
         new.problems.retain(|problem| !self.shown.has_problem(problem));
         // The result shows the other tasks.
         new.steps.retain(|step| step.when_due().is_none_or(|due| due == Due::Before));

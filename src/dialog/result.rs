@@ -24,6 +24,13 @@ impl RunResult {
         self.remarks.add(step);
     }
 
+    /// Adds the `tasks`, except those that an earlier stage has already given in its own words.
+    pub(crate) fn add_unless_given(&mut self, tasks: impl IntoIterator<Item = PlanStep>) {
+        let mut new: RunPlan = tasks.into_iter().collect();
+        new.steps.retain(|task| !self.remarks.has_step(task.id()));
+        self.remarks.append(new);
+    }
+
     pub(crate) fn add_problem(&mut self, problem: Problem) {
         self.remarks.add_problem(problem);
     }

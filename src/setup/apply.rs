@@ -50,7 +50,8 @@ impl SetupPlan<'_> {
         let is_finished = !plan.has_changes() && self.restart_reasons().is_empty();
         let may_restart = consent.covers(&restart::step_id());
         let config = self.apply(may_restart)?;
-        dialog.result.extend(self.restart_tasks(
+        // A restore or a join may have asked for the same restarts, and for the same proxy.
+        dialog.result.add_unless_given(self.restart_tasks(
             match (may_restart, consent.has_declined(&restart::step_id())) {
                 (true, _) => RestartAnswer::Yes,
                 (false, true) => RestartAnswer::No,
@@ -59,7 +60,7 @@ impl SetupPlan<'_> {
         ));
 
         let service = self.start(&config, is_finished)?;
-        dialog.result.extend(service.task(&config, &self.request.layout.config_option()));
+        dialog.result.add_unless_given(service.task(&config, &self.request.layout.config_option()));
         let awaits_template = self.servers.iter().any(|server| server.template_task().is_some());
         // While a task is open, the ACME server would only fail to reach this machine.
         if let Some(acme) = &config.acme
@@ -81,7 +82,7 @@ impl SetupPlan<'_> {
             proof.checks = self.surroundings.diagnose(&config, passphrase);
         }
 
-        dialog.result.extend(self.network_tasks(&config));
+        dialog.result.add_unless_given(self.network_tasks(&config));
         dialog.result.extend(plan.tasks_afterwards().cloned());
         dialog.result.extend(self.request.exports.and_then(ExportPlan::reminder));
         if config.has_appliance() {

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf, absolute};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
+use jeton_core::token::url::PublicUrl;
 use jeton_service::node::config::Config;
 use serde_json::Value;
 use zeroize::Zeroizing;
@@ -67,16 +68,41 @@ impl NodeChanges {
         self.plan.add(PlanStep::new(kind, text));
     }
 
-    /// Adds the task to repeat the run elsewhere, if `config` belongs to a cluster.
-    pub(crate) fn ask_for_other_nodes(&mut self, config: &Config, text: impl Into<String>) {
+    /// Adds the task to make `change` on the other nodes, if `config` belongs to a cluster.
+    pub(crate) fn ask_for_other_nodes(&mut self, config: &Config, change: ClusterWideChange<'_>) {
         if config.cluster.listener.is_some() {
-            self.plan.add(PlanStep::new(TaskKind::SetUpOtherNodes, text).due(Due::Later));
+            self.plan.add(change.task());
         }
     }
 }
 
-/// The task for the other nodes after most changes.
-pub(crate) const SET_UP_OTHER_NODES: &str = "Run `jeton setup` on each other node.";
+/// A change that the other nodes of a cluster need, too. One run can make several.
+#[derive(Clone, Copy)]
+pub(crate) enum ClusterWideChange<'a> {
+    /// Settings or files that `jeton setup` on another node takes from this one.
+    Settings,
+    /// Another node takes this only if an option confirms it.
+    PublicUrl(&'a PublicUrl),
+    Exports,
+}
+
+impl ClusterWideChange<'_> {
+    fn task(self) -> PlanStep {
+        let (subject, text) = match self {
+            Self::Settings => ("settings", "Run `jeton setup` on each other node.".to_owned()),
+            Self::PublicUrl(url) => (
+                "public URL",
+                format!("Run this on each other node: jeton setup --public-url {url}"),
+            ),
+            Self::Exports => (
+                "exports",
+                "A cluster does not share exports, so repeat this command on each other node."
+                    .to_owned(),
+            ),
+        };
+        PlanStep::new(TaskKind::SetUpOtherNodes, text).about(subject).due(Due::Later)
+    }
+}
 
 /// Resolves the links in `path`, if it exists.
 pub(crate) fn real(path: &Path) -> PathBuf {

@@ -1,7 +1,7 @@
 //! What `setup`, `setup --join`, `setup --undo` and `restore` are going to do. Pure.
 //!
 //! A [`RunPlan`] consists of steps and problems. Each has an identity apart from its wording, so
-//! consent, the removal of repeats and the tests never depend on a sentence.
+//! consent and the tests never depend on a sentence.
 
 mod kind;
 pub(crate) mod problem_names;
@@ -21,9 +21,14 @@ pub(crate) struct RunPlan {
 }
 
 impl RunPlan {
-    /// Adds `step`, unless the plan already has a step with its identity.
+    /// Adds `step`, unless the plan already has it.
+    ///
+    /// Two texts with one identity are a mistake, usually a forgotten [`PlanStep::about`]. That fails a
+    /// test, but the administrator gets both steps rather than losing one.
     pub(crate) fn add(&mut self, step: PlanStep) {
-        if !self.has_step(step.id()) {
+        if !self.contains(&step) {
+            #[cfg(test)]
+            assert!(!self.has_step(step.id()), "two steps have the identity {:?}", step.id());
             self.steps.push(step);
         }
     }
@@ -42,6 +47,11 @@ impl RunPlan {
 
     pub(crate) fn has_step(&self, id: &StepId) -> bool {
         self.steps.iter().any(|step| step.id() == id)
+    }
+
+    /// Returns `true` if the plan has a step with the identity and the text of `step`.
+    pub(crate) fn contains(&self, step: &PlanStep) -> bool {
+        self.steps.iter().any(|known| known.id() == step.id() && known.text() == step.text())
     }
 
     pub(crate) fn has_problem(&self, problem: &Problem) -> bool {
@@ -123,10 +133,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_repeat_is_recognized_by_its_kind_and_subject_whatever_it_says() {
+    #[should_panic(expected = "two steps have the identity")]
+    fn two_steps_with_one_identity_fail_a_test() {
+        RunPlan::default()
+            .extend(["a", "b"].map(|text| PlanStep::new(TaskKind::SetUpOtherNodes, text)));
+    }
+
+    #[test]
+    fn a_repeat_has_the_same_kind_and_subject() {
         let open = |port: u16, text: &str| PlanStep::new(ChangeKind::OpenPort, text).about(port);
         let close = PlanStep::new(ChangeKind::ClosePort, "a").about(80);
-        let mut plan = RunPlan::from_iter([open(80, "a"), open(80, "b"), open(443, "a"), close]);
+        let mut plan = RunPlan::from_iter([open(80, "a"), open(80, "a"), open(443, "a"), close]);
         assert_eq!(plan.steps.len(), 3);
 
         let problem =

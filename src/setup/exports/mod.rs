@@ -19,7 +19,7 @@ use jeton_openvpn::findings::some_of;
 use jeton_service::node::config::{AS_EXPORTED, Config, ProfilesConfig};
 
 use self::matching::{DuplicateExport, ExportMatch, UserExport};
-use super::changes::{NodeChanges, path_value, real};
+use super::changes::{ClusterWideChange, NodeChanges, path_value, real};
 use crate::host::layout::Layout;
 use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, TaskKind, problem_names};
 use crate::host::wording::indented;
@@ -276,7 +276,7 @@ impl ExportPlan {
                 let text = format!("take that key away from {holder}, who has no device or link");
                 changes.step(ChangeKind::MoveExport, text);
             }
-            changes.ask_for_other_nodes(present, "Run this on each other node, too.");
+            changes.ask_for_other_nodes(present, ClusterWideChange::Exports);
         }
         Ok(())
     }

@@ -24,7 +24,7 @@ use crate::init::openvpn_server::shared_port;
 use crate::init::staging::Staging;
 use crate::server_edit::additions;
 use crate::server_edit::link_route::LinkRoute;
-use crate::setup::changes::{NodeChanges, path_value, whole};
+use crate::setup::changes::{ClusterWideChange, NodeChanges, path_value, whole};
 use crate::setup::decide::SetupDecision;
 use crate::setup::decide::address::url_at;
 use crate::setup::observe::MachineState;
@@ -327,10 +327,7 @@ fn add_effects_of_new_url(
         let text = "Your provider needs new redirect addresses: `jeton sign-in test` shows them.";
         changes.plan.add(PlanStep::new(TaskKind::UpdateProvider, text).due(Due::Later));
     }
-    changes.ask_for_other_nodes(
-        config,
-        format!("Run this on each other node: jeton setup --public-url {new}"),
-    );
+    changes.ask_for_other_nodes(config, ClusterWideChange::PublicUrl(new));
     let host = new.host();
     if config.acme.as_ref().is_some_and(|acme| acme.directory == LETS_ENCRYPT) && !is_public(host) {
         let cause = format!("Let's Encrypt certifies only public hosts, and {host} is not public");

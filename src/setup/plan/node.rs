@@ -25,7 +25,7 @@ use crate::server_edit::ca_directory::DeviceCa;
 use crate::server_edit::link_route::LinkRoute;
 use crate::server_edit::node_needs::NodeNeeds;
 use crate::setup::ca::new_ca;
-use crate::setup::changes::{NodeChanges, SET_UP_OTHER_NODES, path_value, write_keeping_old};
+use crate::setup::changes::{ClusterWideChange, NodeChanges, path_value, write_keeping_old};
 use crate::setup::decide::SetupDecision;
 use crate::setup::observe::{Installation, MachineState};
 use crate::setup::request::SetupRequest;
@@ -318,7 +318,7 @@ fn follow_servers(
         ChangeKind::CreateCa,
         format!("get a new CA from {pki}, and store it in {}", dir.display()),
     );
-    changes.ask_for_other_nodes(config, SET_UP_OTHER_NODES);
+    changes.ask_for_other_nodes(config, ClusterWideChange::Settings);
     Ok(Some((parent, name)))
 }
 

@@ -9,7 +9,7 @@ use jeton_service::node::config::{Config, Environment, ProfilesConfig, with_sett
 
 use crate::host::plan::{ChangeKind, PlanStep};
 use crate::init::openvpn_server::{DevicesAtOnce, needs_device_names};
-use crate::setup::changes::{NodeChanges, SET_UP_OTHER_NODES};
+use crate::setup::changes::{ClusterWideChange, NodeChanges};
 use crate::setup::request::SetupRequest;
 
 const ORGANIZATION: &str = "share.name";
@@ -84,7 +84,7 @@ fn add_device_names(
         }
         (DevicesAtOnce::One | DevicesAtOnce::Several, _) => return Ok(()),
     }
-    changes.ask_for_other_nodes(config, SET_UP_OTHER_NODES);
+    changes.ask_for_other_nodes(config, ClusterWideChange::Settings);
     Ok(())
 }
 

@@ -5,6 +5,7 @@ mod joining;
 mod packaged;
 mod restore;
 mod setup;
+mod tasks;
 mod undo;
 
 use std::collections::BTreeMap;
