@@ -144,11 +144,11 @@ impl Enforcer {
         Self {
             name,
             settings: EnforcementSettings::default(),
+            tunnels: Tunnels::of_server(&file),
             watch: ServerWatch::new(file),
             crl: None,
             rules: Vec::new(),
             version: String::new(),
-            tunnels: Tunnels::default(),
             tunnels_left: None,
             disconnect_fault: None,
             progress: ServerProgress::default(),

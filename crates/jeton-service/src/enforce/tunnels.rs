@@ -6,6 +6,7 @@
 //! whether a user with access has the same login.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use jeton_core::token::UserName;
@@ -81,6 +82,11 @@ impl RevokedNames {
 }
 
 impl Tunnels {
+    /// Returns the tunnels of the server with the configuration `file`.
+    pub(super) fn of_server(file: &Path) -> Self {
+        Self { closer: TunnelCloser::of_server(file), ..Self::default() }
+    }
+
     /// Disconnects the revoked devices of the users in `desired`. Call this only once the server's
     /// files refuse those devices. Returns a remark if a tunnel is left whose name shows no user. The
     /// node knows the users, and decides whose that tunnel is if it gets the server's list.

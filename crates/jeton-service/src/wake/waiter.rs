@@ -1,5 +1,6 @@
 //! What a thread of enforcement waits for: work from the service, its files, or the end.
 
+use std::future::pending;
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -42,7 +43,19 @@ impl Waiter {
 
     /// Blocks until the next round is due, for at most `max`.
     pub(crate) fn wait(&mut self, max: Duration) {
-        self.files.block(max, self.stop.run_until_cancelled(next(&mut self.work)));
+        self.wait_or(max, pending());
+    }
+
+    /// Does what [`Self::wait`] does, but also returns once `event` has happened.
+    pub(crate) fn wait_or(&mut self, max: Duration, event: impl Future<Output = ()>) {
+        let work = next(&mut self.work);
+        let either = async {
+            tokio::select! {
+                () = work => {}
+                () = event => {}
+            }
+        };
+        self.files.block(max, self.stop.run_until_cancelled(either));
     }
 
     /// Blocks for `time`, whatever changes, unless the thread is to stop.

@@ -29,16 +29,22 @@ pub fn disconnect_users(
         return Vec::new();
     }
     let names = users.iter().map(UserName::as_str).collect();
-    let servers = server_files
-        .iter()
-        .filter_map(|file| Some(management.apply_to(VpnServer::read(file).ok()?)));
-    servers.filter_map(|server| Some((server.name(), disconnect(&server, &names).err()?))).collect()
+    let failures = server_files.iter().filter_map(|file| {
+        let server = management.apply_to(VpnServer::read(file).ok()?);
+        let error = disconnect(&server, &TunnelCloser::of_server(file), &names).err()?;
+        Some((server.name(), error))
+    });
+    failures.collect()
 }
 
-fn disconnect(server: &VpnServer, names: &BTreeSet<&str>) -> Result<(), ManagementError> {
+fn disconnect(
+    server: &VpnServer,
+    closer: &TunnelCloser,
+    names: &BTreeSet<&str>,
+) -> Result<(), ManagementError> {
     let deadline = Instant::now() + PATIENCE;
     loop {
-        match disconnect_once(server, names) {
+        match disconnect_once(server, closer, names) {
             Ok(1..) | Err(ManagementError::Busy) if Instant::now() < deadline => {
                 thread::sleep(LOOK_EVERY);
             }
@@ -48,12 +54,16 @@ fn disconnect(server: &VpnServer, names: &BTreeSet<&str>) -> Result<(), Manageme
 }
 
 /// Returns how many clients are in their handshake. The server may have checked them with the old CRL.
-fn disconnect_once(server: &VpnServer, names: &BTreeSet<&str>) -> Result<usize, ManagementError> {
+fn disconnect_once(
+    server: &VpnServer,
+    closer: &TunnelCloser,
+    names: &BTreeSet<&str>,
+) -> Result<usize, ManagementError> {
     let naming = TunnelNames::new(server);
     let revoked = |client: &VpnConnection| {
         let listed = client.name.as_deref().filter(|listed| naming.is_exact(listed))?;
         names.contains(naming.split(listed).text).then_some(Farewell::Reconnect)
     };
-    let clients = TunnelCloser::default().close(&mut Management::open(server)?, revoked)?;
+    let clients = closer.close(&mut Management::open(server)?, revoked)?;
     Ok(clients.iter().filter(|(client, _)| client.name.is_none() && !client.is_admitted).count())
 }

@@ -3,17 +3,24 @@
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
+use std::sync::mpsc;
+use std::thread;
 use std::time::{Duration, UNIX_EPOCH};
 
 use jeton_core::token::UserName;
 use jeton_ledger::{DownloadSerial, RevocationPosition, RevokedDates};
-use jeton_openvpn::server::ServerFaultKind;
 use jeton_openvpn::server::ServerFaultKind::{Finding, Passing, Restart};
+use jeton_openvpn::server::{ManagementSettings, ServerFaultKind};
+use tokio_util::sync::CancellationToken;
 
 use super::management::FakeManagement;
 use super::site::{NOW, Site, TestPki, chmod, read, revoked_in, write};
+use crate::api::connections::ConnectionOrders;
 use crate::api::enforcement::{DesiredState, RevokedBy, ServerFacts};
+use crate::enforce::pki::disconnect_users;
 use crate::enforce::{EnforcementSettings, EnforcementTarget as _, Enforcer, instance_names};
+use crate::people::connections::ConnectionReporter;
+use crate::wake::{HELPER_RECHECK, Waiter};
 
 const CRL: &str = "crl-verify crl.pem";
 const GATE: &str = "script-security 2\ntls-crypt-v2-verify \"/bin/true gate --rules gate.rules\"";
@@ -102,6 +109,45 @@ fn disconnects_a_revoked_device_once_even_across_a_restart_of_jeton() {
     assert_eq!(server.round(&desired), (None, String::new()));
     server.enforcer.disconnect_again(RevocationPosition(0));
     assert_eq!(server.round(&desired), (None, "mira.01010101".to_owned()));
+}
+
+#[test]
+fn a_closed_tunnel_is_reported_at_once_although_the_server_still_lists_it() {
+    let mut server = Server::new(&format!("{CRL}\nstatus status.log"));
+    let (file, settings) = (server.site.path("server.conf"), ManagementSettings::default());
+    let reporter = ConnectionReporter::for_server(String::new(), file.clone(), settings.clone());
+    let (stop, (sender, lists)) = (CancellationToken::new(), mpsc::channel());
+    let waiter = Waiter::without_service(&stop);
+    let _stop_on_drop = stop.drop_guard();
+    thread::spawn(move || {
+        reporter.run(waiter, |report| {
+            if let Some(clients) = report.clients {
+                sender.send(clients.join(" ")).ok()?;
+            }
+            Some(ConnectionOrders::List(false))
+        });
+    });
+    let list_after = |last: &str| loop {
+        let list = lists.recv_timeout(HELPER_RECHECK / 2).unwrap();
+        if list != last {
+            return list;
+        }
+    };
+
+    let all = list_after("");
+    assert_eq!(all, "mira.01010101 mira.02020202 olga");
+    server.round(&server.revoking(1));
+    assert_eq!(list_after(&all), "mira.02020202 olga");
+
+    let names = ["mira.01010101", "mira.02020202", "olga", "paul"];
+    server.management.list(&[&names.join(" ")]);
+    let rows = names.map(|name| format!("CLIENT_LIST,{name}\n")).concat();
+    let status = format!("HEADER,CLIENT_LIST,Common Name\n{rows}GLOBAL_STATS\n");
+    write(&server.site.path("status.log"), &status);
+    assert_eq!(list_after("mira.02020202 olga"), "mira.02020202 olga paul");
+
+    disconnect_users(&[file], &settings, &[UserName::new("olga").unwrap()].into());
+    assert_eq!(list_after("mira.02020202 olga paul"), "mira.02020202 paul");
 }
 
 #[test]

@@ -1,10 +1,23 @@
 //! The one place that closes tunnels at a management socket.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use jeton_openvpn::management::{Management, ManagementError, VpnConnection};
+use parking_lot::Mutex;
+use tokio::sync::watch;
 
 use crate::api::connections::TunnelKey;
+
+/// How long after a closing a new status file may still list the connection: the server's five
+/// seconds, and as much again for a busy machine.
+const LINGERS_FOR: Duration = Duration::from_secs(10);
+
+/// The closer of each server, by its configuration file. Three threads close tunnels, and nothing in
+/// the server's list tells one of them what another has closed.
+static CLOSERS: Mutex<BTreeMap<PathBuf, TunnelCloser>> = Mutex::new(BTreeMap::new());
 
 /// What a client is told when its connection is closed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -24,9 +37,14 @@ pub(crate) enum ConnectionFate {
 }
 
 /// Closes connections of one server, and remembers them. The server lists them for five more seconds.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TunnelCloser(Arc<Inner>);
+
 #[derive(Debug, Default)]
-pub(crate) struct TunnelCloser {
-    closed: BTreeSet<TunnelKey>,
+struct Inner {
+    closed: Mutex<BTreeSet<TunnelKey>>,
+    /// When a connection was last closed.
+    closed_at: watch::Sender<Option<Instant>>,
 }
 
 impl From<&VpnConnection> for TunnelKey {
@@ -36,15 +54,31 @@ impl From<&VpnConnection> for TunnelKey {
 }
 
 impl TunnelCloser {
+    /// Returns the closer that this process has for the server with the configuration `file`.
+    pub(crate) fn of_server(file: &Path) -> Self {
+        CLOSERS.lock().entry(file.to_owned()).or_default().clone()
+    }
+
+    /// Returns a channel that changes when a connection is closed.
+    pub(super) fn watch(&self) -> watch::Receiver<Option<Instant>> {
+        self.0.closed_at.subscribe()
+    }
+
+    /// Returns `true` if the server's status file may list a closed connection like any other.
+    pub(super) fn has_just_closed(&self) -> bool {
+        self.0.closed_at.borrow().is_some_and(|at| at.elapsed() < LINGERS_FOR)
+    }
+
     /// Closes each connection for which `choose` returns a farewell. Returns all connections.
     pub(crate) fn close(
-        &mut self,
+        &self,
         socket: &mut Management,
         choose: impl Fn(&VpnConnection) -> Option<Farewell>,
     ) -> Result<Vec<(VpnConnection, ConnectionFate)>, ManagementError> {
         let clients = socket.clients()?;
         let listed: BTreeSet<_> = clients.iter().map(TunnelKey::from).collect();
-        self.closed.retain(|key| listed.contains(key));
+        let mut closed = self.0.closed.lock();
+        closed.retain(|key| listed.contains(key));
 
         let mut all = Vec::new();
         for client in clients {
@@ -54,11 +88,14 @@ impl TunnelCloser {
                 Some(Farewell::Stop) => Some(socket.halt(client.id)?),
                 None => None,
             };
-            let fate = match was_up.map(|was_up| self.closed.insert(key) && was_up) {
+            let fate = match was_up.map(|was_up| closed.insert(key) && was_up) {
                 Some(true) => ConnectionFate::JustClosed,
-                None if !self.closed.contains(&key) => ConnectionFate::Up,
+                None if !closed.contains(&key) => ConnectionFate::Up,
                 Some(false) | None => ConnectionFate::Closed,
             };
+            if fate == ConnectionFate::JustClosed {
+                self.0.closed_at.send_replace(Some(Instant::now()));
+            }
             all.push((client, fate));
         }
         Ok(all)
@@ -83,7 +120,7 @@ mod tests {
         let answers = "SUCCESS: done\nSUCCESS: done\nERROR: client-kill command failed\n";
         let all = format!("{HEADER}{list}END\n");
         let (socket, server) = scripted(&format!(">INFO:\n{all}{answers}{all}{HEADER}END\n{all}"));
-        let (mut socket, mut closer) = (socket.unwrap(), TunnelCloser::default());
+        let (mut socket, closer) = (socket.unwrap(), TunnelCloser::default());
 
         let mut fates = |is_chosen: bool| -> Vec<_> {
             let choose =

@@ -1,8 +1,8 @@
 //! Reports the tunnels of one server, and closes those that the node names.
 //!
 //! The status file costs the server nothing, so it is read whenever it changes. The server logs each
-//! use of its management socket. So the socket is asked when an administrator looks at a list, and
-//! otherwise once a minute, if there is no status file.
+//! use of its management socket. So the socket is asked when an administrator looks at a list or
+//! jeton has just closed a tunnel, and otherwise once a minute, if there is no status file.
 
 use std::path::{Path, PathBuf};
 use std::sync::Once;
@@ -23,7 +23,7 @@ use crate::api::connections::{
     TunnelKey,
 };
 use crate::api::enforcement::RevokedBy;
-use crate::wake::{HELPER_RECHECK, Waiter};
+use crate::wake::{self, HELPER_RECHECK, Waiter};
 
 /// How long to wait after the node has not taken a report. Nodes of 0.2.0 take none.
 const RETRY_AFTER: Duration = Duration::from_secs(2);
@@ -58,7 +58,8 @@ pub struct ConnectionReporter {
 impl ConnectionReporter {
     /// Creates the reporter of the server with the configuration file `config`.
     pub fn for_server(name: String, config: PathBuf, management: ManagementSettings) -> Self {
-        Self { config: Some(config), management, ..Self::new(name) }
+        let closer = TunnelCloser::of_server(&config);
+        Self { config: Some(config), management, closer, ..Self::new(name) }
     }
 
     /// Creates the reporter of a server of which only the status file is known.
@@ -91,6 +92,7 @@ impl ConnectionReporter {
         deliver: impl Fn(ConnectionReport) -> Option<ConnectionOrders>,
     ) {
         let mut is_heard = false;
+        let mut closings = self.closer.watch();
         while !waiter.is_stopped() {
             is_heard = waiter.watch(|| match deliver(self.report(None)) {
                 Some(ConnectionOrders::Close(tunnels)) => {
@@ -108,7 +110,8 @@ impl ConnectionReporter {
                 self.ask_at = Instant::now() + ASK_EVERY;
                 waiter.sleep(RETRY_AFTER);
             }
-            waiter.wait(HELPER_RECHECK.min(self.ask_at.saturating_duration_since(Instant::now())));
+            let until_asking = self.ask_at.saturating_duration_since(Instant::now());
+            waiter.wait_or(HELPER_RECHECK.min(until_asking), wake::next(&mut closings));
         }
     }
 
@@ -121,7 +124,8 @@ impl ConnectionReporter {
             self.ask_at = Instant::now() + 2 * ASK_EVERY;
         }
         let mut socket = None;
-        if orders.is_some() || self.ask_at <= Instant::now() {
+        // Only the socket's list has the numbers that tell a closed tunnel from an open one.
+        if orders.is_some() || self.ask_at <= Instant::now() || self.closer.has_just_closed() {
             self.ask_at = self.ask_at.max(Instant::now() + ASK_EVERY);
             socket = Some(match self.ask_socket(orders.unwrap_or_default()) {
                 Ok(listed) => {
@@ -200,7 +204,7 @@ impl ConnectionReporter {
             return Err(SocketState::Unusable(why.to_owned()));
         };
         self.loss = None;
-        let error = match list_and_close(server, orders, &mut self.closer, &mut self.certificates) {
+        let error = match list_and_close(server, orders, &self.closer, &mut self.certificates) {
             Ok(tunnels) => {
                 self.has_socket_worked = true;
                 return Ok(tunnels);
@@ -238,7 +242,7 @@ impl ConnectionReporter {
 fn list_and_close(
     server: &VpnServer,
     orders: &[Closing],
-    closer: &mut TunnelCloser,
+    closer: &TunnelCloser,
     certificates: &mut Vec<PresentedCertificate>,
 ) -> Result<Vec<Tunnel>, ManagementError> {
     let ordered = |client: &VpnConnection| {

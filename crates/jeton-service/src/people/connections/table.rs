@@ -129,6 +129,18 @@ impl ReportingServer {
     }
 }
 
+impl Inner {
+    /// Returns the reporting servers by their names. The file in `gate.status` belongs to one of them
+    /// and shows no tunnel as closed, so it counts only while no server has a list of its own.
+    fn distinct_servers(&self) -> impl Iterator<Item = (&String, &ReportingServer)> {
+        let has_list = |(name, server): (&String, &ReportingServer)| {
+            name != GATE_STATUS && server.current_tunnels().is_some()
+        };
+        let needs_file = !self.servers.iter().any(has_list);
+        self.servers.iter().filter(move |(name, _)| *name != GATE_STATUS || needs_file)
+    }
+}
+
 /// Returns the tunnels in a report, without those of `jeton doctor`.
 fn reported_tunnels(report: &mut ConnectionReport) -> Option<Vec<Tunnel>> {
     let by_name = |name| Tunnel { name: Some(name), ..Tunnel::default() };
@@ -224,16 +236,10 @@ impl ConnectionTable {
 
     /// Returns the tunnels of each server. What a socket did before `asked_at` does not count.
     pub(crate) fn tunnels(&self, asked_at: Option<Instant>) -> Vec<ServerTunnels> {
-        let inner = self.0.lock();
-        let has_list = |(name, server): (&String, &ReportingServer)| {
-            name != GATE_STATUS && server.current_tunnels().is_some()
-        };
-        let needs_file = !inner.servers.iter().any(has_list);
-
         let mut all = Vec::new();
-        for (name, server) in &inner.servers {
+        for (name, server) in self.0.lock().distinct_servers() {
             let socket = server.socket.as_ref().filter(|(_, at)| asked_at <= Some(*at));
-            if server.heard_at.elapsed() < CURRENT_FOR && (name != GATE_STATUS || needs_file) {
+            if server.heard_at.elapsed() < CURRENT_FOR {
                 all.push(ServerTunnels {
                     server: name.clone(),
                     naming: server.naming,
@@ -285,7 +291,7 @@ impl ConnectionTable {
             inner.servers.values().any(|server| server.naming != TunnelNames::CommonName);
         let last_listed = inner.last_listed.clone();
         let mut names = ClientNames { connected: None, last_listed, has_other_names };
-        for clients in inner.servers.values().filter_map(ReportingServer::current_clients) {
+        for clients in inner.distinct_servers().filter_map(|(_, server)| server.current_clients()) {
             let listed = clients.filter_map(|tunnel| tunnel.name.clone());
             names.connected.get_or_insert_default().extend(listed);
         }
@@ -296,12 +302,8 @@ impl ConnectionTable {
     /// Returns the number of connections of each server; `None` where it is unknown.
     pub(crate) fn counts(&self) -> BTreeMap<String, Option<usize>> {
         let mut counts = BTreeMap::new();
-        for (name, server) in &self.0.lock().servers {
+        for (name, server) in self.0.lock().distinct_servers() {
             counts.insert(name.clone(), server.current_clients().map(Iterator::count));
-        }
-        // The file in `gate.status` belongs to one of the servers.
-        if counts.iter().any(|(name, count)| name != GATE_STATUS && count.is_some()) {
-            counts.remove(GATE_STATUS);
         }
         counts
     }
@@ -372,6 +374,17 @@ mod tests {
             server.set_tunnels(listed, start + after);
             assert_eq!(server.current_tunnels().unwrap().len(), expected, "after {after:?}");
         }
+    }
+
+    #[test]
+    fn an_older_status_file_does_not_show_a_closed_tunnel_as_connected() {
+        let table = ConnectionTable::default();
+        let connected = || Vec::from_iter(table.names().connected.clone().unwrap());
+        store(&table, GATE_STATUS, Some(&["alice"]), 1);
+        assert_eq!(connected(), ["alice"]);
+
+        store(&table, "udp.conf", Some(&[]), 2);
+        assert!(connected().is_empty());
     }
 
     #[test]
