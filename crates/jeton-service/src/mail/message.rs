@@ -94,8 +94,9 @@ impl RenewalNotice {
         let id = match self.reason {
             RenewalReason::Due if now < self.expires_at => "renewal-expiring",
             RenewalReason::Due => "renewal-expired",
-            RenewalReason::Outdated | RenewalReason::All => "renewal-outdated",
-            RenewalReason::Pki => "renewal-phased-out",
+            RenewalReason::Outdated => "renewal-outdated",
+            // For all that jeton knows, these profiles still work.
+            RenewalReason::Pki | RenewalReason::All => "renewal-phased-out",
         };
         let date = language.date(self.expires_at, &TimeZone::system());
         language.message(id).part("date", date).plain()

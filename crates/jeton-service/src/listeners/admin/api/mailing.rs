@@ -45,6 +45,9 @@ impl MailRequest {
         renewed: Option<&Device>,
     ) -> Result<MailReport, AdminError> {
         let Self { mailer, to, language } = self;
+        // Each notice speaks of a profile that works until it expires.
+        let renewed =
+            renewed.filter(|it| it.revoked_at.is_none() && it.revocation_request.is_none());
         let destination =
             Destination::new(to.clone(), None, language).renewing(renewed.map(notice));
         let letter = mailer.write(minted, &destination, minted.claims.issued_at);
