@@ -383,7 +383,7 @@ const fn membership_code_and_hint(error: &MembershipError) -> (&'static str, &'s
             ("old_member", "upgrade or remove the older members that `jeton cluster status` lists")
         }
         MembershipError::Silent(_) => {
-            ("silent", "check that it is running and that its address is right")
+            ("silent", "check that it is running, that its address is right, and its disk")
         }
     }
 }
