@@ -19,6 +19,8 @@ mod demo;
 mod exports;
 mod fuzz_seeds;
 #[cfg(feature = "server")]
+mod guests;
+#[cfg(feature = "server")]
 mod join;
 #[cfg(feature = "server")]
 mod problems;

@@ -11,7 +11,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::profile::Passwords;
 use jeton_core::text::counted;
 use jeton_core::token::url::PublicUrl;
-use jeton_core::token::{Batch, CLOCK_ALLOWANCE, KeyPurpose, UseLimit};
+use jeton_core::token::{Batch, CLOCK_ALLOWANCE, KeyPurpose, UnixSeconds, UseLimit};
 use jeton_ledger::Note;
 use jeton_ledger::raft::Identity;
 use jeton_mint::link_text;
@@ -30,6 +30,8 @@ use crate::client::recording::Recorder;
 use crate::diagnose::check::is_self_signed;
 use crate::init::certificate::SELF_SIGNED;
 use crate::init::openvpn_server::one_device_remark;
+
+const DAY_S: u64 = 86_400;
 
 #[derive(clap::Args)]
 pub(crate) struct MinterArgs {
@@ -118,6 +120,14 @@ pub(crate) fn remind_of_share_link() {
 pub(crate) fn batch_remark(count: usize, batch: Batch) -> String {
     let links = counted(count, "link");
     format!("{links}, batch {batch}. To revoke all of them: jeton revoke --batch {batch}")
+}
+
+/// Returns for how long a profile is valid between two times, rounded to days.
+pub(crate) fn profile_span(from: UnixSeconds, until: UnixSeconds) -> String {
+    match until.get().saturating_sub(from.get()) {
+        ..DAY_S => "less than a day".to_owned(),
+        seconds => counted(seconds.saturating_add(DAY_S / 2) / DAY_S, "day"),
+    }
 }
 
 /// Returns whether the VPN server asks for passwords, as far as the configuration of this machine

@@ -157,7 +157,7 @@ mod tests {
             (certificate("noor", "0B", 200), None, 0),
             (certificate("wes", "0A", 200), None, 0),
         ] {
-            let client = PkiClient { certificate, revoked_at };
+            let client = PkiClient { certificate, revoked_at, not_before: None };
             let found = to_revoke([&client].into_iter(), &blocked, &recorded, now);
             assert_eq!(found.len(), expected, "{client:?}");
         }

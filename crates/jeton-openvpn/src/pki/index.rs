@@ -39,4 +39,7 @@ pub struct PkiIndex {
 pub struct PkiClient {
     pub certificate: PkiDevice,
     pub revoked_at: Option<UnixSeconds>,
+    /// The start of its validity. The index lacks it, so it is `None` without the certificate's file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_before: Option<UnixSeconds>,
 }

@@ -30,7 +30,7 @@ use self::trusted::TrustedCas;
 pub use self::trusted::{
     ca_certificate_file, certificates_at, issued_files, read_certificates, share_a_key,
 };
-pub use self::unindexed::UnindexedCertificate;
+pub use self::unindexed::{UnindexedCertificate, may_be_from, revoked_file};
 use crate::server::{Located, PemSource, VpnServer};
 
 /// Where a PKI is, relative to a directory of easy-rsa, of the server, or of a user.

@@ -3,6 +3,7 @@
 //! `index.txt` does not say what a certificate is for, so each certificate is opened once. A
 //! certificate whose file is gone counts as a client's: to hide a way in would be worse.
 
+use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -108,6 +109,23 @@ fn lifetime(indexes: &[PkiIndex]) -> Duration {
     (UNREAD_PER_CERTIFICATE * count.try_into().unwrap_or(u32::MAX)).min(UNREAD_MAX)
 }
 
+/// What only the file of a certificate shows.
+#[derive(Clone, Copy, Debug)]
+struct OpenedCertificate {
+    is_of_client: bool,
+    not_before: UnixSeconds,
+}
+
+impl OpenedCertificate {
+    fn new(certificate: &Certificate) -> Self {
+        let may_be_client = certificate.has_purpose(CLIENT_AUTH) != Some(false);
+        Self {
+            is_of_client: may_be_client && !certificate.is_ca(),
+            not_before: certificate.not_before(),
+        }
+    }
+}
+
 /// Reads indexes, and keeps the result until a file changes.
 #[derive(Debug, Default)]
 pub struct PkiReader {
@@ -117,10 +135,9 @@ pub struct PkiReader {
     indexes: Arc<[PkiIndex]>,
     /// Until when the `indexes` hold, as long as the same PKIs are `found`.
     valid_until: Option<Instant>,
-    /// For each PKI, whether each certificate that was opened is a client's.
-    purposes: HashMap<PathBuf, HashMap<PkiSerial, bool>>,
-    /// For each PKI, the start date of each certificate that was opened.
-    start_dates: HashMap<PathBuf, HashMap<PkiSerial, UnixSeconds>>,
+    /// For each PKI, the certificates by serial number and expiry. A PKI that is created anew may
+    /// use the same serial numbers.
+    opened: HashMap<PathBuf, HashMap<(PkiSerial, UnixSeconds), OpenedCertificate>>,
     files: HashMap<PathBuf, CertificateFiles>,
 }
 
@@ -179,34 +196,32 @@ impl PkiReader {
             });
         }
 
-        let purposes = self.purposes.entry(dir.to_owned()).or_default();
-        let start_dates = self.start_dates.entry(dir.to_owned()).or_default();
+        let all_opened = self.opened.entry(dir.to_owned()).or_default();
         for IndexedCertificate { serial, name, not_after, revoked_at } in entries {
             let Some(serial) = PkiSerial::from_bytes(&serial) else {
                 index.doubt = Some(format!("{}: a serial number is too long", file.display()));
                 continue;
             };
-            if !purposes.contains_key(&serial)
-                && let Some(certificate) = find_certificate(dir, serial, &name)
-            {
-                let is_client = certificate.has_purpose(CLIENT_AUTH) != Some(false);
-                purposes.insert(serial, is_client && !certificate.is_ca());
-                start_dates.insert(serial, certificate.not_before());
-            }
+            let opened = match all_opened.entry((serial, not_after)) {
+                Entry::Occupied(known) => Some(*known.get()),
+                Entry::Vacant(place) => find_certificate(dir, serial, &name)
+                    .map(|certificate| *place.insert(OpenedCertificate::new(&certificate))),
+            };
             let is_server = is_among(server_certificates, serial, &name);
-            if is_server || purposes.get(&serial) == Some(&false) {
+            if is_server || opened.is_some_and(|opened| !opened.is_of_client) {
                 index.others.push(serial);
                 index.other_names.push(name);
             } else if let Ok(user) = UserName::new(name.as_str()) {
                 let certificate = PkiDevice { serial, user, not_after };
-                index.clients.push(PkiClient { certificate, revoked_at });
+                let not_before = opened.map(|opened| opened.not_before);
+                index.clients.push(PkiClient { certificate, revoked_at, not_before });
             } else if revoked_at.is_none() && now < not_after {
                 index.odd_names.push(name);
             }
         }
 
-        let serials = index.clients.iter().map(|client| client.certificate.serial);
-        let dated = serials.filter_map(|serial| Some((serial, *start_dates.get(&serial)?)));
+        let dated =
+            index.clients.iter().filter_map(|it| Some((it.certificate.serial, it.not_before?)));
         index.renewed_root = RenewedRoot::read(dir, dated);
         index
     }

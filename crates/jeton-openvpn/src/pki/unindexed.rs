@@ -17,13 +17,17 @@ use serde::{Deserialize, Serialize};
 use super::is_world_writable;
 use super::trusted::{ca_certificate_file, read_certificates};
 
-/// Where easy-rsa 3, `openssl ca` and easy-rsa 2 keep the certificates that they have issued.
+/// Where easy-rsa 3 and jeton keep the certificates that they have revoked.
+const REVOKED: &str = "revoked/certs_by_serial";
+
+/// Where easy-rsa 3, `openssl ca` and easy-rsa 2 keep the certificates that they have issued. Of two
+/// files with one certificate the first is reported, so the revoked files come first.
 pub(super) const DIRECTORIES: [&str; 8] = [
+    REVOKED,
     "issued",
     "certs_by_serial",
     "renewed/issued",
     "renewed/certs_by_serial",
-    "revoked/certs_by_serial",
     "expired",
     "newcerts",
     "",
@@ -49,7 +53,17 @@ pub struct UnindexedCertificate {
     pub file: PathBuf,
 }
 
+/// Returns the file in which `pki` keeps the certificate `serial` once that is revoked.
+pub fn revoked_file(pki: &Path, serial: PkiSerial) -> PathBuf {
+    pki.join(REVOKED).join(format!("{serial}.crt"))
+}
+
 impl UnindexedCertificate {
+    /// Returns `true` if the PKI had revoked the certificate before its line was removed.
+    pub fn was_revoked(&self) -> bool {
+        self.file == revoked_file(&self.pki, self.certificate.serial)
+    }
+
     /// Returns `true` if the PKI's own tools have kept the file, so that only its line was removed.
     pub(super) fn was_indexed(&self) -> bool {
         let mut own = DIRECTORIES.into_iter().filter(|dir| !dir.is_empty());
@@ -116,7 +130,7 @@ impl CertificateFiles {
 }
 
 /// Returns `true` unless another CA has signed `certificate`. A former CA may have the same name.
-fn may_be_from(certificate: &Certificate, ca: &Certificate) -> bool {
+pub fn may_be_from(certificate: &Certificate, ca: &Certificate) -> bool {
     certificate.names_issuer(ca) && certificate.check_signature(ca) != SignatureCheck::Invalid
 }
 

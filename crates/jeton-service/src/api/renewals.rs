@@ -54,7 +54,10 @@ pub struct RenewalPlan {
     /// The devices whose users replace them by signing in. They get a reminder instead of a link.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reminders: Vec<PlannedRenewal>,
-    /// Why certificates of the PKI may be missing.
+    /// The users whose temporary certificates are left out, because the request names no user.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub guests: Vec<UserName>,
+    /// Why certificates of the PKI may be missing, and which devices of `guests` are left out.
     #[serde(deserialize_with = "plain")]
     pub warnings: Vec<String>,
 }
@@ -83,6 +86,9 @@ pub struct PlannedRenewal {
     /// The id of the device's renewal link, if that still works but jeton has not sent it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unmailed_link: Option<Nonce>,
+    /// When the new profile would stop working, if the device gets a link and that profile expires.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub profile_valid_until: Option<UnixSeconds>,
 }
 
 /// Why a device that needs a new profile gets no link.

@@ -7,12 +7,17 @@ use std::sync::Arc;
 
 use jeton_core::token::UserName;
 use jeton_ledger::{DeviceId, PkiDevice, State, TokenRecord, TokenUse, UserSettings};
+use jeton_openvpn::pki::PkiClient;
 
-use super::device::Device;
+use super::device::{DAY_S, Device};
 use super::evidence::{Evidence, ViewScope};
 use super::person::{Person, UserLink};
 use super::view::People;
 use super::{invitation, old_root, sightings};
+
+/// A certificate of the PKI that was issued for fewer seconds is temporary access. Install scripts
+/// and easy-rsa default to at least 825 days.
+const YEAR_S: u64 = 365 * DAY_S;
 
 impl People {
     pub fn new(evidence: &Evidence<'_>) -> Self {
@@ -159,6 +164,7 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
                 devices.push(Device {
                     revoked_at: client.revoked_at,
                     pki_dir: Some(Arc::clone(&dir)),
+                    is_temporary: is_temporary(client, evidence),
                     ..pki_device(&client.certificate, evidence.state)
                 });
             }
@@ -169,10 +175,11 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
 
     for file in evidence.pkis.iter().flat_map(|pki| &pki.unindexed) {
         if known.insert((file.certificate.serial, &file.certificate.user)) {
-            devices.push(Device {
-                is_unindexed: true,
-                ..pki_device(&file.certificate, evidence.state)
-            });
+            let device = pki_device(&file.certificate, evidence.state);
+            // The ledger's revocation outlives the row that jeton had written for it.
+            let request = device.revocation_request.filter(|_| file.was_revoked());
+            let revoked_at = request.map(|request| request.requested_at);
+            devices.push(Device { is_unindexed: true, revoked_at, ..device });
         }
     }
     for record in evidence.pki_records() {
@@ -181,6 +188,13 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
         }
     }
     devices
+}
+
+/// Returns the value of [`Device::is_temporary`].
+fn is_temporary(client: &PkiClient, evidence: &Evidence<'_>) -> bool {
+    let PkiDevice { user, not_after, .. } = &client.certificate;
+    let is_short = client.not_before.is_some_and(|start| *not_after < start.plus(YEAR_S));
+    is_short && evidence.serves_any_user && evidence.state.registry().access_until(user).is_none()
 }
 
 fn pki_device(certificate: &PkiDevice, state: &State) -> Device {

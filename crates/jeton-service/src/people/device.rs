@@ -38,6 +38,9 @@ pub struct Device {
     pub(crate) outdated_by: Option<ProfileChange>,
     /// Whether the device expires soon or has just expired, and its user needs a successor.
     pub is_due: bool,
+    /// Whether the PKI issued the certificate for less than a year, as for a guest, and a successor
+    /// from jeton would have the full lifetime because the user has no last day.
+    pub(crate) is_temporary: bool,
     /// Whether a server lists the device under a name that fits no other.
     pub is_connected: bool,
     pub last_seen: Sighting,
@@ -81,6 +84,7 @@ impl Device {
             state: DeviceState::Valid,
             outdated_by: None,
             is_due: false,
+            is_temporary: false,
             is_connected: false,
             last_seen: Sighting::Unknown,
             pki_dir: None,

@@ -6,11 +6,13 @@ use jeton_core::token::UnixSeconds;
 use jeton_ledger::ProfileChange;
 use jeton_openvpn::findings::{FindingName, UserRules, VpnFinding, some_of};
 
+use super::renewal::WHY_TEMPORARY;
 use super::sources::PeopleSettings;
 use crate::api::people::{DeviceSource, DeviceState};
 use crate::people::{Device, People, Person};
 
 /// The label by which an administrator says that a revoked certificate's user has moved to jeton.
+/// Administrators type it, and ledgers store it as an ordinary label, so it must not change.
 const MOVED: &str = "moved";
 
 /// Returns the findings about devices that need attention, except those that the `settings` ignore.
@@ -78,12 +80,17 @@ fn expiring(people: &People) -> Option<VpnFinding> {
     let when =
         if people.now < first { "expire within 30 days" } else { "have expired or soon will" };
     let cause = format!("profiles {when}, the first at {first}: {}", describe(&due));
-    let mut remedy =
-        "`jeton device list --due` lists them, and `jeton device renew` makes new links".to_owned();
-    if due.iter().any(|device| device.source() == DeviceSource::Pki) {
-        remedy += "; add --from-pki for certificates from your PKI";
+    let renew = "`jeton device list --due` lists them, and `jeton device renew` makes new links";
+    Some(VpnFinding::warning(FindingName::DevicesExpire, cause, renewal_remedy(renew, &due)))
+}
+
+/// Returns the advice to `renew` the `devices`, and says which of them that command skips.
+fn renewal_remedy(renew: &str, devices: &[&Device]) -> String {
+    let temporary: Vec<_> = devices.iter().copied().filter(|it| it.is_temporary).collect();
+    if temporary.is_empty() {
+        return renew.to_owned();
     }
-    Some(VpnFinding::warning(FindingName::DevicesExpire, cause, remedy))
+    format!("{renew}. The renewal skips {}, because {WHY_TEMPORARY}", describe(&temporary))
 }
 
 fn outdated_devices(people: &People) -> impl Iterator<Item = &Device> {
@@ -116,7 +123,7 @@ fn outdated(devices: &[&Device]) -> Option<VpnFinding> {
     );
     let remedy = "`jeton device renew --outdated` makes new links; or undo the change, which \
                   locks out the profiles that were downloaded since";
-    Some(VpnFinding::warning(FindingName::DevicesOutdated, cause, remedy))
+    Some(VpnFinding::warning(FindingName::DevicesOutdated, cause, renewal_remedy(remedy, devices)))
 }
 
 fn old_root(devices: &[&Device], now: UnixSeconds) -> Option<VpnFinding> {
@@ -140,7 +147,7 @@ fn old_root(devices: &[&Device], now: UnixSeconds) -> Option<VpnFinding> {
         describe(devices)
     );
     let remedy = "`jeton device renew --outdated` makes new links";
-    Some(VpnFinding::warning(FindingName::DevicesHaveOldCa, cause, remedy))
+    Some(VpnFinding::warning(FindingName::DevicesHaveOldCa, cause, renewal_remedy(remedy, devices)))
 }
 
 /// Returns a text such as `3 devices of alice, bob`. The devices are sorted by user.
@@ -217,6 +224,22 @@ mod tests {
     }
 
     #[test]
+    fn names_the_guests_whom_the_advised_renewal_skips() {
+        let mut office = Office::new();
+        office.pki_for("gus", 30, 20);
+        office.pki_for("otto", 825, 20);
+        let remedy = |office: &Office| {
+            check_people(&office.view(), &PeopleSettings::default()).remove(0).remedy
+        };
+        for words in ["skips 1 device of gus,", "less than a year", "--until", "--user"] {
+            assert!(remedy(&office).contains(words), "{}", remedy(&office));
+        }
+
+        office.register(RegistryChange::SetLastDay { user: user("gus"), until: Some(day(50)) });
+        assert!(remedy(&office).ends_with("makes new links"), "{}", remedy(&office));
+    }
+
+    #[test]
     fn a_device_that_was_listed_under_its_own_name_escapes_the_file_of_its_user() {
         use Level::{Fault, Warning};
         let mut office = Office::new();
@@ -224,7 +247,10 @@ mod tests {
         let device = DeviceId::Jeton(id).name(&user("mira"));
         let level = |office: &Office, files: &[(&str, bool)]| {
             let files = files.iter().map(|(name, is_disabled)| ((*name).to_owned(), *is_disabled));
-            let found = escaped_rules(&office.view(), &[UserRules::from_files(files, false)])?;
+            let user_rules = vec![UserRules::from_files(files, false)];
+            let settings = PeopleSettings { user_rules, ..PeopleSettings::default() };
+            let found = check_people(&office.view(), &settings).pop()?;
+            assert_eq!(found.name, FindingName::NameRulesBypassed);
             assert!(found.cause.contains(&device) && !found.stops_downloads, "{found}");
             Some(found.level)
         };

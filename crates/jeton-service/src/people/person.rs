@@ -163,8 +163,12 @@ impl Person {
 
     /// Returns `true` if nothing is left of the user but revoked certificates of the PKI.
     pub(super) fn is_former(&self) -> bool {
-        let is_revoked_in_pki =
-            |device: &Device| device.source() == DeviceSource::Pki && device.revoked_at.is_some();
+        // The PKI's next CRL admits a certificate without a row, so its user must stay in view.
+        let is_revoked_in_pki = |device: &Device| {
+            device.source() == DeviceSource::Pki
+                && device.revoked_at.is_some()
+                && !device.is_unindexed
+        };
         let UserSettings { last_seen, was_unbound, .. } = self.settings;
         let has_setting = self.is_blocked
             || self.may_autologin

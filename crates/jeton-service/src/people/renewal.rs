@@ -5,6 +5,9 @@
 //!
 //! A user who adds devices by signing in gets a reminder instead, which has no token. A link would
 //! extend the access of a person whom the provider no longer admits.
+//!
+//! A guest's short certificate is left out unless the query names the user, because its successor
+//! would turn a few weeks of access into years.
 
 use jeton_core::token::{IpNetwork, NewUserName, ProfileKind, UnixSeconds, UserName};
 
@@ -26,6 +29,11 @@ const REMINDER_INTERVAL_S: u64 = 7 * 86_400;
 /// two nodes, differ by at most this many seconds.
 const SAME_DOWNLOAD_S: u64 = 60;
 
+/// Why a temporary certificate is not renewed, and the two ways to renew it anyway.
+pub(super) const WHY_TEMPORARY: &str = "a certificate that your PKI issued for less than a year is \
+    temporary access. To extend it, set a last day with `jeton user set NAME --until WHEN`; or, for \
+    the full lifetime, add `--user NAME` to `jeton device renew`";
+
 /// What a download would deliver now.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NextProfile {
@@ -33,6 +41,16 @@ pub(crate) struct NextProfile {
     pub expires_at: Option<UnixSeconds>,
     /// Whether jeton's CA issues its certificate.
     pub(crate) is_issued: bool,
+    /// Whether it is an exported profile, which keeps working after its user's last day.
+    pub(crate) is_export: bool,
+}
+
+impl NextProfile {
+    /// Returns when it stops working for `person`; `None` if it never does.
+    fn valid_until(self, person: &Person) -> Option<UnixSeconds> {
+        let last_day = person.until().filter(|_| !self.is_export);
+        self.expires_at.into_iter().chain(last_day).min()
+    }
 }
 
 /// Returns the devices that need a new profile. `next_profile` returns `None` if there is no profile
@@ -46,6 +64,7 @@ pub(crate) fn plan(
     let now = people.now;
     let is_asked = |person: &&Person| query.user.as_ref().is_none_or(|user| *user == person.name);
     let mut plan = RenewalPlan { warnings: people.doubts(), ..RenewalPlan::default() };
+    let mut temporary = Vec::new();
     for person in people.users().filter(is_asked).filter(|person| person.has_access(now)) {
         let for_user = user_obstacle(people, person, query);
         let signs_in = has_sign_in && person.is_self_service();
@@ -56,23 +75,48 @@ pub(crate) fn plan(
                 continue;
             }
 
-            let kind = device.renewal_kind();
             let for_link = person.renewal_link(device).map(|_| RenewalObstacle::LiveLink);
+            // This comes before the obstacles, whose remedy `--user` would renew a guest unnoticed.
+            if device.is_temporary && query.user.is_none() && for_link.is_none() {
+                temporary.push(device);
+                continue;
+            }
+
+            let kind = device.renewal_kind();
+            let mut next = None;
             let skipped = for_link.or(for_user).or_else(|| {
                 if kind == ProfileKind::Autologin && !person.may_autologin && !signs_in {
                     return Some(RenewalObstacle::AutologinDenied);
                 }
-                profile_obstacle(device, query.reason, next_profile(&person.name, kind), now)
+                next = next_profile(&person.name, kind);
+                profile_obstacle(device, query.reason, next, now)
             });
             if signs_in {
                 let skipped = skipped.or_else(|| reminder_obstacle(device, now));
                 plan.reminders.push(entry(person, device, skipped));
             } else {
-                plan.devices.push(entry(person, device, skipped));
+                let next = next.filter(|_| skipped.is_none());
+                plan.devices.push(PlannedRenewal {
+                    profile_valid_until: next.and_then(|next| next.valid_until(person)),
+                    ..entry(person, device, skipped)
+                });
             }
         }
     }
+    name_guests(&mut plan, &temporary);
     plan
+}
+
+/// Tells of the `temporary` devices, which are sorted by user. They cannot be listed as `skipped`,
+/// because a client of 0.8.0 rejects a plan with an obstacle that it does not know.
+fn name_guests(plan: &mut RenewalPlan, temporary: &[&Device]) {
+    if temporary.is_empty() {
+        return;
+    }
+    plan.guests = temporary.iter().map(|device| device.user.clone()).collect();
+    plan.guests.dedup();
+    let names = temporary.iter().map(|device| device.name()).collect::<Vec<_>>().join(", ");
+    plan.warnings.push(format!("jeton does not renew {names}, because {WHY_TEMPORARY}"));
 }
 
 fn entry(person: &Person, device: &Device, skipped: Option<RenewalObstacle>) -> PlannedRenewal {
@@ -87,6 +131,7 @@ fn entry(person: &Person, device: &Device, skipped: Option<RenewalObstacle>) -> 
         network: device.renewal_network(),
         email: person.settings.email.clone(),
         skipped,
+        profile_valid_until: None,
     }
 }
 
@@ -188,7 +233,8 @@ mod tests {
     use super::*;
     use crate::people::tests::{Office, day, user};
 
-    const LASTING: NextProfile = NextProfile { expires_at: Some(day(9_000)), is_issued: true };
+    const LASTING: NextProfile =
+        NextProfile { expires_at: Some(day(9_000)), is_issued: true, is_export: false };
 
     fn planned(
         office: &Office,

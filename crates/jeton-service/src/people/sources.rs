@@ -10,8 +10,8 @@ use jeton_core::profile::{Fingerprint, ProfileError};
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{DeviceOrigin, Ledger, ProfileChange, SeenParts, StateVersion};
 use jeton_openvpn::findings::{PublishedPkis, ServerNames, UserRules, VpnFinding};
-use jeton_openvpn::pki::PkiIndex;
 use jeton_openvpn::pki::reader::{PkiPlaces, PkiReader};
+use jeton_openvpn::pki::{PkiClient, PkiIndex};
 use parking_lot::Mutex;
 
 use super::connections::ConnectionTable;
@@ -250,7 +250,7 @@ impl PeopleSources {
 }
 
 /// Prefers the indexes that the node has read itself, which are never behind. Root knows better
-/// which certificates are not a client's, because the node may not open them.
+/// which certificates are not a client's, and when each begins, because the node may not open them.
 fn merge(own: &[PkiIndex], published: Vec<PkiIndex>) -> Vec<PkiIndex> {
     let mut merged = published;
     for index in own {
@@ -261,6 +261,7 @@ fn merge(own: &[PkiIndex], published: Vec<PkiIndex>) -> Vec<PkiIndex> {
                 let mut index = index.clone();
                 let others: HashSet<_> = from_root.others.iter().collect();
                 index.clients.retain(|client| !others.contains(&client.certificate.serial));
+                add_start_dates(&mut index.clients, &from_root.clients);
                 index.unindexed = std::mem::take(&mut from_root.unindexed);
                 index.bypassed_by = from_root.bypassed_by.take();
                 index.other_names.append(&mut from_root.other_names);
@@ -272,11 +273,35 @@ fn merge(own: &[PkiIndex], published: Vec<PkiIndex>) -> Vec<PkiIndex> {
     merged
 }
 
+fn add_start_dates(clients: &mut [PkiClient], from_root: &[PkiClient]) {
+    let key = |client: &PkiClient| (client.certificate.serial, client.certificate.not_after);
+    let starts: HashMap<_, _> =
+        from_root.iter().filter_map(|client| Some((key(client), client.not_before?))).collect();
+    for client in clients.iter_mut().filter(|client| client.not_before.is_none()) {
+        client.not_before = starts.get(&key(client)).copied();
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+    use crate::people::tests::{Office, day};
+
+    #[test]
+    fn takes_the_start_of_a_certificate_from_root_if_the_node_can_read_only_the_index() {
+        let (mut own, mut root) = (Office::new(), Office::new());
+        root.pki_for("guest", 30, 40);
+        root.pki_for("reissued", 30, 40);
+        for (name, expiry) in [("guest", 40), ("reissued", 900), ("new", 40)] {
+            own.pki(name, expiry, None);
+        }
+
+        let merged = merge(&[own.index], vec![root.index]);
+        let starts: Vec<_> = merged[0].clients.iter().map(|client| client.not_before).collect();
+        assert_eq!(starts, [Some(day(10)), None, None]);
+    }
 
     #[test]
     fn time_outdates_a_summary_of_many_devices_less_often() {

@@ -8,7 +8,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
-use jeton_core::token::{Batch, Lifetime, NewUserName, UseLimit, UserName};
+use jeton_core::token::{Batch, Lifetime, NewUserName, UnixSeconds, UseLimit, UserName};
 use jeton_mint::link_args;
 use jeton_mint::link_text::{self, LinkContext};
 use jeton_service::api::renewals::{
@@ -22,6 +22,7 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::{Minted, Minter, Order};
 use jeton_service::node::config::Config;
 use jeton_service::tables::MintedPart;
+use jeton_service::texts::humanize::local_time;
 use jeton_service::texts::share::Language;
 use serde_json::json;
 
@@ -57,6 +58,9 @@ Without --all, it is safe to run this each day. With the packages:
 ///
 /// A device gets no link if it has a renewal link that still works, or if its user is blocked or past
 /// the last day of access. Revoking a device revokes its link.
+///
+/// A certificate that your PKI issued for less than a year is temporary access. jeton issues its
+/// successor only if --user names the user, or if the user has a last day.
 ///
 /// Users who have added a device by signing in get no link either. With --mail, they get the address
 /// of the page where they replace the device, at most once a week.
@@ -135,6 +139,10 @@ pub(super) fn run(
         output::remark(&format!("Skipped, because another run is sending reminders: {count}."));
     }
     let RenewalPlan { devices: renewals, reminders, .. } = &plan;
+    let ends = renewals.iter().filter_map(|renewal| renewal.profile_valid_until);
+    if let Some(remark) = lifetime_remark(&ends.collect::<Vec<_>>(), SystemClock.now()) {
+        output::remark(&remark);
+    }
     let recorder = Recorder::new(node, None);
     let mint = || mint(args, renewals, &recorder, passphrase, global);
 
@@ -388,6 +396,20 @@ fn plan_table(renewals: &[PlannedRenewal]) -> Table {
     )
 }
 
+/// Says how long the new profiles last, which stop working at `ends`.
+fn lifetime_remark(ends: &[UnixSeconds], now: UnixSeconds) -> Option<String> {
+    let (first, last) = (*ends.iter().min()?, *ends.iter().max()?);
+    let [shortest, longest] = [first, last].map(|end| minting::profile_span(now, end));
+    let until = local_time::on_paper(last);
+    Some(if ends.len() == 1 {
+        format!("The new profile is valid for {longest}, until {until}.")
+    } else if shortest == longest {
+        format!("The new profiles are valid for {longest}, until {until}.")
+    } else {
+        format!("The new profiles are valid for {shortest} to {longest}, until {until} at most.")
+    })
+}
+
 /// Counts the devices that have got a link, or were revoked, since the plan was made.
 fn report_overtaken(count: usize) {
     if count > 0 {
@@ -444,7 +466,8 @@ fn report_skipped<'a>(renewals: impl Iterator<Item = &'a PlannedRenewal>) {
             ),
             RenewalObstacle::AutologinDenied => (
                 "their users may no longer have autologin profiles",
-                "run `jeton user allow-autologin NAME`, or mint a link of another kind",
+                "run `jeton user allow-autologin NAME`; or mint a link of another type, and revoke \
+                 the old device once that link is used",
             ),
             RenewalObstacle::NoProfile => (
                 "jeton has no profile for their users",

@@ -11,7 +11,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::text::{counted, shell};
+use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Token, UnixSeconds, UserName};
 use jeton_ledger::Note;
@@ -33,8 +33,8 @@ use jeton_service::texts::humanize::local_time;
 
 use super::blocked::BlockedOrders;
 use super::outlook::LinkOutlook;
-use crate::cli::notice;
 use crate::cli::terminal::{output, progress};
+use crate::cli::{minting, notice};
 use crate::client::recording::Recorder;
 use crate::client::{AdminClient, ClientError, START_HINT};
 
@@ -49,8 +49,6 @@ const QUICK_RECORDS_MAX: usize = 1_000;
 
 /// The most names for which the service is asked one by one, which spares it a list of all users.
 const SINGLE_QUESTIONS_MAX: usize = 16;
-
-const DAY_S: u64 = 86_400;
 
 /// A service that has answered.
 pub(super) struct MintService {
@@ -310,10 +308,7 @@ fn dates_remark(link: &Minted, profile_valid_until: Option<UnixSeconds>) -> Stri
     let remark = format!("The link for {} expires on {expiry}.", claims.user);
     let Some(until) = profile_valid_until else { return remark };
 
-    let span = match until.get().saturating_sub(claims.issued_at.get()) {
-        ..DAY_S => "less than a day".to_owned(),
-        seconds => counted(seconds.saturating_add(DAY_S / 2) / DAY_S, "day"),
-    };
+    let span = minting::profile_span(claims.issued_at, until);
     format!("{remark} Its profile is valid for {span}, until {}.", local_time::on_paper(until))
 }
 

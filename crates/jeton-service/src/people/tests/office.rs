@@ -29,6 +29,8 @@ pub(crate) struct Office {
     pub(crate) index: PkiIndex,
     pub(crate) clients: ClientNames,
     pub(crate) has_plain_names: bool,
+    /// Whether jeton issues the certificates of new devices.
+    pub(crate) issues: bool,
     /// What has changed at the server since all downloads.
     pub(crate) change: Option<ProfileChange>,
     /// What the next downloads depend on.
@@ -45,6 +47,7 @@ impl Office {
             index: PkiIndex::default(),
             clients: ClientNames::default(),
             has_plain_names: false,
+            issues: true,
             change: None,
             basis: None,
             user_index: UserIndex::default(),
@@ -143,8 +146,19 @@ impl Office {
     pub(crate) fn pki(&mut self, name: &str, expiry: u64, revoked: Option<u64>) -> PkiDevice {
         let serial = PkiSerial::from_bytes(&(self.index.clients.len() + 1).to_be_bytes()).unwrap();
         let certificate = PkiDevice { serial, user: user(name), not_after: day(expiry) };
-        let client = PkiClient { certificate: certificate.clone(), revoked_at: revoked.map(day) };
+        let client = PkiClient {
+            certificate: certificate.clone(),
+            revoked_at: revoked.map(day),
+            not_before: None,
+        };
         self.index.clients.push(client);
+        certificate
+    }
+
+    /// Adds a certificate to the PKI that was issued for `days`, and expires on the day `expiry`.
+    pub(crate) fn pki_for(&mut self, name: &str, days: u64, expiry: u64) -> PkiDevice {
+        let certificate = self.pki(name, expiry, None);
+        self.index.clients.last_mut().unwrap().not_before = Some(day(expiry).minus(days * 86_400));
         certificate
     }
 
@@ -199,7 +213,7 @@ impl Office {
             pkis,
             clients: &self.clients,
             profile_users: &[],
-            serves_any_user: true,
+            serves_any_user: self.issues,
             delivers_exports: false,
             has_plain_names: self.has_plain_names,
             profile_change: &|_, _| self.change,

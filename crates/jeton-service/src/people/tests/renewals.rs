@@ -4,6 +4,7 @@ use jeton_core::token::{Nonce, ProfileKind, TokenId, UnixSeconds};
 use jeton_ledger::{
     Command, DeviceRef, ProfileChange, RegistryChange, RevocationCause, TokenRecord,
 };
+use jeton_openvpn::pki::RenewedRoot;
 
 use super::{Office, day, user};
 use crate::api::renewals::RenewalObstacle::{
@@ -14,7 +15,8 @@ use crate::api::renewals::{RenewalObstacle, RenewalPlan, RenewalQuery, RenewalRe
 use crate::people::People;
 use crate::people::renewal::{NextProfile, plan};
 
-const LASTING: NextProfile = NextProfile { expires_at: Some(day(9_000)), is_issued: true };
+const LASTING: NextProfile =
+    NextProfile { expires_at: Some(day(9_000)), is_issued: true, is_export: false };
 
 fn plan_with(people: &People, reason: RenewalReason, next: Option<NextProfile>) -> RenewalPlan {
     plan(people, &RenewalQuery { reason, ..RenewalQuery::default() }, true, |_, _| next)
@@ -202,4 +204,83 @@ fn all_renews_each_working_device_however_new_unless_it_is_replaced_or_has_a_lin
     // The successor takes the place of the replaced device.
     office.download(link, 9_000);
     assert_eq!(skipped(&office, All), [None, None]);
+}
+
+#[test]
+fn every_selection_leaves_out_a_certificate_that_was_issued_for_less_than_a_year() {
+    for reason in RenewalReason::ALL {
+        for (days, is_renewed) in [(30, false), (364, false), (365, true), (825, true)] {
+            let mut office = Office::new();
+            let serial = office.pki_for("gus", days, 20).serial;
+            let older_clients = vec![(serial, None)];
+            office.index.renewed_root =
+                Some(RenewedRoot { fingerprint: "0A".into(), older_clients });
+
+            let plan = plan_with(&office.view(), reason, Some(LASTING));
+            assert_eq!(plan.devices.len(), usize::from(is_renewed), "{reason:?} {days}");
+            assert_eq!(plan.guests, Vec::from_iter((!is_renewed).then(|| user("gus"))));
+            let warnings = plan.warnings.concat();
+            for words in ["gus.pki-01", "less than a year", "--until", "--user"] {
+                assert_eq!(warnings.contains(words), !is_renewed, "{warnings}");
+            }
+        }
+    }
+}
+
+#[test]
+fn renews_a_short_certificate_only_after_a_decision() {
+    type Decision = fn(&mut Office, &mut RenewalQuery);
+    let decisions: [(Decision, Option<u64>); 6] = [
+        (|_, _| (), None),
+        (|_, query| query.includes_idle = true, None),
+        (|_, query| query.user = Some(user("gus")), Some(9_000)),
+        (
+            |office, _| {
+                office.register(RegistryChange::SetLastDay {
+                    user: user("gus"),
+                    until: Some(day(50)),
+                });
+            },
+            Some(50),
+        ),
+        // The administrator chooses the lifetime of a successor from the PKI.
+        (|office, _| office.issues = false, Some(9_000)),
+        // Root of 0.8.0 publishes no start.
+        (|office, _| office.index.clients[0].not_before = None, Some(9_000)),
+    ];
+    for (number, (decide, valid_until)) in decisions.into_iter().enumerate() {
+        let (mut office, mut query) = (Office::new(), RenewalQuery::default());
+        office.pki_for("gus", 30, 10);
+        office.now = day(17);
+        decide(&mut office, &mut query);
+
+        let plan = plan(&office.view(), &query, false, |_, _| Some(LASTING));
+        let ends: Vec<_> = plan.devices.iter().map(|it| it.profile_valid_until.unwrap()).collect();
+        assert_eq!(ends, valid_until.map(day).as_slice(), "{number}");
+        assert_eq!(plan.warnings.is_empty(), valid_until.is_some(), "{number}");
+    }
+}
+
+#[test]
+fn a_guest_is_neither_called_idle_nor_named_again_after_getting_a_link() {
+    let mut office = Office::new();
+    office.register(RegistryChange::WatchConnections);
+    let certificate = office.pki_for("gus", 100, 100);
+    office.now = day(95);
+    office.connect(&[]);
+    assert_eq!(skipped(&office, Due), []);
+
+    office.link("gus", Some(DeviceRef::Pki(certificate)));
+    assert_eq!(skipped(&office, Due), [Some(LiveLink)]);
+}
+
+#[test]
+fn a_last_day_shortens_the_new_profile_unless_that_is_an_export() {
+    let mut office = Office::new();
+    office.pki("ann", 20, None);
+    office.register(RegistryChange::SetLastDay { user: user("ann"), until: Some(day(50)) });
+    for (is_export, end) in [(false, 50), (true, 9_000)] {
+        let plan = plan_with(&office.view(), Due, Some(NextProfile { is_export, ..LASTING }));
+        assert_eq!(plan.devices[0].profile_valid_until, Some(day(end)));
+    }
 }

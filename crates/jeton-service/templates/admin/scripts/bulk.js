@@ -7,6 +7,7 @@ import { swap } from "./lists.js";
 import { INVITATION_HOURS } from "./new_link.js";
 import { reportRevocation } from "./outcome.js";
 import { describeRow, forgetQuestions, readStaff, rowFinder } from "./staff_table.js";
+import { formatDate } from "./times.js";
 
 /** The most users that one request blocks. */
 const BLOCKS_MAX = 60;
@@ -127,7 +128,8 @@ export async function mailRenewals(button) {
   const renewals = plan.devices.filter((renewal) => !obstacle(renewal));
   const reminders = (plan.reminders ?? []).filter((renewal) => !obstacle(renewal));
   const skipped = plan.devices.concat(plan.reminders ?? []).filter(obstacle);
-  const describe = ({ device, email }) => `${device} to ${email}`;
+  const lasts = (until) => (until ? ` (new profile valid until ${formatDate(new Date(until))})` : "");
+  const describe = ({ device, email, profile_valid_until }) => `${device} to ${email}${lasts(profile_valid_until)}`;
   const details = [
     ...listed("To be emailed", renewals.map(describe)),
     ...listed("To be asked to sign in, without a renewal link", reminders.map(describe)),

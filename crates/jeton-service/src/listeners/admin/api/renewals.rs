@@ -63,7 +63,8 @@ pub(super) async fn plan(
             let profile = redeemer.profiles.load(user, kind).ok()?;
             let issued_until = profile.certificate_until(people.now);
             let expires_at = issued_until.or_else(|| profile.not_after());
-            Some(NextProfile { expires_at, is_issued: issued_until.is_some() })
+            let is_issued = issued_until.is_some();
+            Some(NextProfile { expires_at, is_issued, is_export: profile.is_export() })
         })
     };
     Ok(Json(web::block(plan).await?))

@@ -303,6 +303,10 @@ const fn device_badge(state: DeviceState) -> Badge {
 }
 
 fn device_remark(person: &Person, device: &Device, frame: &Frame) -> Option<&'static str> {
+    // An expired certificate can be renewed, too, so this remark outlasts it.
+    if device.is_temporary && !device.is_retired() && person.renewal_link(device).is_none() {
+        return Some("Temporary: issued for less than a year");
+    }
     if !device.is_working() {
         return None;
     }

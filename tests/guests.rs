@@ -1,0 +1,85 @@
+//! What `jeton device renew` does with a guest's short certificate from the PKI.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use tempfile::TempDir;
+
+use crate::support::process::{Running, free_port, jeton, text};
+
+/// The demo's VPN server after `jeton setup`. Its PKI gave alice and bob 825 days, and gus 20.
+struct ServerWithGuest {
+    _service: Running,
+    dir: TempDir,
+}
+
+impl ServerWithGuest {
+    fn new() -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let (node, vpn) = (dir.path().join("node"), dir.path().join("demo/openvpn"));
+        fs::create_dir(&node).unwrap();
+        must(&node, "init --demo --dir ../demo");
+        issue_to_guest(&vpn.join("pki"));
+        let place = format!("--public-url https://127.0.0.1:{} --dir .", free_port());
+        must(&node, &format!("setup --yes --no-acme {place} --openvpn {}", vpn.display()));
+
+        let config = node.join("jeton.toml");
+        let settings = fs::read_to_string(&config).unwrap();
+        let settings = settings.replace(":8444", &format!(":{}", free_port()));
+        fs::write(config, settings.replace("\n[openvpn]\n", "\n[openvpn]\nprobe = false\n"))
+            .unwrap();
+        Self { _service: Running::serve(&node), dir }
+    }
+
+    fn node(&self) -> PathBuf {
+        self.dir.path().join("node")
+    }
+}
+
+/// Returns the standard output and the standard error of a command that has succeeded.
+#[track_caller]
+fn must(dir: &Path, command: &str) -> (String, String) {
+    // Without a PATH, no command finds an OpenVPN client, and so none sends a packet to a server.
+    let output = jeton(dir, &Vec::from_iter(command.split(' '))).env("PATH", "").output().unwrap();
+    assert!(output.status.success(), "{command}: {}", text(&output.stderr));
+    (text(&output.stdout), text(&output.stderr))
+}
+
+fn issue_to_guest(pki: &Path) {
+    let settings = "[ca]\ndefault_ca = pki\n[pki]\ndatabase = index.txt\nserial = serial\n\
+                    new_certs_dir = certs_by_serial\npolicy = any\n[any]\ncommonName = supplied\n";
+    fs::write(pki.join("ca.cnf"), settings).unwrap();
+    for command in [
+        "req -new -key private/alice.key -subj /CN=gus -out gus.req",
+        "ca -batch -notext -config ca.cnf -cert ca.crt -keyfile private/ca.key -md sha256 -days 20 \
+         -in gus.req -out issued/gus.crt",
+    ] {
+        let mut openssl = Command::new("openssl");
+        let output = openssl.args(command.split(' ')).current_dir(pki).output().unwrap();
+        assert!(output.status.success(), "{}", text(&output.stderr));
+    }
+}
+
+#[test]
+fn a_guest_is_renewed_only_by_name_or_up_to_a_last_day() {
+    let server = ServerWithGuest::new();
+    let node = server.node();
+    for (selection, others) in [("", 0), ("--from-pki ", 2), ("--all ", 2)] {
+        let (plan, notes) =
+            must(&node, &format!("device renew {selection}--dry-run --format json"));
+        assert!(plan.lines().count() == others && !plan.contains("gus"), "{selection}: {plan}");
+        assert!(notes.contains("does not renew gus.pki-") && notes.contains("--until"), "{notes}");
+    }
+
+    let (plan, notes) = must(&node, "device renew --user gus --dry-run");
+    assert!(plan.contains("gus.pki-") && !notes.contains("does not renew"), "{plan}{notes}");
+    assert!(notes.contains("The new profile is valid for 3,6"), "{notes}");
+
+    must(&node, "user set gus --until 45d");
+    let (_, notes) = must(&node, "device renew --all --dry-run");
+    assert!(notes.contains("The new profiles are valid for 45 days to 3,6"), "{notes}");
+    let (links, notes) = must(&node, "device renew --format url");
+    assert_eq!(links.matches("https://").count(), 1, "{links}");
+    assert!(notes.contains("The new profile is valid for 45 days, until"), "{notes}");
+}
