@@ -42,8 +42,11 @@ impl Appliance {
 
     /// Writes a profile with a new certificate for `name`.
     fn export(&self, name: &str, file: &str) {
+        self.export_with(rcgen::CertificateParams::default(), name, file);
+    }
+
+    fn export_with(&self, mut params: rcgen::CertificateParams, name: &str, file: &str) {
         let key = rcgen::KeyPair::generate().unwrap();
-        let mut params = rcgen::CertificateParams::default();
         params.distinguished_name.push(rcgen::DnType::CommonName, name);
         let (certificate, key) = (params.self_signed(&key).unwrap().pem(), key.serialize_pem());
         let options = "client\ndev tun\nremote 192.0.2.1 1194\nremote-cert-tls server";
@@ -111,6 +114,32 @@ fn a_lost_device_stays_open_until_its_user_has_another_certificate() {
     assert!(!machine.must(&revoke).contains("is revoked"));
     assert!(!machine.run("status").1.contains("way-in-open"));
     assert!(!machine.must("mint --user alice").contains("the key of a revoked device"));
+}
+
+#[test]
+fn a_router_that_counts_from_01_again_ends_the_alarm_but_a_second_loss_stays_open() {
+    let machine = Appliance::new();
+    let import = |year| {
+        let mut params = rcgen::CertificateParams::default();
+        params.serial_number = Some(vec![1].into());
+        params.not_after = rcgen::date_time_ymd(year, 1, 1);
+        machine.export_with(params, "alice", "new.ovpn");
+        fs::remove_file(machine.path("node/profiles/alice.ovpn")).unwrap();
+        machine.must("setup --yes --no-acme --dir . --profiles ../new.ovpn");
+        machine.download("alice");
+    };
+    let alarms = || {
+        let has_error = machine.run("status").1.contains("way-in-open");
+        [has_error, machine.must("mint --user alice").contains("the key of a revoked device")]
+    };
+    import(2090);
+    assert_eq!(machine.json("device revoke alice.pki-01")["verdict"], "open");
+    assert_eq!(alarms(), [true, true]);
+
+    import(2091);
+    assert_eq!(alarms(), [false, false]);
+    let (has_succeeded, said) = machine.run("device revoke alice.pki-01");
+    assert!(!has_succeeded && said.contains("cannot record a second certificate"), "{said}");
 }
 
 #[test]

@@ -360,6 +360,27 @@ def a_certificate_that_only_a_file_shows(site: Site) -> None:
     assert_shut_out(site, "mira", profile)
 
 
+def a_revocation_outlives_its_row(site: Site) -> None:
+    lost = site.by_hand("mira")
+    start(site, "--issue", revokes=True)
+    enforce(site)
+    said(site.jeton("device", "revoke", "mira", "--wait", 60), 0)
+    index = site.pki / "index.txt"
+    index.write_text(re.sub(r"(?m)^R.*\n", "", index.read_text()))
+    site.easy_rsa("build-client-full", "mira", "nopass")
+    site.easy_rsa("gen-crl")
+    other_rows = index.read_text()
+    assert not revoked(site)
+
+    site.copy("crl.pem")
+    wait_until("the row", lambda: revoked(site) == ["mira"])
+    wait_until("the new CRL", lambda: not faults(site))
+    assert index.read_text().startswith(other_rows)
+    assert not site.connects(lost, wait_s=REFUSED_S)
+    assert site.connects(site.by_hand("mira"))
+    site.easy_rsa("gen-crl")
+
+
 def profile_without_a_trace(site: Site, user: str) -> Path:
     """Returns a profile whose certificate the PKI has lost, as after a restore."""
     shutil.copytree(site.pki, site.dir / "pki")
@@ -529,6 +550,7 @@ class WaysIn(unittest.TestCase):
             one_device_and_then_the_last_day,
             a_last_day_in_a_leap_needs_a_confirmation,
             a_certificate_that_only_a_file_shows,
+            a_revocation_outlives_its_row,
             a_certificate_that_only_a_tunnel_shows,
             a_certificate_that_jeton_cannot_know,
             a_second_server,

@@ -277,3 +277,18 @@ fn does_not_doubt_the_index_of_a_new_server_until_its_ca_signs_again() {
     machine.write("etc/server/pki/ca.srl", "02\n");
     assert_eq!(machine.unlisted(), (0, true));
 }
+
+#[test]
+fn tells_whether_a_certificate_was_revoked_before_its_line_was_removed() {
+    let machine = Machine::without_clients();
+    let places =
+        PkiPlaces { servers: vec![machine.path("etc/server/server.conf")], dirs: Vec::new() };
+    for (file, was_revoked) in
+        [("certs_by_serial/02.pem", false), ("revoked/certs_by_serial/02.crt", true)]
+    {
+        machine.sign_unlisted(&format!("etc/server/pki/{file}"), 2, &machine.root_key);
+        let read = PkiReader::default().read(&places);
+        let [only] = &read[0].unindexed[..] else { panic!("{read:?}") };
+        assert_eq!(only.was_revoked(), was_revoked, "{file}");
+    }
+}

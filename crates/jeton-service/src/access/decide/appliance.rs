@@ -5,10 +5,12 @@
 use std::collections::BTreeSet;
 
 use jeton_core::text::shell;
+use jeton_core::token::UserName;
 use jeton_ledger::PkiSerial;
 
 use super::doubt::Doubt;
-use super::facts::{AccessFacts, HeldProfile, Holdings};
+use super::facts::{AccessFacts, HeldCertificate, HeldProfile, Holdings};
+use super::files::FileEvidence;
 use super::reasons::Reasons;
 use crate::api::ways_in::{WayIn, WayInKind};
 
@@ -52,18 +54,55 @@ impl AccessFacts {
     pub(super) fn appliance_device_way(
         &self,
         holdings: &Holdings,
-        serial: PkiSerial,
+        &HeldCertificate { serial, not_after, .. }: &HeldCertificate,
     ) -> Option<WayIn> {
         // Deleting the file stops the links, but is no sign that anything happened at the server.
-        if holdings.profile.is_some() && current_serial(holdings) != Some(serial) {
+        if holdings.profile.as_ref().is_some_and(|it| !it.has_certificate(serial, not_after)) {
             return None;
         }
         let cause = format!("jeton cannot revoke the certificate {serial} at your VPN server");
-        let user = shell::option("--user", holdings.user.as_str());
+        let remedy = format!("revoke it there, {}", self.replace_export(&holdings.user));
+        Some(WayIn::new(WayInKind::Profile, cause, remedy))
+    }
+
+    /// Returns the steps that give `user` another certificate.
+    fn replace_export(&self, user: &UserName) -> String {
+        let option = shell::option("--user", user.as_str());
+        format!(
+            "export a profile with a new certificate for {user}, and run `{}`",
+            self.commands.line("setup", &format!("--profiles FILE {option}"))
+        )
+    }
+}
+
+impl FileEvidence<'_> {
+    /// Returns the way in by the present export of `user`, if revoking the device `revoked` may have
+    /// meant that export although the ledger cannot record it.
+    ///
+    /// The ledger keeps one certificate under each serial number, so it cannot tell a second loss from
+    /// a repeat of the first. `jeton status` therefore omits this way, which would never end.
+    pub(super) fn unrecorded_export_way(
+        &self,
+        user: &UserName,
+        revoked: PkiSerial,
+    ) -> Option<WayIn> {
+        let profile = self.profiles.get(user).filter(|_| self.facts.has_appliance)?;
+        let &HeldProfile::Certificate { serial, .. } = profile else { return None };
+        let recorded = &self.state.registry().pki_device(serial)?.certificate;
+        // If another user has the record, the export is not listed, so any device may stand for it.
+        let may_be_meant = serial == revoked || recorded.user != *user;
+        if !may_be_meant || profile.has_certificate(serial, recorded.not_after) {
+            return None;
+        }
+
+        let cause = format!(
+            "the present export of {user} has the same serial number ({serial}) as another \
+             certificate, and jeton cannot record a second certificate under one number"
+        );
         let remedy = format!(
-            "revoke it there, export a profile with a new certificate for {}, and run `{}`",
-            holdings.user,
-            self.commands.line("setup", &format!("--profiles FILE {user}"))
+            "if only an earlier export was lost, make sure that your VPN server refuses it. If the \
+             present one is lost, `jeton status` will not remind you: revoke it at the server, {}",
+            self.facts.replace_export(user)
         );
         Some(WayIn::new(WayInKind::Profile, cause, remedy))
     }

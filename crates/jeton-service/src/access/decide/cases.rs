@@ -116,7 +116,8 @@ impl Case {
         let mut reasons = files.device_reasons(user, id);
         reasons.doubts.extend(files.older_profile_doubts(user, &[id]));
 
-        if matches!(id, DeviceId::Pki(_)) {
+        if let DeviceId::Pki(serial) = id {
+            reasons.open_ways.extend(files.unrecorded_export_way(user, serial));
             files.facts.pki_doubts().for_each(|doubt| reasons.add_doubt(doubt));
             reasons.pki_certificate = files.facts.has_valid_certificate(&files.holdings(user));
             let reasons = files.own_part(reasons);

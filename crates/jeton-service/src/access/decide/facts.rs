@@ -164,6 +164,7 @@ pub(crate) struct HeldDevice {
 #[derive(Clone, Debug)]
 pub(crate) struct HeldCertificate {
     pub(crate) serial: PkiSerial,
+    pub(crate) not_after: UnixSeconds,
     /// The PKI whose index lists it; `None` if only a download has shown it to jeton.
     pub(crate) pki: Option<PathBuf>,
     /// Whether the PKI's index has it as revoked.
@@ -176,10 +177,19 @@ pub(crate) struct HeldCertificate {
 pub(crate) enum HeldProfile {
     Certificate {
         serial: PkiSerial,
+        not_after: UnixSeconds,
         fingerprint: String,
     },
     /// The profile has no certificate that jeton can read.
     Opaque,
     /// The certificate is revoked or has expired, so there is nothing to download.
     Withdrawn,
+}
+
+impl HeldProfile {
+    /// Returns `true` if the profile contains the certificate with this serial number and expiry. The
+    /// number alone does not tell, because a router that renews its certificates counts from 01 again.
+    pub(crate) fn has_certificate(&self, wanted: PkiSerial, expiry: UnixSeconds) -> bool {
+        matches!(self, Self::Certificate { serial, not_after, .. } if (*serial, *not_after) == (wanted, expiry))
+    }
 }

@@ -127,6 +127,7 @@ impl FileEvidence<'_> {
         } else {
             holdings.certificates.push(HeldCertificate {
                 serial,
+                not_after: device.expires_at,
                 pki: device.pki_dir.as_deref().map(ToOwned::to_owned),
                 is_revoked: device.revoked_at.is_some(),
                 is_requested: device.revocation_request.is_some(),

@@ -106,17 +106,17 @@ impl AccessFacts {
             .then(|| Doubt::UnknownCertificate { user: holdings.user.clone() })
     }
 
-    /// Judges a certificate that the PKI has only as a file. Root revokes no such certificate, so the
-    /// way has no serial number.
+    /// Judges a certificate that the PKI has only as a file.
     fn file_way(&self, unindexed: &UnindexedCertificate) -> Option<WayIn> {
         let PkiDevice { serial, user, .. } = &unindexed.certificate;
-        if !self.servers.is_empty() && self.servers_admitting(*serial).is_empty() {
+        let admitting = self.servers_admitting(*serial);
+        if !self.servers.is_empty() && admitting.is_empty() {
             return None;
         }
         let file = unindexed.file.display();
         let cause =
             format!("{file} is a valid certificate of {user} ({serial}) that is not in the index");
-        Some(WayIn::new(WayInKind::Profile, cause, self.index_remedy(unindexed)))
+        Some(self.with_index_remedy(cause, unindexed, &admitting))
     }
 
     fn pki_way(&self, holdings: &Holdings, certificate: &HeldCertificate) -> Option<WayIn> {
@@ -131,6 +131,9 @@ impl AccessFacts {
         }
 
         let user = &holdings.user;
+        if pki.is_none() && self.has_appliance {
+            return self.appliance_device_way(holdings, certificate);
+        }
         if pki.is_none() {
             return self.unindexed_way(holdings, *serial);
         }
@@ -162,8 +165,8 @@ impl AccessFacts {
             "the device {} dates from jeton's former CA {:?}, for which jeton signs no CRL",
             device.name, ca.name
         );
-        let remedy = "revoke that CA as described under \"Replace the CA\" in the manual; all \
-                      users with a device from that CA then need a new link";
+        let remedy = "revoke that CA as described under \"Replace the CA\" in the manual; first \
+                      send its other devices new profiles with `jeton device renew --all`";
         Some(WayIn::new(WayInKind::FormerCa, cause, remedy))
     }
 
@@ -179,9 +182,6 @@ impl AccessFacts {
     }
 
     fn unindexed_way(&self, holdings: &Holdings, serial: PkiSerial) -> Option<WayIn> {
-        if self.has_appliance {
-            return self.appliance_device_way(holdings, serial);
-        }
         let is_open = if self.servers.is_empty() {
             !self.can_revoke_downloads
         } else {

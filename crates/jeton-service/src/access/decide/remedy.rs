@@ -12,18 +12,52 @@ use crate::api::ways_in::{WayIn, WayInKind};
 const ALLOW_ONCE: &str = "JETON_OPENVPN_REVOKE_IN_PKI=true";
 
 impl AccessFacts {
+    /// Returns the way in by an `unindexed` certificate that the `admitting` servers do not refuse.
+    ///
+    /// Root puts back only the row of a revoked certificate that a server's CRL has lost. For any other
+    /// certificate, the way has no serial number, and the administrator has to add the row.
+    pub(super) fn with_index_remedy(
+        &self,
+        mut cause: String,
+        unindexed: &UnindexedCertificate,
+        admitting: &[&ServerAdmission],
+    ) -> WayIn {
+        let serial = unindexed.certificate.serial;
+        let mut is_restored = unindexed.was_revoked()
+            && admitting.iter().any(|server| server.crl_prerequisite.is_none());
+        match &self.revoking {
+            PkiRevoking::Off => is_restored = false,
+            PkiRevoking::Silent => {}
+            PkiRevoking::Running(obstacles) => {
+                if let Some(obstacle) = obstacles.iter().find(|it| it.serials.contains(&serial)) {
+                    cause = format!("{cause}: {}", obstacle.cause);
+                    is_restored = false;
+                }
+            }
+        }
+        if !is_restored {
+            return WayIn::new(WayInKind::Profile, cause, self.index_remedy(unindexed));
+        }
+
+        let revoke = self.commands.line("device revoke", &serial.to_string());
+        let way = WayIn::new(WayInKind::PkiCertificate, cause, format!("as root, run `{revoke}`"));
+        let closing = matches!(self.revoking, PkiRevoking::Running(_));
+        WayIn { serial: Some(serial), closing, ..way }
+    }
+
     /// Returns how to put a certificate into the index as revoked. jeton then signs the CRL, or
     /// prints the command for that.
-    pub(super) fn index_remedy(&self, unindexed: &UnindexedCertificate) -> String {
+    fn index_remedy(&self, unindexed: &UnindexedCertificate) -> String {
         let PkiDevice { serial, user, not_after } = &unindexed.certificate;
         // The index has years before 2050 in two digits. Source: RFC 5280, section 4.1.2.5.
         let digits = not_after.minus(1).to_string().replace(|c: char| !c.is_ascii_digit(), "");
         let expiry = digits.get(if digits.as_str() < "2050" { 2 } else { 0 }..).unwrap_or_default();
+        // Root may have added the row meanwhile, and OpenSSL rejects an index that has it twice.
+        let index = shell::path(&unindexed.pki.join("index.txt"));
         format!(
-            "as root, run `printf 'R\\t{expiry}Z\\t%s\\t{serial}\\tunknown\\t/CN=%s\\n' \
-             \"$(date -u +%y%m%d%H%M%SZ)\" {} >> {} && {}`",
+            "as root, run `cut -f4 {index} | grep -qx {serial} || printf 'R\\t{expiry}Z\\t%s\\t{serial}\\tunknown\\t/CN=%s\\n' \
+             \"$(date -u +%y%m%d%H%M%SZ)\" {} >> {index} && {}`",
             shell::word(user.as_str()),
-            shell::path(&unindexed.pki.join("index.txt")),
             self.commands.line("device revoke", &serial.to_string())
         )
     }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use jeton_core::profile::ProfileError;
 use jeton_core::token::{ProfileKind, UserName};
 use jeton_core::x509::Certificate;
-use jeton_ledger::{NodeId, PkiSerial, RevocationPosition, StateFilter, TokenQuery};
+use jeton_ledger::{NodeId, PkiDevice, PkiSerial, RevocationPosition, StateFilter, TokenQuery};
 use tokio::task::{spawn_blocking, yield_now};
 
 use crate::access::decide::doubt::Limitation;
@@ -98,14 +98,13 @@ impl Access {
         let search = move || {
             let mut users = BTreeSet::new();
             for record in state.registry().pki_devices().filter(|it| it.revocation.is_some()) {
-                let user = &record.certificate.user;
+                let PkiDevice { serial, user, not_after } = &record.certificate;
                 let is_wanted = only.as_ref().is_none_or(|only| only == user);
                 // The links of a user who must be out deliver nothing.
                 if is_wanted
                     && !must_be_out(&state, user)
-                    && let Some(HeldProfile::Certificate { serial, .. }) =
-                        read_profile(&store, user)
-                    && serial == record.certificate.serial
+                    && read_profile(&store, user)
+                        .is_some_and(|it| it.has_certificate(*serial, *not_after))
                 {
                     users.insert(user.clone());
                 }
@@ -233,6 +232,7 @@ fn read_profile(store: &ProfileStore, user: &UserName) -> Option<HeldProfile> {
         {
             return Some(HeldProfile::Certificate {
                 serial,
+                not_after: certificate.not_after(),
                 fingerprint: certificate.fingerprint(),
             });
         }

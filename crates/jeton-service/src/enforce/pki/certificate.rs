@@ -7,7 +7,7 @@ use jeton_core::os::durable;
 use jeton_core::token::UserName;
 use jeton_core::x509::{CLIENT_AUTH, Certificate, SERVER_AUTH};
 use jeton_ledger::PkiSerial;
-use jeton_openvpn::pki::{certificates_at, issued_files, read_certificates};
+use jeton_openvpn::pki::{certificates_at, issued_files, read_certificates, revoked_file};
 use jeton_openvpn::server::VpnServer;
 
 /// Where easy-rsa keeps certificates under the names of their users.
@@ -35,19 +35,27 @@ const EXPORTS: [(&str, &str); 7] = [
 /// A certificate, and the file in the PKI that has it.
 pub(super) struct CertificateFile {
     serial: PkiSerial,
-    path: PathBuf,
-    certificate: Certificate,
+    pub(super) path: PathBuf,
+    pub(super) certificate: Certificate,
 }
 
 impl CertificateFile {
     pub(super) fn find(pki: &Path, serial: PkiSerial, user: &UserName) -> Option<Self> {
         let by_name = BY_NAME.map(|dir| pki.join(dir).join(format!("{}.crt", user.as_str())));
         let by_serial = BY_SERIAL.map(|(dir, end)| pki.join(dir).join(format!("{serial}.{end}")));
-        by_name.into_iter().chain(issued_files(pki)).chain(by_serial).find_map(|path| {
-            let certificate = read_certificates(&path).into_iter().next()?;
-            let is_wanted = PkiSerial::from_bytes(certificate.serial()) == Some(serial);
-            is_wanted.then_some(Self { serial, path, certificate })
-        })
+        let mut paths = by_name.into_iter().chain(issued_files(pki)).chain(by_serial);
+        paths.find_map(|path| Self::read(path, serial))
+    }
+
+    /// Finds a certificate among the files of those that the PKI has revoked.
+    pub(super) fn find_revoked(pki: &Path, serial: PkiSerial) -> Option<Self> {
+        Self::read(revoked_file(pki, serial), serial)
+    }
+
+    fn read(path: PathBuf, serial: PkiSerial) -> Option<Self> {
+        let certificate = read_certificates(&path).into_iter().next()?;
+        let is_wanted = PkiSerial::from_bytes(certificate.serial()) == Some(serial);
+        is_wanted.then_some(Self { serial, path, certificate })
     }
 
     /// Returns `true` unless a CA or a server may depend on the certificate.
@@ -65,7 +73,8 @@ impl CertificateFile {
     pub(super) fn retire(&self, pki: &Path, attic: &Path) -> io::Result<()> {
         let dir = durable::parent(&self.path);
         if BY_NAME.iter().all(|place| pki.join(place) != dir) {
-            return Ok(());
+            // The PKI's own tools leave a file that is named by its serial number in place.
+            return keep_as_revoked(pki, self.serial, &self.certificate);
         }
 
         let serial = self.serial;
@@ -82,8 +91,23 @@ impl CertificateFile {
                 move_file(&pki.join(&file), &attic.join(serial.to_string()).join(&file))?;
             }
         }
-        move_file(&self.path, &revoked.join(format!("certs_by_serial/{serial}.crt")))
+        move_file(&self.path, &revoked_file(pki, serial))
     }
+}
+
+/// Puts a copy of `certificate` among the revoked files, unless one is there. It is root's evidence
+/// of the revocation if the row is deleted.
+pub(super) fn keep_as_revoked(
+    pki: &Path,
+    serial: PkiSerial,
+    certificate: &Certificate,
+) -> io::Result<()> {
+    let file = revoked_file(pki, serial);
+    if file.exists() {
+        return Ok(());
+    }
+    durable::create_dirs(durable::parent(&file), 0o700)?;
+    durable::update(&file, 0o600, certificate.to_pem().as_bytes())
 }
 
 /// Moves a file if it exists, and never replaces another file.

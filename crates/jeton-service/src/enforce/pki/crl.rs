@@ -25,6 +25,8 @@ pub(super) struct CrlPlaces<'a> {
     server_files: Vec<PathBuf>,
     /// The PKI's own `crl.pem` and the CRL file of each server, each with the serial numbers in it.
     files: Vec<(PathBuf, BTreeSet<PkiSerial>)>,
+    /// The paths among `files` that a server reads.
+    at_servers: BTreeSet<PathBuf>,
     /// The dates of the latest CRL in each of these files.
     dates: Vec<UnixSeconds>,
     /// The directories of `crl-verify DIR dir`.
@@ -46,16 +48,18 @@ impl<'a> CrlPlaces<'a> {
             }
         }
 
-        let mut paths = BTreeSet::from([root_files::resolved(&pki.join("crl.pem"))]);
+        let mut at_servers = BTreeSet::new();
         let mut directories = Vec::new();
         for line in servers.iter().filter_map(|server| server.crl.as_ref()) {
             match &line.value {
-                CrlVerify::File(file) => paths.extend([root_files::resolved(file)]),
+                CrlVerify::File(file) => at_servers.extend([root_files::resolved(file)]),
                 CrlVerify::Directory(dir) => directories.push(dir.as_path()),
                 CrlVerify::Inline(_) => {}
             }
         }
 
+        let mut paths = at_servers.clone();
+        paths.insert(root_files::resolved(&pki.join("crl.pem")));
         let (mut files, mut dates) = (Vec::new(), Vec::new());
         for path in paths {
             let crl = read_latest(&path, ca)?;
@@ -64,7 +68,7 @@ impl<'a> CrlPlaces<'a> {
             dates.extend(crl.map(|crl| crl.this_update()));
         }
         let server_files = servers.iter().map(|server| server.file.clone()).collect();
-        Ok(Self { pki, ca, server_files, files, dates, directories })
+        Ok(Self { pki, ca, server_files, files, at_servers, dates, directories })
     }
 
     /// Returns the earliest date at which a new CRL replaces those that are in effect at `now`.
@@ -77,6 +81,13 @@ impl<'a> CrlPlaces<'a> {
     pub(super) fn have(&self, serial: PkiSerial) -> bool {
         self.files.iter().all(|(_, serials)| serials.contains(&serial))
             && self.serial_files(serial).all(|file| file.exists())
+    }
+
+    /// Returns `true` if a server checks for revocations, and does not find `serial` among them.
+    pub(super) fn is_missing_at_a_server(&self, serial: PkiSerial) -> bool {
+        let mut read = self.files.iter().filter(|(path, _)| self.at_servers.contains(path));
+        read.any(|(_, serials)| !serials.contains(&serial))
+            || self.serial_files(serial).any(|file| !file.exists())
     }
 
     fn serial_files(&self, serial: PkiSerial) -> impl Iterator<Item = PathBuf> {

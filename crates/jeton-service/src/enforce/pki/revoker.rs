@@ -9,18 +9,20 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::file_access::check_writers;
+use jeton_core::os::file_version::FileStamp;
 use jeton_core::os::{durable, input};
 use jeton_core::profile::IndexEditor;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_core::x509::Certificate;
 use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::pki::{PkiSearch, ca_certificate_file, ca_key_file, read_certificates};
-use jeton_openvpn::server::VpnServer;
+use jeton_openvpn::server::{CrlVerify, VpnServer};
 use rustix::process::geteuid;
 use zeroize::Zeroizing;
 
-use super::certificate::CertificateFile;
+use super::certificate::{CertificateFile, keep_as_revoked};
 use super::crl::CrlPlaces;
+use super::lost_rows::{self, LostRow};
 use super::saved_requests::PkiRecords;
 use crate::api::ways_in::PkiObstacle;
 use crate::certificates::ca::{CaError, CertificateAuthority};
@@ -42,7 +44,8 @@ pub enum Authorization<'a> {
     Administrator(AskPassphrase<'a>),
 }
 
-/// A certificate to revoke. The index must list it under this user's name.
+/// A certificate to revoke. The index must list it under this user's name, unless the PKI has
+/// revoked it before and has lost its row.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct PkiTarget {
     pub serial: PkiSerial,
@@ -118,6 +121,16 @@ impl PkiRevoker {
         targets.iter().filter(is_valid).cloned().collect()
     }
 
+    /// Returns the present versions of the files and directories in the servers' `crl-verify` lines.
+    pub(super) fn crl_stamps(&self) -> Vec<FileStamp> {
+        let lines = self.servers.iter().filter_map(|server| server.crl.as_ref());
+        let paths = lines.filter_map(|line| match &line.value {
+            CrlVerify::File(path) | CrlVerify::Directory(path) => Some(path),
+            CrlVerify::Inline(_) => None,
+        });
+        paths.map(|path| FileStamp::new(path)).collect()
+    }
+
     /// Revokes the `targets` in their order, and gives the new CRL to the servers.
     pub fn revoke(
         &self,
@@ -130,20 +143,23 @@ impl PkiRevoker {
             // The view of the users reports an index that cannot be read.
             let Ok(index) = read_index(pki) else { continue };
             let mut seen = BTreeSet::new();
-            let is_listed = |target: &&PkiTarget| {
-                is_revoked(&index, target).is_some() && seen.insert(target.serial)
-            };
-            let listed: Vec<_> = targets.iter().filter(is_listed).collect();
+            let distinct =
+                targets.iter().filter(|target| seen.insert((target.serial, &target.user)));
+            let (listed, unlisted): (Vec<_>, Vec<_>) =
+                distinct.partition(|target| is_revoked(&index, target).is_some());
+            let lost = lost_rows::find(pki, &unlisted, &self.servers, now);
 
             let cause = match records {
                 Ok(records) => {
                     let change = PkiChange { revoker: self, pki, records, index, by, now };
-                    let Err(failure) = change.carry_out(&listed, &mut outcome) else { continue };
+                    let Err(failure) = change.carry_out(&listed, &lost, &mut outcome) else {
+                        continue;
+                    };
                     failure.reason().to_owned()
                 }
                 Err(failure) => failure.reason().to_owned(),
             };
-            for target in listed {
+            for target in listed.into_iter().chain(lost.iter().map(|row| row.target)) {
                 outcome.refuse(target, &cause, false);
             }
         }
@@ -193,6 +209,7 @@ impl PkiChange<'_> {
     fn carry_out(
         mut self,
         targets: &[&PkiTarget],
+        lost: &[LostRow<'_>],
         outcome: &mut PkiOutcome,
     ) -> Result<(), Failure> {
         let pki = self.pki;
@@ -204,13 +221,18 @@ impl PkiChange<'_> {
         due.retain(|target| !places.have(target.serial));
         let admitted = self.admit(&valid, outcome)?;
         due.extend(&admitted);
+        let before = self.index.to_text();
+        for row in lost {
+            if self.put_back(row) {
+                due.push(row.target);
+            }
+        }
         if due.is_empty() {
             return Ok(());
         }
 
         // The CRL is signed first, so that a key that cannot sign leaves the PKI as it is.
         let authority = open_authority(pki, self.by, self.now)?;
-        let before = self.index.to_text();
         for target in &admitted {
             self.index.revoke(target.serial.as_bytes(), self.now);
         }
@@ -228,6 +250,17 @@ impl PkiChange<'_> {
         moved.map_err(unwritable(pki))
     }
 
+    /// Adds a lost row as revoked. Returns `false` if another certificate's row has its serial number.
+    fn put_back(&mut self, &LostRow { target, not_after }: &LostRow<'_>) -> bool {
+        let serial = target.serial.as_bytes();
+        self.index.add(serial, target.user.as_str(), not_after);
+        let is_added = is_revoked(&self.index, target).is_some();
+        if is_added {
+            self.index.revoke(serial, self.now);
+        }
+        is_added
+    }
+
     /// Adds the `certificates` to the index as revoked, as `openssl ca -revoke` does for unknown ones.
     fn revoke_unlisted(mut self, certificates: &[Certificate]) -> Result<(), Failure> {
         let pki = self.pki;
@@ -235,7 +268,6 @@ impl PkiChange<'_> {
         let places = CrlPlaces::read(pki, &ca, &servers_of(pki, &self.revoker.servers))?;
         let authority = open_authority(pki, self.by, self.now)?;
         let before = self.index.to_text();
-        let dir = pki.join("revoked/certs_by_serial");
 
         let mut serials = Vec::new();
         for certificate in certificates.iter().filter(|one| one.is_issued_by(&ca)) {
@@ -245,10 +277,7 @@ impl PkiChange<'_> {
             self.index.revoke(serial.as_bytes(), self.now);
             serials.push(serial);
             // Without its file, the new row would look like a user's certificate.
-            let file = dir.join(format!("{serial}.crt"));
-            durable::create_dirs(&dir, 0o700)
-                .and_then(|()| durable::update(&file, 0o600, certificate.to_pem().as_bytes()))
-                .map_err(unwritable(pki))?;
+            keep_as_revoked(pki, serial, certificate).map_err(unwritable(pki))?;
         }
         let crl = places.sign(&authority, self.index.revocations(), self.now, self.now)?;
         self.write_index(&before, &serials).map_err(unwritable(pki))?;
@@ -296,11 +325,13 @@ impl PkiChange<'_> {
         Ok(admitted)
     }
 
+    /// Writes the index if it has changed. Only the `newly_revoked` count toward the daily limit.
     fn write_index(&self, before: &str, newly_revoked: &[PkiSerial]) -> io::Result<()> {
-        if newly_revoked.is_empty() {
+        let text = self.index.to_text();
+        if text == before {
             return Ok(());
         }
-        if matches!(self.by, Authorization::Service) {
+        if matches!(self.by, Authorization::Service) && !newly_revoked.is_empty() {
             self.records.count(newly_revoked, self.now)?;
         }
         self.records.keep_copy(before)?;
@@ -308,7 +339,7 @@ impl PkiChange<'_> {
         // The writes above have waited for the disk, which has given easy-rsa time to start.
         let path = self.pki.join("index.txt");
         let old = input::open_regular(&path)?;
-        let staged = durable::write_beside_like(&path, &old, self.index.to_text().as_bytes())?;
+        let staged = durable::write_beside_like(&path, &old, text.as_bytes())?;
         check_unused(self.pki, before).map_err(|failure| io::Error::other(failure.reason()))?;
         durable::rename(&staged, &path)
     }
@@ -354,7 +385,7 @@ pub(super) fn check_owner(pki: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-fn read_ca(pki: &Path) -> Result<Certificate, Failure> {
+pub(super) fn read_ca(pki: &Path) -> Result<Certificate, Failure> {
     let file = ca_certificate_file(pki);
     read_certificates(&file).into_iter().next().ok_or_else(|| CaError::NoCertificate(file).into())
 }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::file_version::FileStamp;
 use jeton_openvpn::management::ManagementError;
 use jeton_openvpn::server::ManagementSettings;
 
@@ -37,6 +38,7 @@ impl PkiService<'_> {
         let mut has = None;
         let mut obstacles: Vec<PkiObstacle> = Vec::new();
         let mut checked_at = Instant::now();
+        let mut crls: Vec<FileStamp> = Vec::new();
         let mut to_disconnect = BTreeSet::new();
         let (mut renew_at, mut renewals) = (Instant::now(), Vec::new());
 
@@ -48,7 +50,10 @@ impl PkiService<'_> {
 
             // Each attempt asks for the requests anew, because `user unblock` withdraws them.
             let pause = if obstacles.is_empty() { RECHECK_EVERY } else { RETRY_EVERY };
-            if checked_at.elapsed() > pause {
+            // A new CRL at a server may have lost a revocation. After an obstacle it may be from the
+            // failed attempt itself, which must not trigger the next one before the pause.
+            let has_new_crl = obstacles.is_empty() && !crls.iter().all(FileStamp::is_current);
+            if checked_at.elapsed() > pause || has_new_crl {
                 has = None;
             }
 
@@ -56,7 +61,7 @@ impl PkiService<'_> {
             let query = PkiQuery { has, obstacles: Some(obstacles.clone()) };
             if let Ok(Some(requests)) = (self.ask_node)(&query) {
                 has = Some(requests.position);
-                let mut outcome = self.revoke(requests);
+                let mut outcome = self.revoke(requests, &mut crls);
                 checked_at = Instant::now();
                 if outcome.obstacles == obstacles {
                     outcome.obstacles.clear();
@@ -83,12 +88,15 @@ impl PkiService<'_> {
         renewals
     }
 
-    fn revoke(&self, requests: PkiRequests) -> PkiOutcome {
+    /// Carries out the `requests`. Leaves in `crls` the versions of the CRLs that it has checked.
+    fn revoke(&self, requests: PkiRequests, crls: &mut Vec<FileStamp>) -> PkiOutcome {
         let targets: Vec<_> = requests.certificates.into_iter().map(PkiTarget::from).collect();
         if targets.is_empty() {
+            crls.clear();
             return PkiOutcome::default();
         }
         let revoker = PkiRevoker::lock(&(self.find_pkis)(), self.server_files);
+        *crls = revoker.crl_stamps();
         revoker.revoke(&targets, Authorization::Service, SystemClock.now())
     }
 }

@@ -26,8 +26,13 @@ fn add_file(scene: &mut Scene, name: &str) {
 
 /// Gives mira a profile with the certificate 0A.
 fn add_profile(scene: &mut Scene) {
-    let (serial, fingerprint) = ("0A".parse().unwrap(), String::new());
-    scene.profiles.insert(user("mira"), HeldProfile::Certificate { serial, fingerprint });
+    scene.profiles.insert(user("mira"), profile_with("0A", 100));
+}
+
+/// Returns a profile whose certificate expires on the day `expiry`.
+fn profile_with(serial: &str, expiry: u64) -> HeldProfile {
+    let serial = serial.parse().unwrap();
+    HeldProfile::Certificate { serial, not_after: day(expiry), fingerprint: String::new() }
 }
 
 fn refuse(scene: &mut Scene) {
@@ -116,6 +121,22 @@ fn a_certificate_outside_the_index_is_listed_and_judged_as_a_device() {
 }
 
 #[test]
+fn a_revoked_device_without_its_row_stays_revoked_and_is_an_error_once_a_server_admits_it() {
+    let mut scene = Scene::after(|it| add_file(it, "otto"));
+    let file = &mut scene.office.index.unindexed[0];
+    file.file = "/a/revoked/certs_by_serial/0A.crt".into();
+    let certificate = file.certificate.clone();
+    let is_working = |scene: &Scene| scene.office.view().find_device("otto").unwrap().is_working();
+    assert!(is_working(&scene), "nothing restores the revocation of another tool");
+
+    scene.request(certificate, RevocationCause::Device);
+    assert!(!is_working(&scene));
+    assert_eq!(scene.problems().len(), 1);
+    refuse(&mut scene);
+    assert_eq!(scene.problems(), []);
+}
+
+#[test]
 fn nobody_is_out_while_the_ca_signs_without_its_index() {
     let mut scene = Scene::after(|it| it.office.index.bypassed_by = Some("ca.srl".into()));
     scene.facts.add_pkis(&scene.office.view());
@@ -130,8 +151,7 @@ fn use_appliance(scene: &mut Scene) {
 
 #[test]
 fn a_block_at_an_appliance_is_open_until_it_is_confirmed_and_then_unchecked() {
-    let certificate =
-        HeldProfile::Certificate { serial: "0A".parse().unwrap(), fingerprint: String::new() };
+    let certificate = profile_with("0A", 100);
     for (name, profile, task) in [
         ("noor", Some(certificate), "revoke each certificate of noor (serial 0A)"),
         ("noor", Some(HeldProfile::Opaque), "disable the account"),
@@ -168,14 +188,44 @@ fn a_revoked_device_at_an_appliance_is_open_until_its_user_has_another_certifica
     }
 
     for (serial, verdict) in [(None, Open), (Some("0A"), Open), (Some("0B"), Unchecked)] {
-        let profile = serial.map(|serial| HeldProfile::Certificate {
-            serial: serial.parse().unwrap(),
-            fingerprint: String::new(),
-        });
+        let profile = serial.map(|serial| profile_with(serial, 100));
         scene.profiles.extend(profile.map(|profile| (user("noor"), profile)));
         let judged = scene.verdict(judged.clone());
         assert_eq!(judged.verdict, verdict, "{serial:?}");
         assert!(!judged.summary.contains("is revoked"), "{judged:?}");
         assert_eq!(scene.problems().len(), usize::from(verdict == Open), "{serial:?}");
+    }
+}
+
+#[test]
+fn an_export_that_reuses_a_serial_number_ends_the_alarm_but_is_never_called_closed() {
+    // The ledger has 0A and 0B of noor, and 0C of olga. Each expires on the day 100.
+    for (today, revoked, export, verdict) in [
+        (1, "0A", "0A", Open),
+        (150, "0A", "0A", Open),
+        (1, "0B", "0A", Unchecked),
+        (1, "0A", "0C", Open),
+    ] {
+        let mut scene = Scene::after(use_appliance);
+        for (serial, name) in [("0A", "noor"), ("0B", "noor"), ("0C", "olga")] {
+            let serial = serial.parse().unwrap();
+            let certificate = PkiDevice { serial, user: user(name), not_after: day(100) };
+            scene.request(certificate, RevocationCause::Device);
+        }
+        scene
+            .office
+            .register(RegistryChange::SetClosedElsewhere { user: user("mira"), is_closed: true });
+        scene.office.now = day(today);
+        scene.profiles.insert(user("noor"), profile_with(export, 200));
+        scene.profiles.insert(user("olga"), profile_with("0D", 200));
+
+        let judged =
+            scene.verdict(Judged::Device(user("noor"), DeviceId::Pki(revoked.parse().unwrap())));
+        assert_eq!(judged.verdict, verdict, "{today} {revoked} {export}");
+        assert!(
+            judged.open_ways.iter().all(|way| way.cause.contains("cannot record")),
+            "{judged:?}"
+        );
+        assert_eq!(scene.problems(), []);
     }
 }

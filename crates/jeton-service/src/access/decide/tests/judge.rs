@@ -46,6 +46,7 @@ fn mira() -> Holdings {
 fn with_certificate(pki: Option<&str>, is_revoked: bool) -> Holdings {
     let held = HeldCertificate {
         serial: serial(1),
+        not_after: UnixSeconds::default(),
         pki: pki.map(Into::into),
         is_revoked,
         is_requested: true,
@@ -62,7 +63,11 @@ fn with_device() -> Holdings {
 }
 
 fn profile(number: u8) -> Option<HeldProfile> {
-    Some(HeldProfile::Certificate { serial: serial(number), fingerprint: "AA".to_owned() })
+    Some(HeldProfile::Certificate {
+        serial: serial(number),
+        not_after: UnixSeconds::default(),
+        fingerprint: "AA".to_owned(),
+    })
 }
 
 fn former_ca(used_until: u64, is_revoked: bool, revoked: &[u8]) -> FormerCa {
@@ -425,5 +430,33 @@ fn offers_easy_rsa_only_if_the_name_stands_for_one_valid_certificate_of_that_pki
         holdings.certificates.push(HeldCertificate { serial: serial(2), ..second });
         let remedy = facts.judge(&holdings).open_ways.remove(0).remedy;
         assert_eq!(remedy.contains("./easyrsa revoke mira"), expected, "{remedy}");
+    }
+}
+
+#[test]
+fn leaves_a_deleted_row_to_root_only_if_root_will_put_it_back() {
+    const REVOKED: &str = "/a/revoked/certs_by_serial/01.crt";
+    let running = || PkiRevoking::Running(Vec::new());
+    let obstacle =
+        PkiObstacle { serials: vec![serial(1)], cause: "no key".into(), needs_approval: false };
+    // The last column is whether the way is closing, and `None` if the row must be added by hand.
+    for (file, revoking, has_crl, expected) in [
+        (REVOKED, running(), true, Some(true)),
+        (REVOKED, PkiRevoking::Silent, true, Some(false)),
+        (REVOKED, PkiRevoking::Off, true, None),
+        (REVOKED, PkiRevoking::Running(vec![obstacle]), true, None),
+        (REVOKED, running(), false, None),
+        ("/a/issued/mira.crt", running(), true, None),
+    ] {
+        let not_after = UnixSeconds::new(1_800_000_000);
+        let certificate = PkiDevice { serial: serial(1), user: mira().user, not_after };
+        let file = UnindexedCertificate { certificate, pki: "/a".into(), file: file.into() };
+        let crl_prerequisite = (!has_crl).then(|| "add `crl-verify`".to_owned());
+        let server = ServerAdmission { crl_prerequisite, ..server("a", "/a", &[]) };
+        let facts = AccessFacts { revoking, ..facts([server]) };
+
+        let way = facts.judge(&Holdings { unindexed: vec![file], ..mira() }).open_ways.remove(0);
+        assert_eq!(way.serial.map(|_| way.closing), expected, "{way:?}");
+        assert_eq!(way.remedy.contains("printf"), expected.is_none(), "{way:?}");
     }
 }

@@ -164,6 +164,7 @@ impl Site {
             certificates.extend(self.with_origin(Origin::Pki).map(|(serial, held)| {
                 HeldCertificate {
                     serial,
+                    not_after: UnixSeconds::default(),
                     pki: Some(pki_dir()),
                     is_revoked: held.is_revoked_in_index,
                     is_requested: true,
@@ -178,8 +179,11 @@ impl Site {
             devices,
             certificates,
             unindexed: Vec::new(),
-            profile: in_profile
-                .map(|(serial, _)| HeldProfile::Certificate { serial, fingerprint: String::new() }),
+            profile: in_profile.map(|(serial, _)| HeldProfile::Certificate {
+                serial,
+                not_after: UnixSeconds::default(),
+                fingerprint: String::new(),
+            }),
             is_password_closed: self.is_password_closed,
         }
     }

@@ -2,6 +2,7 @@
 
 mod crls;
 mod daily_limit;
+mod lost_rows;
 mod renewal;
 mod revoking;
 mod service;
@@ -63,6 +64,21 @@ impl Machine {
     /// Returns the serial numbers that the first server refuses.
     fn refused(&self) -> Vec<u8> {
         revoked_in(&self.site.path("crl.pem"))
+    }
+
+    /// Deletes the revoked rows from the index, as administrators do.
+    fn delete_revoked_rows(&self) {
+        let index = self.pki.index();
+        let valid: String =
+            index.split_inclusive('\n').filter(|row| row.starts_with('V')).collect();
+        write(&self.pki.path("index.txt"), &valid);
+    }
+
+    /// Gives the first server a CRL of the index, as an install script does.
+    fn install_new_crl(&self) {
+        let crl = self.pki.crl(0, &self.pki.revoked());
+        write(&self.pki.path("crl.pem"), &crl);
+        write(&self.site.path("crl.pem"), &crl);
     }
 
     #[track_caller]

@@ -102,3 +102,43 @@ fn carries_out_requests_and_tells_the_node_of_each_obstacle() {
     assert_eq!(management.take_killed(), "mira");
     assert!(machine.pki.path("jeton-revocations/journal").exists(), "the daily limit applies");
 }
+
+#[test]
+fn restores_a_revocation_and_disconnects_in_the_round_after_a_crl_has_lost_it() {
+    let machine = Machine::new();
+    let management = with_socket(&machine, "");
+    management.list(&["mira olga"]);
+    assert_eq!(numbers(&machine.revoke_mira()), [1]);
+    let mira =
+        PkiDevice { serial: serial(1), user: UserName::new("mira").unwrap(), not_after: NOW };
+
+    let stop = CancellationToken::new();
+    let (work, woken) = tokio::sync::watch::channel(0);
+    let positions = RefCell::new(Vec::new());
+    let service = PkiService {
+        server_files: &machine.servers,
+        management: &ManagementSettings::default(),
+        find_pkis: &|| machine.pkis.clone(),
+        ask_node: &|query: &PkiQuery| {
+            let mut positions = positions.borrow_mut();
+            positions.push(query.has);
+            if positions.len() == 2 {
+                machine.delete_revoked_rows();
+                machine.install_new_crl();
+            } else if positions.len() == 3 {
+                stop.cancel();
+            }
+            work.send_modify(|version| *version += 1);
+            let certificates = vec![mira.clone()];
+            let requests = PkiRequests { position: RevocationPosition(7), certificates };
+            Ok(query.has.is_none().then_some(requests))
+        },
+        observe_renewal: &|_| (),
+        observe: &|_| (),
+    };
+    service.run(crate::wake::Waiter::new(woken, &stop));
+
+    assert_eq!(positions.take(), [None, Some(RevocationPosition(7)), None]);
+    assert_eq!((machine.pki.revoked(), machine.refused()), (vec![1], vec![1]));
+    assert_eq!(management.take_killed(), "mira");
+}
