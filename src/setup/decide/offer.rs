@@ -87,8 +87,8 @@ impl Offer {
             }
             Self::ReplaceCa => {
                 "The VPN server no longer accepts jeton's CA, so no profile from jeton \
-                                connects. With a new CA,\nnew links work again. Everyone who has a \
-                                profile from jeton needs a new link."
+                                connects. With a new CA,\nnew links work again. Then send new \
+                                profiles with `jeton device renew --all`."
                     .to_owned()
             }
             Self::RetireCa { name, is_unused: true } => format!(
@@ -97,8 +97,8 @@ impl Offer {
             ),
             Self::RetireCa { name, .. } => format!(
                 "The VPN server still accepts jeton's former CA {name:?},\nwhose devices jeton cannot \
-                 revoke. Revoking that CA LOCKS OUT ALL OF ITS DEVICES for good,\nso send their users \
-                 new links first."
+                 revoke. Revoking that CA LOCKS OUT ALL OF ITS DEVICES for good,\nso first send new \
+                 profiles with `jeton device renew --all`."
             ),
             Self::FollowVpnPort { port, .. } => format!(
                 "The VPN server listens on port {port}, but profiles connect to another port, which \

@@ -122,7 +122,7 @@ pub(super) fn renewal_task(old: &Config, new: &[VpnAddress], layout: &Layout) ->
              For those that were created without jeton: jeton device renew{option} --from-pki"
         );
     } else {
-        text += &format!("jeton mint{option} --user NAME");
+        text += &format!("jeton device renew{option} --all");
     }
     if old.cluster.listener.is_some() {
         text += "\nBefore that, run `jeton setup` on each other node.";

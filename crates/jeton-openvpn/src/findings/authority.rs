@@ -12,8 +12,7 @@ use super::pair::ServerSide;
 use super::roots::is_from_discarded_ca;
 
 /// The remedy for a CA that cannot stay.
-pub(super) const REPLACE: &str =
-    "follow \"Replace the CA\" in the manual; every device from jeton then needs a new link";
+pub(super) const REPLACE: &str = "follow \"Replace the CA\" in the manual, and then send new profiles with `jeton device renew --all`";
 
 /// Returns the first certificate in a file.
 pub(super) fn first_in(file: &Path) -> Option<Certificate> {
@@ -99,8 +98,9 @@ pub(super) fn former_cas(
             "the server has a CRL of another CA of jeton, {name:?}: the devices of that CA still \
              connect, and jeton cannot revoke them"
         );
-        let remedy = "send new links to the users of that CA, and then run `jeton setup`, which \
-                      offers to revoke the CA; that locks out all its devices";
+        let remedy = "send new profiles to the users of that CA, with `jeton device renew --all` if \
+                      jeton lists their devices. Then run `jeton setup`, which offers to revoke the \
+                      CA; that locks out all its devices";
         let finding = VpnFinding::warning(FindingName::OtherAuthority, cause, remedy);
         found.push(finding.at(&side.server.file));
     }

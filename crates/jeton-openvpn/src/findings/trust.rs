@@ -50,6 +50,9 @@ fn replaced_pki(pair: &Pairing<'_>) -> Option<VpnFinding> {
     Some(VpnFinding::refusal(
         FindingName::ClientNotTrusted,
         "the server has another root CA than the profiles, as happens when OpenVPN is reinstalled",
-        format!("{step}; everyone then needs a new link"),
+        format!(
+            "{step}. Then `jeton device renew --outdated` replaces the profiles from jeton, and \
+             everyone else needs a first link"
+        ),
     ))
 }

@@ -36,7 +36,7 @@ impl Gate<'_> {
     pub fn decide(&self, device: Option<&KeyMetadata>) -> Result<Option<String>, Failure> {
         let Some(KeyMetadata { token, number, user, made_at, .. }) = device else {
             if self.named_only {
-                let hint = "give its user a new link, or leave out --named-only";
+                let hint = "run `jeton device renew --all --user NAME`, or leave out --named-only";
                 return Err(Failure::say("the key of the client names no device", hint));
             }
             return Ok(None);

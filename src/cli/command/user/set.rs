@@ -212,7 +212,7 @@ pub(in crate::cli) fn warnings(changed: &ChangedUserSettings) -> Vec<Problem> {
         let devices = changed.ending_early.join(", ");
         let cause = format!("these devices still expire on the former last day: {devices}");
         warnings.push(Problem::warning(cause).with_remedy(format!(
-            "each needs a new link: `jeton mint {}`",
+            "`jeton device renew --all {}` replaces those that still work; any other needs a new link",
             shell::option("--user", user.as_str())
         )));
     }

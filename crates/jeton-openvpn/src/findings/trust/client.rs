@@ -183,5 +183,6 @@ fn check_signature_strength(pair: &Pairing<'_>, chain: &[&Certificate]) -> Optio
     }
 
     let cause = "a certificate of the profile is signed with SHA-1 or MD5, which OpenSSL 3 refuses";
-    Some(VpnFinding::warning(FindingName::ClientNotTrusted, cause, "renew it in the PKI"))
+    let remedy = "renew it in the PKI, and then run `jeton device renew --all --user NAME`";
+    Some(VpnFinding::warning(FindingName::ClientNotTrusted, cause, remedy))
 }

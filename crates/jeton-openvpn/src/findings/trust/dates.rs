@@ -42,7 +42,7 @@ pub(super) fn check_chain_start(
         return check_ca(&client.issued?.ca, RENEW_OWN_CA, calendar);
     };
 
-    let remedy = "renew it in the PKI, and send a new link";
+    let remedy = "renew it in the PKI, and then run `jeton device renew`";
     let mut finding = check("the profile's certificate", leaf, remedy, calendar)?;
     if finding.name == FindingName::CertificateExpires {
         // Without the date, the findings of several users merge into one.

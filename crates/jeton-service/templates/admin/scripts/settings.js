@@ -58,7 +58,7 @@ function reportSettings(opener, title, saved, hasNewLastDay) {
   const devices = [
     ["remark", "jeton will then revoke these devices:", saved.will_revoke],
     ["problem", "jeton cannot revoke these certificates without `revoke_in_pki`:", saved.cannot_revoke],
-    ["remark", "These devices stop working earlier, and need a new link:", saved.ending_early],
+    ["remark", "These devices stop working earlier. Renew those that still work; the others need a new link:", saved.ending_early],
   ].filter(([, , names]) => hasNewLastDay && names.length);
   if (devices.length === 0) {
     showToast(`${title}.`, end);
