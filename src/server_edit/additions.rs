@@ -161,7 +161,9 @@ pub(crate) fn missing(
     {
         take(chooser.tmp_dir().map(Vec::from_iter), OptionalLine::TmpDir);
     }
-    if (needs.issues || has_device_keys) && server.management.is_none() {
+    // A revocation alone leaves the tunnel up until its next handshake.
+    let can_revoke = needs.issues || has_device_keys || needs.revokes_in_pki;
+    if can_revoke && server.management.is_none() {
         take(chooser.socket(), OptionalLine::Socket);
     }
     if needs.shares_port_of(server) && server.port_share_dir.is_none() {

@@ -15,6 +15,8 @@ use crate::init::openvpn_server::shared_port;
 pub(crate) struct NodeNeeds {
     /// Whether each device has a certificate.
     pub(crate) issues: bool,
+    /// Whether root revokes certificates in the PKI.
+    pub(crate) revokes_in_pki: bool,
     /// Whether each device gets a tls-crypt-v2 key that jeton makes.
     pub(crate) makes_keys: bool,
     /// Whether the node is still to be created, so that no device depends on it.
@@ -56,6 +58,7 @@ impl NodeNeeds {
         };
         Self {
             issues: matches!(config.profiles, Some(ProfilesConfig::Issue { .. })),
+            revokes_in_pki: config.openvpn.revoke_in_pki,
             makes_keys: matches!(control_key, Some(ControlKey::TlsCryptV2Server(_))),
             is_new: false,
             pool,

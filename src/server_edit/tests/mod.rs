@@ -12,6 +12,7 @@ pub(crate) fn needs(issues: bool) -> NodeNeeds {
     let listen = "127.0.0.1:8443".parse().unwrap();
     NodeNeeds {
         issues,
+        revokes_in_pki: false,
         makes_keys: true,
         is_new: true,
         pool: PoolChoice::Warn,

@@ -96,6 +96,15 @@ fn each_option_reaches_the_configuration() {
 }
 
 #[test]
+fn profiles_from_the_pki_get_a_management_socket_if_jeton_revokes_there() {
+    for (option, has_socket) in [("", true), ("--no-revoke-in-pki", false)] {
+        let model = installed(&format!("--certificates pki {option}"));
+        assert_eq!(model.config().unwrap().openvpn.revoke_in_pki, has_socket);
+        assert_eq!(model.arguments("management").is_some(), has_socket, "{option}");
+    }
+}
+
+#[test]
 fn changes_nothing_without_consent() {
     let model = vpn_host(true);
     for (options, console, fails) in [
