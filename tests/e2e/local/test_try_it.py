@@ -1,4 +1,4 @@
-"""The first commands of the README, and those of docs/guide/try-it.md, do what the pages say."""
+"""The first commands of the README, and those of the two introductory guides, do what they say."""
 
 import tempfile
 from pathlib import Path
@@ -11,6 +11,15 @@ from processes import ENVIRONMENT, JETON, JETON_MINT, ROOT, free_port, run
 NEEDS_THE_SOURCE_TREE = ("make ", "export PATH=", "cd -")
 SEPARATOR = "END-OF-STEP"
 STOP_THE_NODE = "trap 'kill $(jobs -p) 2>/dev/null || true' EXIT"
+# Stands in for an installed service.
+START_THE_NODE = """
+```console
+$ cd "$(mktemp -d)" && jeton init --demo --dir . > init.log 2>&1
+$ jeton serve 2> serve.log &
+$ until jeton healthcheck > /dev/null 2>&1; do kill -0 %jeton; sleep 0.1; done
+```
+"""
+FIRST_ID = "\"$(sacli ListProfileTokens | awk 'NR == 2 { print $1 }')\""
 
 
 class TryIt(Case):
@@ -22,6 +31,7 @@ class TryIt(Case):
         script = "".join(f"{step.command}\necho {SEPARATOR}\n" for step in steps)
         work = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="jeton-e2e-")))
         (work / "jeton").symlink_to(JETON)
+        (work / "sacli").symlink_to(JETON)
         (work / "jeton-mint").symlink_to(JETON_MINT)
         environment = {
             **ENVIRONMENT,
@@ -41,10 +51,16 @@ class TryIt(Case):
     def test_the_readme_shows_a_link_that_works_once(self):
         self.follow((ROOT / "README.md").read_text().partition("## Install it")[0])
 
+    def test_sacli_creates_lists_and_deletes_a_token_url(self):
+        page = (ROOT / "docs" / "guide" / "access-server.md").read_text()
+        page = page.replace("vpn.example.com", "localhost:8443")
+        page = page.replace("--id ID", f"--id {FIRST_ID}")
+        self.follow(f"{START_THE_NODE}{page}\n```console\n$ kill %jeton\n```\n")
+
     def test_a_link_that_was_minted_offline_works_once_at_a_node_without_a_private_key(self):
         work = self.follow((ROOT / "docs" / "guide" / "try-it.md").read_text())
         [profile] = work.glob("*/alice.ovpn")
         self.assertIn("<key>", profile.read_text())
-        keys = [file.read_text() for file in (profile.parent / "node" / "keys").rglob("*.pem")]
+        keys = [file.read_text() for file in (profile.parent / "keys").rglob("*.pem")]
         self.assertEqual(["PUBLIC KEY" in key for key in keys], [True] * 3)
         self.assertNotIn("ERROR", (profile.parent / "node.log").read_text())
