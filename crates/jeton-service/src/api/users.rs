@@ -23,6 +23,10 @@ pub struct UserList {
     /// Why the list may be incomplete.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
+    /// With `related`, if no user has that name: the user whose name is nearly the same, unless only
+    /// digits differ.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub did_you_mean: Option<UserInfo>,
 }
 
 /// A user.

@@ -15,7 +15,7 @@ use thiserror::Error;
 use super::permission::{NeedAutologin, Permissions};
 use crate::api::users::{UserInfo, UserList};
 use crate::mint::Order;
-use crate::names::{NameIndex, NameRelation};
+use crate::names::NameIndex;
 
 /// What is known about the users.
 #[derive(Debug)]
@@ -87,12 +87,9 @@ impl OrderCheck {
         Self { listed: self.listed.or_else(|| Some(name_index(&users()))), ..self }
     }
 
-    /// Returns the known user who may be the same person as the new `user`.
-    pub(crate) fn look_alike(&self, user: &UserName) -> Option<&UserName> {
-        let closest = *self.listed.as_ref()?.find(user.as_str()).first()?;
-        let is_related =
-            !matches!(closest.relation, NameRelation::Identical | NameRelation::Imitation);
-        is_related.then_some(closest.user)
+    /// Returns the names of the known users; `None` if no node was asked.
+    pub(crate) const fn known_names(&self) -> Option<&NameIndex> {
+        self.listed.as_ref()
     }
 
     /// Returns the users who are known to have a profile. This may read all profiles.

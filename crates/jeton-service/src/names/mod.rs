@@ -4,6 +4,8 @@
 //! is the only rule that relates them. It never merges users: each caller decides what a
 //! [`NameRelation`] means for it.
 
+mod typos;
+
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
@@ -11,7 +13,9 @@ use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed}
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::{is_invisible, steers};
 use jeton_core::token::UserName;
-use strsim::damerau_levenshtein;
+
+pub use self::typos::typo_distance;
+use self::typos::{Letters, differ_only_in_digits};
 
 /// What stands between a name and its suffix.
 const SEPARATORS: [char; 5] = ['-', '_', '.', '+', ' '];
@@ -91,6 +95,7 @@ pub struct NameIndex {
 struct KnownName {
     user: UserName,
     name: ParsedName,
+    letters: Letters,
     is_address: bool,
 }
 
@@ -119,7 +124,8 @@ impl NameIndex {
         for key in name.filing_keys() {
             self.by_key.entry(key).or_default().push(self.names.len());
         }
-        self.names.push(KnownName { user: user.clone(), name, is_address });
+        let letters = Letters::new(user.as_str());
+        self.names.push(KnownName { user: user.clone(), name, letters, is_address });
     }
 
     /// Returns each user who is related to `name` in any way, the closest first.
@@ -184,17 +190,45 @@ impl NameIndex {
     }
 
     /// Returns the other users whom a typed `name` may have meant: the related users, or else the
-    /// users whom a typo explains, the nearest first. Only this question looks at all users.
+    /// users whom a typo explains, the nearest first. The search for typos looks at all users.
     pub fn near(&self, name: &str) -> Vec<&UserName> {
         let related = self.find(name).into_iter().map(|one| one.user);
         let related: Vec<_> = related.filter(|user| user.as_str() != name).collect();
         if !related.is_empty() {
             return related;
         }
+        self.mistyped(name, |_| true)
+    }
 
-        let users = self.names.iter().map(|known| &known.user);
-        let typos = users.filter_map(|user| Some((typo_distance(name, user.as_str())?, user)));
-        let mut typos: Vec<_> = typos.collect();
+    /// Returns the user whom a `name` that no user has may have meant, by the rule of [`Self::near`].
+    /// Numbered names such as `pc1` and `pc2` are no typos. The search for a typo looks at all users,
+    /// so it runs only if `may_search` agrees.
+    pub(crate) fn look_alike(
+        &self,
+        name: &str,
+        may_search: impl FnOnce() -> bool,
+    ) -> Option<&UserName> {
+        if let Some(closest) = self.find(name).first() {
+            return (closest.relation != NameRelation::Identical).then_some(closest.user);
+        }
+        if self.names.is_empty() || !may_search() {
+            return None;
+        }
+        self.mistyped(name, |user| !differ_only_in_digits(name, user)).first().copied()
+    }
+
+    /// Returns the candidates whose names a typo turns into `typed`, the nearest first.
+    fn mistyped(&self, typed: &str, is_candidate: impl Fn(&str) -> bool) -> Vec<&UserName> {
+        let letters = Letters::new(typed);
+        let mut typos = Vec::new();
+        for known in &self.names {
+            if letters.may_be_typo_of(known.letters)
+                && is_candidate(known.user.as_str())
+                && let Some(distance) = typo_distance(typed, known.user.as_str())
+            {
+                typos.push((distance, &known.user));
+            }
+        }
         typos.sort_unstable();
         typos.dedup();
         typos.into_iter().map(|(_, user)| user).collect()
@@ -247,16 +281,6 @@ fn hash(key: &(NamePart, NameKey)) -> u64 {
     let mut hasher = DefaultHasher::new();
     key.hash(&mut hasher);
     hasher.finish()
-}
-
-/// Returns the number of typos that turn `meant` into `typed`, if it is small but the texts differ.
-pub fn typo_distance(typed: &str, meant: &str) -> Option<usize> {
-    let typos_max = if typed.len() < 5 { 1 } else { 2 };
-    if typed == meant || typed.len().abs_diff(meant.len()) > typos_max {
-        return None;
-    }
-    let distance = damerau_levenshtein(&typed.to_lowercase(), &meant.to_lowercase());
-    (distance <= typos_max).then_some(distance)
 }
 
 /// Returns a text that is the same for all names that differ only in letter case, or in whether an

@@ -94,6 +94,28 @@ fn offers_related_names_before_typos() {
 }
 
 #[test]
+fn a_new_name_resembles_a_known_one_unless_only_digits_differ() {
+    for (typed, users, expected) in [
+        ("rosa.bianci", "bob,rosa.bianchi", Some("rosa.bianchi")),
+        ("rosa_bianchi", "rosa.bianchi", Some("rosa.bianchi")),
+        ("Rosa.Bainchi", "rosa.bianchi", Some("rosa.bianchi")),
+        ("rnira", "mira", Some("mira")),
+        ("Mira", "mina,mira", Some("mira")),
+        ("anne", "anna", Some("anna")),
+        ("anne", "anna,anne", None),
+        ("pc2", "pc1", None),
+        ("pc10", "pc1,pc", None),
+        ("till-07-b", "till-12-b", None),
+        ("latop2", "latop1,laptop2", Some("laptop2")),
+        ("pco", "pc0", Some("pc0")),
+        ("carol", "mira,bob", None),
+    ] {
+        let index = index(users);
+        assert_eq!(index.look_alike(typed, || true).map(UserName::as_str), expected, "{typed}");
+    }
+}
+
+#[test]
 fn drops_either_kind_of_domain() {
     for name in ["anna", "anna@corp.test", "CORP\\anna"] {
         assert_eq!(without_domain(name), "anna");

@@ -12,6 +12,10 @@ use crate::names::NameIndex;
 /// The most users whose names are compared with each other. Their index takes some megabytes.
 const COMPARED_MAX: usize = 10_000;
 
+/// The most new names that are checked for typos. Each is compared with all known users, so without
+/// a limit the time would grow with the product of both numbers.
+const SEARCHED_MAX: usize = 1_000;
+
 /// The most users whose links are counted. Their names take some megabytes.
 const COUNTED_MAX: usize = 100_000;
 
@@ -28,6 +32,8 @@ pub(super) struct NameRemarks {
     marked: FirstFew<String>,
     /// The names that look like the name of another known user.
     mistyped: FirstFew<String>,
+    /// How many names are neither known nor related to a known name.
+    unrelated: usize,
 }
 
 impl NameRemarks {
@@ -36,7 +42,14 @@ impl NameRemarks {
         if user.as_str().contains(MARKS) || user.as_str().starts_with('\'') {
             self.marked.add(|| format!("`{user}`"));
         }
-        if let Some(known) = check.look_alike(&user) {
+        let may_search = || {
+            self.unrelated += 1;
+            self.unrelated <= SEARCHED_MAX
+        };
+        if let Some(names) = check.known_names()
+            && !self.links.contains_key(&user)
+            && let Some(known) = names.look_alike(user.as_str(), may_search)
+        {
             self.mistyped.add(|| format!("{user} is not the user {known}"));
         }
         if self.links.len() < COUNTED_MAX || self.links.contains_key(&user) {
@@ -70,6 +83,9 @@ impl NameRemarks {
             self.marked
                 .warning("these names contain quotes or separators, but each is read as one user"),
             self.has_more.then(limit),
+            (self.unrelated > SEARCHED_MAX).then(|| {
+                format!("Only the first {SEARCHED_MAX} new names were checked for typos.")
+            }),
         ];
         remarks.into_iter().flatten()
     }
@@ -106,6 +122,21 @@ mod tests {
         assert!(remarks(["ALICE"])[0].ends_with("ALICE is not the user alice"));
         assert!(remarks(["bob-phone"])[0].ends_with("bob-phone is not the user bob"));
         assert!(remarks(["alice,bob"])[0].ends_with("as one user: `alice,bob`"));
+    }
+
+    #[test]
+    fn checks_a_limited_number_of_new_names_for_typos() {
+        let after = |count, names: [&str; 2]| {
+            let first = (0..count).flat_map(|number| [format!("pc{number}"), "bob".to_owned()]);
+            remarks(first.chain(names.map(str::to_owned))).split_off(1)
+        };
+        let warning = "warning: jeton knows a user with a similar name: ";
+        let [typo, case] = ["alcie is not the user alice", "Bob is not the user bob"];
+        assert_eq!(after(SEARCHED_MAX - 1, ["alcie", "alice"]), [format!("{warning}{typo}")]);
+        assert_eq!(
+            after(SEARCHED_MAX, ["alcie", "Bob"])[1..],
+            [&format!("{warning}{case}"), "Only the first 1000 new names were checked for typos."]
+        );
     }
 
     #[test]

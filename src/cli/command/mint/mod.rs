@@ -206,7 +206,10 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
 
     let recorder = service.filter(|_| !matches!(outlook, LinkOutlook::Untrusted(_)));
     let addresses = match (mailing, args.save.as_ref().zip(service)) {
-        (_, Some((path, service))) => save::run(path, parts, service, global).map(|()| None)?,
+        (_, Some((path, service))) => {
+            orders.remarks.iter().for_each(|remark| output::remark(remark));
+            save::run(path, parts, service, global).map(|()| None)?
+        }
         (Some(mailing), None) => args.mail(mailing, &minter, parts, &orders, &blocked, recorder)?,
         (None, None) => {
             args.print(parts, &orders, &blocked, batch, recorder, global).map(|()| None)?

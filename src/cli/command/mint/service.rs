@@ -22,7 +22,7 @@ use jeton_service::api::notice::ServiceNotice;
 use jeton_service::api::people::ProblemInfo;
 use jeton_service::api::problem_names::WAY_IN_OPEN;
 use jeton_service::api::tokens::{LinkRecord, RecordedToken};
-use jeton_service::api::users::UserInfo;
+use jeton_service::api::users::{UserInfo, UserList};
 use jeton_service::mint::Minted;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
@@ -117,7 +117,7 @@ impl MintService {
         }
     }
 
-    /// Returns the users who may be related to `names`, or all users if there are no names.
+    /// Returns the users whom `names` may mean, or all users if there are no names.
     pub(super) fn users_around<'a>(
         &self,
         names: impl ExactSizeIterator<Item = &'a UserName>,
@@ -126,7 +126,8 @@ impl MintService {
         if (1..=SINGLE_QUESTIONS_MAX).contains(&names.len()) {
             let lists = names.map(|name| node.related_users(name));
             if let Ok(lists) = lists.collect::<Result<Vec<_>, _>>() {
-                return lists.into_iter().flat_map(|list| list.users).collect();
+                let users = |list: UserList| list.users.into_iter().chain(list.did_you_mean);
+                return lists.into_iter().flat_map(users).collect();
             }
         }
         node.users().map(|list| list.users).unwrap_or_default()

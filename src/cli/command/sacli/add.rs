@@ -15,6 +15,7 @@ use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
 use jeton_service::mint::{Links, Minted, Order};
 use jeton_service::node::config::{Config, source};
+use jeton_service::tables::orders_csv::Orders;
 
 use crate::cli::global::Global;
 use crate::cli::minting::{self, MinterArgs, PermissionArgs};
@@ -46,10 +47,13 @@ pub(super) fn run(
     let passwords = minting::passwords(global);
     let node = ReachableNode::find(minter, global)?
         .map(|node| ReachableNode { check: node.check.with_passwords(passwords), ..node });
-    match &node {
-        Some(node) => node.check.accept(order)?,
-        None => OrderCheck::offline(permission.read()?).with_passwords(passwords).accept(order)?,
-    }
+    let orders = match &node {
+        Some(node) => Orders::given(vec![order.clone()], &node.check)?,
+        None => {
+            let check = OrderCheck::offline(permission.read()?).with_passwords(passwords);
+            Orders::given(vec![order.clone()], &check)?
+        }
+    };
     minter.wait_for_ledger(global);
     let minted = minter.open(global)?.mint_one(order, SystemClock.now(), random::fill)?;
     let remark = match &node {
@@ -58,9 +62,7 @@ pub(super) fn run(
     };
     output::show(&written(&minted.links))?;
     output::remark(&share_advice(&minted, io::stderr().is_terminal()));
-    if let Some(remark) = remark {
-        output::remark(&remark);
-    }
+    orders.remarks.iter().chain(&remark).for_each(|remark| output::remark(remark));
     if let Some(problem) = node.and_then(|node| notice::urgent_problem(&node.client)) {
         notice::mention(&problem);
     }

@@ -50,11 +50,14 @@ pub(super) async fn list(
 
     let people = match &related {
         _ if ready || idle.is_some() => listener.service.people_live().await?,
-        Some(name) => listener.service.people_around(std::slice::from_ref(name)).await?,
+        Some(name) => listener.service.people_or_all(std::slice::from_ref(name)).await?,
         None => listener.service.people().await?,
     };
+    let mut did_you_mean = None;
     let related: Option<Vec<_>> = related.map(|name| {
         let index = people.name_index();
+        let meant = index.look_alike(name.as_str(), || true).and_then(|user| people.user(user));
+        did_you_mean = meant.map(|person| person.to_api(&people, sees_email(&operator)));
         let others = index.related(name.as_str()).into_iter().map(|other| other.user.clone());
         others.chain([name]).collect()
     });
@@ -74,7 +77,7 @@ pub(super) async fn list(
         };
         warnings.push(format!("jeton cannot tell who is idle, because {reason}"));
     }
-    Ok(Json(UserList { users, any_user: people.serves_any_user, warnings }))
+    Ok(Json(UserList { users, any_user: people.serves_any_user, warnings, did_you_mean }))
 }
 
 /// Show the settings, links and devices of a user

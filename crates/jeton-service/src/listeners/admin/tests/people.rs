@@ -75,3 +75,19 @@ async fn sets_all_last_days_of_a_request_or_none() {
         assert_eq!(json!([ann["until"], bob["until"]]), expected, "{days:?}");
     }
 }
+
+#[tokio::test(flavor = "local")]
+async fn an_unknown_name_leads_to_the_user_whose_name_is_nearly_the_same() {
+    let world = world();
+    for user in ["rosa.bianchi", "pc1"] {
+        world.issue(user, 100).await;
+    }
+    for (name, listed, meant) in
+        [("rosa.bianci", 0, Some("rosa.bianchi")), ("rosa.bianchi", 1, None), ("pc2", 0, None)]
+    {
+        let uri = format!("/api/v1/users?related={name}");
+        let (_, list) = world.get(&uri, &admin(AdminRole::Viewer)).await;
+        assert_eq!(list["users"].as_array().unwrap().len(), listed, "{name}");
+        assert_eq!(list["did_you_mean"]["user"].as_str(), meant, "{name}");
+    }
+}
