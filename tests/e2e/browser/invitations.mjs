@@ -1,7 +1,8 @@
 // The links of carol and dave have expired unused. jeton has an email address only for carol.
+// The invitation of maria went to a mistyped address.
 import assert from 'node:assert/strict';
 import { newContext } from './chromium.mjs';
-import { close, make, row, shownLinks, signIn } from './console.mjs';
+import { close, make, row, signIn } from './console.mjs';
 import { auditState } from './page_audit.mjs';
 import { collectErrors, runScenario } from './scenario.mjs';
 
@@ -19,13 +20,17 @@ await runScenario(async (browser, options) => {
   await page.goto(`${options.adminUrl}/overview`);
   await auditState(page, options, 'overview-with-expired-invitations');
 
+  const dialog = page.getByRole('dialog');
+  const email = dialog.getByLabel(/^email to/i);
   await sendAgain('carol').click();
-  await page.getByText('Emailed a new link for carol to carol@example.com').waitFor();
-  await page.locator('[data-user=carol] [data-earlier]').waitFor();
+  assert.equal(await email.inputValue(), 'carol@example.com');
+  await make(dialog);
+  await dialog.getByText('accepted the email to carol@example.com. Renewal emails go there').waitFor();
+  await close(dialog);
+  await page.locator('[data-user=carol] button.quiet').waitFor();
 
   await sendAgain('dave').click();
-  const dialog = page.getByRole('dialog');
-  const { downloadUrl } = await shownLinks(dialog);
+  const { downloadUrl } = await make(dialog);
   await close(dialog);
   assert.ok((await page.request.get(downloadUrl)).ok());
 
@@ -46,20 +51,69 @@ await runScenario(async (browser, options) => {
   await page.goto(`${options.adminUrl}/users/erin`);
   const minted = page.waitForResponse((response) => response.url().endsWith('/api/v1/tokens'));
   await sendAgain('erin').click();
+  await make(dialog);
   const { profile_type: kind, network } = await (await minted).json();
   assert.deepEqual([kind, network], ['autologin', '192.0.2.0/24']);
-  await shownLinks(dialog);
   await close(dialog);
   await page.getByRole('row').getByText('Revoked').waitFor();
 
   // The lifetime follows the address until the reader enters one.
   await page.getByRole('button', { name: 'New Token URL' }).click();
-  const [hours, email] = [dialog.getByLabel(/hours/i), dialog.getByLabel(/^email to/i)];
+  const hours = dialog.getByLabel(/hours/i);
   assert.equal(await hours.inputValue(), '1');
   await email.fill('erin@example.com');
   assert.equal(await hours.inputValue(), '168');
   await hours.fill('1');
   await email.fill('erin@example.org');
   assert.equal(await hours.inputValue(), '1');
+
+  await correctAnAddress(page, options);
+  await mistypeAName(page, options);
   assert.deepEqual(errors, []);
 });
+
+async function correctAnAddress(page, options) {
+  const dialog = page.getByRole('dialog');
+  const email = dialog.getByLabel(/^email to/i);
+  const sendAgain = page.getByRole('button', { name: 'Send again' });
+  await page.goto(`${options.adminUrl}/users/maria`);
+  await page.getByRole('button', { name: 'New Token URL' }).click();
+  await email.fill('maria@example.com');
+  await make(dialog);
+  await dialog.getByRole('alert').filter({ hasText: 'still go to mario@example.com' }).waitFor();
+  await auditState(page, options, 'link-to-another-address');
+  await dialog.getByRole('link', { name: 'Change the stored address' }).click();
+  await dialog.getByLabel('Email address').fill('maria@example.com');
+  await dialog.getByRole('button', { name: 'Save' }).click();
+  await dialog.waitFor({ state: 'hidden' });
+
+  // No email leaves here, and the page is told that it has failed.
+  await page.route('**/api/v1/tokens', async (route) => {
+    const { email: to, language, ...request } = route.request().postDataJSON();
+    const response = await route.fetch({ postData: JSON.stringify(request) });
+    await route.fulfill({ response, json: { ...(await response.json()), mail: { to, sent: false, problem: 'refused' } } });
+  }, { times: 1 });
+  await sendAgain.click();
+  await make(dialog);
+  await dialog.getByText('Not revoked: 2 earlier links').waitFor();
+  await close(dialog);
+
+  await sendAgain.click();
+  assert.equal(await email.inputValue(), 'maria@example.com');
+  assert.equal(await dialog.getByRole('listitem').count(), 3);
+  await auditState(page, options, 'send-again');
+  await make(dialog);
+  await dialog.getByText('Revoked 3 earlier links').waitFor();
+  assert.equal(await dialog.getByRole('alert').count(), 0);
+  await close(dialog);
+}
+
+async function mistypeAName(page, options) {
+  const dialog = page.getByRole('dialog');
+  await page.goto(`${options.adminUrl}/users`);
+  await page.getByRole('button', { name: 'Add user' }).click();
+  await dialog.getByLabel('User name').fill('carlo');
+  await make(dialog);
+  await dialog.getByText('carlo is not the user carol').waitFor();
+  await auditState(page, options, 'user-with-a-similar-name');
+}

@@ -200,8 +200,12 @@ class Browser(Case):
         wait_until("the links to expire", lambda: expired() == ["carol", "dave"])
         world.must("user", "allow-autologin", "erin")
         operator.mint("erin", profile_type="autologin", network="192.0.2.0/24")
+        operator.mint("maria", email="mario@example.com")
         self.run_scenario("invitations", world)
-        self.assertEqual([mail["To"] for mail in server.mails()], ["carol@example.com"])
+        recipients = sorted(mail["To"].partition("@")[0] for mail in server.mails())
+        self.assertEqual(recipients, ["carol", "maria", "maria", "mario"])
+        links = operator.must("GET", "users/maria")["links"]
+        self.assertEqual(sorted(link["state"] for link in links), ["revoked"] * 3 + ["unused"])
         self.assertEqual(expired(), [])
 
     def test_renewal_links_are_mailed_once_even_after_a_failure(self):

@@ -86,10 +86,9 @@ impl Person {
         self.missed_link.as_ref().map(|link| link.expires_at).or(self.settings.invited_at)
     }
 
-    /// Returns the unused link that lasts longest.
-    pub(crate) fn waiting_link(&self) -> Option<&UserLink> {
-        let waiting = self.links.iter().filter(|link| link.is_waiting() && link.renews.is_none());
-        waiting.max_by_key(|link| link.token.record.expires_at)
+    /// Returns the unused links that renew no device.
+    pub(crate) fn waiting_links(&self) -> impl Iterator<Item = &UserLink> {
+        self.links.iter().filter(|link| link.is_waiting() && link.renews.is_none())
     }
 
     /// Returns the latest link that has expired unused, while the ledger still has it.

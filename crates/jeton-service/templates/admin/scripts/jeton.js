@@ -46,3 +46,9 @@ document.addEventListener("click", async (event) => {
 updateTimes();
 setInterval(updateTimes, MINUTE_MS / 2);
 await handleFragment();
+
+// The warning about a stored address leads to the settings of its user.
+if (location.search === "?settings") {
+  history.replaceState(history.state, "", location.pathname);
+  $("[data-task=editSettings]")?.click();
+}

@@ -1,9 +1,9 @@
 // The dialogs that create a link, for a user, a new user or a renewal, and show it once.
 import { api, ApiError, userPath } from "./api.js";
 import { open, openForm } from "./dialogs.js";
-import { $, $$, deviceName, showError, showToast, subject } from "./dom.js";
-import { swap } from "./lists.js";
-import { formatDate, MINUTE_MS, untilFrom } from "./times.js";
+import { $, $$, deviceName, message, showError, showToast, subject, withUnit } from "./dom.js";
+import { finder, swap } from "./lists.js";
+import { formatDate, MINUTE_MS, untilFrom, updateTimes } from "./times.js";
 
 /** How long a link is valid if its user does not expect it, in hours. */
 export const INVITATION_HOURS = 7 * 24;
@@ -43,47 +43,48 @@ function openForUser(button, { user, shown, email, mayAutologin }) {
 /** Returns `false` if the server asks for no password, so that all kinds of profile work alike. */
 const hasPasswords = () => $("[data-part=kind]", createDialog).dataset.passwords === "true";
 
-/** Replaces an invitation. Emails the new link if that is possible, and otherwise shows it. */
-export async function sendAgain(button) {
-  const { user, shown, email } = subject(button);
-  const { kind, network, uses = "1", note = "" } = button.dataset;
-  // Without the earlier link's network, one click could make a link that works from anywhere.
-  if (network === undefined) {
-    const settings = { title: `Send again to ${shown}`, email, parts: ["email", "resending"], hours: INVITATION_HOURS };
-    openCreateDialog(button, settings, () => ({ user, profile_type: kind }), () => revokeEarlier(button));
-    createForm.uses.value = uses;
-    createForm.note.value = note;
+/** Replaces a user's invitations. The dialog always comes first, because an email is often missing
+ * for the reason that the stored address is wrong. */
+export async function sendAgain(pressed) {
+  // The user may have got or used a link since the page was loaded.
+  const findButton = finder(pressed);
+  if (!(await swap())) return;
+  const button = findButton();
+  if (!button) {
+    showToast("That invitation is no longer waiting.", "The page is now up to date.");
     return;
   }
 
-  const token = await api("POST", "tokens", {
-    user,
-    profile_type: kind,
-    network: network || undefined,
-    uses: Number(uses),
-    note: note || undefined,
-    lifetime: INVITATION_HOURS * 3600,
-    email: email && createForm.email ? email : undefined,
-  });
-  // This comes second, so that a failure to make the new link leaves the user the earlier one.
-  await revokeEarlier(button);
-  if (token.mail?.sent && !token.delivers_lost_key) {
-    showToast(`Emailed a new link for ${shown} to ${email}.`, `It works until ${formatDate(new Date(token.expires_at))}.`);
-  } else {
-    showLinks(token, button);
-  }
-  await swap();
+  const { user, shown, email } = subject(button);
+  const { kind, kindTitle, network, uses, note } = button.dataset;
+  const earlier = $$("li", $("template", button).content.cloneNode(true));
+  const replaces = earlier.length
+    ? `The new link replaces ${earlier.length === 1 ? "this unused link" : "these unused links"}, which jeton then revokes:`
+    : "The new link replaces the expired one.";
+  $("[data-replaces]", createDialog).textContent = kindTitle ? `The profile kind stays ${kindTitle}. ${replaces}` : replaces;
+  $("[data-replaced]", createDialog).replaceChildren(...earlier);
+  updateTimes(createDialog);
+
+  const parts = ["email", "resending", ...(network === undefined ? ["unknown-network"] : [])];
+  const settings = { title: `Send again to ${shown}`, email, parts, hours: INVITATION_HOURS };
+  openCreateDialog(button, settings, () => ({ user, profile_type: kind }), (token) => revokeEarlier(earlier, token));
+  createForm.uses.value = uses;
+  createForm.note.value = note;
+  createForm.network.value = network ?? "";
+  // On a small screen, this scrolls the address into view.
+  createForm.email?.focus();
 }
 
-/** Revokes the link that a new one has replaced. */
-async function revokeEarlier(button) {
-  const { earlier, expires } = button.dataset;
-  if (!earlier) return;
-  try {
-    await api("POST", "revocations", { token: earlier, expires_at: expires });
-  } catch (error) {
-    showToast("The earlier link still works. Revoke it under Links.", error.message, true);
-  }
+/** Revokes the `earlier` links, unless the email with the new `token` has failed. Returns what to tell the reader. */
+async function revokeEarlier(earlier, token) {
+  if (earlier.length === 0) return undefined;
+  const notRevoked = (count, why) => message("p", "remark", `Not revoked: ${withUnit(count, "earlier link")}. You can revoke links on the user's page.`, why);
+  if (token.mail?.sent === false) return notRevoked(earlier.length, "jeton keeps them if the new link was not emailed.");
+
+  const revoke = ({ dataset }) => api("POST", "revocations", { token: dataset.id, expires_at: dataset.expires });
+  const failures = (await Promise.allSettled(earlier.map(revoke))).filter(({ status }) => status === "rejected");
+  if (failures.length) return notRevoked(failures.length, failures[0].reason.message);
+  return message("p", "good", `Revoked ${withUnit(earlier.length, "earlier link")}.`);
 }
 
 export function renew(button) {
@@ -95,10 +96,12 @@ export function renew(button) {
 export function addUser(button) {
   // The user whom a failed attempt has added already.
   let added;
+  // The existing user whose name is nearly the new one.
+  let similar;
   const parts = hasPasswords() ? ["user", "kind"] : ["user"];
-  openCreateDialog(button, { title: "Add user", parts, hours: INVITATION_HOURS }, async () => {
+  const identify = async () => {
     const user = createForm.user.value.trim();
-    if (user !== added) await refuseKnownName(user);
+    if (user !== added) similar = await checkNewName(user);
 
     // Emailing a link stores the address, so it needs a request of its own only without a mail server.
     const email = createForm.email ? undefined : createForm.address?.value.trim() || null;
@@ -108,15 +111,27 @@ export function addUser(button) {
       added = user;
     }
     return { user };
-  });
+  };
+  const warn = ({ user }) => similar && similarNameWarning(user, similar);
+  openCreateDialog(button, { title: "Add user", parts, hours: INVITATION_HOURS }, identify, warn);
   createForm.user.focus();
 }
 
-/** Keeps a new colleague from getting the identity of an existing user. */
-async function refuseKnownName(name) {
-  const { users } = await api("GET", "users");
+function similarNameWarning(user, similar) {
+  const text = `Warning: jeton knows a user with a similar name: ${user} is not the user ${similar}.`;
+  return message("p", "remark", text, `If that is the same person, revoke this link under Links, and use New Token URL for ${similar}.`);
+}
+
+/** Keeps a new colleague from getting the identity of an existing user. Returns the user whom a typo
+ * may have turned into `name`, if any. */
+async function checkNewName(name) {
+  const { users, did_you_mean: meant } = await api("GET", `users?${new URLSearchParams({ related: name })}`).catch((error) => {
+    // The request that adds the user says what is wrong with the name.
+    if (error.code !== "request") throw error;
+    return { users: [] };
+  });
   const known = users.find(({ user }) => user.toLowerCase() === name.toLowerCase());
-  if (!known) return;
+  if (!known) return meant?.user;
   const hint = "Choose another name. If this is the same person, use New Token URL in the list of users";
   throw invalid(createForm.user, `The user ${known.user} already exists`, hint);
 }
@@ -125,7 +140,7 @@ async function refuseKnownName(name) {
 let usualHours;
 
 /** Opens the form with the optional `parts`. `identify` returns the fields that say whose link it is, and
- * `finish` runs once the link exists. */
+ * `finish` runs once the link is shown, and may return a paragraph to show with it. */
 function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAutologin = false }, identify, finish) {
   $("h2", createDialog).textContent = title;
   for (const part of $$("[data-part]", createDialog)) {
@@ -138,8 +153,12 @@ function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAuto
 
   openForm(createDialog, opener, async () => {
     const request = readForm();
-    showLinks(await api("POST", "tokens", { ...request, ...(await identify()) }), opener);
-    await finish?.();
+    const token = await api("POST", "tokens", { ...request, ...(await identify()) });
+    showLinks(token, opener);
+    const remark = await finish?.(token);
+    if (remark && linksDialog.open) $("[data-remarks]", linksDialog).replaceChildren(remark);
+    // The reader has closed the dialog already.
+    else if (remark) showToast(remark.firstChild.textContent, "", remark.className !== "good");
     swap();
   });
   usualHours = hours;
@@ -232,6 +251,7 @@ function showLinks(token, opener) {
   $("[data-qr]", linksDialog).replaceChildren(document.adoptNode(image));
   $("details", linksDialog).open = false;
   $("[data-lost-key]", linksDialog).hidden = !token.delivers_lost_key;
+  $("[data-remarks]", linksDialog).replaceChildren();
   showMail(token);
   // A link that was mailed is not lost when the dialog closes.
   isCopied = token.mail?.sent === true;
@@ -241,12 +261,17 @@ function showLinks(token, opener) {
 }
 
 /** Says what became of the mail of a new token, if there was one. */
-function showMail({ mail, stored_email: stored }) {
+function showMail({ user, mail, stored_email: stored }) {
   const mailed = $("[data-mailed]", linksDialog);
   const problem = $("[data-not-mailed]", linksDialog);
   mailed.hidden = !mail?.sent;
   $("[data-unsent]", linksDialog).hidden = !mailed.hidden;
-  const renewals = stored ? ` Renewal emails ${stored === mail.to ? "go there, too" : `still go to ${stored}`}.` : "";
+  const isStored = stored?.toLowerCase() === mail?.to.toLowerCase();
+  const warning = $("[data-other-address]", linksDialog);
+  warning.hidden = !stored || isStored;
+  $("[data-fact=stored]", warning).textContent = stored ?? "";
+  $("a", warning).href = `/users/${encodeURIComponent(user)}?settings`;
+  const renewals = isStored ? " Renewal emails go there, too." : "";
   mailed.textContent = mail?.sent ? `The mail server has accepted the email to ${mail.to}.${renewals}` : "";
   problem.hidden = true;
   if (mail && !mail.sent) {

@@ -1,25 +1,19 @@
-//! What *Send again* needs to know about the invitation that it replaces.
+//! What *Send again* needs to know about the invitations that it replaces.
 
-use jeton_core::token::{Nonce, ProfileKind, UnixSeconds};
+use jeton_core::token::ProfileKind;
 
-use crate::people::Person;
+use crate::people::{Person, UserLink};
 use crate::service::link_records::{LinkNetwork, LinkRecords};
 
-/// The settings of the new link.
+/// The settings of the new link, which are those of the invitation that lasts longest.
 pub(super) struct Resending {
     pub(super) kind: ProfileKind,
     /// The network limit, which is empty for any network; `None` if the reader has to be asked.
     pub(super) network: Option<String>,
-    /// The link to revoke, unless it has expired.
-    pub(super) earlier: Option<EarlierLink>,
-}
-
-/// An unused link that still works.
-pub(super) struct EarlierLink {
-    pub(super) id: Nonce,
-    pub(super) expires_at: UnixSeconds,
     pub(super) uses: u32,
     pub(super) note: String,
+    /// The unused links that still work, and are to be revoked.
+    pub(super) earlier: Vec<UserLink>,
 }
 
 impl Resending {
@@ -27,23 +21,25 @@ impl Resending {
     pub(super) fn new(person: &Person, records: &LinkRecords) -> Option<Self> {
         if person.invitation()?.expired {
             let missed = person.missed_link();
-            let network = missed.and_then(|link| as_text(records.network(link.token)));
             return Some(Self {
                 kind: missed.map(|link| link.kind).unwrap_or_default(),
-                network: Some(network.unwrap_or_default()),
-                earlier: None,
+                network: missed.and_then(|link| as_text(records.network(link.token))),
+                uses: 1,
+                note: String::new(),
+                earlier: Vec::new(),
             });
         }
 
-        let link = &person.waiting_link()?.token;
-        let earlier = EarlierLink {
-            id: link.record.token.nonce,
-            expires_at: link.record.expires_at,
+        let links = person.waiting_links().map(|link| &link.token);
+        let link = links.max_by_key(|link| link.record.expires_at)?;
+        let network = as_text(records.network(link.record.token));
+        Some(Self {
+            kind: link.record.kind,
+            network,
             uses: link.uses_left()?,
             note: link.note.as_str().to_owned(),
-        };
-        let network = as_text(records.network(link.record.token));
-        Some(Self { kind: link.record.kind, network, earlier: Some(earlier) })
+            earlier: person.waiting_links().cloned().collect(),
+        })
     }
 }
 

@@ -169,7 +169,7 @@ impl UserRow {
 
     /// Returns `true` if *Send again* is all that the user needs.
     pub(super) fn has_only_expired_link(&self) -> bool {
-        self.resending.as_ref().is_some_and(|resending| resending.earlier.is_none())
+        self.resending.as_ref().is_some_and(|resending| resending.earlier.is_empty())
     }
 }
 

@@ -2,6 +2,7 @@
 
 use jeton_core::profile::UseNumber;
 use jeton_ledger::{DeviceId, DeviceRef, RegistryChange};
+use serde_json::json;
 
 use super::*;
 use crate::activity::TokenSeen;
@@ -120,6 +121,58 @@ async fn an_expired_invitation_stays_on_each_page_and_can_be_sent_again() {
     for uri in ["/overview", "/users?state=invited", "/users/alice"] {
         assert_eq!(offers(AdminRole::Operator, uri).await, (true, true), "{uri}");
         assert_eq!(offers(AdminRole::Viewer, uri).await, (true, false), "{uri}");
+    }
+}
+
+/// Returns the button *Send again* on each page that has it.
+async fn send_again_buttons(world: &World) -> Vec<String> {
+    let now = world.listener.service.now();
+    let claims = Claims { issued_at: now, ..claims(Purpose::Admin(AdminRole::Operator)) };
+    let cookie = world.post_token(&token(&claims)).await.cookie();
+    let mut buttons = Vec::new();
+    for uri in ["/overview", "/users", "/users/alice"] {
+        let body = world.page(uri, &cookie).await.body;
+        let (_, rest) = body.split_once(r#"data-task="sendAgain""#).unwrap();
+        buttons.push(rest.split_once("</button>").unwrap().0.to_owned());
+    }
+    buttons
+}
+
+#[tokio::test(flavor = "local")]
+async fn send_again_replaces_each_waiting_link_and_keeps_the_kind_and_the_network() {
+    let (world, bearer) = (minting_world(), admin(AdminRole::Admin));
+    world.ledger.permit(UserName::new("alice").unwrap(), true).await.unwrap();
+    let mut ids = Vec::new();
+    for request in [
+        json!({ "user": "alice", "lifetime": 30 }),
+        json!({ "user": "alice", "lifetime": 50, "profile_type": "autologin", "network": "192.0.2.0/24" }),
+        json!({ "user": "alice", "lifetime": 40, "uses": "unlimited" }),
+    ] {
+        let (_, link) = world.post("/api/v1/tokens", &bearer, request).await;
+        ids.push(format!(r#"data-id="{}""#, link["id"].as_str().unwrap()));
+    }
+
+    for (after_s, expected) in [(0, [true, true, false]), (50, [false; 3])] {
+        world.clock.set(UnixSeconds::new(NOW + after_s));
+        for button in send_again_buttons(&world).await {
+            let are_replaced: Vec<_> = ids.iter().map(|id| button.contains(id)).collect();
+            assert_eq!(are_replaced, expected, "{button}");
+            assert!(button.contains(r#"data-kind="autologin""#), "{button}");
+            assert!(button.contains(r#"data-network="192.0.2.0/24""#), "{button}");
+        }
+    }
+}
+
+/// An empty network would let the new link work from anywhere, without a word.
+#[tokio::test(flavor = "local")]
+async fn send_again_does_not_guess_the_network_of_a_link_from_before_a_restart() {
+    let world = minting_world();
+    world.record("alice", "").await;
+    for after_s in [0, 60] {
+        world.clock.set(UnixSeconds::new(NOW + after_s));
+        for button in send_again_buttons(&world).await {
+            assert!(!button.contains("data-network"), "{button}");
+        }
     }
 }
 
