@@ -9,13 +9,13 @@ use tempfile::TempDir;
 use crate::support::process::{Running, free_port, jeton, text};
 
 /// The demo's VPN server after `jeton setup`. Its PKI gave alice and bob 825 days, and gus 20.
-struct ServerWithGuest {
+pub(crate) struct ServerWithGuest {
     _service: Running,
     dir: TempDir,
 }
 
 impl ServerWithGuest {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let (node, vpn) = (dir.path().join("node"), dir.path().join("demo/openvpn"));
         fs::create_dir(&node).unwrap();
@@ -32,7 +32,7 @@ impl ServerWithGuest {
         Self { _service: Running::serve(&node), dir }
     }
 
-    fn node(&self) -> PathBuf {
+    pub(crate) fn node(&self) -> PathBuf {
         self.dir.path().join("node")
     }
 }

@@ -27,6 +27,8 @@ mod problems;
 #[cfg(feature = "server")]
 mod secret_files;
 #[cfg(feature = "server")]
+mod sending;
+#[cfg(feature = "server")]
 mod serve;
 #[cfg(feature = "server")]
 mod shared_secret;

@@ -29,6 +29,7 @@ mod people;
 pub(crate) mod public;
 pub(crate) mod query;
 pub(crate) mod recording;
+pub(crate) mod renewal_tally;
 pub(crate) mod renewing;
 pub(crate) mod saving;
 mod sign_in;

@@ -10,6 +10,7 @@
 //! would turn a few weeks of access into years.
 
 use jeton_core::token::{IpNetwork, NewUserName, ProfileKind, UnixSeconds, UserName};
+use jeton_openvpn::findings::some_of;
 
 use super::device::Device;
 use super::person::{Person, UserLink};
@@ -115,7 +116,7 @@ fn name_guests(plan: &mut RenewalPlan, temporary: &[&Device]) {
     }
     plan.guests = temporary.iter().map(|device| device.user.clone()).collect();
     plan.guests.dedup();
-    let names = temporary.iter().map(|device| device.name()).collect::<Vec<_>>().join(", ");
+    let names = some_of(temporary.iter().map(|device| device.name()));
     plan.warnings.push(format!("jeton does not renew {names}, because {WHY_TEMPORARY}"));
 }
 

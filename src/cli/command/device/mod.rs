@@ -5,6 +5,7 @@ mod label;
 pub(super) mod list;
 mod remind;
 mod renew;
+mod renew_report;
 mod revoke;
 
 use clap::{Args, Subcommand};

@@ -4,6 +4,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
 use jeton_core::text::counted;
 use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::findings::some_of;
 use jeton_service::api::renewals::PlannedRenewal;
 use jeton_service::mail::reminders::{self, Reminder};
 use jeton_service::node::config::Config;
@@ -14,14 +15,19 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
 use crate::client::AdminClient;
 
-/// Names the devices, and the page at which their users replace them.
-pub(super) fn show(planned: &[PlannedRenewal], config: &Config) -> Result<(), Failure> {
+/// Names the devices, and the page at which their users replace them. A long list is shortened unless
+/// it `is_complete`.
+pub(super) fn show(
+    planned: &[PlannedRenewal],
+    is_complete: bool,
+    config: &Config,
+) -> Result<(), Failure> {
     if !planned.is_empty() {
         let devices: Vec<_> = planned.iter().map(|renewal| renewal.device.as_str()).collect();
         output::remark(&format!(
             "These devices get no link, because their users sign in to replace them: {}\n\
              With --mail, the users get this address: {}{ACCOUNT_PATH}",
-            devices.join(", "),
+            if is_complete { devices.join(", ") } else { some_of(devices) },
             public_url(config)?,
         ));
     }
@@ -53,7 +59,7 @@ pub(super) fn mail(
     let Some(error) = all.iter().find_map(Reminder::error) else { return Ok(()) };
     Err(Failure::say(
         format!("{} not emailed: {}", counted(all.len() - sent, "reminder"), error.what),
-        format!("{}. The same command then emails only the rest", error.hint),
+        &error.hint,
     ))
 }
 

@@ -1,12 +1,10 @@
 //! `jeton device renew`: mints a link for each device that needs a new profile, and mails it.
 
-use std::collections::BTreeMap;
 use std::io::{self, IsTerminal as _};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
-use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, Lifetime, NewUserName, UnixSeconds, UseLimit, UserName};
 use jeton_mint::link_args;
@@ -16,6 +14,7 @@ use jeton_service::api::renewals::{
 };
 use jeton_service::mail::journal::Journal;
 use jeton_service::mail::reminders::{Reminder, ReminderLock};
+use jeton_service::mail::run::LinkKeeper;
 use jeton_service::mail::{Destination, RenewalNotice, recipients};
 use jeton_service::mint::expiry::Expiry;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
@@ -27,6 +26,7 @@ use jeton_service::texts::share::Language;
 use serde_json::json;
 
 use super::remind;
+use super::renew_report::{self, Repeat};
 use crate::cli::command::mint::{mailing, show};
 use crate::cli::global::Global;
 use crate::cli::key_choice::KeyChoice;
@@ -36,6 +36,7 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
 use crate::client::AdminClient;
 use crate::client::recording::Recorder;
+use crate::client::renewal_tally::{Reached, RenewalTally};
 use crate::client::renewing::RenewalRecords;
 
 const EXAMPLES: &str = "\
@@ -133,7 +134,7 @@ pub(super) fn run(
     // The lock comes before the plan, which then lacks the reminders that another run has mailed.
     let lock =
         (args.mail && !args.dry_run).then(|| ReminderLock::take(config.keys.signing.as_deref()));
-    let mut plan = args.plan(&node)?;
+    let (mut plan, mut tally) = args.plan(&node)?;
     if matches!(lock, Some(None)) && !plan.reminders.is_empty() {
         let count = counted(std::mem::take(&mut plan.reminders).len(), "device");
         output::remark(&format!("Skipped, because another run is sending reminders: {count}."));
@@ -146,21 +147,15 @@ pub(super) fn run(
     let recorder = Recorder::new(node, None);
     let mint = || mint(args, renewals, &recorder, passphrase, global);
 
-    if args.mail && !args.dry_run && !(renewals.is_empty() && reminders.is_empty()) {
-        return args.mail_all(&plan, mint, &recorder, config);
-    }
-
-    remind::show(reminders, config)?;
-    if renewals.is_empty() {
-        output::remark("No device gets a renewal link now.");
-    } else if args.dry_run {
-        args.show_table(&plan_table(renewals))?;
-        let links = counted(renewals.len(), "link");
-        output::remark(&format!("Nothing was minted. There would be {links}."));
+    let result = if args.mail && !args.dry_run && !(renewals.is_empty() && reminders.is_empty()) {
+        args.mail_all(&plan, mint, &recorder, config, &mut tally)
     } else {
-        args.show(renewals, mint()?, &recorder)?;
+        args.show_all(&plan, mint, &recorder, config, &mut tally)
+    };
+    match args.repeat() {
+        Repeat::Resumes => result,
+        Repeat::StartsOver => renew_report::missed(&tally, args.mail, result),
     }
-    Ok(())
 }
 
 /// A link for each renewal, in the same order.
@@ -212,8 +207,12 @@ impl RenewalSelection {
 }
 
 impl RenewArgs {
-    /// Returns the devices that get a link or a reminder, and reports the others.
-    fn plan(&self, node: &AdminClient) -> Result<RenewalPlan, Failure> {
+    const fn repeat(&self) -> Repeat {
+        if self.selection.all && !self.dry_run { Repeat::StartsOver } else { Repeat::Resumes }
+    }
+
+    /// Returns the devices that get a link or a reminder, and reports the others. The tally has both.
+    fn plan(&self, node: &AdminClient) -> Result<(RenewalPlan, RenewalTally), Failure> {
         let mut plan = node.renewals(&self.selection.query())?;
         for renewal in plan.devices.iter_mut().chain(&mut plan.reminders) {
             if !self.mail {
@@ -223,14 +222,15 @@ impl RenewArgs {
             }
         }
         plan.warnings.iter().for_each(output::warn);
-        report_skipped(plan.devices.iter().chain(&plan.reminders));
+        renew_report::skipped(plan.devices.iter().chain(&plan.reminders), self.repeat());
         if self.mail {
-            report_unmailed(&plan.devices);
+            renew_report::unmailed(&plan.devices, self.repeat());
         }
 
+        let tally = RenewalTally::new(&plan);
         plan.devices.retain(|renewal| renewal.skipped.is_none());
         plan.reminders.retain(|renewal| renewal.skipped.is_none());
-        Ok(plan)
+        Ok((plan, tally))
     }
 
     fn destination(&self, renewal: &PlannedRenewal) -> Option<Destination> {
@@ -249,6 +249,30 @@ impl RenewArgs {
             to: self.destination(renewal)?,
             result: None,
         })
+    }
+
+    /// Shows the links of `plan` or, in a dry run, its devices, and who has to sign in instead.
+    fn show_all(
+        &self,
+        plan: &RenewalPlan,
+        mint: impl FnOnce() -> Result<RenewalLinks, Failure>,
+        recorder: &Recorder,
+        config: &Config,
+        tally: &mut RenewalTally,
+    ) -> Result<(), Failure> {
+        let RenewalPlan { devices: renewals, reminders, .. } = plan;
+        remind::show(reminders, self.repeat() == Repeat::StartsOver, config)?;
+        if renewals.is_empty() {
+            output::remark("No device gets a renewal link now.");
+        } else if self.dry_run {
+            self.show_table(&plan_table(renewals))?;
+            let links = counted(renewals.len(), "link");
+            output::remark(&format!("Nothing was minted. There would be {links}."));
+        } else {
+            self.show(renewals, mint()?, recorder)?;
+        }
+        renewals.iter().chain(reminders).for_each(|renewal| tally.note(renewal, Reached::Yes));
+        Ok(())
     }
 
     /// Records the links, and then shows them. If either fails, it revokes them.
@@ -273,7 +297,7 @@ impl RenewArgs {
                 part.links.push(link);
             }
         }
-        report_overtaken(renewals.len() - part.links.len());
+        renew_report::overtaken(renewals.len() - part.links.len());
         if part.links.is_empty() {
             return Ok(());
         }
@@ -299,16 +323,20 @@ impl RenewArgs {
         mint: impl FnOnce() -> Result<RenewalLinks, Failure>,
         recorder: &Recorder,
         config: &Config,
+        tally: &mut RenewalTally,
     ) -> Result<(), Failure> {
-        let mut reminders: Vec<_> =
-            plan.reminders.iter().filter_map(|planned| self.reminder(planned)).collect();
-        let reminded = remind::mail(&mut reminders, recorder.node(), config);
+        let (mut reminders, planned): (Vec<_>, Vec<_>) =
+            plan.reminders.iter().filter_map(|it| Some((self.reminder(it)?, it))).unzip();
+        let reminded = self.with_resumption(remind::mail(&mut reminders, recorder.node(), config));
+        for (_, planned) in reminders.iter().zip(planned).filter(|(it, _)| it.is_sent()) {
+            tally.note(planned, Reached::Yes);
+        }
         let mut table = remind::table(&reminders);
         let mailed = if plan.devices.is_empty() {
             Ok(())
         } else {
             mint().and_then(|minted| {
-                self.mail_links(&plan.devices, minted, recorder, config, &mut table)
+                self.mail_links(&plan.devices, minted, recorder, config, &mut table, tally)
             })
         };
         if !table.is_empty() {
@@ -321,10 +349,11 @@ impl RenewArgs {
     fn mail_links(
         &self,
         renewals: &[PlannedRenewal],
-        RenewalLinks { links, minter, .. }: RenewalLinks,
+        RenewalLinks { links, batch, minter }: RenewalLinks,
         recorder: &Recorder,
         config: &Config,
         results: &mut Table,
+        tally: &mut RenewalTally,
     ) -> Result<(), Failure> {
         let mailer = config.mailer(minter.public_url())?;
         let mut records = RenewalRecords::new(recorder, &minter, &links, renewals);
@@ -333,19 +362,47 @@ impl RenewArgs {
             addressed.filter_map(|(link, it)| Some((link, self.destination(it)?))).unzip();
         let mut postings = recipients::postings(links, destinations);
         let mut journal = Journal::default();
+        let advice = self.if_interrupted(batch);
+        let keeper = Some(&mut records as &mut dyn LinkKeeper);
         let sent =
-            mailing::send(&mailer, &minter, &mut journal, &mut postings, Some(&mut records))?;
+            mailing::send(&mailer, &minter, &mut journal, &mut postings, keeper, Some(&advice))?;
 
+        for (posting, renewal) in postings.iter().zip(renewals) {
+            if posting.is_sent() || records.is_passed_over(&posting.minted) {
+                tally.note(renewal, Reached::Yes);
+            } else if posting.mailed().is_some() {
+                tally.note(renewal, Reached::Perhaps);
+            }
+        }
         let (postings, devices): (Vec<_>, Vec<_>) = (postings.into_iter().zip(renewals))
             .filter(|(posting, _)| !records.is_passed_over(&posting.minted))
             .map(|(posting, renewal)| (posting, vec![renewal.device.clone()]))
             .unzip();
-        report_overtaken(renewals.len() - postings.len());
+        renew_report::overtaken(renewals.len() - postings.len());
         if let Some(failure) = &records.unconfirmed {
             output::warn(format!("an emailed link is not listed as sent: {}", failure.reason()));
         }
         results.append(mailing::table(&postings).with_others(&["device".to_owned()], &devices));
-        mailing::conclude(&postings, &journal, sent)
+        self.with_resumption(mailing::conclude(&postings, &journal, sent))
+    }
+
+    /// Returns what to do if the run with `batch` is killed, and so cannot say whom it has missed.
+    fn if_interrupted(&self, batch: Batch) -> String {
+        match self.repeat() {
+            Repeat::Resumes => mailing::HOW_TO_RESUME.to_owned(),
+            Repeat::StartsOver => format!(
+                "If this is interrupted, do not repeat it. `jeton list --state all --batch {batch}` \
+                 shows who has got a link, and --user renews the others."
+            ),
+        }
+    }
+
+    /// Adds to a failure that a repeat emails only the rest, if it does.
+    fn with_resumption(&self, result: Result<(), Failure>) -> Result<(), Failure> {
+        match self.repeat() {
+            Repeat::Resumes => result.map_err(|failure| mailing::resumable(&failure)),
+            Repeat::StartsOver => result,
+        }
     }
 
     fn show_table(&self, table: &Table) -> Result<(), Failure> {
@@ -408,81 +465,4 @@ fn lifetime_remark(ends: &[UnixSeconds], now: UnixSeconds) -> Option<String> {
     } else {
         format!("The new profiles are valid for {shortest} to {longest}, until {until} at most.")
     })
-}
-
-/// Counts the devices that have got a link, or were revoked, since the plan was made.
-fn report_overtaken(count: usize) {
-    if count > 0 {
-        let count = counted(count, "device");
-        output::remark(&format!("Skipped, because renewed or revoked meanwhile: {count}."));
-    }
-}
-
-/// Names the links that were printed, or that a run left when it was killed while sending.
-fn report_unmailed(renewals: &[PlannedRenewal]) {
-    for renewal in renewals.iter().filter(|renewal| renewal.email.is_some()) {
-        if let Some(id) = renewal.unmailed_link {
-            output::remark(&format!(
-                "The link for {} may not have been sent. If no one has it, run `jeton revoke \
-                 {id}`, and renew again.",
-                renewal.device
-            ));
-        }
-    }
-}
-
-/// Names the devices that need a new profile but get no link, grouped by the cause.
-fn report_skipped<'a>(renewals: impl Iterator<Item = &'a PlannedRenewal>) {
-    let mut skipped = BTreeMap::<_, Vec<_>>::new();
-    for renewal in renewals {
-        if let Some(obstacle) = renewal.skipped {
-            skipped.entry(obstacle).or_default().push(renewal.device.as_str());
-        }
-    }
-
-    for (obstacle, devices) in skipped {
-        let (cause, remedy) = match obstacle {
-            RenewalObstacle::LiveLink => {
-                let count = counted(devices.len(), "device");
-                output::remark(&format!(
-                    "Skipped, because an earlier renewal link still works: {count}."
-                ));
-                continue;
-            }
-            RenewalObstacle::Reminded => {
-                let count = counted(devices.len(), "device");
-                output::remark(&format!(
-                    "Skipped, because a reminder was sent less than a week ago: {count}."
-                ));
-                continue;
-            }
-            RenewalObstacle::Idle => (
-                "their users have not connected for 90 days, and may have left",
-                "block the users who have left; for the others, add `--user NAME --include-idle`",
-            ),
-            RenewalObstacle::NoAddress => (
-                "their users have no email address",
-                "run `jeton user set NAME --email ADDRESS`, or renew without --mail",
-            ),
-            RenewalObstacle::AutologinDenied => (
-                "their users may no longer have autologin profiles",
-                "run `jeton user allow-autologin NAME`; or mint a link of another type, and revoke \
-                 the old device once that link is used",
-            ),
-            RenewalObstacle::NoProfile => (
-                "jeton has no profile for their users",
-                "`jeton mint --user NAME --dry-run` names the cause",
-            ),
-            RenewalObstacle::NoLaterExpiry => (
-                "a new profile would not be valid for longer",
-                "first renew the CA, or the user's certificate if profiles come from the PKI",
-            ),
-            RenewalObstacle::NotIssuing => (
-                "a new profile would have a certificate of the PKI again",
-                "jeton needs a CA of its own for this: see `jeton ca new --help`",
-            ),
-        };
-        let cause = format!("these devices get no link, because {cause}: {}", devices.join(", "));
-        output::report(&Problem::warning(cause).with_remedy(remedy));
-    }
 }

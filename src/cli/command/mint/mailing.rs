@@ -39,6 +39,11 @@ const JOURNAL_OF_STREAM: &str = "jeton.mail-journal";
 const LINE_AFTER_MAILS: u64 = 100;
 const LINE_AFTER_TIME: Duration = Duration::from_secs(10);
 
+/// What a run says at its start if a journal or the records of renewals tell the next run who has
+/// got an email.
+pub(in crate::cli) const HOW_TO_RESUME: &str =
+    "If this is interrupted, run the same command again to resume.";
+
 #[derive(Args)]
 pub(super) struct MailingArgs {
     /// Email the share link to this address, or else to the user's stored address; with --csv, to each
@@ -200,9 +205,10 @@ impl Mailing {
 
         let is_table = self.journal.is_some();
         let mut journal = self.journal.unwrap_or_default();
-        let result = send(&mailer, minter, &mut journal, &mut postings, None)?;
+        let advice = is_table.then_some(HOW_TO_RESUME);
+        let result = send(&mailer, minter, &mut journal, &mut postings, None, advice)?;
         let result = if is_table {
-            conclude(&postings, &journal, result)
+            conclude(&postings, &journal, result).map_err(|failure| resumable(&failure))
         } else {
             conclude_named(&postings, result)
         };
@@ -226,27 +232,26 @@ impl Mailing {
     }
 }
 
-/// Runs with progress on stderr. The outer error means that the run has not begun.
+/// Runs with progress on stderr, after saying what to do `if_interrupted`. The outer error means
+/// that the run has not begun.
 pub(in crate::cli) fn send(
     mailer: &Mailer,
     minter: &Minter,
     journal: &mut Journal,
     postings: &mut [Posting],
     keeper: Option<&mut dyn LinkKeeper>,
+    if_interrupted: Option<&str>,
 ) -> Result<Result<(), Failure>, Failure> {
     let mut bar = ProgressBar::hidden();
     let mut said_at = Instant::now();
     let mut causes = BTreeSet::new();
-    // Only a journal or the records of renewals tell the next run who has got an email.
-    let can_resume = journal.path().is_some() || keeper.is_some();
     let mut report = |event: RunEvent<'_>| match event {
         RunEvent::Begun(count) if count > 1 => {
             let mails = counted(count, "email");
             let config = mailer.config();
-            let resume = " If this is interrupted, run the same command again to resume.";
-            let resume = if can_resume { resume } else { "" };
+            let advice = if_interrupted.map(|advice| format!(" {advice}")).unwrap_or_default();
             output::remark(&format!(
-                "Sending {mails} through {}, at most {} a minute.{resume}",
+                "Sending {mails} through {}, at most {} a minute.{advice}",
                 config.carrier, config.per_minute
             ));
             bar = progress::bar(count, "sending");
@@ -341,18 +346,20 @@ pub(in crate::cli) fn conclude(
     }
 
     let left = counted(postings.len() - sent, "link");
-    let again = "The same command then emails only the rest";
     let failed = postings.iter().find_map(Posting::error).cloned().map(Failure::from);
     match (result, failed) {
-        (Err(stop), _) => Err(Failure::say(
-            format!("{left} not emailed: {}", stop.reason()),
-            format!("{}. {again}", stop.hint()),
-        )),
-        (Ok(()), Some(first)) => {
-            Err(Failure::say(format!("{left} not emailed"), format!("{}. {again}", first.hint())))
+        (Err(stop), _) => {
+            Err(Failure::say(format!("{left} not emailed: {}", stop.reason()), stop.hint()))
         }
+        (Ok(()), Some(first)) => Err(Failure::say(format!("{left} not emailed"), first.hint())),
         (Ok(()), None) => Ok(()),
     }
+}
+
+/// Adds to the hint of a run's `failure` that a repeat continues the run.
+pub(in crate::cli) fn resumable(failure: &Failure) -> Failure {
+    let hint = format!("{}. The same command then emails only the rest", failure.hint());
+    Failure::say(failure.reason(), hint)
 }
 
 fn facts(postings: &[Posting]) -> String {

@@ -1,0 +1,158 @@
+//! What `jeton device renew` says about the devices that get no link.
+
+use std::collections::BTreeMap;
+
+use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
+use jeton_core::text::counted;
+use jeton_openvpn::findings::some_of;
+use jeton_service::api::renewals::{PlannedRenewal, RenewalObstacle};
+
+use crate::cli::terminal::output;
+use crate::client::renewal_tally::RenewalTally;
+
+/// The most links that each get a line, because they may not have been sent.
+const UNMAILED_MAX: usize = 5;
+
+/// What the same command would do a second time.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(super) enum Repeat {
+    /// It would renew only the devices that this run has missed.
+    Resumes,
+    /// It would also renew the successors of the devices that this run has renewed.
+    StartsOver,
+}
+
+/// Counts the devices that have got a link, or were revoked, since the plan was made.
+pub(super) fn overtaken(count: usize) {
+    if count > 0 {
+        let count = counted(count, "device");
+        output::remark(&format!("Skipped, because renewed or revoked meanwhile: {count}."));
+    }
+}
+
+/// Names the links that were printed, or that a run left when it was killed while sending.
+pub(super) fn unmailed(renewals: &[PlannedRenewal], repeat: Repeat) {
+    let addressed = renewals.iter().filter(|renewal| renewal.email.is_some());
+    let mut links = addressed.filter_map(|renewal| Some((renewal, renewal.unmailed_link?)));
+    for (PlannedRenewal { device, user, .. }, id) in links.by_ref().take(UNMAILED_MAX) {
+        let what = match repeat {
+            Repeat::Resumes => "again".to_owned(),
+            Repeat::StartsOver => format!("only for {user}"),
+        };
+        output::remark(&format!(
+            "The link for {device} may not have been sent. If no one has it, run `jeton revoke \
+             {id}`, and renew {what}."
+        ));
+    }
+    let more = links.count();
+    if more > 0 {
+        let more = counted(more, "other link");
+        output::remark(&format!("The same goes for {more}; `jeton list` shows the ids."));
+    }
+}
+
+/// Names everyone whom a run with `--all` has missed, and returns its `result` with a hint that fits.
+pub(super) fn missed(
+    tally: &RenewalTally,
+    is_mailed: bool,
+    result: Result<(), Failure>,
+) -> Result<(), Failure> {
+    let missed = tally.missed();
+    if !missed.users.is_empty() {
+        let names: Vec<_> = missed.users.iter().map(ToString::to_string).collect();
+        let count = counted(names.len(), "user");
+        let cause = format!("this run has missed {count}: {}", names.join(", "));
+        let mail = if is_mailed { " --mail" } else { "" };
+        let repeat = if tally.has_reached_nobody() {
+            "nobody has got a link, so you can start over, or renew them one by one"
+        } else {
+            "do not repeat --all for everyone, because it would renew the new profiles too. Renew \
+             these users one by one"
+        };
+        output::report(
+            &Problem::warning(cause)
+                .with_remedy(format!("{repeat}: jeton device renew --all{mail} --user NAME")),
+        );
+    }
+    if !missed.devices.is_empty() {
+        let cause = format!("these devices may still need a link: {}", missed.devices.join(", "));
+        output::report(&Problem::warning(cause).with_remedy(
+            "choose Renew for each of them on the admin pages, because this command could also \
+             renew a new or a temporary profile of the same user",
+        ));
+    }
+
+    result.map_err(|failure| {
+        if missed.is_empty() || tally.has_reached_nobody() {
+            return failure;
+        }
+        let hint = format!("{}. Then renew only those whom this run has missed", failure.hint());
+        Failure::say(failure.reason(), hint)
+    })
+}
+
+/// Names the devices that need a new profile but get no link, grouped by the cause.
+pub(super) fn skipped<'a>(renewals: impl Iterator<Item = &'a PlannedRenewal>, repeat: Repeat) {
+    let mut skipped = BTreeMap::<_, Vec<_>>::new();
+    for renewal in renewals {
+        if let Some(obstacle) = renewal.skipped {
+            skipped.entry(obstacle).or_default().push(renewal.device.as_str());
+        }
+    }
+
+    for (obstacle, devices) in skipped {
+        let (cause, remedy) = match obstacle {
+            RenewalObstacle::LiveLink => {
+                let count = counted(devices.len(), "device");
+                output::remark(&format!(
+                    "Skipped, because an earlier renewal link still works: {count}."
+                ));
+                continue;
+            }
+            RenewalObstacle::Reminded => {
+                let count = counted(devices.len(), "device");
+                output::remark(&format!(
+                    "Skipped, because a reminder was sent less than a week ago: {count}."
+                ));
+                continue;
+            }
+            RenewalObstacle::Idle => (
+                "their users have not connected for 90 days, and may have left",
+                if repeat == Repeat::Resumes {
+                    "block the users who have left; for the others, add `--user NAME --include-idle`"
+                } else {
+                    "block the users who have left; for the others, add --include-idle to the \
+                     command below"
+                },
+            ),
+            RenewalObstacle::NoAddress => (
+                "their users have no email address",
+                if repeat == Repeat::Resumes {
+                    "run `jeton user set NAME --email ADDRESS`, or renew without --mail"
+                } else {
+                    "run `jeton user set NAME --email ADDRESS`, or drop --mail from the command below"
+                },
+            ),
+            RenewalObstacle::AutologinDenied => (
+                "their users may no longer have autologin profiles",
+                "run `jeton user allow-autologin NAME`; or mint a link of another type, and revoke \
+                 the old device once that link is used",
+            ),
+            RenewalObstacle::NoProfile => (
+                "jeton has no profile for their users",
+                "`jeton mint --user NAME --dry-run` names the cause",
+            ),
+            RenewalObstacle::NoLaterExpiry => (
+                "a new profile would not be valid for longer",
+                "first renew the CA, or the user's certificate if profiles come from the PKI",
+            ),
+            RenewalObstacle::NotIssuing => (
+                "a new profile would have a certificate of the PKI again",
+                "jeton needs a CA of its own for this: see `jeton ca new --help`",
+            ),
+        };
+        let cause = format!("these devices get no link, because {cause}: {}", some_of(devices));
+        output::report(&Problem::warning(cause).with_remedy(remedy));
+    }
+}

@@ -1,0 +1,134 @@
+//! What `jeton mint` and `jeton device renew` say about names, emails and a second attempt.
+
+use std::fs;
+
+use crate::guests::ServerWithGuest;
+use crate::support::process::{fetch, jeton, link_in, text};
+
+/// Adds each email to the file `mail-ADDRESS`, or exits with the code in `refuse-ADDRESS`.
+const SENDMAIL: &str = r#"
+if [ -e "refuse-$5" ]; then read -r code <"refuse-$5"; exit "$code"; fi
+while IFS= read -r line; do printf '%s\n' "$line"; done >>"mail-$5"
+"#;
+
+/// The exit codes of `sendmail` that stop a run, and that fail one email.
+const BROKEN: &str = "1";
+const NO_SUCH_USER: &str = "67";
+
+/// A server on which alice and bob have certificates from the PKI, and gus has a temporary one.
+struct MailingServer(ServerWithGuest);
+
+impl MailingServer {
+    fn new() -> Self {
+        let server = Self(ServerWithGuest::new());
+        server.write("sendmail", SENDMAIL);
+        let mail =
+            "[mail]\nfrom = 'vpn@example.com'\nper_minute = 60000\nsendmail = '/bin/sh sendmail'";
+        server.write("jeton.toml", &format!("{}\n{mail}\n", server.read("jeton.toml")));
+        server
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.0.node().join(file)).unwrap()
+    }
+
+    fn write(&self, file: &str, text: &str) {
+        fs::write(self.0.node().join(file), text).unwrap();
+    }
+
+    /// Returns the standard output and the standard error of a command that exits with `code`.
+    #[track_caller]
+    fn run(&self, command: &str, code: i32) -> (String, String) {
+        let arguments = Vec::from_iter(command.split(' '));
+        let output = jeton(&self.0.node(), &arguments).env("PATH", "").output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{command}: {}", text(&output.stderr));
+        (text(&output.stdout), text(&output.stderr))
+    }
+
+    fn add_device(&self, user: &str) {
+        let link = link_in(&self.run(&format!("mint --user {user}"), 0).0);
+        assert_eq!(fetch(&self.0.node(), &link).0, 200);
+    }
+
+    fn store_addresses(&self, users: &[&str]) {
+        for user in users {
+            self.run(&format!("user set {user} --email {user}@example.com"), 0);
+        }
+    }
+}
+
+#[test]
+fn every_way_to_mint_warns_of_a_name_that_is_nearly_a_known_one() {
+    let server = MailingServer::new();
+    server.write("staff.csv", "user\nbob\nalcie\n");
+    for (command, typed) in [
+        ("mint --csv staff.csv --dry-run", "alcie"),
+        ("mint --user alce", "alce"),
+        ("mint --user alicia --save alicia.ovpn", "alicia"),
+        ("sacli --user palice AddProfileToken", "palice"),
+    ] {
+        let (links, notes) = server.run(command, 0);
+        assert!(notes.contains(&format!("{typed} is not the user alice")), "{command}: {notes}");
+        assert!(!links.contains("is not the user"), "{command}: {links}");
+    }
+    for user in ["alice", "alce", "pc1", "pc2"] {
+        let (_, notes) = server.run(&format!("mint --user {user}"), 0);
+        assert!(!notes.contains("similar name"), "{user}: {notes}");
+    }
+}
+
+#[test]
+fn an_emailed_link_comes_with_a_remark_on_its_default_lifetime_and_on_another_address() {
+    let server = MailingServer::new();
+    let (_, notes) = server.run("mint --user maria --mail mario@example.com", 0);
+    assert!(notes.contains("add --expires 7d") && !notes.contains("still go to"), "{notes}");
+    let (_, notes) = server.run("mint --user maria --mail maria@example.com --expires 1h", 0);
+    assert!(!notes.contains("--expires"), "{notes}");
+    assert!(notes.contains("warning: renewal emails for maria still go to mario@"), "{notes}");
+}
+
+#[test]
+fn an_incomplete_renewal_of_all_names_everyone_whom_it_has_missed_and_promises_no_resumption() {
+    let server = MailingServer::new();
+    let without_address = ["pc1", "pc2", "pc3", "pc4", "pc5", "pc6"];
+    for user in without_address.into_iter().chain(["carla"]) {
+        server.add_device(user);
+    }
+    server.store_addresses(&["alice", "bob", "carla", "gus"]);
+    server.write("refuse-bob@example.com", BROKEN);
+
+    let (_, notes) = server.run("device renew --all --mail", 1);
+    let missed = format!("missed 8 users: bob, carla, {}\n", without_address.join(", "));
+    assert!(notes.contains(&missed), "{notes}");
+    assert!(notes.contains(" and 1 more\n") && notes.contains("does not renew gus."), "{notes}");
+    assert_eq!(notes.matches("jeton device renew --all --mail --user NAME").count(), 1, "{notes}");
+    for promise in ["same command", "start over", "renew without --mail"] {
+        assert!(!notes.contains(promise), "{promise}: {notes}");
+    }
+
+    let (_, notes) = server.run("device renew --all --mail --user carla", 0);
+    assert!(!notes.contains("missed"), "{notes}");
+    for user in ["alice", "carla"] {
+        let mail = server.read(&format!("mail-{user}@example.com")).replace("=\n", "");
+        assert_eq!(mail.matches("Subject: ").count(), 1, "{mail}");
+        assert!(mail.contains("being phased out") && !mail.contains("no longer fits"), "{mail}");
+    }
+}
+
+#[test]
+fn a_repeat_of_another_renewal_emails_only_the_rest_as_its_hint_says() {
+    let server = MailingServer::new();
+    server.store_addresses(&["alice", "bob"]);
+    server.write("refuse-bob@example.com", NO_SUCH_USER);
+    let (_, notes) = server.run("device renew --from-pki --mail", 1);
+    assert!(notes.contains("again to resume") && notes.contains("only the rest"), "{notes}");
+
+    fs::remove_file(server.0.node().join("refuse-bob@example.com")).unwrap();
+    server.run("device renew --from-pki --mail", 0);
+    for user in ["alice", "bob"] {
+        assert_eq!(
+            server.read(&format!("mail-{user}@example.com")).matches("Subject: ").count(),
+            1
+        );
+    }
+}
