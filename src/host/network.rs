@@ -131,6 +131,16 @@ fn first_host_on(interface: &str, routes: &str) -> Option<Ipv4Addr> {
     Some(Ipv4Addr::from_bits(network.to_bits() | 1))
 }
 
+/// Returns the first address of each IPv4 network that is routed into a VPN's tunnel.
+pub(crate) fn tunnel_networks() -> Vec<IpAddr> {
+    networks_in_tunnels(&read("/proc/net/route"))
+}
+
+fn networks_in_tunnels(routes: &str) -> Vec<IpAddr> {
+    let into_tunnels = routes.lines().filter(|route| route.starts_with("tun"));
+    into_tunnels.filter_map(|route| parse_ip(route.split_whitespace().nth(1)?)).collect()
+}
+
 /// Returns the interfaces of the default routes for IPv4 and IPv6.
 pub(crate) fn uplinks() -> (Option<String>, Option<String>) {
     let ipv4 = ipv4_default_route(&read("/proc/net/route")).map(|(name, _)| name.to_owned());
@@ -165,6 +175,7 @@ mod tests {
                     wan 00000000 0101A8C0 0 0 0 0 00000000 0\n";
         assert_eq!(ipv4_default_route(ipv4), Some(("wan", "0101A8C0")));
         assert_eq!(first_host_on("lan", ipv4), Some(Ipv4Addr::new(10, 0, 0, 1)));
+        assert_eq!(networks_in_tunnels(ipv4), [IpAddr::from([0; 4])]);
         assert_eq!(ipv6_uplink("0 40 0 lan\n0 00 0 lo\n0 00 0 wan\n"), Some("wan"));
     }
 

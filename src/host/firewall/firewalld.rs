@@ -1,10 +1,16 @@
 //! Asks firewalld about a port.
 
+use std::str::SplitWhitespace;
+
 use jeton_openvpn::server::IpFamily;
 
-use super::ports;
 use super::rule::FirewallRule;
+use super::{PortAccess, RecipientSources, ports};
 use crate::host::program::output;
+
+/// The parts that limit a rich rule to some of a source's packets. Source: firewalld.richlanguage(5).
+const RULE_ELEMENTS: [&str; 5] =
+    [" service ", " port ", " protocol ", " icmp-type ", " source-port "];
 
 /// Returns the name and the rules of the zone of the interface `uplink`.
 pub(super) fn read_zone(uplink: Option<&str>) -> Option<(String, String)> {
@@ -12,6 +18,27 @@ pub(super) fn read_zone(uplink: Option<&str>) -> Option<(String, String)> {
     let zone = zone.or_else(|| output("firewall-cmd", &["--get-default-zone"]))?;
     let rules = output("firewall-cmd", &["--zone", zone.trim(), "--list-all"])?;
     Some((zone.trim().to_owned(), rules))
+}
+
+/// Returns the rules of each zone that is bound to sources, such as `trusted`. For packets from those
+/// sources, they take precedence over the zone of the interface.
+pub(super) fn read_source_zones() -> Vec<String> {
+    let active = output("firewall-cmd", &["--get-active-zones"]).unwrap_or_default();
+    let zones = zones_with_sources(&active).into_iter();
+    zones.filter_map(|zone| output("firewall-cmd", &["--zone", zone, "--list-all"])).collect()
+}
+
+/// Parses the output of `--get-active-zones`, where indented bindings follow each zone's name.
+fn zones_with_sources(active: &str) -> Vec<&str> {
+    let (mut zone, mut zones) = (None, Vec::new());
+    for line in active.lines() {
+        if !line.starts_with(' ') {
+            zone = line.split_whitespace().next();
+        } else if line.trim_start().starts_with("sources:") {
+            zones.extend(zone);
+        }
+    }
+    zones
 }
 
 /// Returns the rule that opens `port`, if the `rules` of `zone` close it.
@@ -31,19 +58,61 @@ pub(super) fn has_permanent_port(zone: &str, port: u16) -> bool {
     listed.unwrap_or_default().split_whitespace().any(|listed| ports::include(listed, port))
 }
 
-/// Returns `true` if one of the `rules` opens `port` for certain networks.
-pub(super) fn allows_some_sources(rules: &str, port: u16) -> bool {
-    rules.lines().any(|rule| rule.contains(" source ") && rich_rule_opens(rule, IpFamily::V4, port))
+/// Returns which of the `sources` can reach `port`, through a rich rule among the uplink's `rules`, or
+/// through one of the zones that are chosen `by_source`.
+pub(super) fn access(
+    rules: &str,
+    by_source: &[String],
+    sources: RecipientSources<'_>,
+    port: u16,
+) -> PortAccess {
+    let mut access = PortAccess::Nobody;
+    for rule in rules.lines().filter(|rule| rule.contains(" source ")) {
+        if quoted_value(rule, " source address=").is_some_and(|network| !sources.may_be_in(network))
+        {
+            continue;
+        }
+        if rich_rule_opens(rule, sources.family, port) {
+            return PortAccess::ChosenNetworks;
+        }
+        if rule.contains(" accept") && !RULE_ELEMENTS.iter().any(|element| rule.contains(element)) {
+            access = PortAccess::TrustedNetworks;
+        }
+    }
+    for zone in by_source {
+        if !values(zone, "sources:").any(|network| sources.may_be_in(network)) {
+            continue;
+        }
+        if accepts_everything(zone) {
+            access = PortAccess::TrustedNetworks;
+        } else if is_open(zone, sources.family, port) {
+            return PortAccess::ChosenNetworks;
+        }
+    }
+    access
+}
+
+/// Returns the words after `name` in the rules of a `zone`.
+fn values<'a>(zone: &'a str, name: &str) -> SplitWhitespace<'a> {
+    zone.lines()
+        .find_map(|line| line.trim().strip_prefix(name))
+        .unwrap_or_default()
+        .split_whitespace()
+}
+
+/// Returns the text between the quotes after `key` in a rich `rule`.
+fn quoted_value<'a>(rule: &'a str, key: &str) -> Option<&'a str> {
+    rule.split_once(key)?.1.split('"').nth(1)
+}
+
+fn accepts_everything(zone: &str) -> bool {
+    values(zone, "target:").eq(["ACCEPT"])
 }
 
 fn is_open(zone: &str, family: IpFamily, port: u16) -> bool {
-    let values = |name| {
-        let line = zone.lines().find_map(move |line| line.trim().strip_prefix(name));
-        line.unwrap_or_default().split_whitespace()
-    };
-    values("target:").eq(["ACCEPT"])
-        || values("services:").any(|service| service_has(service, port))
-        || values("ports:").any(|listed| ports::include(listed, port))
+    accepts_everything(zone)
+        || values(zone, "services:").any(|service| service_has(service, port))
+        || values(zone, "ports:").any(|listed| ports::include(listed, port))
         || zone
             .lines()
             .any(|rule| !rule.contains(" source ") && rich_rule_opens(rule, family, port))
@@ -54,15 +123,15 @@ fn service_has(service: &str, port: u16) -> bool {
 }
 
 fn rich_rule_opens(rule: &str, family: IpFamily, port: u16) -> bool {
-    let value = |key: &str| rule.split_once(key)?.1.split('"').next();
     let family = if family == IpFamily::V6 { "ipv6" } else { "ipv4" };
-    if value(" family=\"").is_some_and(|named| named != family) {
+    if quoted_value(rule, " family=").is_some_and(|named| named != family) {
         return false;
     }
 
     let has_port = rule.contains("protocol=\"tcp\"")
-        && value(" port port=\"").is_some_and(|listed| ports::include(listed, port));
-    let has_service = value(" service name=\"").is_some_and(|service| service_has(service, port));
+        && quoted_value(rule, " port port=").is_some_and(|listed| ports::include(listed, port));
+    let has_service =
+        quoted_value(rule, " service name=").is_some_and(|service| service_has(service, port));
     (has_port || has_service) && rule.contains(" accept")
 }
 
@@ -83,5 +152,34 @@ mod tests {
         let rule = "rule family=\"ipv4\" service name=\"https\" accept";
         assert!(is_open(rule, IpFamily::V4, 443));
         assert!(!is_open(rule, IpFamily::V6, 443));
+    }
+
+    #[test]
+    fn finds_the_zones_that_are_bound_to_sources() {
+        let active = "public (default)\n  interfaces: eth0\ntrusted\n  interfaces: lo\n  sources: 10.0.0.0/8\n";
+        assert_eq!(zones_with_sources(active), ["trusted"]);
+    }
+
+    #[test]
+    fn a_network_that_recipients_can_be_in_keeps_a_port_from_being_closed() {
+        use PortAccess::{ChosenNetworks, Nobody, TrustedNetworks};
+        let sources = RecipientSources { family: IpFamily::V4, tunnels: &[[10, 8, 0, 0].into()] };
+        let lan = "rule family=\"ipv4\" source address=\"192.168.1.0/24\"";
+        for (rule, expected) in [
+            ("accept", TrustedNetworks),
+            ("drop", Nobody),
+            ("service name=\"ssh\" accept", Nobody),
+            ("port port=\"443\" protocol=\"tcp\" accept", ChosenNetworks),
+        ] {
+            assert_eq!(access(&format!("{lan} {rule}"), &[], sources, 443), expected, "{rule}");
+        }
+        for (zone, expected) in [
+            ("target: ACCEPT\nsources: 10.8.0.0/24 192.168.1.0/24", TrustedNetworks),
+            ("target: ACCEPT\nsources: 10.8.0.0/24 fddd:1194::/64", Nobody),
+            ("target: default\nsources: 192.168.1.0/24\nservices: ssh", Nobody),
+            ("target: default\nsources: ipset:office\nservices: ssh https", ChosenNetworks),
+        ] {
+            assert_eq!(access("", &[zone.to_owned()], sources, 443), expected, "{zone}");
+        }
     }
 }

@@ -21,26 +21,63 @@ use crate::host::plan::{Due, PlanStep, TaskKind};
 
 const NOT_SAVED: &str = "That lasts until the rules are loaded again: add it to their file, too.";
 
-/// A port that ufw or firewalld closes.
+/// Who can reach a port that a firewall does not open to everyone. The widest access is last.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) enum PortAccess {
+    Nobody,
+    /// Networks that may reach every port, which says nothing about the purpose of this one.
+    TrustedNetworks,
+    /// Networks for which the administrator has opened this port.
+    ChosenNetworks,
+}
+
+/// A port that ufw or firewalld does not open to everyone.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) struct OpenablePort {
     pub(crate) firewall: &'static str,
-    /// Whether the administrator has opened the port for certain networks.
-    pub(crate) is_limited: bool,
+    pub(crate) access: PortAccess,
+}
+
+/// The networks from which a recipient may come.
+#[derive(Clone, Copy)]
+struct RecipientSources<'a> {
+    family: IpFamily,
+    /// The first address of each network behind a tunnel.
+    tunnels: &'a [IpAddr],
+}
+
+impl RecipientSources<'_> {
+    /// Returns `true` if recipients may be in `network`, such as `10.0.0.0/8`. Install scripts trust the
+    /// VPN's own network, which nobody can enter without a profile.
+    fn may_be_in(self, network: &str) -> bool {
+        let first = network.split('/').next().and_then(|address| address.parse::<IpAddr>().ok());
+        first.is_none_or(|first| {
+            first.is_ipv6() == (self.family == IpFamily::V6) && !self.tunnels.contains(&first)
+        })
+    }
 }
 
 /// The rules of one firewall, as its program prints them.
 enum FirewallListing {
     Ufw(String),
-    Firewalld { zone: String, rules: String },
+    /// The zone of the uplink with its rules, and the rules of each zone that is bound to sources.
+    Firewalld {
+        zone: String,
+        rules: String,
+        by_source: Vec<String>,
+    },
     Nftables(String),
-    Iptables { program: String, saved: String },
+    Iptables {
+        program: String,
+        saved: String,
+    },
 }
 
 /// The firewalls for one address family.
 struct FamilyFirewalls {
     family: IpFamily,
     uplink: Option<String>,
+    tunnels: Vec<IpAddr>,
     listings: Vec<FirewallListing>,
 }
 
@@ -85,10 +122,15 @@ impl Firewalls {
         let mut paragraphs = Vec::new();
         for firewalls in &self.0 {
             let scope = if firewalls.family == IpFamily::V6 { "For IPv6, " } else { "" };
+            let effect = if firewalls.access(port) == PortAccess::Nobody {
+                format!("closes TCP port {port}")
+            } else {
+                format!("allows TCP port {port} only from certain networks. To allow everyone")
+            };
             for closed in firewalls.closing(port) {
                 if !seen.contains(&closed) {
                     let ClosedPort { firewall, remedy } = &closed;
-                    paragraphs.push(format!("{scope}{firewall} closes TCP port {port}: {remedy}"));
+                    paragraphs.push(format!("{scope}{firewall} {effect}: {remedy}"));
                     seen.push(closed);
                 }
             }
@@ -96,16 +138,22 @@ impl Firewalls {
         paragraphs
     }
 
-    /// Returns the task to open `port`, if a firewall closes it.
+    /// Returns the task to open `port`, unless it is open to everyone. The task is optional if some
+    /// networks can reach the port, because all recipients may be there.
     pub(crate) fn task(&self, port: u16) -> Option<PlanStep> {
         let remedies = self.remedies(port);
+        let is_limited =
+            self.0.first()?.access(port) != PortAccess::Nobody && self.rule_for(port).is_some();
         let task = PlanStep::new(TaskKind::OpenFirewall, remedies.join("\n")).about(port);
+        let task = task.due(if is_limited { Due::Later } else { Due::Now });
         (!remedies.is_empty()).then(|| task.fixing(LINKS_PORT_CLOSED))
     }
 
     /// Returns `true` if no client can reach `port` over the first address family.
     pub(crate) fn is_closed(&self, port: u16) -> bool {
-        self.0.first().is_some_and(|first| !first.closing(port).is_empty() && !first.limits(port))
+        let first = self.0.first();
+        first
+            .is_some_and(|it| !it.closing(port).is_empty() && it.access(port) == PortAccess::Nobody)
     }
 
     /// Returns the rule with which jeton would open `port`. There is none for a port that is closed
@@ -116,7 +164,7 @@ impl Firewalls {
 
     pub(crate) fn openable(&self, port: u16) -> Option<OpenablePort> {
         let firewall = self.rule_for(port)?.firewall();
-        Some(OpenablePort { firewall, is_limited: self.0.first()?.limits(port) })
+        Some(OpenablePort { firewall, access: self.0.first()?.access(port) })
     }
 }
 
@@ -128,8 +176,10 @@ impl FamilyFirewalls {
         {
             listings.push(FirewallListing::Ufw(status));
         } else if output("firewall-cmd", &["--state"]).is_some() {
-            let zone = firewalld::read_zone(uplink.as_deref());
-            listings.extend(zone.map(|(zone, rules)| FirewallListing::Firewalld { zone, rules }));
+            if let Some((zone, rules)) = firewalld::read_zone(uplink.as_deref()) {
+                let by_source = firewalld::read_source_zones();
+                listings.push(FirewallListing::Firewalld { zone, rules, by_source });
+            }
         } else {
             // The kernel applies the rules of both, and neither program shows the rules of the other.
             let rules = output("nft", &["--numeric-protocol", "list", "ruleset"]);
@@ -140,7 +190,7 @@ impl FamilyFirewalls {
                 listings.extend(saved.map(|saved| FirewallListing::Iptables { program, saved }));
             }
         }
-        Self { family, uplink, listings }
+        Self { family, uplink, tunnels: network::tunnel_networks(), listings }
     }
 
     fn rule_for(&self, port: u16) -> Option<FirewallRule> {
@@ -148,20 +198,26 @@ impl FamilyFirewalls {
             FirewallListing::Ufw(status) => {
                 ufw::opening_rule(status, self.family, self.uplink.as_deref(), port)
             }
-            FirewallListing::Firewalld { zone, rules } => {
+            FirewallListing::Firewalld { zone, rules, .. } => {
                 firewalld::opening_rule(zone, rules, self.family, port)
             }
             FirewallListing::Nftables(_) | FirewallListing::Iptables { .. } => None,
         }
     }
 
-    /// Returns `true` if a rule opens `port` for certain networks.
-    fn limits(&self, port: u16) -> bool {
-        self.listings.iter().any(|listing| match listing {
-            FirewallListing::Ufw(status) => ufw::allows_some_sources(status, port),
-            FirewallListing::Firewalld { rules, .. } => firewalld::allows_some_sources(rules, port),
-            FirewallListing::Nftables(_) | FirewallListing::Iptables { .. } => false,
-        })
+    /// Returns who can reach `port` if it is not open to everyone. With nftables and iptables, a port that
+    /// any source can reach counts as open.
+    fn access(&self, port: u16) -> PortAccess {
+        let sources = RecipientSources { family: self.family, tunnels: &self.tunnels };
+        match self.listings.first() {
+            Some(FirewallListing::Ufw(status)) => ufw::access(status, sources, port),
+            Some(FirewallListing::Firewalld { rules, by_source, .. }) => {
+                firewalld::access(rules, by_source, sources, port)
+            }
+            Some(FirewallListing::Nftables(_) | FirewallListing::Iptables { .. }) | None => {
+                PortAccess::Nobody
+            }
+        }
     }
 
     fn closing(&self, port: u16) -> Vec<ClosedPort> {

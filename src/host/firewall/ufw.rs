@@ -2,8 +2,8 @@
 
 use jeton_openvpn::server::IpFamily;
 
-use super::ports;
 use super::rule::{FirewallRule, UfwPlace};
+use super::{PortAccess, RecipientSources, ports};
 
 /// A rule for incoming packets.
 struct UfwRule<'a> {
@@ -12,7 +12,8 @@ struct UfwRule<'a> {
     interface: Option<&'a str>,
     family: IpFamily,
     action: &'a str,
-    is_for_all_sources: bool,
+    /// The network from which packets must come; `None` for any.
+    source: Option<&'a str>,
 }
 
 impl<'a> UfwRule<'a> {
@@ -32,7 +33,7 @@ impl<'a> UfwRule<'a> {
             interface,
             family: if source.contains("(v6)") { IpFamily::V6 } else { IpFamily::V4 },
             action,
-            is_for_all_sources: before_remarks(source) == "Anywhere",
+            source: Some(before_remarks(source)).filter(|source| *source != "Anywhere"),
         })
     }
 
@@ -47,12 +48,19 @@ impl<'a> UfwRule<'a> {
     }
 }
 
-/// Returns `true` if a rule opens `port`, and not simply every port, for certain networks.
-pub(super) fn allows_some_sources(status: &str, port: u16) -> bool {
-    let mut rules = status.lines().filter_map(UfwRule::parse).filter(UfwRule::allows);
-    rules.any(|rule| {
-        !rule.is_for_all_sources && rule.destination != "Anywhere" && rule.applies(None, port)
-    })
+/// Returns which of the `sources` the rules for certain networks let reach `port`.
+pub(super) fn access(status: &str, sources: RecipientSources<'_>, port: u16) -> PortAccess {
+    let mut access = PortAccess::Nobody;
+    for rule in status.lines().filter_map(UfwRule::parse).filter(UfwRule::allows) {
+        if rule.source.is_some_and(|source| sources.may_be_in(source)) && rule.applies(None, port) {
+            access = access.max(if rule.destination == "Anywhere" {
+                PortAccess::TrustedNetworks
+            } else {
+                PortAccess::ChosenNetworks
+            });
+        }
+    }
+    access
 }
 
 /// Returns the rule that opens `port` on the interface `uplink`, if ufw closes it. The first rule
@@ -63,8 +71,7 @@ pub(super) fn opening_rule(
     uplink: Option<&str>,
     port: u16,
 ) -> Option<FirewallRule> {
-    let mut rules =
-        status.lines().filter_map(UfwRule::parse).filter(|rule| rule.is_for_all_sources);
+    let mut rules = status.lines().filter_map(UfwRule::parse).filter(|rule| rule.source.is_none());
     let place = match rules.find(|rule| rule.family == family && rule.applies(uplink, port)) {
         Some(rule) if rule.allows() => return None,
         None if status.contains("allow (incoming)") => return None,
@@ -107,8 +114,25 @@ mod tests {
         ] {
             let command =
                 opening_rule(rules, family, Some("wan"), 443).map(|it| it.opening_command());
-            assert_eq!(allows_some_sources(rules, 443), rules.contains("10.0.0.0/8"), "{rules}");
             assert_eq!(command.as_deref(), expected, "{rules}");
+        }
+    }
+
+    #[test]
+    fn a_network_that_recipients_can_be_in_keeps_a_port_from_being_closed() {
+        use PortAccess::{ChosenNetworks, Nobody, TrustedNetworks};
+        let sources = RecipientSources { family: V4, tunnels: &[[10, 8, 0, 0].into()] };
+        for (rules, expected) in [
+            ("22/tcp  ALLOW IN  Anywhere", Nobody),
+            ("22/tcp  ALLOW IN  192.168.1.0/24", Nobody),
+            ("Anywhere  DENY IN  192.168.1.0/24", Nobody),
+            ("Anywhere  ALLOW IN  10.8.0.0/24", Nobody),
+            ("Anywhere (v6)  ALLOW IN  2001:db8::/32", Nobody),
+            ("Anywhere  ALLOW IN  192.168.1.0/24", TrustedNetworks),
+            ("Anywhere  ALLOW IN  192.168.1.9   # office", TrustedNetworks),
+            ("443/tcp  ALLOW IN  10.0.0.0/8\nAnywhere  ALLOW IN  192.168.1.9", ChosenNetworks),
+        ] {
+            assert_eq!(access(rules, sources, 443), expected, "{rules}");
         }
     }
 }

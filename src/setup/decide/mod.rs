@@ -124,8 +124,8 @@ pub(super) fn decide(facts: &MachineFacts, answers: &SetupAnswers) -> SetupDecis
         unanswered: Vec::new(),
     };
     for port in decision.incoming_ports() {
-        if let Some(&OpenablePort { firewall, is_limited }) = facts.closed_ports.get(&port)
-            && offers.is_accepted(Offer::OpenFirewall { firewall, port, is_limited })
+        if let Some(&OpenablePort { firewall, access }) = facts.closed_ports.get(&port)
+            && offers.is_accepted(Offer::OpenFirewall { firewall, port, access })
         {
             decision.ports_to_open.push(port);
         }

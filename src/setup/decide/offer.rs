@@ -3,6 +3,7 @@
 use jeton_core::text::shell;
 
 use super::address::AddressChange;
+use crate::host::firewall::PortAccess;
 use crate::host::plan::{Due, PlanStep, TaskKind};
 
 /// A change that `--yes` alone does not make.
@@ -24,7 +25,7 @@ pub(crate) enum Offer {
     OpenFirewall {
         firewall: &'static str,
         port: u16,
-        is_limited: bool,
+        access: PortAccess,
     },
     ReplaceCa,
     RetireCa {
@@ -53,7 +54,7 @@ impl Offer {
             | Self::ReplaceCa
             | Self::GetCertificate { .. } => true,
             Self::ChangeAddress(change) => change.is_recommended,
-            Self::OpenFirewall { is_limited, .. } => !*is_limited,
+            Self::OpenFirewall { access, .. } => !matches!(access, PortAccess::ChosenNetworks),
             Self::RetireCa { is_unused, .. } => *is_unused,
             Self::FollowVpnPort { may_be_forwarded, .. } => !*may_be_forwarded,
         }
@@ -79,11 +80,11 @@ impl Offer {
                     if *loses_certificate { cost } else { "" }
                 )
             }
-            Self::OpenFirewall { firewall, port, is_limited: true } => {
-                format!("{firewall} allows TCP port {port} only from certain networks.")
+            Self::OpenFirewall { firewall, port, access: PortAccess::Nobody } => {
+                format!("{firewall} blocks TCP port {port}, which jeton needs.")
             }
             Self::OpenFirewall { firewall, port, .. } => {
-                format!("{firewall} blocks TCP port {port}, which jeton needs.")
+                format!("{firewall} allows TCP port {port} only from certain networks.")
             }
             Self::ReplaceCa => {
                 "The VPN server no longer accepts jeton's CA, so no profile from jeton \

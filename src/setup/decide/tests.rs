@@ -3,6 +3,7 @@
 use super::PortHolder::Vpn;
 use super::ShareTarget::{Elsewhere, Loopback, Unset};
 use super::*;
+use crate::host::firewall::PortAccess;
 use crate::server_edit::link_route::LinkRoute::{Custom, Direct, Forwarded, Proxy, Shared};
 
 fn pihole() -> PortHolder {
@@ -109,7 +110,7 @@ fn orders_a_certificate_only_if_validation_can_work_and_opens_the_ports_for_it()
         let holders: Vec<_> = taken.iter().map(|port| (*port, pihole())).collect();
         let mut facts = MachineFacts { acme: AcmeUse::Wanted, ..machine(None, &holders) };
         facts.links.is_behind_nat = is_behind_nat;
-        let closed = OpenablePort { firewall: "ufw", is_limited: false };
+        let closed = OpenablePort { firewall: "ufw", access: PortAccess::Nobody };
         facts.closed_ports = [80, 443, 8443].map(|port| (port, closed)).into();
 
         let decision = with_enter(&facts);
@@ -121,7 +122,8 @@ fn orders_a_certificate_only_if_validation_can_work_and_opens_the_ports_for_it()
 #[test]
 fn yes_alone_accepts_no_offer_and_enter_none_that_could_do_harm() {
     let facts = MachineFacts {
-        closed_ports: [(443, OpenablePort { firewall: "ufw", is_limited: true })].into(),
+        closed_ports: [(443, OpenablePort { firewall: "ufw", access: PortAccess::ChosenNetworks })]
+            .into(),
         needs_new_ca: true,
         former_cas: [("tests".to_owned(), true), ("used".to_owned(), false)].into(),
         profiles: ProfileFit::OtherPort(1195),
