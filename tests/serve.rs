@@ -40,7 +40,7 @@ const START_FAULTS: [StartFault; 9] = [
     ("no PKI", no_pki, "openvpn/pki", "profiles"),
     ("an open signing key", open_signing_key, "private key", "make a new key"),
     ("a key for another purpose", admin_key_to_mint, "is a key for admin links", "jeton key list"),
-    ("a port in use", port_in_use, "cannot listen on 127.0.0.1:", "public.listen"),
+    ("a port in use", port_in_use, "cannot listen on 127.0.0.1:", "JETON_PUBLIC_LISTEN"),
 ];
 
 fn no_ledger(dir: &Path, _: u16) -> Option<TcpListener> {

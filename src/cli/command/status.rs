@@ -15,7 +15,7 @@ use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::{output, table};
-use crate::client::ClientError;
+use crate::client::{ClientError, START_HINT};
 use crate::diagnose::problems::{self, Asker, KnownProblem, ServiceProblems};
 use crate::recovery::damaged_ledger;
 
@@ -47,7 +47,11 @@ pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
     let mut overview: Overview = match args.node.open(global)?.get("overview") {
         Err(error @ ClientError::Unreachable { .. }) if args.node.is_local() => {
             report_without_service(config);
-            return Err(damaged_ledger::diagnose(config).unwrap_or_else(|| error.into()));
+            let hint =
+                format!("{START_HINT}. If it does not start, `jeton doctor` finds the cause");
+            return Err(
+                damaged_ledger::diagnose(config).unwrap_or_else(|| Failure::new(&error, hint))
+            );
         }
         answer => answer?,
     };
