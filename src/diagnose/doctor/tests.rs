@@ -126,6 +126,15 @@ fn silence_is_a_fault_only_where_users_would_meet_it_too() {
 }
 
 #[test]
+fn a_loopback_address_discredits_a_name_even_in_the_other_family() {
+    // `127.1` stands for a name in /etc/hosts: only the resolver knows that it means 127.0.0.1.
+    let probe = probe("remote 127.1 1194 udp6");
+    let run = Connecting::run(&probe, ProfileOwner::File, &[]);
+    assert_eq!(run.attempts[0].1.leads_here, Some(CannotTell));
+    assert_eq!(results(&run), [NotTested]);
+}
+
+#[test]
 fn a_name_at_a_loopback_address_confirms_nothing_and_excuses_no_local_server() {
     let (probe, servers) = (probe("remote vpn.example"), [server("")]);
     for (direct, by_name, expected) in [

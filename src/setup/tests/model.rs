@@ -250,9 +250,11 @@ impl Surroundings for ModelMachine {
         (old != own && !old.is_loopback()).then_some(own)
     }
 
-    fn server_answer(&self, address: &VpnAddress, _: &VpnServer) -> ServerAnswer {
-        let own = address.host.parse().ok().filter(|ip| self.address_instead_of(*ip).is_none());
-        own.map_or(ServerAnswer::Silent, ServerAnswer::Own)
+    /// No knock gets an answer, because the router does not loop connections back.
+    fn server_answer(&self, address: &VpnAddress, server: &VpnServer) -> ServerAnswer {
+        let resolved = self.resolve(&address.host);
+        ServerAnswer::without_knock(address, &resolved, server, |ip| self.is_own(ip))
+            .unwrap_or(ServerAnswer::Silent)
     }
 
     fn nat_unit(&self) -> Option<NatUnit> {

@@ -328,6 +328,19 @@ def only_ipv6(site):
 
 
 @story
+def named_after_its_vpn_host(site):
+    """Without `local`, a UDP server answers packets for 127.0.1.1 from 127.0.0.1, which clients ignore."""
+    hosts = site.write("hosts", "127.0.0.1 localhost\n127.0.1.1 vpn.example.org vpn\n")
+    assert site.run("mount", "--bind", hosts, "/etc/hosts").returncode == 0
+    site.edit("remote ", "remote vpn.example.org 21194", of=TEMPLATE_FILE)
+    running(site, *ISSUE)
+    diagnosis = site.doctor()
+    assert not diagnosis.has_fault, diagnosis
+    assert [diagnosis.results(name) for name in ("handshake", "remote")] == [["ok"], ["not_tested"]]
+    assert "UDP 21194 (not checked from here)" in said(site.jeton("status"))
+
+
+@story
 def remote_beside_a_connection(site):
     running(site, *ISSUE)
     site.add("<connection>", "remote 127.0.0.1 21195", "</connection>", to=TEMPLATE_FILE)

@@ -190,6 +190,8 @@ mod tests {
     fn tells_profiles_that_lead_to_another_machine() {
         for (control, expected) in [
             ("remote 127.0.0.1 1194\n", true),
+            // This stands for a name in /etc/hosts: only the resolver knows that it means 127.0.0.1.
+            ("remote 127.1 1194\n", false),
             ("remote 127.0.0.1 1194\nremote 192.0.2.9 1194\n", false),
         ] {
             let profiles =

@@ -231,9 +231,7 @@ fn copies_exports_and_replaces_a_certificate_only_after_a_yes() {
     ] {
         let text = crate::setup::tests::exports::lasting_export("ann");
         model.machine.write("in/ann.ovpn", &text);
-        let args: SetupArgs = parse(&format!("{line} {options}"));
-        let run = console
-            .record(args.dialog_options(), |dialog| args.run(&Global::default(), &model, dialog));
+        let run = run_setup(&model, &format!("{line} {options}"), console);
         let run = if is_copied { run.succeeded() } else { run };
         assert_eq!(
             model.machine.read("node/profiles/ann.ovpn") == text,
