@@ -22,7 +22,7 @@ use zeroize::Zeroizing;
 
 use super::certificate::{CertificateFile, keep_as_revoked};
 use super::crl::CrlPlaces;
-use super::lost_rows::{self, LostRow};
+use super::lost_rows::LostRowCheck;
 use super::saved_requests::PkiRecords;
 use crate::api::ways_in::PkiObstacle;
 use crate::certificates::ca::{CaError, CertificateAuthority};
@@ -56,6 +56,12 @@ impl From<PkiDevice> for PkiTarget {
     fn from(device: PkiDevice) -> Self {
         Self { serial: device.serial, user: device.user }
     }
+}
+
+/// A revoked certificate that a server admits, and that the index does not list under its name.
+struct LostRow<'a> {
+    target: &'a PkiTarget,
+    not_after: UnixSeconds,
 }
 
 /// What was done. A certificate that needed nothing is in neither list.
@@ -147,7 +153,7 @@ impl PkiRevoker {
                 targets.iter().filter(|target| seen.insert((target.serial, &target.user)));
             let (listed, unlisted): (Vec<_>, Vec<_>) =
                 distinct.partition(|target| is_revoked(&index, target).is_some());
-            let lost = lost_rows::find(pki, &unlisted, &self.servers, now);
+            let lost = self.lost_rows(pki, &unlisted, now);
 
             let cause = match records {
                 Ok(records) => {
@@ -181,6 +187,31 @@ impl PkiRevoker {
                 .revoke_unlisted(certificates)?;
         }
         Ok(())
+    }
+
+    /// Returns those of the `unlisted` certificates whose rows root is to put back in `pki`.
+    fn lost_rows<'t>(
+        &self,
+        pki: &Path,
+        unlisted: &[&'t PkiTarget],
+        now: UnixSeconds,
+    ) -> Vec<LostRow<'t>> {
+        if unlisted.is_empty() {
+            return Vec::new();
+        }
+        // If one of these files cannot be read, the verdict still reports the certificate as open.
+        let Ok(ca) = read_ca(pki) else { return Vec::new() };
+        let Ok(places) = CrlPlaces::read(pki, &ca, &servers_of(pki, &self.servers)) else {
+            return Vec::new();
+        };
+
+        let check = LostRowCheck { pki, ca: &ca, places, servers: &self.servers, now };
+        let mut lost = Vec::new();
+        for &target in unlisted {
+            let expiry = check.admit(target.serial, &target.user);
+            lost.extend(expiry.map(|not_after| LostRow { target, not_after }));
+        }
+        lost
     }
 
     /// Returns what counts toward the daily limit, in all PKIs.
@@ -385,7 +416,7 @@ pub(super) fn check_owner(pki: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(super) fn read_ca(pki: &Path) -> Result<Certificate, Failure> {
+fn read_ca(pki: &Path) -> Result<Certificate, Failure> {
     let file = ca_certificate_file(pki);
     read_certificates(&file).into_iter().next().ok_or_else(|| CaError::NoCertificate(file).into())
 }
