@@ -277,7 +277,7 @@ impl DeviceRow {
             title: DeviceTitle::new(device),
             origin: subtitle(device, frame),
             badge: device_badge(device.state),
-            remark: device_remark(person, device, frame),
+            remark: device_remark(person, device, frame.has_appliance),
             created: device.created_at.map(|at| frame.moment(&at)),
             expires: frame.moment(&device.expires_at),
             revoked: revoked_at.map(|at| frame.moment(&at)),
@@ -302,7 +302,7 @@ const fn device_badge(state: DeviceState) -> Badge {
     Badge { class, text }
 }
 
-fn device_remark(person: &Person, device: &Device, frame: &Frame) -> Option<&'static str> {
+fn device_remark(person: &Person, device: &Device, has_appliance: bool) -> Option<&'static str> {
     // An expired certificate can be renewed, too, so this remark outlasts it.
     if device.is_temporary && !device.is_retired() && person.renewal_link(device).is_none() {
         return Some("Temporary: issued for less than a year");
@@ -311,7 +311,7 @@ fn device_remark(person: &Person, device: &Device, frame: &Frame) -> Option<&'st
         return None;
     }
     if device.revocation_request.is_some() {
-        return Some(if frame.has_appliance {
+        return Some(if has_appliance {
             "Works until you revoke it at your VPN server"
         } else {
             "NOT yet revoked in your PKI"
@@ -384,6 +384,29 @@ impl From<ProblemInfo> for ProblemRow {
             cause: problem.cause,
             remedy: problem.remedy,
             link: None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::people::tests::{Office, day, user};
+
+    #[test]
+    fn marks_the_certificate_of_a_guest_for_as_long_as_it_can_be_renewed() {
+        for (days, today, is_marked) in [(30, 0, true), (30, 25, true), (825, 0, false)] {
+            let mut office = Office::new();
+            office.pki_for("gus", days, 20);
+            office.now = day(today);
+            let people = office.view();
+            let gus = people.user(&user("gus")).unwrap();
+            let remark = device_remark(gus, &gus.devices[0], false);
+            assert_eq!(
+                remark.is_some_and(|it| it.starts_with("Temporary")),
+                is_marked,
+                "{days} {today}"
+            );
         }
     }
 }
