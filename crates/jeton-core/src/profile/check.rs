@@ -1,9 +1,26 @@
 //! Checks all profiles of a source, and decides whose problem each one is.
 
 use std::collections::HashSet;
+use std::{iter, slice};
 
 use super::{Findings, ProfileError, ProfileSource};
 use crate::token::{ProfileKind, UnixSeconds, UserName};
+
+/// A stand-in for any other user, because a [`ProfileSource`] answers only questions about a name.
+struct OtherUser(UserName);
+
+impl OtherUser {
+    /// Returns a user who is none of `users`. Messages show the name, as in "the profile of a new
+    /// user".
+    fn than(users: &[UserName]) -> Option<Self> {
+        let numbered = (2..=users.len() + 1).map(|number| format!("new user {number}"));
+        let names = iter::once("a new user".to_owned()).chain(numbered);
+        names
+            .filter_map(|name| UserName::new(name).ok())
+            .find(|name| !users.contains(name))
+            .map(Self)
+    }
+}
 
 /// Loads every user's profiles of all kinds and returns the first problem of each user. A kind that
 /// is not available is no problem, and neither is an autologin profile whose key needs a
@@ -34,8 +51,8 @@ pub fn check_all(source: &dyn ProfileSource, now: UnixSeconds) -> Vec<ProfileErr
     match source.users() {
         Ok(mut users) => {
             if source.serves_any_user() {
-                // Messages show this name, as in "the profile of a new user".
-                users.extend(UserName::new("a new user"));
+                let newcomer = OtherUser::than(&users);
+                users.extend(newcomer.map(|OtherUser(name)| name));
             }
             users.iter().filter_map(first_problem).chain(source.warnings(now)).collect()
         }
@@ -52,13 +69,33 @@ fn attribute_to_user(
     let is_read_for = |user: &UserName, path| {
         ProfileKind::ALL.iter().any(|kind| source.files(user, *kind).contains(path))
     };
-    // The files of a user without a profile are those that all users share.
+    // A file that is read for another user, too, is one that all users share.
     let is_own = error.file().is_some_and(|path| {
-        is_read_for(user, path) && UserName::new("-").is_ok_and(|other| !is_read_for(&other, path))
+        let other = OtherUser::than(slice::from_ref(user));
+        is_read_for(user, path) && other.is_some_and(|OtherUser(other)| !is_read_for(&other, path))
     });
     if is_own {
         ProfileError::OfUser { user: user.clone(), source: Box::new(error) }
     } else {
         error
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::profile::Directory;
+
+    #[test]
+    fn a_damaged_file_is_the_problem_of_its_user_whatever_the_name() {
+        for name in ["alice", "-", "a new user", "new user 2"] {
+            let root = tempfile::tempdir().unwrap();
+            std::fs::write(root.path().join(format!("{name}.ovpn")), b"client\n\xff\n").unwrap();
+            let problems = check_all(&Directory::open(root.path()).unwrap(), UnixSeconds::new(0));
+            assert!(
+                matches!(&problems[..], [ProfileError::OfUser { user, .. }] if user.as_str() == name),
+                "{name}: {problems:?}"
+            );
+        }
     }
 }
