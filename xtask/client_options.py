@@ -27,6 +27,9 @@ HEAD = """\
 NOT_BUILT = ("ENABLE_IPROUTE", "ENABLE_SELINUX", "ENABLE_PREDICTION_RESISTANCE")
 WINDOWS = r"ifdef _WIN32|if defined\((_WIN32\)$|ENABLE_CRYPTOAPI)"
 
+# Options that openvpn3 accepts, but that OpenVPN 2 has removed or never had.
+ONLY_IN_CORE = {"allow-password-save", "block-ipv4", "key-method", "remote-cache-lifetime", "sni", "tls-remote"}
+
 # In openvpn3, the sets of options that stop a client, and what the table calls them.
 REFUSALS = {
     "removedOptions": "removed",
@@ -156,7 +159,7 @@ def main(openvpn, core):
     ]
     commits.append(f"openvpn3 {git(core, 'rev-parse', '--short=7', 'HEAD').strip()}")
     names = {name for column in columns.values() for name in column} - {"connection", "help"}
-    columns["3"] = openvpn3(core, names | {"allow-password-save"})
+    columns["3"] = openvpn3(core, names | ONLY_IN_CORE)
     lines = [HEAD.format(sources=",\n# ".join([", ".join(commits[:2]), commits[2]]))]
     row = "{:<40}{:<8}{:<8}{}\n".format
     lines.append(row("option", *columns))

@@ -216,10 +216,16 @@ impl ExportPlan {
                     .push(export.label.clone());
             }
             for finding in &export.findings.0 {
-                // Without line numbers, one remark covers all files. But a line to delete needs its number.
-                let line = finding.line.filter(|_| finding.rule == Rule::RejectedOption);
+                // Without line numbers, one remark covers all files.
+                let line = finding.line.filter(|_| asks_to_edit_line(finding));
                 let remark = Finding { line, ..finding.clone() }.to_string();
                 files_by_remark.entry(remark).or_default().push(export.label.clone());
+            }
+        }
+        // Repeat this advice until the line is changed, because the share page offers no import.
+        for export in &self.unchanged {
+            for finding in export.findings.0.iter().filter(|it| asks_to_edit_line(it)) {
+                files_by_remark.entry(finding.to_string()).or_default().push(export.label.clone());
             }
         }
         for (number, (remark, mut files)) in files_by_remark.into_iter().enumerate() {
@@ -336,4 +342,10 @@ fn describe((export, found): (&UserExport, &ExportMatch)) -> String {
 fn label(path: &Path, source: &Path) -> String {
     let inner = path.strip_prefix(source).ok().filter(|_| path != source);
     shell::path(inner.unwrap_or(path))
+}
+
+/// Returns `true` if an import fails until the administrator changes the line of `finding`.
+const fn asks_to_edit_line(finding: &Finding) -> bool {
+    matches!(finding.rule, Rule::RejectedOption | Rule::PemWhitespace)
+        || finding.rule.is_replaced_file()
 }

@@ -151,9 +151,16 @@ fn explain_findings(findings: &Findings) -> String {
     {
         "it uses a stored password. Export it with a plain `auth-user-pass` line instead".into()
     } else if let Some(option) = name_for(Rule::FileReference) {
+        let names_tls_key =
+            findings.0.iter().any(|it| it.rule == Rule::FileReference && it.name == "tls-auth");
+        let direction = if names_tls_key {
+            ". If the `tls-auth` line ends in 0 or 1, keep that number in a line `key-direction N`"
+        } else {
+            ""
+        };
         format!(
             "its `{option}` line needs another file. Export {SINGLE_FILE}, or replace each such line \
-             with the file's content between tags such as <ca> and </ca>"
+             with the file's content between tags such as <ca> and </ca>{direction}"
         )
     } else if name_for(Rule::UnknownBlock) == Some("pkcs12") {
         format!("jeton cannot check whose certificate is in <pkcs12>. Export {SINGLE_FILE}")

@@ -407,10 +407,18 @@ fn takes_a_file_with_lines_that_need_advice() {
     let plain = export(SYNOLOGY, "");
     // The last column says whether the share page may offer the import.
     for (user, text, advice, can_import) in [
-        ("ann", format!("ca ca.crt\nkey a.key\n{}", export(PFSENSE, "ann")), "ann gets", true),
+        (
+            "ann",
+            format!("ca ca.crt\nkey a.key\n{}", export(PFSENSE, "ann")),
+            "line 2: `key`: OpenVPN Connect and Tunnelblick look",
+            false,
+        ),
         ("bob", format!("keysize 256\n{}", export(PFSENSE, "bob")), "line 1: `keysize`", false),
         ("eve", plain.clone(), "add the line `setenv CLIENT_CERT 0`", true),
         ("joe", format!("client-cert-not-required\n{plain}"), "OpenVPN 2 rejects", true),
+        ("lea", format!("key-method 2\n{}", export(PFSENSE, "lea")), "OpenVPN 2 rejects", true),
+        ("max", format!("tls-remote vpn\n{}", export(PFSENSE, "max")), "OpenVPN 2 rejects", true),
+        ("ned", format!("key-method 1\n{}", export(PFSENSE, "ned")), "line 1: `key-method`", false),
     ] {
         let name = format!("{user}.ovpn");
         run.machine.write(&name, &text);
@@ -420,7 +428,61 @@ fn takes_a_file_with_lines_that_need_advice() {
         assert_eq!(profile.has_rejected_option(), !can_import, "{user}");
     }
 
-    // OpenVPN uses the later of the two, and would look for the file.
-    run.machine.write("kim.ovpn", &format!("{}ca ca.crt\n", export(PFSENSE, "kim")));
-    assert_has(&run.import("kim.ovpn", false).unwrap(), "`ca` line needs another file");
+    assert_has(&run.import("ann.ovpn", false).unwrap(), "line 1: `ca`");
+
+    // OpenVPN Connect rejects the second line, but older clients accept both.
+    let old = format!("key-method 2\ntopology subnet\n{}", export(PFSENSE, "pat"));
+    run.machine.write("pat.ovpn", &old);
+    assert_has(&run.import("pat.ovpn", false).unwrap(), "line 1: `key-method`");
+    assert!(run.deliver("pat", UserLocked).unwrap().has_rejected_option());
+}
+
+#[test]
+fn the_advice_about_a_replaced_file_keeps_the_direction_of_tls_auth() {
+    for (lines, advice) in [
+        ("tls-auth ta.key 1", "replace the line with `key-direction 1`"),
+        ("tls-auth [inline] 0", "replace the line with `key-direction 0`"),
+        ("key-direction 0\ntls-auth ta.key 1", "replace the line with `key-direction 1`"),
+        ("key-direction 1\ntls-auth ta.key 1", "delete the line"),
+        ("tls-auth ta.key 0\nkey-direction 1", "delete the line"),
+        ("tls-auth ta.key", "delete the line"),
+    ] {
+        let run = ModelMachine::new();
+        run.machine.write("ann.ovpn", &export(PFSENSE, "ann").replace("key-direction 1", lines));
+        assert_has(&run.import("ann.ovpn", false).unwrap(), advice);
+        assert!(run.deliver("ann", UserLocked).unwrap().has_rejected_option(), "{lines}");
+    }
+}
+
+#[test]
+fn skips_a_file_that_no_client_can_load() {
+    let text = export(PFSENSE, "kim");
+    let connection = "<connection>\nremote vpn.example.com\ntls-auth ta.key 1\n</connection>";
+    let line_of_ca = data("pki/ca.crt").lines().nth(2).unwrap().to_owned();
+    for (damaged, reason) in [
+        // OpenVPN 2 uses the later of the two, and would look for the file.
+        (format!("{text}ca ca.crt\n"), "delete the line"),
+        (format!("{connection}\n{text}"), "keep that number in a line `key-direction N`"),
+        (text.replacen("-----END CERT", "\n-----END CERT", 1), "`ca`: remove the blank lines"),
+        (text.replace("-----END PRIVATE", "\n-----END PRIVATE"), "`key`: remove the blank lines"),
+        (text.replace(&format!("{line_of_ca}\n"), ""), "`ca`: a part of this certificate"),
+    ] {
+        let run = ModelMachine::new();
+        run.machine.write("kim.ovpn", &damaged);
+        let exports = run.read_exports("kim.ovpn", false).unwrap();
+        assert_has(&exports.remarks().text(), reason);
+        assert!(exports.first_user().is_err(), "{reason}");
+    }
+}
+
+#[test]
+fn openvpn_connect_gets_no_tls_key_with_spaces() {
+    let run = ModelMachine::new();
+    let text = export(PFSENSE, "ann").replace("\n-----END OpenVPN", " \n-----END OpenVPN");
+    run.machine.write("ann.ovpn", &text);
+    assert_has(
+        &run.import("ann.ovpn", false).unwrap(),
+        "`tls-auth`: remove the blank lines and spaces",
+    );
+    assert_eq!(run.deliver("ann", UserLocked).unwrap().clients(), Clients::V2);
 }

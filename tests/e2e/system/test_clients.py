@@ -85,9 +85,11 @@ NOT_TRIED_IN_CORE = {
     *("askpass", "auth", "auth-user-pass", "ca", "cert", "cipher", "comp-lzo", "compress"),
     *("crl-verify", "dh", "dev", "dev-type", "dhcp-option", "dns", "extra-certs", "fragment"),
     *("http-proxy", "http-proxy-option", "http-proxy-override", "http-proxy-user-pass"),
-    *("inactive", "key", "key-direction", "mode", "mssfix", "ns-cert-type", "peer-fingerprint"),
+    *("inactive", "key", "key-direction", "key-method", "mode", "mssfix", "ns-cert-type", "peer-fingerprint"),
     # Debian's core refuses it, and the newest one takes it.
     "block-outside-dns",
+    # Only the newest core has been tried with these.
+    *("block-ipv4", "remote-cache-lifetime", "sni"),
     # It ignores this one, and then has no certificate.
     "pkcs12",
     *("port", "proto", "proto-force", "pull-filter", "redirect-gateway", "redirect-private"),

@@ -8,9 +8,11 @@ use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;
 
 use super::certificate::Certificate;
-use super::document::OvpnDocument;
+use super::document::{Directive, OvpnDocument};
 use super::lint::{Subject, has_fingerprint, is_encrypted_key, lint_document};
-use super::{Clients, Finding, Findings, Profile, ProfileError, Rule, file, network_manager, pem};
+use super::{
+    Clients, Finding, Findings, Profile, ProfileError, Rule, file, network_manager, pem, pem_damage,
+};
 use crate::os::copies::locate_entry;
 use crate::os::durable;
 use crate::text::encoding;
@@ -198,27 +200,64 @@ fn tolerate_options(found: &mut [Finding], document: &OvpnDocument<'_>) {
         }
     }
 
-    // Nothing may make a file undeliverable here, so this needs a file that OpenVPN Connect accepts.
+    // Only OpenVPN Connect knows some old options. They must not make a file undeliverable, so they
+    // count against OpenVPN 2 only if OpenVPN Connect accepts the rest of the file.
     let is_for_connect = found.iter().all(|it| !it.refused_by.contain(Clients::CONNECT));
-    for finding in found.iter_mut().filter(|it| is_for_connect && it.name == NO_CERTIFICATE_NEEDED)
-    {
-        (finding.rule, finding.refused_by) = (Rule::Removed, Clients::V2);
+    for finding in found {
+        if is_for_connect && finding.name == NO_CERTIFICATE_NEEDED {
+            (finding.rule, finding.refused_by) = (Rule::Removed, Clients::V2);
+        } else if !is_for_connect
+            && (finding.rule, finding.refused_by) == (Rule::Unsupported, Clients::V2)
+        {
+            (finding.rule, finding.refused_by) = (Rule::RejectedOption, Clients::NONE);
+        }
     }
 }
 
-/// Returns `true` for a line such as `ca ca.crt` above a `<ca>` block. Clients use the later of the two.
-fn is_replaced_by_block(finding: &Finding, document: &OvpnDocument<'_>) -> bool {
-    finding.rule == Rule::FileReference
-        && document
-            .blocks()
-            .any(|(line, name, _)| name == finding.name && finding.line < Some(line))
+/// Corrects the advice about lines such as `ca ca.crt` in a file that also has a `<ca>` block.
+/// OpenVPN 2 uses the later of the two, so a line above its block does not stop the delivery.
+fn explain_replaced_files(found: &mut [Finding], document: &OvpnDocument<'_>) {
+    for finding in found.iter_mut().filter(|finding| finding.rule == Rule::FileReference) {
+        // This finds no line inside `<connection>`, which a block outside does not replace.
+        let directive = document.directives().find(|(line, _)| finding.line == Some(*line));
+        let block = document.blocks().find(|(_, name, _)| *name == finding.name);
+        let (Some((line, directive)), Some((block_line, ..))) = (directive, block) else {
+            continue;
+        };
+        finding.rule = match direction_to_keep(line, directive, document) {
+            Some("0") => Rule::ReplacedFileWithDirection0,
+            Some("1") => Rule::ReplacedFileWithDirection1,
+            _ => Rule::ReplacedFile,
+        };
+        if line < block_line {
+            finding.refused_by = Clients::NONE;
+        }
+    }
+}
+
+/// Returns the direction in `tls-auth FILE DIRECTION`, if deleting that `line` would lose it.
+fn direction_to_keep<'a>(
+    line: usize,
+    directive: &'a Directive,
+    document: &OvpnDocument<'_>,
+) -> Option<&'a str> {
+    let direction = directive.arg(1).filter(|_| directive.name() == "tls-auth")?;
+    // The last line that sets a direction wins.
+    let last = document.directives().filter(|(_, it)| it.name() == "key-direction").last();
+    let is_redundant = last.is_some_and(|(at, it)| at > line || it.arg(0) == Some(direction));
+    (!is_redundant).then_some(direction)
 }
 
 /// Lints an export.
 fn findings(text: &str, document: &OvpnDocument<'_>) -> Findings {
     let mut found = lint_document(text, document, Subject::Template).0;
-    found.retain(|finding| !is_replaced_by_block(finding, document));
+    explain_replaced_files(&mut found, document);
     tolerate_options(&mut found, document);
+    for (line, name, body) in document.blocks() {
+        if pem_damage::is_incomplete(body) {
+            found.push(Finding::new(Some(line), name, Rule::PemIncomplete, Clients::ALL));
+        }
+    }
     for (line, name) in network_manager::refusals(document) {
         found.push(Finding::new(Some(line), name, Rule::NetworkManager, Clients::NONE));
     }

@@ -192,9 +192,32 @@ pub enum Rule {
     /// Advice: an exported profile has an option that current clients reject. It is delivered anyway,
     /// because its users may have older clients.
     RejectedOption,
+    /// An exported profile names a file that it also contains as a block. OpenVPN 2 uses the later
+    /// of the two, but OpenVPN Connect and Tunnelblick cannot import the profile.
+    ReplacedFile,
+    /// The same for `tls-auth FILE 0`, whose direction the profile still needs.
+    ReplacedFileWithDirection0,
+    /// The same for `tls-auth FILE 1`.
+    ReplacedFileWithDirection1,
+    /// A blank line or a space inside a certificate or key.
+    PemWhitespace,
+    /// A part of a certificate or key in an exported profile is missing.
+    PemIncomplete,
 }
 
 impl Rule {
+    /// Returns `true` if it is about a line that names a file which the profile also contains.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_replaced_file(self) -> bool {
+        matches!(
+            self,
+            Self::ReplacedFile
+                | Self::ReplacedFileWithDirection0
+                | Self::ReplacedFileWithDirection1
+        )
+    }
+
     /// Returns the clients that reject or misread a profile because of it, if it is not about a
     /// directive. What they read differently is rejected for all.
     pub(super) const fn refused_by(self) -> Clients {
@@ -283,6 +306,22 @@ impl Rule {
                 "current OpenVPN clients reject this option: delete the line, and import the file \
                  again"
             }
+            Self::ReplacedFile => {
+                "OpenVPN Connect and Tunnelblick look for this file, although the profile contains \
+                 it: delete the line, and import the profile again"
+            }
+            Self::ReplacedFileWithDirection0 => {
+                "OpenVPN Connect and Tunnelblick look for this file, although the profile contains \
+                 it: replace the line with `key-direction 0`, and import the profile again"
+            }
+            Self::ReplacedFileWithDirection1 => {
+                "OpenVPN Connect and Tunnelblick look for this file, although the profile contains \
+                 it: replace the line with `key-direction 1`, and import the profile again"
+            }
+            Self::PemWhitespace => {
+                "remove the blank lines and spaces inside this certificate or key"
+            }
+            Self::PemIncomplete => "a part of this certificate or key is missing: copy it again",
             Self::Tap => "phones do not support `dev tap`",
             Self::NetworkManager => {
                 "NetworkManager cannot import a profile with this, so Linux users must run \

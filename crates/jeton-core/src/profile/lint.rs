@@ -15,7 +15,9 @@ use super::file::PROFILE_LEN_MAX;
 use super::finding::{Finding, Findings, Rule};
 use super::pem::{self, Pem};
 use super::render::TLS_KEYS;
-use super::{Passwords, Profile, ProfileError, kind, network_manager, options, typing, values};
+use super::{
+    Passwords, Profile, ProfileError, kind, network_manager, options, pem_damage, typing, values,
+};
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// The most bytes in a line, comments included: OpenVPN 2 stops at the 255th (measured with
@@ -208,6 +210,9 @@ impl Lint {
         if !has_expected_pem(name, body) {
             self.report(at, name, Rule::NoPem);
         }
+        if let Some((index, clients)) = pem_damage::rejected_whitespace(body) {
+            self.report_for(at + 1 + index, name, Rule::PemWhitespace, clients);
+        }
     }
 
     fn connection(&mut self, at: usize, body: &str) {
@@ -235,7 +240,8 @@ impl Lint {
         }
         let is_ignorable = directive.optional || self.ignorable.contains(name);
         if let Some((rule, clients)) = options::refusal(directive, is_ignorable) {
-            self.report_for(at, name, rule, clients);
+            // The clients that know the option may still reject its value.
+            self.report_for(at, name, rule, clients.and(values::refusal(directive)));
         } else if name == "mode" && directive.arg(0) != Some("p2p") {
             self.report(at, name, Rule::ServerOnly);
         } else if directive.args().any(typing::is_placeholder) {
@@ -404,7 +410,7 @@ fn has_expected_pem(name: &str, body: &str) -> bool {
     let has_expected = match name {
         "ca" | "cert" | "extra-certs" => all("CERTIFICATE"),
         "key" => found.iter().filter(|pem| pem.is_private_key()).count() == 1,
-        "tls-auth" | "tls-crypt" => all("OpenVPN Static key V1"),
+        "tls-auth" | "tls-crypt" => all(pem_damage::STATIC_KEY),
         "tls-crypt-v2" => all("OpenVPN tls-crypt-v2 client key"),
         _ => return true,
     };
@@ -507,6 +513,26 @@ mod tests {
             let found = rules(&format!("{CLEAN}{line}\n"));
             assert!(found.contains(&(Some(5), rule)), "{line}: {found:?}");
         }
+    }
+
+    #[test]
+    fn only_openvpn_connect_accepts_key_method_2_and_tls_remote() {
+        for (line, clients) in [
+            ("key-method 2", Clients::CONNECT),
+            ("tls-remote server", Clients::CONNECT),
+            ("key-method 1", Clients::NONE),
+            ("setenv opt key-method 2", Clients::ALL),
+            ("setenv opt key-method 1", Clients::V2),
+        ] {
+            let findings = lint(&format!("{CLEAN}{line}\n"), Subject::Template);
+            assert_eq!(findings.accepted_by(), clients, "{line}");
+        }
+    }
+
+    #[test]
+    fn names_the_blank_line_inside_a_certificate() {
+        let ca = block("ca", "CERTIFICATE").replace("AAAA", "AAAA\n");
+        assert_eq!(rules(&format!("{CLEAN}{ca}")), [(Some(8), Rule::PemWhitespace)]);
     }
 
     #[test]

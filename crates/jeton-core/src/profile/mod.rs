@@ -62,6 +62,7 @@ mod layout;
 mod lint;
 mod network_manager;
 mod options;
+mod pem_damage;
 mod render;
 mod revoked;
 mod serial;
@@ -394,6 +395,9 @@ impl Profile {
     /// it.
     #[must_use]
     pub fn needs(&self) -> Option<String> {
+        if self.findings.0.iter().any(|finding| finding.rule.is_replaced_file()) {
+            return Some("a client that does not look for the files that it names".to_owned());
+        }
         if self.has_rejected_option() {
             return Some("a client that accepts an outdated or unknown option".to_owned());
         }
@@ -407,11 +411,12 @@ impl Profile {
         self.findings.0.iter().any(|finding| finding.rule == Rule::NetworkManager)
     }
 
-    /// Returns `true` if it is an export that current clients reject because of one of its options.
+    /// Returns `true` if it is an export that the usual apps reject because of one of its lines.
     #[doc(hidden)]
     #[must_use]
     pub fn has_rejected_option(&self) -> bool {
-        self.findings.0.iter().any(|finding| finding.rule == Rule::RejectedOption)
+        let mut rules = self.findings.0.iter().map(|finding| finding.rule);
+        rules.any(|rule| rule == Rule::RejectedOption || rule.is_replaced_file())
     }
 
     /// Returns `true` if it is the unchanged file of another VPN product.

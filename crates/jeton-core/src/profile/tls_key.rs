@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use zeroize::Zeroizing;
 
-use super::{pem, tls_crypt_v2};
+use super::{pem, pem_damage, tls_crypt_v2};
 
 /// How the shared TLS key protects the TLS handshake.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -37,7 +37,7 @@ impl TlsKeyKind {
 
     pub(super) const fn label(self) -> &'static str {
         match self {
-            Self::Auth | Self::Crypt => "OpenVPN Static key V1",
+            Self::Auth | Self::Crypt => pem_damage::STATIC_KEY,
             Self::CryptV2Client => tls_crypt_v2::CLIENT_LABEL,
             Self::CryptV2Server => tls_crypt_v2::SERVER_LABEL,
         }

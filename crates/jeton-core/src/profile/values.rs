@@ -34,6 +34,7 @@ const WORDS: &[(&str, usize, &[&str], Clients)] = &[
     ("comp-lzo", 0, &["adaptive", "no", "yes"], Clients::V2),
     ("compress", 0, &["lz4", "lz4-v2", "lzo", "migrate", "stub", "stub-v2"], Clients::ALL),
     ("key-direction", 0, &["0", "1"], Clients::ALL),
+    ("key-method", 0, &["2"], Clients::CONNECT),
     ("ns-cert-type", 0, &["client", "server"], Clients::ALL),
     ("proto", 0, PROTOCOLS, Clients::ALL),
     ("pull-filter", 0, &["accept", "ignore", "reject"], Clients::ALL),
