@@ -24,8 +24,8 @@ type CommandGroup = (&'static str, &'static [&'static str]);
 
 /// The groups of both the summary and the full list.
 const COMMON: &[CommandGroup] = &[
-    ("Set up", &["setup", "demo", "config", "mail", "sign-in"]),
-    ("Manage links", &["mint", "list", "inspect", "revoke"]),
+    ("Set up", &["setup", "demo", "config", "mail", "sign-in", "init"]),
+    ("Manage links", &["mint", "list", "inspect", "revoke", "sacli"]),
     ("Manage users and devices", &["user", "device"]),
     ("Open the admin pages", &["admin-link"]),
     ("Find problems", &["status", "doctor"]),
@@ -37,7 +37,7 @@ const COMMON: &[CommandGroup] = &[
 /// The groups that only the full list has.
 const RARE: &[CommandGroup] = &[
     ("Run by services", &["serve", "enforce", "gate", "crl", "healthcheck"]),
-    ("Older or rarely needed", &["init", "downloads", "sacli", "completions", "man"]),
+    ("Older or rarely needed", &["downloads", "completions", "man"]),
 ];
 
 /// The options that overlap with the usual way to do a job, each after its command. They keep

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// What the cluster has to know of a member while that member does not answer.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct MemberTraits {
-    /// Whether it keeps nothing, and gets a new identity at each start. It never votes.
+    /// Whether it has no volume, and gets a new identity at each start. It never votes.
     pub is_ephemeral: bool,
     /// Whether a VPN server runs, or may run, on its host.
     pub hosts_vpn: bool,

@@ -39,8 +39,9 @@ Each setting can also be a variable: JETON_PUBLIC_LISTEN is `listen` in [public]
 JETON_PUBLIC_URL and the other required settings are variables, the service needs no
 jeton.toml.
 
-A download node that keeps nothing needs only JETON_CLUSTER_PEERS, JETON_CLUSTER_SECRET_FILE
-and JETON_CLUSTER_EPHEMERAL=true. It takes all other settings from its cluster.
+A download node needs only JETON_CLUSTER_PEERS, JETON_CLUSTER_SECRET_FILE and
+JETON_CLUSTER_EPHEMERAL=true. It takes all other settings from its cluster. It needs no volume,
+but it holds keys while it runs, so you must trust it like the server.
 
 `jeton config check` reports all problems in a configuration at once.";
 

@@ -350,7 +350,7 @@ fn plan_creation(
 /// Returns the steps that create the files and the CA for `found`.
 fn creation_steps(request: &SetupRequest<'_>, found: Option<&FoundServer>) -> Vec<PlanStep> {
     let files = format!(
-        "create {}, keys, and the database {}",
+        "create {}, keys, and the ledger {}",
         request.file().display(),
         request.layout.path("ledger").display()
     );

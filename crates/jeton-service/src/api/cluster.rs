@@ -60,7 +60,7 @@ pub struct MemberInfo {
     #[serde(deserialize_with = "plain")]
     #[schema(required = true)]
     pub version: Option<String>,
-    /// Whether it is a learner that keeps nothing and never votes.
+    /// Whether it is a learner that has no volume and never votes.
     #[serde(default)]
     pub is_ephemeral: bool,
     /// Whether a VPN server runs on its host. This is `true` until it has reported otherwise.

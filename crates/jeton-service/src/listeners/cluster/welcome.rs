@@ -53,7 +53,7 @@ pub struct JoinRequest {
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum JoiningMachine {
-    /// It keeps nothing, and hosts no VPN server.
+    /// It has no volume, and hosts no VPN server.
     Ephemeral,
     /// It keeps its ledger.
     Persistent { hosts_vpn: bool },

@@ -40,7 +40,7 @@ pub struct ClusterConfig {
     pub secret_file: Option<PathBuf>,
     /// The nodes through which this one joins if it has no ledger.
     pub peers: Vec<NodeAddress>,
-    /// Whether this is a download node that keeps nothing.
+    /// Whether this is a download node, whose files are temporary.
     pub is_ephemeral: bool,
     /// How long this node keeps delivering profiles without hearing from a majority (`<=`).
     pub max_staleness: Duration,
@@ -131,7 +131,7 @@ pub(super) fn refused_by_ephemeral(settings: &Settings<'_>) -> Vec<ConfigFault> 
     let faults = NOT_EPHEMERAL.map(|key| ConfigFault {
         key: Some(key.to_owned()),
         origin: settings.origin(key),
-        what: format!("`{key}` contradicts `cluster.ephemeral`: that node keeps nothing, and hosts no VPN server"),
+        what: format!("`{key}` contradicts `cluster.ephemeral`: that node has only temporary files, and hosts no VPN server"),
     });
     faults.into_iter().filter(|fault| fault.origin != Origin::Nowhere).collect()
 }
