@@ -173,10 +173,12 @@ pub fn error_of_address(address: IpAddr) -> Option<io::Error> {
 }
 
 fn cannot_listen(key: &str, address: SocketAddr, error: &io::Error) -> Failure {
+    // A download node has no configuration file, so the hint also names the variable.
+    let variable = super::config::variable(key);
     let hint = if error.kind() == io::ErrorKind::AddrInUse {
-        format!("another program listens there; stop it, or change `{key}`")
+        format!("another program listens there; stop it, or change `{key}` or {variable}")
     } else {
-        format!("change `{key}`, or let this user listen there")
+        format!("change `{key}` or {variable}, or let this user listen there")
     };
     Failure::say(format!("cannot listen on {address}: {error}"), hint)
 }

@@ -237,7 +237,7 @@ impl<'a> Settings<'a> {
 }
 
 /// Returns the name of the environment variable that overrides `key`.
-pub(super) fn variable(key: &str) -> String {
+pub(in crate::node) fn variable(key: &str) -> String {
     format!("JETON_{}", key.replace('.', "_").to_ascii_uppercase())
 }
 

@@ -53,6 +53,7 @@ use setting::{HostNames, Switchable};
 
 pub use cluster::{ClusterAddresses, ClusterConfig, PEERS_MAX};
 pub use document::Environment;
+pub(super) use document::variable;
 pub use editing::{with_setting, with_value, without_setting};
 pub use error::{ConfigError, ConfigFault, Origin};
 pub use for_other_nodes::is_behind_local_proxy;
@@ -174,7 +175,7 @@ impl Config {
 
     /// Returns the failure of a command that needs `key`, such as `public_url`.
     pub fn missing(&self, key: &str) -> Failure {
-        let variable = document::variable(key);
+        let variable = variable(key);
         let place = if self.file.is_some() { "it there or in " } else { "" };
         Failure::say(
             format!("`{key}` is not set in {}", self.name()),
