@@ -124,8 +124,8 @@ fn a_symlink_named_sacli_accepts_the_options_of_access_server() {
         sacli(&terminal, words).assert().success().stdout_eq(added).stderr_eq(
             "The service is not reachable: user and permission are not checked, and ListProfileTokens does \
              not list the link before its first use.\n\
-             By email or chat, send this share link instead: [..]\n\
-             https://vpn.example.com/t/TOKEN, with what follows `token=` as TOKEN\n",
+             By email or chat, send the share link instead: [..]\n\
+             To get the share link, append the token in the import URL to https://vpn.example.com/t/\n",
         );
     }
     let autologin = ["--user", "alice", "--profile_type", "autologin", "AddProfileToken"];

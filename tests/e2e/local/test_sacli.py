@@ -55,7 +55,7 @@ class Sacli(Case):
     def test_names_the_share_link_on_stderr(self):
         done = self.type("sacli --user alice AddProfileToken")
         token = re.search(ADDED, done.stdout)[1].partition("token=")[2]
-        self.assertRegex(done.stderr, f"send this share link.*\n{self.world.url}/t/TOKEN, ")
+        self.assertRegex(done.stderr, f"send the share link.*\n.* append the token .* to {self.world.url}/t/\n")
         self.assertNotIn(token, done.stderr)
 
     def test_the_manuals_examples_set_expiry_and_uses(self):

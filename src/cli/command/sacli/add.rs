@@ -71,16 +71,15 @@ pub(super) fn run(
 
 /// Says which link to send. It has the token only if a person reads it: a script's stderr is a log.
 fn share_advice(minted: &Minted, is_read: bool) -> String {
-    let share = minted.links.share.clone();
-    let link = if is_read {
-        share
-    } else {
-        share.replace(minted.token.as_str(), "TOKEN") + ", with what follows `token=` as TOKEN"
-    };
+    const REASON: &str = "a link preview that opens the import URL can receive the private key";
+    let share = &minted.links.share;
+    if is_read {
+        return format!("By email or chat, send this share link instead: {REASON}.\n{share}");
+    }
+    let prefix = share.strip_suffix(minted.token.as_str()).unwrap_or("/t/");
     format!(
-        "By email or chat, send this share link instead: a link preview that opens the import URL \
-         can receive the private key.\n\
-         {link}"
+        "By email or chat, send the share link instead: {REASON}.\n\
+         To get the share link, append the token in the import URL to {prefix}"
     )
 }
 
