@@ -4,8 +4,9 @@ use std::str::SplitWhitespace;
 
 use jeton_openvpn::server::IpFamily;
 
+use super::access::{PortAccess, RecipientSources};
+use super::ports;
 use super::rule::FirewallRule;
-use super::{PortAccess, RecipientSources, ports};
 use crate::host::program::output;
 
 /// The parts that limit a rich rule to some of a source's packets. Source: firewalld.richlanguage(5).

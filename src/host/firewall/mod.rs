@@ -1,6 +1,7 @@
 //! Notices a firewall of this machine that closes a TCP port. jeton can open a port in ufw and in
 //! firewalld. For nftables and iptables it prints the command, because it cannot save their rules.
 
+mod access;
 mod firewalld;
 mod iptables;
 mod nftables;
@@ -11,6 +12,8 @@ mod ufw;
 
 use std::net::IpAddr;
 
+pub(crate) use access::PortAccess;
+use access::RecipientSources;
 use jeton_openvpn::server::IpFamily;
 use jeton_service::api::problem_names::LINKS_PORT_CLOSED;
 pub(crate) use rule::FirewallRule;
@@ -21,40 +24,11 @@ use crate::host::plan::{Due, PlanStep, TaskKind};
 
 const NOT_SAVED: &str = "That lasts until the rules are loaded again: add it to their file, too.";
 
-/// Who can reach a port that a firewall does not open to everyone. The widest access is last.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum PortAccess {
-    Nobody,
-    /// Networks that may reach every port, which says nothing about the purpose of this one.
-    TrustedNetworks,
-    /// Networks for which the administrator has opened this port.
-    ChosenNetworks,
-}
-
 /// A port that ufw or firewalld does not open to everyone.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) struct OpenablePort {
     pub(crate) firewall: &'static str,
     pub(crate) access: PortAccess,
-}
-
-/// The networks from which a recipient may come.
-#[derive(Clone, Copy)]
-struct RecipientSources<'a> {
-    family: IpFamily,
-    /// The first address of each network behind a tunnel.
-    tunnels: &'a [IpAddr],
-}
-
-impl RecipientSources<'_> {
-    /// Returns `true` if recipients may be in `network`, such as `10.0.0.0/8`. Install scripts trust the
-    /// VPN's own network, which nobody can enter without a profile.
-    fn may_be_in(self, network: &str) -> bool {
-        let first = network.split('/').next().and_then(|address| address.parse::<IpAddr>().ok());
-        first.is_none_or(|first| {
-            first.is_ipv6() == (self.family == IpFamily::V6) && !self.tunnels.contains(&first)
-        })
-    }
 }
 
 /// The rules of one firewall, as its program prints them.

@@ -2,8 +2,9 @@
 
 use jeton_openvpn::server::IpFamily;
 
+use super::access::{PortAccess, RecipientSources};
+use super::ports;
 use super::rule::{FirewallRule, UfwPlace};
-use super::{PortAccess, RecipientSources, ports};
 
 /// A rule for incoming packets.
 struct UfwRule<'a> {
