@@ -297,3 +297,29 @@ fn status_names_an_expired_root_that_keeps_the_service_from_starting() {
     expired_root(&mut machine);
     machine.wait_for("certificate-expired: the root CA");
 }
+
+#[test]
+fn status_points_to_the_doctor_if_the_service_is_down() {
+    let mut machine = Installation::new();
+    machine.service = None;
+    let (has_failed, said) = machine.run("status");
+    assert!(has_failed && said.lines().last().unwrap().contains("`jeton doctor`"), "{said}");
+}
+
+#[test]
+fn each_command_tells_a_failed_certificate_order_once() {
+    const FAILED: &str = "certificate was not issued";
+    let mut machine = Installation::new();
+    // Nothing listens at this ACME server's port.
+    let directory = format!("https://127.0.0.1:{}/directory", free_port());
+    let acme = format!("\n[acme]\nagree_to_terms = true\ndirectory = '{directory}'\n");
+    machine.write(CONFIG, &(machine.read(CONFIG) + &acme));
+    machine.restart();
+    machine.wait_for(FAILED);
+
+    let (_, said) = machine.run("doctor");
+    assert_eq!(said.matches(FAILED).count(), 1, "{said}");
+    let (has_failed, said) = machine.run("setup --yes --dir .");
+    assert!(has_failed && said.matches(FAILED).count() == 1, "{said}");
+    assert!(!said.contains("links:") && !said.contains("doctor"), "{said}");
+}

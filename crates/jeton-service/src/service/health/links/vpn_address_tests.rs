@@ -125,6 +125,23 @@ async fn an_address_behind_nat_that_stops_answering_is_mentioned_across_restarts
     }
 }
 
+#[tokio::test]
+async fn a_name_at_a_loopback_address_stays_unconfirmed_although_the_server_answers_there() {
+    let (dir, service) = (tempfile::tempdir().unwrap(), probing_service());
+    // `127.1` stands for a name in /etc/hosts: only the resolver knows that it means 127.0.0.1.
+    let addresses = VpnAddress::all_in("remote 127.1");
+    let sample = Some((user("mira"), ProfileKind::UserLocked));
+    service.links.aim_at_vpn(VpnTarget { addresses, is_checked: true, sample });
+    tokio::select! {
+        biased;
+        () = service.links.vpn_address.refresh(LinkInquiry::Status) => {}
+        () = prober(&service, true, || true) => {}
+        () = service.keep_checking_vpn_addresses(dir.path()) => {}
+    }
+    assert!(!service.profile_overview().unwrap().is_confirmed);
+    assert!(service.urgent_problem().is_none());
+}
+
 #[tokio::test(start_paused = true)]
 async fn knocks_at_most_twelve_times_a_minute_and_not_through_an_older_prober() {
     for (knocks, expected) in [(true, 12), (false, 0)] {
