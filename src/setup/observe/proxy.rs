@@ -10,15 +10,13 @@ use crate::host::network;
 use crate::init::new_node;
 use crate::setup::decide::PortHolder;
 
-/// The tests run the examples of this page.
-const GUIDE: &str = include_str!("../../../docs/guide/https.md");
-
-/// The name of each program, and the heading of its example.
+/// The name of each program, and its files. The manual has the same files, where the end-to-end tests
+/// run them.
 const EXAMPLES: [(&str, &str); 4] = [
-    ("nginx", "nginx"),
-    ("caddy", "Caddy"),
-    ("haproxy", "HAProxy with the certificate"),
-    ("traefik", "Traefik"),
+    ("nginx", include_str!("proxy_examples/nginx.txt")),
+    ("caddy", include_str!("proxy_examples/caddy.txt")),
+    ("haproxy", include_str!("proxy_examples/haproxy.txt")),
+    ("traefik", include_str!("proxy_examples/traefik.txt")),
 ];
 
 /// The reverse proxies for which the guide has no example.
@@ -64,7 +62,7 @@ pub(crate) fn lines_for(program: Option<&str>, url: &PublicUrl, listen: SocketAd
         return lines_for_container(name, url, listen.port(), network::docker_bridge());
     }
     let host = url.host();
-    let Some(example) = program.and_then(example) else {
+    let Some((_, example)) = EXAMPLES.iter().find(|(proxy, _)| *proxy == name) else {
         return format!(
             "Let {name} pass {url} on to http://{listen}, with X-Forwarded-For, without a cache and \
              without paths in its logs. \"HTTPS\" in the manual explains why."
@@ -92,16 +90,6 @@ fn lines_for_container(
     )
 }
 
-/// Returns the files that the guide has for `program`.
-fn example(program: &str) -> Option<String> {
-    let (_, heading) = EXAMPLES.iter().find(|(name, _)| *name == program)?;
-    let section = GUIDE.split_once(&format!("# {heading}\n"))?.1.split("\n##").next()?;
-    let blocks = section.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n'));
-    let files: Vec<_> =
-        blocks.filter(|(language, _)| *language != "console").map(|(_, text)| text).collect();
-    Some(files.join("\n"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -116,6 +104,17 @@ mod tests {
             assert!(lines.contains("127.0.0.1:8081") && !lines.contains("example.com"), "{lines}");
         }
         assert!(lines_for(Some("apache2"), &url, listen).starts_with("Let apache2 pass"));
+    }
+
+    #[test]
+    fn the_manual_has_the_same_files() {
+        let manual = include_str!("../../../docs/guide/https.md");
+        for (program, files) in EXAMPLES {
+            // Each file begins with its path, and is a code block of its own.
+            for file in format!("\n{files}").split("\n# /etc/").skip(1) {
+                assert!(manual.contains(&format!("\n# /etc/{file}```")), "{program}: {file}");
+            }
+        }
     }
 
     #[test]
