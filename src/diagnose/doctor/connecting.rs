@@ -154,6 +154,16 @@ impl<'a> Connecting<'a> {
                         /etc/hosts, so jeton cannot see where it leads users";
             return say(NotTested, what).hint("connect once from another machine");
         }
+        self.judge_handshake(route, attempt, say)
+    }
+
+    /// Returns the check for how the handshake on `route` has ended. `say` creates a check of that route.
+    fn judge_handshake(
+        &self,
+        route: &VpnRoute<'_>,
+        attempt: &RouteAttempt,
+        say: impl Fn(CheckResult, &str) -> DoctorCheck,
+    ) -> DoctorCheck {
         let unanswered = self.if_unanswered(route, attempt.leads_here);
         let outside =
             "check that the server runs there, and that a router forwards this port to it";
