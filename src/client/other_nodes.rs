@@ -9,7 +9,8 @@ use jeton_service::api::enforcement::LOCAL_CREDENTIAL;
 use jeton_service::api::node::{KEYS_PATH, LoadedKeys};
 use jeton_service::node::config::Config;
 use jeton_service::peers::node_files::{
-    COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH, SURVIVOR_BACKUP_PATH,
+    COMPARISON_PATH, INVITATION_PATH, InvitationSecrets, NodeComparison, RELOAD_PATH,
+    SURVIVOR_BACKUP_PATH,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -31,7 +32,7 @@ impl AdminClient {
     /// Invites a node that gets `enclosures`. Returns `None` if the service listens for no other node.
     pub(crate) fn invite_with(
         &self,
-        enclosures: &Enclosures,
+        enclosures: &InvitationSecrets,
     ) -> Result<Option<Invite>, ClientError> {
         self.post_beside_api(INVITATION_PATH, enclosures)
     }

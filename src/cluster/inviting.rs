@@ -17,7 +17,7 @@ use jeton_service::certificates::ca::CertificateAuthority;
 use jeton_service::listeners::cluster::{NodeAddress, SharedSecrets};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{ClusterAddresses, Config, ProfilesConfig};
-use jeton_service::peers::node_files::Enclosures;
+use jeton_service::peers::node_files::InvitationSecrets;
 use zeroize::Zeroizing;
 
 use crate::client::{AdminClient, members};
@@ -47,7 +47,7 @@ pub(crate) fn invite(
     let ca_key = if signer { ca_key(config, passphrase, &report)? } else { None };
     let test_link = doctor::link_for_new_node(config, passphrase);
     let enclosures =
-        Enclosures { ca_key, test_link, shared_secret: shared_secret(config, &report) };
+        InvitationSecrets { ca_key, test_link, shared_secret: shared_secret(config, &report) };
 
     let invitation = match node.invite_with(&enclosures) {
         Ok(invitation) => invitation,

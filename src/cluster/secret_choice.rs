@@ -2,7 +2,7 @@
 
 use jeton_core::failure::Failure;
 use jeton_service::listeners::cluster::NodeAddress;
-use jeton_service::peers::node_files::{Enclosures, InvitationTerms, SecretSettings};
+use jeton_service::peers::node_files::{InvitationSecrets, InvitationTerms, SecretSettings};
 use serde_json::json;
 
 use super::join::applicant::bad_answer;
@@ -69,7 +69,7 @@ impl SecretChoice {
     pub(super) fn add_to(
         &self,
         contents: &mut NodeContents,
-        sent: &Enclosures,
+        sent: &InvitationSecrets,
     ) -> Result<(), Failure> {
         if self.is_taken() {
             contents.add(SECRET_FILE, sent.shared_secret.as_ref().ok_or_else(bad_answer)?);
@@ -98,8 +98,10 @@ mod tests {
     #[test]
     fn takes_an_enclosed_secret_only_on_a_terminal_and_otherwise_says_what_to_copy() {
         let (layout, inviter) = (Layout::in_one("/n".as_ref()), "inviter:1".parse().unwrap());
-        let sent =
-            Enclosures { shared_secret: Some("S".to_owned().into()), ..Enclosures::default() };
+        let sent = InvitationSecrets {
+            shared_secret: Some("S".to_owned().into()),
+            ..InvitationSecrets::default()
+        };
         for (peers, is_enclosed, is_interactive, taken_peers, has_advice) in [
             (None, false, true, None, false),
             (Some(json!(["a:1", "b:1"])), true, true, Some(json!(["a:1", "b:1"])), false),

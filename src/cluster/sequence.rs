@@ -400,7 +400,7 @@ impl<'a, 'console> MemberRun<'a, 'console> {
                 let hint = "start or upgrade another node, and run this again";
                 return Err(Failure::say("there is no node to compare this one with", hint));
             }
-            self.dialog.find_unchanged(|| self.setup.surroundings.obstacles(self.node.config()));
+            self.dialog.record_no_changes(|| self.setup.surroundings.obstacles(self.node.config()));
         }
         agree(self.dialog, &steps)
     }

@@ -21,7 +21,7 @@ const LAST_LINES_MAX: usize = 5;
 impl Dialog<'_> {
     /// Records that the last stage has found nothing to change, unless an earlier plan had a change.
     /// Only then are the `obstacles` looked for, which can take seconds.
-    pub(crate) fn find_unchanged(&mut self, obstacles: impl FnOnce() -> Vec<KnownProblem>) {
+    pub(crate) fn record_no_changes(&mut self, obstacles: impl FnOnce() -> Vec<KnownProblem>) {
         if !self.has_shown_changes() {
             self.result.obstacles = Some(obstacles());
         }

@@ -58,7 +58,7 @@ pub(crate) struct SetupProof {
     /// The promises that the configuration of a server rules out.
     pub(crate) impossible: Vec<Promise>,
     /// Whether each device gets a certificate, so that `jeton doctor` can make and revoke one.
-    pub(crate) issues: bool,
+    pub(crate) issues_certificates: bool,
     /// Whether the run has changed nothing, and so has made no test device either.
     pub(crate) is_passive: bool,
     /// Whether the ACME server has reached the public URL during this run, for a trusted certificate.
@@ -74,14 +74,15 @@ impl SetupProof {
             Promise::LinksAreTrusted => Some(LINKS),
             Promise::ProfileConnects if self.has_appliance => None,
             Promise::ProfileConnects => Some(HANDSHAKE),
-            Promise::BlockLocksOut if self.issues => Some(REVOCATION),
+            Promise::BlockLocksOut if self.issues_certificates => Some(REVOCATION),
             Promise::BlockLocksOut | Promise::BlockDisconnects => None,
         }
     }
 
     /// Returns `true` for a check that would have needed a new device or a new HTTPS certificate.
     fn is_spared(&self, check: &DoctorCheck) -> bool {
-        let needs_device = self.issues && [HANDSHAKE, REVOCATION].contains(&check.name);
+        let needs_device =
+            self.issues_certificates && [HANDSHAKE, REVOCATION].contains(&check.name);
         self.is_passive
             && check.result == CheckResult::NotTested
             && (needs_device || check.name == LINKS)
@@ -200,7 +201,7 @@ mod tests {
     fn outcome(results: &[(&'static str, CheckResult)]) -> SetupProof {
         let checks =
             results.iter().map(|(name, result)| DoctorCheck::new(*result, name, "")).collect();
-        SetupProof { checks, issues: true, ..SetupProof::default() }
+        SetupProof { checks, issues_certificates: true, ..SetupProof::default() }
     }
 
     #[test]
@@ -217,8 +218,8 @@ mod tests {
             (outcome(&[links, connects, (HANDSHAKE, NotTested), revokes]), &[ProfileConnects], 1),
             (outcome(&[links, connects]), &[BlockLocksOut], 0),
             (unrevoked(), &[BlockLocksOut], 1),
-            (SetupProof { has_appliance: true, issues: false, ..untested() }, &[], 0),
-            (SetupProof { issues: false, ..unrevoked() }, &[], 0),
+            (SetupProof { has_appliance: true, issues_certificates: false, ..untested() }, &[], 0),
+            (SetupProof { issues_certificates: false, ..unrevoked() }, &[], 0),
             (SetupProof { impossible: vec![BlockDisconnects], ..passed() }, &[BlockDisconnects], 0),
             (untested(), &[ProfileConnects], 2),
             (SetupProof { is_passive: true, ..untested() }, &[], 0),

@@ -216,7 +216,7 @@ fn a_warning_appears_once_whether_a_plan_a_check_or_a_task_tells_it() {
             dialog.show_plan(&RunPlan { steps: Vec::new(), problems })?;
             dialog.result.extend(has_task.then(task));
             dialog.result.proof = Some(reporting(CheckResult::Warning, warning("x")));
-            dialog.find_unchanged(|| Vec::from_iter(is_obstacle.then(|| known(warning("x")))));
+            dialog.record_no_changes(|| Vec::from_iter(is_obstacle.then(|| known(warning("x")))));
             dialog.conclude(Ok(()))
         });
         assert_eq!(record.screen.matches("cause of x").count(), 1, "{}", record.screen);
@@ -233,7 +233,7 @@ fn a_problem_that_two_checks_and_the_service_report_appears_once() {
         let first = proof.checks[0].clone();
         proof.checks.push(DoctorCheck { name: "links", result: CheckResult::Warning, ..first });
         dialog.result.proof = Some(proof);
-        dialog.find_unchanged(|| vec![known(failed())]);
+        dialog.record_no_changes(|| vec![known(failed())]);
         dialog.conclude(Ok(()))
     });
     assert_eq!(record.screen.matches("open the port").count(), 1, "{}", record.screen);
@@ -246,7 +246,7 @@ fn an_error_of_the_checks_fails_the_run_and_keeps_its_tasks() {
         dialog.result.add(PlanStep::new(TaskKind::OpenFirewall, "open it").fixing("x"));
         dialog.result.proof =
             Some(reporting(CheckResult::Fault, Problem::fault("broken").named("x")));
-        dialog.find_unchanged(Vec::new);
+        dialog.record_no_changes(Vec::new);
         dialog.conclude(Ok(()))
     });
     assert!(record.failure.is_some() && !record.says_nothing_changes());
@@ -265,7 +265,7 @@ fn says_that_nothing_changes_only_if_no_stage_had_a_change() {
                 &has_change.then(|| opening(80)).into_iter().collect(),
                 ConsentQuestions::default(),
             )?;
-            dialog.find_unchanged(Vec::new);
+            dialog.record_no_changes(Vec::new);
             dialog.conclude(Ok(()))
         });
         assert_eq!(record.says_nothing_changes(), !has_change);

@@ -183,7 +183,7 @@ impl SetupPlan<'_> {
             mint,
             admin_link: config.admin.listen.map(|_| format!("jeton admin-link{option}")),
             impossible: self.impossible_promises(config),
-            issues: self.node.needs.issues,
+            issues_certificates: self.node.needs.issues,
             has_appliance: config.has_appliance(),
             ..SetupProof::default()
         }

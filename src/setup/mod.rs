@@ -28,7 +28,7 @@ mod undo;
 
 pub(crate) use certificate_choice::CertificateChoice;
 pub(crate) use decide::address::url_at;
-pub(crate) use decide::{Consents, Offer};
+pub(crate) use decide::{OfferOptionsGiven, PlanChoice};
 pub(crate) use exports::{ExportPlan, ExportRequest};
 pub(crate) use observe::surroundings::{RealSurroundings, Surroundings};
 pub(crate) use plan::SetupPlan;

@@ -10,7 +10,7 @@ use jeton_service::node::config::{Config, Environment};
 
 use super::certificate_choice::{self, CertificateChoice};
 use super::decide::address::url_at;
-use super::decide::{Consents, HTTPS, Offer};
+use super::decide::{HTTPS, OfferOptionsGiven, PlanChoice};
 use super::exports::ExportPlan;
 use crate::host::layout::Layout;
 use crate::init::authority::files::DIR;
@@ -19,7 +19,7 @@ use crate::init::openvpn_server::{
 };
 
 /// Returns the administrator's answer to an offer; `None` if nobody can be asked.
-pub(crate) type AskOffer<'a> = &'a dyn Fn(&Offer) -> Result<Option<bool>, Failure>;
+pub(crate) type AskOffer<'a> = &'a dyn Fn(&PlanChoice) -> Result<Option<bool>, Failure>;
 
 /// Where OpenVPN's packages look for configurations. `init` also looks in its directory `server`.
 pub(crate) const SERVERS: &str = "/etc/openvpn";
@@ -59,7 +59,7 @@ pub(crate) struct SetupRequest<'a> {
     pub(crate) may_mint: bool,
     /// The name that mails show; `None` leaves it as it is.
     pub(crate) organization: Option<String>,
-    pub(crate) consents: Consents,
+    pub(crate) consents: OfferOptionsGiven,
     pub(crate) passphrase: &'a PassphraseArgs,
 }
 
@@ -97,7 +97,7 @@ impl<'a> SetupRequest<'a> {
             acme: Some(AcmeOptions::default()),
             may_mint: true,
             organization: None,
-            consents: Consents::default(),
+            consents: OfferOptionsGiven::default(),
             passphrase,
         }
     }

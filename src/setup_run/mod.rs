@@ -28,7 +28,7 @@ use crate::host::plan::{RunPlan, StepOffer};
 use crate::host::restart::RestartAnswer;
 use crate::init::staging;
 use crate::recovery::reading::read_ledger;
-use crate::setup::{ExportPlan, ExportRequest, Offer, SetupPlan, SetupRequest, Surroundings};
+use crate::setup::{ExportPlan, ExportRequest, PlanChoice, SetupPlan, SetupRequest, Surroundings};
 
 /// What the administrator has asked for.
 pub(crate) struct SetupRun<'a> {
@@ -142,7 +142,7 @@ impl<'a> SetupRun<'a> {
         if let Some(consent) = dialog.agree(&steps, questions)? {
             plan.carry_out(&consent, dialog)?;
         }
-        dialog.find_unchanged(|| plan.obstacles());
+        dialog.record_no_changes(|| plan.obstacles());
         Ok(())
     }
 }
@@ -171,7 +171,7 @@ fn plan_restart(
 }
 
 /// Returns the answer to `offer`; `None` if nobody can be asked.
-fn answer(offer: &Offer, dialog: &Dialog<'_>) -> Result<Option<bool>, Failure> {
+fn answer(offer: &PlanChoice, dialog: &Dialog<'_>) -> Result<Option<bool>, Failure> {
     // A dry run on a terminal shows the plan to which Enter would lead.
     if dialog.is_dry_run() && dialog.is_interactive() {
         dialog.say(&offer.reason());

@@ -28,7 +28,7 @@ pub(crate) fn undo(
     let main = MainQuestion::go_ahead(false);
     let consent =
         dialog.agree(&steps, ConsentQuestions { before: Vec::new(), main, after: restart })?;
-    dialog.find_unchanged(Vec::new);
+    dialog.record_no_changes(Vec::new);
     consent.map_or(Ok(()), |consent| plan.carry_out(&consent, &mut dialog.result))
 }
 

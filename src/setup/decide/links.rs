@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::offer::{Offer, OfferLog};
+use super::offer::{OfferLog, PlanChoice};
 use crate::server_edit::link_route::{LinkRoute, LinkTarget};
 
 /// The ports to try behind a reverse proxy.
@@ -108,7 +108,7 @@ pub(super) fn choose(
         Some(PortHolder::Proxy(_)) if !offers.has_no_proxy() => target.route = facts.behind_proxy(),
         Some(PortHolder::Proxy(program) | PortHolder::Other(program)) => {
             let instead = facts.free_port(None, TLS_PORTS);
-            let offer = Offer::AvoidProgram {
+            let offer = PlanChoice::AvoidProgram {
                 program: program.clone(),
                 port,
                 instead,
@@ -148,7 +148,9 @@ fn kept_route(facts: &LinkFacts, offers: &mut OfferLog<'_>) -> Option<LinkRoute>
                 || match holder {
                     Some(PortHolder::Vpn(_)) => false,
                     Some(_) => true,
-                    None => facts.is_behind_nat || !offers.is_accepted(Offer::TakePort { port }),
+                    None => {
+                        facts.is_behind_nat || !offers.is_accepted(PlanChoice::TakePort { port })
+                    }
                 };
             is_kept.then(|| facts.route_by(LinkRoute::Forwarded, TLS_PORTS))
         }
@@ -160,7 +162,7 @@ fn kept_route(facts: &LinkFacts, offers: &mut OfferLog<'_>) -> Option<LinkRoute>
                 Some(&PortHolder::Vpn(ShareTarget::Loopback(to))) if facts.is_free(to) => to,
                 None | Some(_) => return None,
             };
-            (!offers.is_accepted(Offer::TakePort { port })).then(|| facts.behind_proxy())
+            (!offers.is_accepted(PlanChoice::TakePort { port })).then(|| facts.behind_proxy())
         }
     }
 }

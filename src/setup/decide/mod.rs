@@ -1,7 +1,7 @@
 //! Decides what a machine should look like, from what was observed and what the administrator has
 //! answered. A first run is the case in which jeton has no route and no CA yet. Pure.
 //!
-//! A change that could be unwanted is an [`Offer`]. Until an offer is answered, the decision assumes
+//! A change that could be unwanted is a [`PlanChoice`]. Until an offer is answered, the decision assumes
 //! "no" and lists the offer, so that the caller can ask and decide again.
 
 pub(super) mod address;
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 pub(super) use links::{LinkFacts, PortHolder, ShareTarget, spare_ports};
 use offer::OfferLog;
-pub(crate) use offer::{Consents, Offer, SetupAnswers};
+pub(crate) use offer::{OfferOptionsGiven, PlanChoice, SetupAnswers};
 pub(super) use web_ports::{HTTP, HTTPS};
 
 use crate::host::firewall::OpenablePort;
@@ -27,7 +27,7 @@ pub(super) struct MachineFacts {
     pub(super) links: LinkFacts,
     pub(super) acme: AcmeUse,
     /// The offer that has to be accepted first, if an earlier run has switched ACME off.
-    pub(super) acme_offer: Option<Offer>,
+    pub(super) acme_offer: Option<PlanChoice>,
     /// The closed ports that jeton could open.
     pub(super) closed_ports: BTreeMap<u16, OpenablePort>,
     /// Whether no VPN server accepts jeton's CA, and this machine can sign a new one.
@@ -77,7 +77,7 @@ pub(super) struct SetupDecision {
     /// The port that new profiles should connect to, if it changes.
     pub(super) vpn_port: Option<u16>,
     /// The offers without an answer, in the order in which to ask.
-    pub(super) unanswered: Vec<Offer>,
+    pub(super) unanswered: Vec<PlanChoice>,
 }
 
 impl SetupDecision {
@@ -117,7 +117,7 @@ pub(super) fn decide(facts: &MachineFacts, answers: &SetupAnswers) -> SetupDecis
         challenge_port: uses_http.then_some(HTTP),
         is_challenge_blocked,
         ports_to_open: Vec::new(),
-        replaces_ca: facts.needs_new_ca && offers.is_accepted(Offer::ReplaceCa),
+        replaces_ca: facts.needs_new_ca && offers.is_accepted(PlanChoice::ReplaceCa),
         cas_to_retire: Vec::new(),
         refits_profiles: facts.profiles == ProfileFit::Broken,
         vpn_port: None,
@@ -125,18 +125,18 @@ pub(super) fn decide(facts: &MachineFacts, answers: &SetupAnswers) -> SetupDecis
     };
     for port in decision.incoming_ports() {
         if let Some(&OpenablePort { firewall, access }) = facts.closed_ports.get(&port)
-            && offers.is_accepted(Offer::OpenFirewall { firewall, port, access })
+            && offers.is_accepted(PlanChoice::OpenFirewall { firewall, port, access })
         {
             decision.ports_to_open.push(port);
         }
     }
     for (name, &is_unused) in &facts.former_cas {
-        if offers.is_accepted(Offer::RetireCa { name: name.clone(), is_unused }) {
+        if offers.is_accepted(PlanChoice::RetireCa { name: name.clone(), is_unused }) {
             decision.cas_to_retire.push(name.clone());
         }
     }
     if let ProfileFit::OtherPort(port) = facts.profiles {
-        let offer = Offer::FollowVpnPort { port, may_be_forwarded: facts.links.is_behind_nat };
+        let offer = PlanChoice::FollowVpnPort { port, may_be_forwarded: facts.links.is_behind_nat };
         decision.vpn_port = offers.is_accepted(offer).then_some(port);
     }
     decision.unanswered = offers.unanswered;

@@ -8,7 +8,7 @@ use crate::host::plan::{Due, PlanStep, TaskKind};
 
 /// A change that `--yes` alone does not make.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum Offer {
+pub(crate) enum PlanChoice {
     /// Listen on a port that was left to another program, which may only be restarting.
     TakePort {
         port: u16,
@@ -45,7 +45,7 @@ pub(crate) enum Offer {
     },
 }
 
-impl Offer {
+impl PlanChoice {
     /// Returns the answer that Enter gives.
     pub(crate) const fn is_recommended(&self) -> bool {
         match self {
@@ -175,7 +175,7 @@ impl Offer {
 
 /// The options that accept offers.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Consents {
+pub(crate) struct OfferOptionsGiven {
     pub(crate) has_no_proxy: bool,
     pub(crate) opens_firewall: bool,
     pub(crate) replaces_ca: bool,
@@ -185,14 +185,14 @@ pub(crate) struct Consents {
 /// What the administrator has said about offers.
 #[derive(Debug, Default)]
 pub(crate) struct SetupAnswers {
-    pub(crate) options: Consents,
-    pub(crate) given: Vec<(Offer, bool)>,
+    pub(crate) options: OfferOptionsGiven,
+    pub(crate) given: Vec<(PlanChoice, bool)>,
 }
 
 /// Looks answers up, and records the offers that have none.
 pub(super) struct OfferLog<'a> {
     answers: &'a SetupAnswers,
-    pub(super) unanswered: Vec<Offer>,
+    pub(super) unanswered: Vec<PlanChoice>,
 }
 
 impl<'a> OfferLog<'a> {
@@ -204,16 +204,16 @@ impl<'a> OfferLog<'a> {
         self.answers.options.has_no_proxy
     }
 
-    pub(super) fn answer(&mut self, offer: Offer) -> Option<bool> {
+    pub(super) fn answer(&mut self, offer: PlanChoice) -> Option<bool> {
         let SetupAnswers { options, given } = self.answers;
         let has_option = match offer {
-            Offer::TakePort { .. } | Offer::AvoidProgram { .. } => options.has_no_proxy,
-            Offer::OpenFirewall { .. } => options.opens_firewall,
-            Offer::ReplaceCa => options.replaces_ca,
-            Offer::RetireCa { .. } => options.retires_cas,
-            Offer::FollowVpnPort { .. }
-            | Offer::ChangeAddress(_)
-            | Offer::GetCertificate { .. } => false,
+            PlanChoice::TakePort { .. } | PlanChoice::AvoidProgram { .. } => options.has_no_proxy,
+            PlanChoice::OpenFirewall { .. } => options.opens_firewall,
+            PlanChoice::ReplaceCa => options.replaces_ca,
+            PlanChoice::RetireCa { .. } => options.retires_cas,
+            PlanChoice::FollowVpnPort { .. }
+            | PlanChoice::ChangeAddress(_)
+            | PlanChoice::GetCertificate { .. } => false,
         };
         if has_option {
             return Some(true);
@@ -225,7 +225,7 @@ impl<'a> OfferLog<'a> {
         answer
     }
 
-    pub(super) fn is_accepted(&mut self, offer: Offer) -> bool {
+    pub(super) fn is_accepted(&mut self, offer: PlanChoice) -> bool {
         self.answer(offer) == Some(true)
     }
 }

@@ -30,7 +30,7 @@ fn with_yes(facts: &MachineFacts) -> SetupDecision {
     decide(facts, &SetupAnswers::default())
 }
 
-fn answering(facts: &MachineFacts, answer: fn(&Offer) -> bool) -> SetupDecision {
+fn answering(facts: &MachineFacts, answer: fn(&PlanChoice) -> bool) -> SetupDecision {
     let mut answers = SetupAnswers::default();
     while let Some(offer) = decide(facts, &answers).unanswered.first() {
         answers.given.push((offer.clone(), answer(offer)));
@@ -39,7 +39,7 @@ fn answering(facts: &MachineFacts, answer: fn(&Offer) -> bool) -> SetupDecision 
 }
 
 fn with_enter(facts: &MachineFacts) -> SetupDecision {
-    answering(facts, Offer::is_recommended)
+    answering(facts, PlanChoice::is_recommended)
 }
 
 #[test]
@@ -129,7 +129,7 @@ fn yes_alone_accepts_no_offer_and_enter_none_that_could_do_harm() {
         profiles: ProfileFit::OtherPort(1195),
         ..machine(Some(Direct(443)), &[])
     };
-    let options = Consents {
+    let options = OfferOptionsGiven {
         has_no_proxy: false,
         opens_firewall: true,
         replaces_ca: true,

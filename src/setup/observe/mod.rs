@@ -19,7 +19,7 @@ use self::surroundings::Surroundings;
 use super::ca::former_ca::{self, RetirableCa};
 use super::ca::new_ca;
 use super::changes::real;
-use super::decide::{AcmeUse, HTTP, MachineFacts, Offer, spare_ports};
+use super::decide::{AcmeUse, HTTP, MachineFacts, PlanChoice, spare_ports};
 use super::request::{SERVERS, SetupRequest, suggest_exports};
 use crate::diagnose::check::is_self_signed;
 use crate::host::firewall::Firewalls;
@@ -170,7 +170,7 @@ fn acme_offer(
     request: &SetupRequest<'_>,
     config: Option<&Config>,
     url: &PublicUrl,
-) -> Result<Option<Offer>, Failure> {
+) -> Result<Option<PlanChoice>, Failure> {
     let Some((options, config)) = request.acme.as_ref().zip(config) else { return Ok(None) };
     let is_switched_off = config.acme.is_none() && settings_file::has_section(config, "[acme]")?;
     if options.directory.is_some() || !is_switched_off || !is_self_signed(config) {
@@ -181,7 +181,7 @@ fn acme_offer(
     let directory =
         switched_on.and_then(|text| request.preview(&text).acme).map(|acme| acme.directory);
     let usable = directory.filter(|directory| directory != LETS_ENCRYPT || is_public(&host));
-    Ok(usable.map(|directory| Offer::GetCertificate { host, directory }))
+    Ok(usable.map(|directory| PlanChoice::GetCertificate { host, directory }))
 }
 
 fn acme_use(

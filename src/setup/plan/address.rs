@@ -11,7 +11,7 @@ use crate::host::plan::{Due, NoteKind, PlanStep, RunPlan, TaskKind};
 use crate::server_edit::address_move::{AddressMove, NatUnit};
 use crate::server_edit::server_plan::ServerPlan;
 use crate::setup::changes::{NodeChanges, whole};
-use crate::setup::decide::Offer;
+use crate::setup::decide::PlanChoice;
 use crate::setup::decide::address::doubt_named_host;
 use crate::setup::decide::address::{AddressChange, propose};
 use crate::setup::observe::address::{AddressObserver, in_local, in_template};
@@ -49,7 +49,7 @@ impl AddressPlan {
             let answer = if change.is_accepted {
                 Some(true)
             } else {
-                ask(&Offer::ChangeAddress(change.clone()))?
+                ask(&PlanChoice::ChangeAddress(change.clone()))?
             };
             if answer == Some(true) {
                 plan.moves.extend(change.in_server);

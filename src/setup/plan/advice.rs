@@ -13,7 +13,7 @@ use crate::diagnose::problems::{KnownProblem, ProblemSource};
 use crate::host::plan::{Due, PlanStep, RunPlan, TaskKind, problem_names};
 use crate::server_edit::link_route::LinkRoute;
 use crate::server_edit::server_plan::ServerPlan;
-use crate::setup::decide::{Offer, PortHolder};
+use crate::setup::decide::{PlanChoice, PortHolder};
 use crate::setup::observe::proxy;
 
 impl SetupPlan<'_> {
@@ -109,12 +109,12 @@ impl SetupPlan<'_> {
             self.servers.iter().filter_map(ServerPlan::template_task).collect();
         let command = self.request.command();
         for change in &self.addresses.open {
-            let task = Offer::ChangeAddress(change.clone()).task(&command);
+            let task = PlanChoice::ChangeAddress(change.clone()).task(&command);
             tasks.add(task.fixing(problem_names::OUTDATED_ADDRESS));
         }
         // The task for a closed port has the firewall's own command, which is shorter.
         let offers = self.decision.unanswered.iter();
-        let offers = offers.filter(|offer| !matches!(offer, Offer::OpenFirewall { .. }));
+        let offers = offers.filter(|offer| !matches!(offer, PlanChoice::OpenFirewall { .. }));
         tasks.extend(offers.map(|offer| offer.task(&command)));
         if let Some(doubt) = &self.addresses.doubt {
             let text = format!(

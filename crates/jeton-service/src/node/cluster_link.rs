@@ -24,7 +24,7 @@ use crate::listeners::cluster::{
 };
 use crate::node::config::{ClusterConfig, Config};
 use crate::peers::calls::NodeCalls;
-use crate::peers::node_files::{Enclosures, is_own_key};
+use crate::peers::node_files::{InvitationSecrets, is_own_key};
 use crate::redeem::KeyStore;
 use crate::service::Service;
 
@@ -242,7 +242,7 @@ impl Inviter for ClusterLink {
     fn invite(
         &self,
         by: Operator,
-        enclosures: Enclosures,
+        enclosures: InvitationSecrets,
     ) -> Result<(Zeroizing<String>, u64), NoInvitation> {
         let line = self.inviting_node().invite(Box::new(by), enclosures)?;
         Ok((line.to_text(), Invites::LIFETIME.as_secs()))

@@ -11,7 +11,7 @@ use crate::listeners::admin::NoInvitation;
 use crate::listeners::cluster::{
     AuthorityFingerprint, GreetedNode, Invites, JoinLine, NodeAddress, PeerState, Secret, Sponsor,
 };
-use crate::peers::node_files::Enclosures;
+use crate::peers::node_files::InvitationSecrets;
 use crate::service::Service;
 
 /// How long an invitation for the shared secret is valid. Its holder uses it at once, and the unused
@@ -30,7 +30,7 @@ impl InvitingNode {
     pub(super) fn invite(
         &self,
         sponsor: Box<dyn Sponsor>,
-        enclosures: Enclosures,
+        enclosures: InvitationSecrets,
     ) -> Result<JoinLine, NoInvitation> {
         let secret = Secret::new(random::bytes()?);
         self.invites.open(&secret, sponsor, enclosures).map_err(|_| NoInvitation::TooMany)?;
@@ -65,7 +65,7 @@ impl GreetedNode for GreetedMember {
         }
         let until = Instant::now() + SECRET_INVITATION_TIME;
         let sponsor = SecretSponsor { until, service: Arc::clone(&self.service) };
-        self.inviting.invite(Box::new(sponsor), Enclosures::default()).ok()
+        self.inviting.invite(Box::new(sponsor), InvitationSecrets::default()).ok()
     }
 }
 

@@ -7,7 +7,7 @@ use jeton_core::failure::Failure;
 
 use crate::cli::join_line;
 use crate::cluster::{ClusterOptions, KeyName};
-use crate::setup::Consents;
+use crate::setup::OfferOptionsGiven;
 
 #[derive(Args)]
 #[command(next_help_heading = "Changes that --yes alone does not make")]
@@ -31,8 +31,8 @@ pub(super) struct OfferOptions {
 }
 
 impl OfferOptions {
-    pub(super) const fn consents(&self) -> Consents {
-        Consents {
+    pub(super) const fn consents(&self) -> OfferOptionsGiven {
+        OfferOptionsGiven {
             has_no_proxy: self.no_proxy,
             opens_firewall: self.open_firewall,
             replaces_ca: self.replace_ca,

@@ -16,7 +16,8 @@ use super::listener::{AdminListener, Changeable};
 use crate::api::cluster::Invite;
 use crate::api::node::{KEYS_PATH, LoadedKeys};
 use crate::peers::node_files::{
-    COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH, SURVIVOR_BACKUP_PATH,
+    COMPARISON_PATH, INVITATION_PATH, InvitationSecrets, NodeComparison, RELOAD_PATH,
+    SURVIVOR_BACKUP_PATH,
 };
 
 /// The most bytes of a request. An RSA key of 16,384 bits has a fifth of it.
@@ -39,7 +40,7 @@ async fn invite(
 ) -> Result<Json<Option<Invite>>, AdminError> {
     request.app_data::<AtSocket>().ok_or(AdminError::NotFound)?;
     let operator = listener.enter_with_token(&request, AdminRole::Admin)?;
-    let enclosures: Enclosures = read(payload, REQUEST_LEN_MAX).await?;
+    let enclosures: InvitationSecrets = read(payload, REQUEST_LEN_MAX).await?;
     let Some(inviter) = listener.inviter.clone() else { return Ok(Json(None)) };
 
     let key = if enclosures.ca_key.is_some() { " that gets the key of the CA" } else { "" };

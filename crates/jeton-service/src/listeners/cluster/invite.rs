@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 
 use super::address::NodeAddress;
 use super::authority::AuthorityFingerprint;
-use crate::peers::node_files::Enclosures;
+use crate::peers::node_files::InvitationSecrets;
 
 /// How many invitations may be open at a time.
 const OPEN_MAX: usize = 100;
@@ -43,7 +43,7 @@ pub(super) struct OpenInvite {
     hash: [u8; 32],
     until: Instant,
     pub(super) sponsor: Box<dyn Sponsor>,
-    pub(super) enclosures: Enclosures,
+    pub(super) enclosures: InvitationSecrets,
 }
 
 impl fmt::Debug for OpenInvite {
@@ -97,7 +97,7 @@ impl Invites {
         &self,
         secret: &Secret,
         sponsor: Box<dyn Sponsor>,
-        enclosures: Enclosures,
+        enclosures: InvitationSecrets,
     ) -> Result<(), NoMoreInvites> {
         let mut open = self.live();
         if open.len() >= OPEN_MAX {
@@ -218,8 +218,11 @@ mod tests {
         fn joined(&self, _node_id: NodeId, _address: &NodeAddress) {}
     }
 
-    fn with_ca_key() -> Enclosures {
-        Enclosures { ca_key: Some("CAKEY".to_owned().into()), ..Enclosures::default() }
+    fn with_ca_key() -> InvitationSecrets {
+        InvitationSecrets {
+            ca_key: Some("CAKEY".to_owned().into()),
+            ..InvitationSecrets::default()
+        }
     }
 
     #[tokio::test]
@@ -229,7 +232,7 @@ mod tests {
         for secret in [&open, &taken] {
             invites.open(secret, Box::new(Arc::clone(&operator)), with_ca_key()).unwrap();
         }
-        invites.open(&other, Box::new(AnyAdmin), Enclosures::default()).unwrap();
+        invites.open(&other, Box::new(AnyAdmin), InvitationSecrets::default()).unwrap();
 
         let under_way = invites.take(&taken).unwrap();
         operator.0.store(true, Ordering::Relaxed);
@@ -285,8 +288,8 @@ mod tests {
     async fn an_invitation_is_valid_once_and_for_15_minutes() {
         let invites = Invites::default();
         let (one, two) = (Secret::new([1; 32]), Secret::new([2; 32]));
-        invites.open(&one, Box::new(AnyAdmin), Enclosures::default()).unwrap();
-        invites.open(&two, Box::new(AnyAdmin), Enclosures::default()).unwrap();
+        invites.open(&one, Box::new(AnyAdmin), InvitationSecrets::default()).unwrap();
+        invites.open(&two, Box::new(AnyAdmin), InvitationSecrets::default()).unwrap();
         assert!(invites.take(&Secret::new([3; 32])).is_none());
         let taken = invites.take(&one).unwrap();
         assert!(invites.take(&one).is_none());
@@ -304,15 +307,17 @@ mod tests {
         let invites = Invites::default();
         for number in 0..100 {
             invites
-                .open(&Secret::new([number; 32]), Box::new(AnyAdmin), Enclosures::default())
+                .open(&Secret::new([number; 32]), Box::new(AnyAdmin), InvitationSecrets::default())
                 .unwrap();
         }
         assert_eq!(
-            invites.open(&Secret::new([100; 32]), Box::new(AnyAdmin), Enclosures::default()),
+            invites.open(&Secret::new([100; 32]), Box::new(AnyAdmin), InvitationSecrets::default()),
             Err(NoMoreInvites)
         );
         invites.take(&Secret::new([7; 32])).unwrap();
-        invites.open(&Secret::new([100; 32]), Box::new(AnyAdmin), Enclosures::default()).unwrap();
+        invites
+            .open(&Secret::new([100; 32]), Box::new(AnyAdmin), InvitationSecrets::default())
+            .unwrap();
     }
 
     #[test]

@@ -31,7 +31,7 @@ use super::welcome::JOIN_PATH;
 use super::*;
 use crate::certificates::issuing::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply};
 use crate::peers::calls::{NodeCallError, NodeCalls as _, NodeTopic};
-use crate::peers::node_files::Enclosures;
+use crate::peers::node_files::InvitationSecrets;
 
 const LEDGER: [u8; 16] = [7; 16];
 /// The name in the certificate of node 1.
@@ -200,10 +200,10 @@ impl TestNode {
     }
 
     fn invite(&self, secret: u8) -> JoinLine {
-        self.invite_with(secret, Enclosures::default())
+        self.invite_with(secret, InvitationSecrets::default())
     }
 
-    fn invite_with(&self, secret: u8, enclosures: Enclosures) -> JoinLine {
+    fn invite_with(&self, secret: u8, enclosures: InvitationSecrets) -> JoinLine {
         let secret = Secret::new([secret; 32]);
         self.invites.open(&secret, Box::new(AnyAdmin), enclosures).unwrap();
         let (address, fingerprint) = (self.address.clone(), self.authority.fingerprint());
@@ -439,8 +439,8 @@ async fn an_invited_node_is_admitted_once() {
     assert_eq!(node.members.added.lock().unwrap().len(), 1);
 }
 
-fn with_ca_key() -> Enclosures {
-    Enclosures { ca_key: Some("CA-KEY".to_owned().into()), ..Enclosures::default() }
+fn with_ca_key() -> InvitationSecrets {
+    InvitationSecrets { ca_key: Some("CA-KEY".to_owned().into()), ..InvitationSecrets::default() }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -546,7 +546,9 @@ impl Sponsor for Arc<Mutex<Vec<NodeId>>> {
 async fn only_a_compatible_node_with_an_address_spends_the_invitation_and_is_recorded() {
     let (node, secret) = (TestNode::new(), Secret::new([1; 32]));
     let joined = Arc::new(Mutex::new(Vec::<NodeId>::new()));
-    node.invites.open(&secret, Box::new(Arc::clone(&joined)), Enclosures::default()).unwrap();
+    node.invites
+        .open(&secret, Box::new(Arc::clone(&joined)), InvitationSecrets::default())
+        .unwrap();
     let mut tls = certificate(&node.authority, 2).client_config().unwrap();
     tls.client_auth_cert_resolver = Arc::new(NoCertificate);
 

@@ -8,7 +8,7 @@ use jeton_ledger::{MemberTraits, NodeId};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use crate::peers::node_files::{Enclosures, FileContents, VoterFiles};
+use crate::peers::node_files::{FileContents, InvitationSecrets, VoterFiles};
 
 /// The paths for callers with an invitation.
 pub(super) const JOIN_PATH: &str = "/join";
@@ -100,7 +100,7 @@ pub struct Welcome {
 #[derive(Deserialize, Serialize)]
 pub struct NodeSupplies {
     pub files: FileContents,
-    pub enclosures: Enclosures,
+    pub enclosures: InvitationSecrets,
     /// For an ephemeral node, which follows the voters where most of them differ from the inviting node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub voters: Option<VoterFiles>,

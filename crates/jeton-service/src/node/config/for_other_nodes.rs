@@ -233,7 +233,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::peers::node_files::{Difference, Enclosures};
+    use crate::peers::node_files::{Difference, InvitationSecrets};
 
     #[test]
     fn each_common_setting_exists_and_names_no_file() {
@@ -365,7 +365,7 @@ mod tests {
         assert_eq!(faults, []);
 
         let sources = config.file_sources();
-        let (terms, for_new_node) = sources.for_new_node(&Enclosures::default()).unwrap();
+        let (terms, for_new_node) = sources.for_new_node(&InvitationSecrets::default()).unwrap();
         assert_eq!(terms.ca_certificates, block("CERTIFICATE", "CACERT"));
         assert_eq!(Vec::from_iter(terms.secrets), ["profiles.tls_crypt", "public.tls_key"]);
         for files in [for_new_node, sources.for_member(&Keyring::default()).files] {

@@ -40,7 +40,7 @@ impl FileContent {
 /// The service keeps them in memory, and passes them on once.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(default)]
-pub struct Enclosures {
+pub struct InvitationSecrets {
     /// The private key of the CA that signs the certificates of devices, as in its file.
     pub ca_key: Option<Zeroizing<String>>,
     /// The token of a link for the reserved name of `jeton doctor`.

@@ -32,9 +32,9 @@ pub use digests::{
 pub(crate) use majority::keys_of_majority;
 pub use majority::{SharedItems, VoterFiles};
 pub use messages::{
-    COMPARISON_PATH, Enclosures, FileContent, FileContents, INVITATION_PATH, InvitationTerms,
-    InvitingCluster, MemberFiles, NodeComparison, OfferedCertificate, RELOAD_PATH, ReferenceNode,
-    SURVIVOR_BACKUP_PATH, SecretSettings,
+    COMPARISON_PATH, FileContent, FileContents, INVITATION_PATH, InvitationSecrets,
+    InvitationTerms, InvitingCluster, MemberFiles, NodeComparison, OfferedCertificate, RELOAD_PATH,
+    ReferenceNode, SURVIVOR_BACKUP_PATH, SecretSettings,
 };
 pub(crate) use settings::ValueKind;
 pub use settings::{PUBLIC_URL, SensitiveTopic, SharedSetting, Sharing, needs_restart, section_of};

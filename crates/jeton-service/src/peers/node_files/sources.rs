@@ -14,7 +14,7 @@ use zeroize::Zeroizing;
 use super::catalog::{self, CA_CERTIFICATE, NodeFile};
 use super::digests::{CertificateDigest, FileDigest, NodeDigests, SettingValues};
 use super::messages::{
-    Enclosures, FileContent, FileContents, InvitationTerms, MemberFiles, SecretSettings,
+    FileContent, FileContents, InvitationSecrets, InvitationTerms, MemberFiles, SecretSettings,
 };
 use super::settings::needs_restart;
 
@@ -117,7 +117,7 @@ impl FileSources {
     /// Returns the terms of an invitation with `enclosures`, and the files for the new node.
     pub(crate) fn for_new_node(
         &self,
-        enclosures: &Enclosures,
+        enclosures: &InvitationSecrets,
     ) -> Result<(InvitationTerms, FileContents), Failure> {
         let ca = self.files.iter().find(|(file, _)| file.title == CA_CERTIFICATE.title);
         let ca = ca.and_then(|(file, path)| read(file, path).ok()).unwrap_or_default();

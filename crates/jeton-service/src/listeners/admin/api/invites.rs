@@ -10,7 +10,7 @@ use super::fields::Fields;
 use crate::api::cluster::{Invite, NewInvite};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
-use crate::peers::node_files::Enclosures;
+use crate::peers::node_files::InvitationSecrets;
 
 /// Invite one more node
 ///
@@ -33,7 +33,7 @@ pub(super) async fn invite(
     let by = operator.clone();
     let invite = |node: Changeable| async move {
         let inviter = node.inviter.ok_or(AdminError::NoClusterListener)?;
-        inviter.invite(by, Enclosures::default()).map_err(AdminError::from)
+        inviter.invite(by, InvitationSecrets::default()).map_err(AdminError::from)
     };
     let (line, seconds) = listener.change(operator, "invited a node".to_owned(), invite).await?;
     Ok(Json(Invite { line, expires_at: listener.service.now().plus(seconds) }))

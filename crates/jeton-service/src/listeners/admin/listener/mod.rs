@@ -12,7 +12,7 @@ use zeroize::Zeroizing;
 
 use crate::listeners::admin::error::NoInvitation;
 use crate::listeners::admin::session::Sessions;
-use crate::peers::node_files::Enclosures;
+use crate::peers::node_files::InvitationSecrets;
 use crate::service::Service;
 
 pub(super) use audit::{Changeable, MAILED_TO};
@@ -42,7 +42,7 @@ pub trait Inviter: Debug + Send + Sync {
     fn invite(
         &self,
         by: Operator,
-        enclosures: Enclosures,
+        enclosures: InvitationSecrets,
     ) -> Result<(Zeroizing<String>, u64), NoInvitation>;
 }
 

@@ -23,7 +23,7 @@ use crate::api::enforcement::LOCAL_CREDENTIAL;
 use crate::api::node::KEYS_PATH;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
 use crate::peers::node_files::{
-    COMPARISON_PATH, Enclosures, INVITATION_PATH, RELOAD_PATH, SURVIVOR_BACKUP_PATH,
+    COMPARISON_PATH, INVITATION_PATH, InvitationSecrets, RELOAD_PATH, SURVIVOR_BACKUP_PATH,
 };
 
 /// Two nodes that carry out every change, except that demoting fails, the outcome of a removal is
@@ -126,7 +126,7 @@ impl Inviter for Invites {
     fn invite(
         &self,
         _by: Operator,
-        _: Enclosures,
+        _: InvitationSecrets,
     ) -> Result<(Zeroizing<String>, u64), NoInvitation> {
         Ok((Zeroizing::new("jeton-join:1:x".to_owned()), 900))
     }
