@@ -39,7 +39,7 @@ pub(crate) fn install(server_dir: &Path, has_firewall: bool) {
 /// Installs jeton's package below `root`, with its units disabled.
 pub(crate) fn install_package(root: &Path) {
     PROGRAMS.with_borrow_mut(|programs| {
-        programs.as_mut().unwrap().package_root = Some(root.to_owned())
+        programs.as_mut().unwrap().package_root = Some(root.to_owned());
     });
 }
 

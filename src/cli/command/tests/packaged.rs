@@ -143,7 +143,7 @@ fn undo_stops_the_services_and_takes_back_their_access_until_the_next_setup() {
     let run = setup(&model, "--undo --yes", pipe()).succeeded();
     assert_eq!(run.changes(), [SaveCaCertificates, RemoveBlock, StopServices, RemoveAccess]);
     assert_eq!(model_programs::take_commands(), ["systemctl disable --now jeton jeton-enforce"]);
-    assert_eq!(files_with_entry(&model), [Path::new(""); 0]);
+    assert_eq!(files_with_entry(&model), Vec::<PathBuf>::new());
     assert_eq!(model.machine.mode(SERVER_KEY), 0o644);
     assert!(setup(&model, "--undo --yes", pipe()).succeeded().says_nothing_changes());
 
