@@ -471,7 +471,7 @@ PARTS = {
     "ledger_alone": ledger_alone,
     "growth": growth,
 }
-ONLY_PRINTED = {"operations", "costs", "ledger_alone", "growth"}
+ONLY_PRINTED = {"operations", "anatomy", "three_nodes", "costs", "ledger_alone", "growth"}
 
 
 def write(parts):
