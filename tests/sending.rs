@@ -101,6 +101,7 @@ fn an_incomplete_renewal_of_all_names_everyone_whom_it_has_missed_and_promises_n
     let missed = format!("missed 8 users: bob, carla, {}\n", without_address.join(", "));
     assert!(notes.contains(&missed), "{notes}");
     assert!(notes.contains(" and 1 more\n") && notes.contains("does not renew gus."), "{notes}");
+    assert!(!notes.contains("may still need a link"), "alice has got hers: {notes}");
     assert_eq!(notes.matches("jeton device renew --all --mail --user NAME").count(), 1, "{notes}");
     for promise in ["same command", "start over", "renew without --mail"] {
         assert!(!notes.contains(promise), "{promise}: {notes}");
