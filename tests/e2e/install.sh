@@ -152,29 +152,26 @@ install_traefik() {
     micromamba create -q -y -p "$PWD/.tools/traefik" -c conda-forge traefik=3.7.1
 }
 
+# unpack TOOL PACKAGE...: extracts Debian's packages into .tools/TOOL, without installing them.
+unpack() (
+    mkdir -p ".tools/$1"
+    cd ".tools/$1"
+    apt-get download -qq "${@:2}"
+    for package in ./*.deb; do dpkg-deb -x "$package" .; done
+    touch made
+)
+
 # Only unpacked: installing the plug-in would have NetworkManager manage this machine's network.
 has_importer() { [ -e .tools/importer/made ]; }
-install_importer() {
-    mkdir -p .tools/importer
-    (
-        cd .tools/importer
-        apt-get download -qq libnm0 network-manager-openvpn
-        for package in ./*.deb; do dpkg-deb -x "$package" .; done
-        touch made
-    )
-}
+install_importer() { unpack importer libnm0 network-manager-openvpn; }
 
 # Only unpacked: installing the packages would start a web server and two timers.
 has_lemonldap() { [ -e .tools/lemonldap/made ]; }
-install_lemonldap() {
-    mkdir -p .tools/lemonldap
-    (
-        cd .tools/lemonldap
-        apt-get download -qq liblemonldap-ng-{common,handler,portal}-perl
-        for package in ./*.deb; do dpkg-deb -x "$package" .; done
-        touch made
-    )
-}
+install_lemonldap() { unpack lemonldap liblemonldap-ng-{common,handler,portal}-perl; }
+
+# Only unpacked: installing the package would start banning this machine's SSH clients.
+has_fail2ban() { [ -e .tools/fail2ban/made ]; }
+install_fail2ban() { unpack fail2ban fail2ban; }
 
 oldest_rust=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' ../../Cargo.toml)
 has_oldest_rust() { [[ $(.tools/oldest-rust/bin/rustc --version 2>/dev/null) == "rustc $oldest_rust."* ]]; }
@@ -232,7 +229,10 @@ if wants python lint e2e system bench; then provide venv 'the packages of tests/
 if wants e2e system; then provide playwright 'the packages of tests/e2e/browser/package-lock.json'; fi
 if wants e2e; then provide mailpit mailpit; fi
 if wants e2e system; then provide pebble 'Pebble, an ACME directory'; fi
-if wants system; then provide lemonldap 'LemonLDAP::NG, an OpenID provider'; fi
+if wants system; then
+    provide lemonldap 'LemonLDAP::NG, an OpenID provider'
+    provide fail2ban fail2ban
+fi
 if wants lint; then
     provide deny cargo-deny
     provide actionlint actionlint

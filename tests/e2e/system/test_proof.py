@@ -3,20 +3,20 @@
 import json
 import re
 import shutil
-import unittest
 from collections.abc import Callable
 from functools import partial
 from typing import Any
 
 import sites
 from fixtures import Case
-from processes import old_program, wait_until
+from processes import E2E, old_program, require, wait_until
 from sites import Site, Word, said
 from test_enforce import add_socket, enforce, is_refused, link, revoke, serve_without_rights
 from tiers import long_story
 
 ACCEPTED = "accepted a revoked test device"
 ADMIN = "127.0.0.1:21444"
+FAIL2BAN = E2E / ".tools" / "fail2ban"
 
 
 def servers(site: Site) -> Any:
@@ -229,7 +229,9 @@ def fail2ban_bans_only_a_real_client(site: Site) -> None:
     site.write(jail / "filter.d/vpn.conf", f"[Definition]\nfailregex = {failures}\n")
     rules = f"enabled = true\nfilter = vpn\nmaxretry = 1\nbackend = polling\nlogpath = {server.path}"
     site.write(jail / "jail.conf", f"[vpn]\n{rules}\n")
-    fail2ban = site.start("fail2ban", "fail2ban-server", "-f", "-c", jail, "start")
+    modules = f"PYTHONPATH={FAIL2BAN}/usr/lib/python3/dist-packages"
+    program = FAIL2BAN / "usr/bin/fail2ban-server"
+    fail2ban = site.start("fail2ban", "env", modules, program, "-f", "-c", jail, "start")
     assert fail2ban.logs("Jail 'vpn' started"), fail2ban.log
 
     site.init("--issue")
@@ -270,6 +272,6 @@ class Proof(Case):
         sites.each(self, {"old": partial(another_machine_is_probed_from_here, is_old=True)})
 
     @long_story
-    @unittest.skipUnless(shutil.which("fail2ban-server"), "needs fail2ban")
     def test_fail2ban_ignores_the_probe(self) -> None:
+        require((FAIL2BAN / "made").exists(), "needs fail2ban: make test-deps")
         sites.each(self, {"fail2ban": fail2ban_bans_only_a_real_client})
