@@ -23,6 +23,7 @@ from fleet import Fleet, download_node_of, share_secret
 from namespaces import Network
 from peers import NEW_USERS, QUIET, Contenders, Server, counting, node_of, running
 from processes import free_port, wait_until
+from proxies import Proxy
 from user_jobs import process_seconds
 
 # A client gives up after this many seconds, and does not retry.
@@ -35,27 +36,20 @@ PERIOD_S, CHECK_S = 0.1, 0.002
 # An upper bound of downloads per CPU second, to mint enough links.
 RATE_MAX = 8_000
 ROUND_TRIP_S = 0.1
-# The proxy of docs/guide/https.md, with room for all clients of a burst.
-NGINX_PROXY = """
+# The settings of Debian 12's nginx.conf that affect a proxy, around the file of docs/guide/https.md.
+DEBIAN_NGINX = """
 daemon off;
-worker_rlimit_nofile 20000;
-error_log {dir}/error.log emerg;
+worker_processes auto;
+error_log {dir}/error.log;
 pid {dir}/pid;
-events {{ worker_connections 19000; }}
+events {{ worker_connections 768; }}
 http {{
-    access_log off;
-    server {{
-        listen 127.0.0.1:{port} ssl;
-        ssl_certificate {tls}/cert.pem;
-        ssl_certificate_key {tls}/key.pem;
-        ssl_protocols TLSv1.3;
-        location / {{
-            proxy_pass http://127.0.0.1:{upstream};
-            proxy_http_version 1.1;
-            proxy_set_header Host $host;
-            proxy_set_header X-Forwarded-For 192.0.2.1;
-        }}
-    }}
+    sendfile on;
+    tcp_nopush on;
+    ssl_protocols TLSv1 TLSv1.1 TLSv1.2 TLSv1.3;
+    ssl_prefer_server_ciphers on;
+    gzip on;
+    {site}
 }}
 """
 
@@ -210,14 +204,13 @@ def slow_node_behind_nginx(
     world = stack.enter_context(contenders.issuing_world(program))
     world.behind_a_proxy()
     world.serve(*QUIET)
-    directory, port = contenders.directory(), free_port()
-    configuration = directory / "nginx.conf"
-    places = {"dir": directory, "tls": world.dir / "tls", "port": port, "upstream": world.port}
-    configuration.write_text(NGINX_PROXY.format(**places))
-    stack.enter_context(running(["nginx", "-c", configuration]))
-    wait_until("nginx", (directory / "pid").exists)
-    server = counting([world], NEW_USERS)
-    return Bottleneck(contenders, server._replace(nodes=[node_of(world, port)]), world, share)
+    proxy = Proxy("nginx", world, free_port())
+    configuration = proxy.dir / "nginx.conf"
+    configuration.write_text(DEBIAN_NGINX.format(dir=proxy.dir, site=proxy.files({})["jeton.conf"]))
+    nginx = stack.enter_context(running(["nginx", "-c", configuration]))
+    wait_until("nginx", lambda: proxy.is_ready(nginx))
+    server = counting([world], NEW_USERS)._replace(nodes=[node_of(world, proxy.port)])
+    return Bottleneck(contenders, server, world, share)
 
 
 def slow_signer(contenders: Contenders, stack: ExitStack, program: str, share: float) -> Bottleneck:
