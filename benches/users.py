@@ -110,6 +110,7 @@ def main() -> None:
     parser.add_argument("--users", type=int, default=USERS, help="the smaller number")
     parser.add_argument("--source", action="append", choices=SOURCES, help="by default, all")
     parser.add_argument("--command", action="append", choices=JOBS, help="by default, all")
+    parser.add_argument("--profile", default="dist", help="the build profile, for the caption")
     options = parser.parse_args()
     counts = options.users, 10 * options.users
     head = ["source", "job", *(f"{count:,} users" for count in counts)]
@@ -135,7 +136,8 @@ def main() -> None:
                         print(f"| {' | '.join(rows[-1])} |", flush=True)
 
     if options.users == USERS and not options.source and not options.command:
-        run = f"`make bench-users`: {must([JETON, '--version']).strip()}, {here_and_now()}."
+        command = f"make bench-users BENCH_PROFILE={options.profile}"
+        run = f"`{command}`: {must([JETON, '--version']).strip()}, {here_and_now()}."
         RESULTS.write_text(filled(RESULTS, {"users": f"{table(head, rows)}\n\n{run}"}))
     if failed:
         sys.exit(f"error: above the limit: {', '.join(failed)}")
