@@ -1,6 +1,7 @@
 """The jobs of `make bench-users`, and the node at which they run."""
 
 import json
+import math
 import re
 import resource
 import ssl
@@ -33,6 +34,9 @@ IDLE_WAIT_S = 120
 # A job is repeated for this long, but no more often than a signed-in user may ask in all rounds.
 MEASURED_S, RUNS_MAX = 1, 50
 CLIENTS = 16
+# The profile cache grows with the users, to its default size at 20,000. A fixed cache would hold ten
+# times the share of the smaller company, so a job with a constant cost per user would exceed its limit.
+USERS_PER_CACHED_PROFILE = 20
 
 
 def process_seconds(pid: int) -> float:
@@ -53,6 +57,8 @@ class Company:
         self.runs = self.blocked = 0
 
         self.world = stack.enter_context(World(section))
+        cached = math.ceil(count / USERS_PER_CACHED_PROFILE)
+        self.world.change("[limits]\n", f"[limits]\ncached_profiles = {cached}\n")
         if self.issues:
             self.provider = stack.enter_context(ScriptedProvider())
             self.mail = stack.enter_context(mail_servers.ScriptedServer())
@@ -66,7 +72,6 @@ class Company:
                 self.operator.must("POST", f"users/{name}/settings", {"email": f"{name}@a.test"})
         # The node opens each certificate of the PKI once.
         self.jeton("device", "list")
-
 
     @cached_property
     def visitor(self) -> Visitor:
@@ -150,8 +155,6 @@ class Job:
     is_about_one: bool = False
     # Whether it needs devices from jeton.
     needs_devices: bool = False
-    # Whether it loads each profile. A second run would favor the smaller size, which stays cached.
-    loads_profiles: bool = False
     # What comes before each run, and is not measured. Such a job runs once in a round.
     prepare: Callable[[Company], object] | None = None
 
@@ -162,16 +165,14 @@ class Job:
     def applies_to(self, company: Company) -> bool:
         return company.issues or not self.needs_devices
 
-    def runs_once(self, company: Company) -> bool:
-        return self.loads_profiles and not company.issues
-
-    def rounds(self, company: Company) -> int:
-        return 1 if self.runs_once(company) else 3 if self.prepare else 5
+    @property
+    def rounds(self) -> int:
+        return 3 if self.prepare else 5
 
     def measure(self, company: Company) -> Cost:
         if self.prepare:
             self.prepare(company)
-        runs_max = 1 if self.prepare or self.runs_once(company) else RUNS_MAX
+        runs_max = 1 if self.prepare else RUNS_MAX
         company.reset_memory()
         before, runs = company.seconds(), 0
         while runs < runs_max and company.seconds() - before < MEASURED_S:
@@ -266,15 +267,13 @@ JOBS = {
         "`/account`", lambda it: it.visitor.page(), is_about_one=True, needs_devices=True
     ),
     "config check": Job("`config check`", lambda it: it.jeton("config", "check")),
-    "user list": Job("`user list`", lambda it: list_all(it, "user", "list"), loads_profiles=True),
+    "user list": Job("`user list`", lambda it: list_all(it, "user", "list")),
     "device list": Job("`device list`", list_devices),
     "status": Job("`status`", lambda it: it.jeton("status")),
     "user sync": Job("`user sync`, the plan", lambda it: it.jeton("user", "sync", people(it))),
-    "mint --csv": Job(
-        "`mint --csv`", lambda it: list_all(it, "mint", "--csv", people(it)), loads_profiles=True
-    ),
+    "mint --csv": Job("`mint --csv`", lambda it: list_all(it, "mint", "--csv", people(it))),
     "last days": Job("last days for a tenth", set_last_days, prepare=Company.wait_until_idle),
-    "renewals": Job("renewal mails for a tenth", renew, needs_devices=True, prepare=revoke_links),
+    "renewals": Job("renewal emails for a tenth", renew, needs_devices=True, prepare=revoke_links),
     "blocks": Job(
         "`user sync` blocks a tenth",
         block_a_tenth,

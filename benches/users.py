@@ -96,7 +96,7 @@ def compare(job: Job, few: Company, many: Company) -> tuple[list[str], bool]:
     for company in few, many:
         company.wait_until_idle()
     # The sizes alternate, because the speed of a shared machine drifts.
-    rounds = [(job.measure(few), job.measure(many)) for _ in range(job.rounds(few))]
+    rounds = [(job.measure(few), job.measure(many)) for _ in range(job.rounds)]
     time = median(large.seconds / small.seconds for small, large in rounds)
     memory = median(large.memory / small.memory for small, large in rounds)
     sizes = zip(*rounds, strict=True)
