@@ -10,6 +10,7 @@ so their signatures do not hold. With the source "issue", each user also downloa
 import argparse
 import datetime
 import os
+import re
 import shutil
 import ssl
 import sys
@@ -23,7 +24,7 @@ from pages import RESULTS, filled, here_and_now, table
 from processes import JETON, must
 from user_jobs import JOBS, NAME, Company, Job
 
-USERS = 2_000
+USERS, SMOKE_USERS = 2_000, 20
 SOURCES = ("easy-rsa", "directory", "directory with a CRL", "directory with index.txt", "issue")
 # It has a fixed length, as `NAME` has, so a copy can replace both.
 SERIAL = "7E57{:012X}"
@@ -42,6 +43,9 @@ def write_users(root: Path, count: int) -> None:
     first = ssl.PEM_cert_to_DER_cert(
         must(["openssl", "req", "-new", *request, *issuer, *use, *serial])
     )
+    # Backdate the first UTCTime, which is notBefore, because `device renew` skips a certificate that
+    # was issued for less than a year. OpenSSL 3.0 has no option for this.
+    first = re.sub(rb"(?<=\x17\x0d)\d{12}Z", b"200101000000Z", first, count=1)
     head = (
         f"{(root / 'client-template.txt').read_text()}<ca>\n{(pki / 'ca.crt').read_text()}</ca>\n"
     )
@@ -105,13 +109,32 @@ def compare(job: Job, few: Company, many: Company) -> tuple[list[str], bool]:
     return cells, time <= job.ratio_max and (job.is_about_one or memory <= job.ratio_max)
 
 
+def smoke() -> None:
+    """Runs each job for a few users, to check that it works. Judges no time, and writes nothing."""
+    with tempfile.TemporaryDirectory() as directory:
+        root = Path(directory)
+        write_users(root, SMOKE_USERS)
+        for source in SOURCES:
+            with ExitStack() as stack:
+                company = Company(stack, source, section(source, root), root, SMOKE_USERS)
+                for job in JOBS.values():
+                    if job.applies_to(company):
+                        job.measure(company)
+            print(f"measured: users with {source}", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--users", type=int, default=USERS, help="the smaller number")
     parser.add_argument("--source", action="append", choices=SOURCES, help="by default, all")
     parser.add_argument("--command", action="append", choices=JOBS, help="by default, all")
     parser.add_argument("--profile", default="dist", help="the build profile, for the caption")
+    parser.add_argument("--smoke", action="store_true", help="only check that each job works")
     options = parser.parse_args()
+    if options.smoke:
+        smoke()
+        return
+
     counts = options.users, 10 * options.users
     head = ["source", "job", *(f"{count:,} users" for count in counts)]
     head += ["ratio of the time", "ratio of the memory", "limit"]

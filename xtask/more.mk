@@ -254,9 +254,10 @@ bench-smoke-rust: ## run each benchmark that needs no other server for a moment
 	$(BUILD_TESTED)
 	$(TEST) --bench million --bench operations --bench growth --bench cluster --bench limits
 
-bench-smoke: bench-smoke-rust ## run each benchmark for a moment, to see that it works (root)
+bench-smoke: bench-smoke-rust ## also run bench and bench-users for a moment, to see that they work (root)
 	$(NEEDS) bench
 	$(PYTHON) benches/bench.py --smoke $(PARTS) $(BESIDE:%=--beside %)
+	$(if $(PARTS),,$(PYTHON) benches/users.py --smoke)
 
 instructions: ## count the instructions of the core's operations; fails if one has grown by more than 5 %
 	python3 -B benches/instructions.py $(if $(ACCEPT),--accept)
