@@ -27,8 +27,7 @@ const MICRO: Nanos = 1_000;
 const MILLI: Nanos = 1_000 * MICRO;
 const SECOND: Nanos = 1_000 * MILLI;
 
-/// The cost of each operation on one core or one disk. `docs/performance.md` says how they were
-/// measured.
+/// The cost of each operation on one core or one disk. `costs.py` measures them.
 struct Costs {
     /// A download without its spend, on a core of the node that serves it: TLS handshake, signature
     /// check, profile and response.
@@ -52,13 +51,13 @@ struct Costs {
 }
 
 const MEASURED: Costs = Costs {
-    download: 503_607,
-    entry: 105_217,
-    spend: 20_782,
-    message: 80_823,
-    message_spend: 8_794,
-    write: 108_742,
-    sync: 131_897,
+    download: 371_135,
+    entry: 94_003,
+    spend: 10_349,
+    message: 86_990,
+    message_spend: 3_708,
+    write: 69_584,
+    sync: 81_017,
     message_len: 105,
     spend_len: 55,
 };
