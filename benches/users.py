@@ -1,6 +1,6 @@
 """`make bench-users`: how the processor time of each job grows from 2,000 to 20,000 users. Fails if
 a job about one user takes more than twice as long, or a job about all users more than twelve times
-the time or the memory. A run of all rows writes its table into benches/results.md.
+the time or the memory. It only prints its table.
 
 A tenth as many certificates as there are users are revoked, and a tenth of the users' certificates
 are due for renewal. These certificates are copies of one, each with its own name and serial number,
@@ -20,8 +20,8 @@ from pathlib import Path
 from statistics import median
 
 from fixtures import directory_source, easy_rsa_source, vpn_directory
-from pages import RESULTS, filled, here_and_now, table
-from processes import JETON, must
+from pages import table
+from processes import must
 from user_jobs import JOBS, NAME, Company, Job
 
 USERS, SMOKE_USERS = 2_000, 20
@@ -110,7 +110,7 @@ def compare(job: Job, few: Company, many: Company) -> tuple[list[str], bool]:
 
 
 def smoke() -> None:
-    """Runs each job for a few users, to check that it works. Judges no time, and writes nothing."""
+    """Runs each job for a few users, to check that it works. It does not judge their times."""
     with tempfile.TemporaryDirectory() as directory:
         root = Path(directory)
         write_users(root, SMOKE_USERS)
@@ -128,7 +128,6 @@ def main() -> None:
     parser.add_argument("--users", type=int, default=USERS, help="the smaller number")
     parser.add_argument("--source", action="append", choices=SOURCES, help="by default, all")
     parser.add_argument("--command", action="append", choices=JOBS, help="by default, all")
-    parser.add_argument("--profile", default="dist", help="the build profile, for the caption")
     parser.add_argument("--smoke", action="store_true", help="only check that each job works")
     options = parser.parse_args()
     if options.smoke:
@@ -140,7 +139,7 @@ def main() -> None:
     head += ["ratio of the time", "ratio of the memory", "limit"]
     print(table(head, []))
 
-    rows, failed = [], []
+    failed = []
     with tempfile.TemporaryDirectory() as directory:
         roots = {count: Path(directory, str(count)) for count in counts}
         for count, root in roots.items():
@@ -154,14 +153,9 @@ def main() -> None:
                 for name, job in JOBS.items():
                     if name in (options.command or JOBS) and job.applies_to(few):
                         cells, is_kept = compare(job, few, many)
-                        rows.append([source, job.title, *cells])
                         failed += [] if is_kept else [f"{name} with {source}"]
-                        print(f"| {' | '.join(rows[-1])} |", flush=True)
+                        print(f"| {' | '.join([source, job.title, *cells])} |", flush=True)
 
-    if options.users == USERS and not options.source and not options.command:
-        command = f"make bench-users BENCH_PROFILE={options.profile}"
-        run = f"`{command}`: {must([JETON, '--version']).strip()}, {here_and_now()}."
-        RESULTS.write_text(filled(RESULTS, {"users": f"{table(head, rows)}\n\n{run}"}))
     if failed:
         sys.exit(f"error: above the limit: {', '.join(failed)}")
 

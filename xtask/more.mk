@@ -235,7 +235,7 @@ bench-failover: fastest ## the time without counted links after the leader fails
 	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/failover.py
 
 bench-users: fastest ## compare jobs for 2,000 and 20,000 users; fails above twice the time for one user, or twelve times for all
-	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/users.py --profile $(BENCH_PROFILE)
+	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/users.py
 
 bench-minter: ## the size of jeton-mint, and its time for a link compared with minisign and openssl (needs both, and hyperfine)
 	$(CARGO) build --release --locked -p jeton-mint
