@@ -284,6 +284,12 @@ class ThreeMachines(Case):
 
         return wait_until("three voters", own_id, 180)[0]
 
+    def wait_for_servers(self, machine, count):
+        def listed():
+            return json.loads(machine.must("jeton cluster status --format json"))["servers"]
+
+        wait_until(f"{count} VPN servers", lambda: len(listed()) == count)
+
     def add_a_download_node(self):
         """Starts it on a fourth machine, and waits until HAProxy has found it."""
         fourth = Machine(self)
@@ -315,7 +321,10 @@ class ThreeMachines(Case):
         for machine, members in (self.second, 4), (self.third, 4), (self.first, 5):
             machine.must(f"{wipe}; systemctl restart jeton")
             self.wait_for_voters(machine, members)
+        # A first report after `cluster remove` would leave nothing for `enforce remove` to do.
+        self.wait_for_servers(self.first, 2)
         self.follow("If it hosts a VPN server", RECOVERY, old=first_id)
+        self.wait_for_servers(self.first, 1)
         self.assertEqual({self.download(once) for _ in range(8)}, {""})
         self.assertTrue(self.connects(profile, self.first))
         self.assertIn("mira is out", self.third.must("jeton user block mira"))
