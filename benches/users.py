@@ -21,7 +21,7 @@ from statistics import median
 
 from fixtures import directory_source, easy_rsa_source, vpn_directory
 from pages import table
-from processes import must
+from processes import JETON, must
 from user_jobs import JOBS, NAME, Company, Job
 
 USERS, SMOKE_USERS = 2_000, 20
