@@ -59,4 +59,5 @@ mod profile;
 mod since_0_2;
 mod since_0_3;
 mod since_0_7;
+mod since_0_9;
 mod token;
