@@ -217,7 +217,7 @@ impl Access {
         holders: &[UserName],
     ) -> Result<(People, Option<WayIn>), ServiceError> {
         let people = if judged.iter().any(|one| one.user().is_some()) {
-            self.view_or_all(holders).await
+            self.view_or_all(holders, ViewOf::judged(holders)).await
         } else {
             self.view(ViewScope::Devices, ViewOf::users(holders)).await
         };

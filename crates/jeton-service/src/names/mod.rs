@@ -2,8 +2,9 @@
 //!
 //! One person has many names: `mira`, `Mira`, `mira@example.com`, `CORP\mira`, `mira-laptop`. This
 //! is the only rule that relates them. It never merges users: each caller decides what a
-//! [`NameRelation`] means for it.
+//! [`NameRelation`] means for it. Only verdicts also look for `iphone_mira`, in [`PrefixedNames`].
 
+mod prefixed;
 mod typos;
 
 use std::collections::{BTreeMap, HashMap};
@@ -14,6 +15,7 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::{is_invisible, steers};
 use jeton_core::token::UserName;
 
+pub(crate) use self::prefixed::PrefixedNames;
 pub use self::typos::typo_distance;
 use self::typos::{Letters, differ_only_in_digits};
 
@@ -399,8 +401,6 @@ impl ParsedName {
             return is_imitation.then_some(NameRelation::Imitation);
         }
 
-        let extends =
-            |long: &Self, short: &Self| long.stems.iter().any(|stem| stem.fits(&short.account));
         if self.account.fits(&other.account) {
             let kind = |name: &Self| name.domain.as_ref().map(std::mem::discriminant);
             let has_same_domain = kind(self) == kind(other);
@@ -408,8 +408,13 @@ impl ParsedName {
         } else if self.account.imitates(&other.account) {
             Some(NameRelation::Imitation)
         } else {
-            (extends(self, other) || extends(other, self)).then_some(NameRelation::Suffix)
+            (self.extends(other) || other.extends(self)).then_some(NameRelation::Suffix)
         }
+    }
+
+    /// Returns `true` if this account is that of `short` with a suffix.
+    fn extends(&self, short: &Self) -> bool {
+        self.stems.iter().any(|stem| stem.fits(&short.account))
     }
 
     /// Returns `true` if this name is all of `address`, in any spelling.

@@ -2,7 +2,7 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UserName;
 
 use super::NameRelation::{Address, Domain, Identical, Imitation, LetterCase, Spelling, Suffix};
-use super::{NameIndex, without_domain};
+use super::{NameIndex, PrefixedNames, without_domain};
 
 fn user(name: &str) -> UserName {
     UserName::new(name).unwrap()
@@ -51,6 +51,37 @@ fn relates_two_names_in_both_directions() {
             assert_eq!(relation(known, name), expected, "{known} {name}");
         }
     }
+}
+
+#[test]
+fn finds_a_name_after_a_prefix_only_between_separators_and_in_one_direction() {
+    for (name, asked, expected) in [
+        ("iphone_mira", "mira", true),
+        ("Office-Client-gateway-mira", "mira", true),
+        ("acme-mira-laptop", "mira", true),
+        ("iPhone Mira", "mira", true),
+        ("acme+mira.holt_2", "mira.holt", true),
+        ("iphone_joerg", "j\u{f6}rg", true),
+        ("iphone_j?rg", "j\u{f6}rg", true),
+        ("iphone_mira", "mira@example.com", true),
+        ("iphone_mira@example.com", "mira", true),
+        ("iphone_mira@example.com", "mira@example.com", true),
+        ("iphone_mira@example.org", "mira@example.com", false),
+        ("olga@vpn.mira.example", "mira", false),
+        ("kasimira", "mira", false),
+        ("iphone_kasimira", "mira", false),
+        ("iphone_miranda", "mira", false),
+        ("iphone_mira2", "mira", false),
+        ("iphone_rnira", "mira", false),
+        ("iphone_mira", "mira.holt", false),
+        ("mira", "iphone_mira", false),
+        ("mira-laptop", "mira", false),
+    ] {
+        let mut names = PrefixedNames::default();
+        names.add(&user(name));
+        assert_eq!(names.containing(asked).len(), usize::from(expected), "{name} {asked}");
+    }
+    assert_eq!(index("iphone_mira").find("mira"), []);
 }
 
 #[test]

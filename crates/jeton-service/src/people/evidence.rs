@@ -49,11 +49,18 @@ pub(crate) enum ViewOf {
     /// The users who have these names, or devices of these names, and the users with related names.
     /// Only the latter may lack a connection under a login that is not their name.
     Names(Vec<String>),
+    /// The same, and the certificates of the PKI that have one of the names after a prefix.
+    NamesAndPrefixed(Vec<String>),
 }
 
 impl ViewOf {
     pub(crate) fn users<'a>(users: impl IntoIterator<Item = &'a UserName>) -> Self {
         Self::Names(users.into_iter().map(|user| user.as_str().to_owned()).collect())
+    }
+
+    /// Covers everyone whom a verdict about `users` may name.
+    pub(crate) fn judged(users: &[UserName]) -> Self {
+        Self::NamesAndPrefixed(users.iter().map(|user| user.as_str().to_owned()).collect())
     }
 
     /// Covers the devices that `text` may name. A serial number or a download shows no user.

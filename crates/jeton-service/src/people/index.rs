@@ -14,8 +14,8 @@ use jeton_ledger::{Mention, PkiSerial, SeenParts, State};
 use jeton_openvpn::pki::{PkiByUser, PkiIndex};
 
 use super::device::DAY_S;
-use super::evidence::{ClientNames, SelectedUsers, ViewScope};
-use crate::names::NameCandidates;
+use super::evidence::{ClientNames, SelectedUsers, ViewOf, ViewScope};
+use crate::names::{NameCandidates, PrefixedNames};
 
 const FIRST_TOKEN: TokenId = TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) };
 
@@ -53,6 +53,8 @@ struct FiledUsers {
     entries: HashMap<Box<str>, FiledUser>,
     by_name: NameCandidates<UserName>,
     by_address: NameCandidates<UserName>,
+    /// The users who have had a certificate of the PKI.
+    in_pki: PrefixedNames,
 }
 
 #[derive(Debug, Default)]
@@ -61,6 +63,7 @@ struct FiledUser {
     /// The last address under which the user was filed.
     address: Option<MailAddress>,
     certificates: Vec<PkiSerial>,
+    is_in_pki: bool,
 }
 
 impl UserIndex {
@@ -80,10 +83,13 @@ impl UserIndex {
         }
 
         if !Arc::ptr_eq(&self.seen_pkis, pkis) {
-            let clients = pkis.iter().flat_map(|pki| &pki.clients);
-            self.add_users(clients.map(|client| &client.certificate.user));
-            let files = pkis.iter().flat_map(|pki| &pki.unindexed);
-            self.add_users(files.map(|file| &file.certificate.user));
+            for pki in pkis.iter() {
+                let clients = pki.clients.iter().map(|client| &client.certificate);
+                let files = pki.unindexed.iter().map(|file| &file.certificate);
+                for certificate in clients.chain(files) {
+                    self.users.add_in_pki(&certificate.user);
+                }
+            }
             self.pkis_by_user = pkis.iter().cloned().map(PkiByUser::new).collect();
             self.seen_pkis = Arc::clone(pkis);
         }
@@ -105,14 +111,23 @@ impl UserIndex {
         }
     }
 
-    /// Returns the users whom a view of `names` covers, and their certificates in each PKI.
-    /// `sources` are those that were just followed.
+    /// Returns the users whom a view covers, and their certificates in each PKI; `None` for all
+    /// users. `sources` are those that were just followed.
     pub(super) fn select(
         &self,
-        names: &[String],
+        of: &ViewOf,
         sources: IndexedSources<'_>,
-    ) -> (SelectedUsers, Vec<PkiIndex>) {
+    ) -> Option<(SelectedUsers, Vec<PkiIndex>)> {
         let mut selected = SelectedUsers::default();
+        let names = match of {
+            ViewOf::All => return None,
+            ViewOf::Names(names) => names,
+            ViewOf::NamesAndPrefixed(names) => {
+                let prefixed = names.iter().flat_map(|name| self.users.in_pki.containing(name));
+                selected.users.extend(prefixed.cloned());
+                names
+            }
+        };
         for name in names {
             selected.users.extend(self.users.around(name));
             selected.logins.extend(self.logins.find(name));
@@ -140,7 +155,7 @@ impl UserIndex {
             }
         }
         let pkis = self.pkis_by_user.iter().map(|pki| pki.narrowed_to(&selected.users)).collect();
-        (selected, pkis)
+        Some((selected, pkis))
     }
 }
 
@@ -158,6 +173,17 @@ impl FiledUsers {
         number
     }
 
+    /// Files a user who has a certificate of the PKI.
+    fn add_in_pki(&mut self, user: &UserName) {
+        self.add(user.as_str());
+        if let Some(filed) = self.entries.get_mut(user.as_str())
+            && !filed.is_in_pki
+        {
+            filed.is_in_pki = true;
+            self.in_pki.add(user);
+        }
+    }
+
     fn note(&mut self, user: &UserName, mention: Mention<'_>) {
         self.add(user.as_str());
         let Some(filed) = self.entries.get_mut(user.as_str()) else { return };
@@ -168,6 +194,7 @@ impl FiledUsers {
             }
             Mention::Certificate(serial) if !filed.certificates.contains(&serial) => {
                 filed.certificates.push(serial);
+                self.add_in_pki(user);
             }
             Mention::Name | Mention::Address(_) | Mention::Certificate(_) => {}
         }

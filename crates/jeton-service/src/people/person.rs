@@ -161,6 +161,16 @@ impl Person {
         current.filter(ends_with_last_day).collect()
     }
 
+    /// Returns `true` if the name has no device, link, address or account from jeton. It may then be
+    /// the name of a certificate rather than of a person.
+    pub(crate) fn is_only_in_pki(&self) -> bool {
+        !self.devices.iter().any(Device::is_from_jeton)
+            && self.links.is_empty()
+            && self.missed_link.is_none()
+            && self.settings.email.is_none()
+            && !self.is_bound()
+    }
+
     /// Returns `true` if nothing is left of the user but revoked certificates of the PKI.
     pub(super) fn is_former(&self) -> bool {
         // The PKI's next CRL admits a certificate without a row, so its user must stay in view.

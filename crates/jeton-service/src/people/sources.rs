@@ -181,10 +181,7 @@ impl PeopleSources {
             let users = self.profiles.with_source(|source| source.possible_users(seen))?;
             index.add_users(&users);
         }
-        Ok(match of {
-            ViewOf::All => None,
-            ViewOf::Names(names) => Some(index.select(names, sources)),
-        })
+        Ok(index.select(of, sources))
     }
 
     fn profile_users(&self, some: Option<&SelectedUsers>) -> Result<Vec<UserName>, ProfileError> {

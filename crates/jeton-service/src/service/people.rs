@@ -42,7 +42,7 @@ impl Service {
     /// Does what [`Self::people_around`] does, but returns all users if one of `users` is unknown.
     /// Only a look at all names finds the name that a typo stands for.
     pub(crate) async fn people_or_all(&self, users: &[UserName]) -> Result<People, ServiceError> {
-        self.access.view_or_all(users).await
+        self.access.view_or_all(users, ViewOf::users(users)).await
     }
 
     /// Asks the servers who is connected, and returns [`Self::people_or_all`] for one user.

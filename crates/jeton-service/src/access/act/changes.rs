@@ -17,7 +17,7 @@ use crate::api::revocations::NewRevocation;
 use crate::api::users::BlockInfo;
 use crate::api::ways_in::{DeviceRevocation, LastDayConfirmation, UserAccess};
 use crate::error::ServiceError;
-use crate::people::{Device, People};
+use crate::people::{Device, People, ViewOf};
 
 /// A block that is not recorded yet.
 pub(crate) struct PreparedBlock {
@@ -68,7 +68,7 @@ pub(crate) async fn revoke_device(
 impl Access {
     /// Prepares the blocks of `users`. It does so even if the profiles cannot be read.
     pub(crate) async fn prepare_blocks(&self, users: &[UserName]) -> Vec<PreparedBlock> {
-        let people = self.view_or_all(users).await.ok();
+        let people = self.view_or_all(users, ViewOf::users(users)).await.ok();
         let state = self.state();
         let at = self.ledger.now();
         let names = people.as_ref().map(OtherNames::new);
@@ -76,7 +76,6 @@ impl Access {
         let mut blocks = Vec::new();
         for user in users {
             let own = state.downloads().of_user(user);
-            let judged = names.as_ref().map(|names| names.judged_user(user));
             let revocation = NewRevocation::user(user.clone()).with_downloads();
             let info = BlockInfo {
                 blocked: true,
@@ -86,9 +85,7 @@ impl Access {
                     .count(),
                 since: self.coordinator.next_position(),
                 known: Some(people.as_ref().is_none_or(|people| people.user(user).is_some())),
-                did_you_mean: judged
-                    .filter(|it| !it.is_known)
-                    .and_then(|it| it.related.into_iter().next()),
+                did_you_mean: names.as_ref().and_then(|names| names.meant_by(user)),
                 unendable: self.unendable(&revocation).await,
                 ..BlockInfo::unblocked(user.clone(), state.access().blocked().contains(user))
             };

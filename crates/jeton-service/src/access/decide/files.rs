@@ -11,7 +11,7 @@ use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdin
 use super::reasons::Reasons;
 use super::verdict::JudgedUser;
 use crate::api::ways_in::WayIn;
-use crate::names::NameIndex;
+use crate::names::{NameIndex, PrefixedNames};
 use crate::people::connections::ServerTunnels;
 use crate::people::{ClientNames, Device, People};
 
@@ -163,27 +163,56 @@ pub(crate) fn pki_certificates(people: &People, user: &UserName) -> Vec<PkiDevic
 pub(crate) struct OtherNames<'a> {
     people: &'a People,
     index: OnceLock<NameIndex>,
+    older_certificates: OnceLock<PrefixedNames>,
 }
 
 impl<'a> OtherNames<'a> {
     pub(crate) const fn new(people: &'a People) -> Self {
-        Self { people, index: OnceLock::new() }
+        Self { people, index: OnceLock::new(), older_certificates: OnceLock::new() }
     }
 
-    pub(crate) fn judged_user(&self, user: &UserName) -> JudgedUser {
-        let index = self.index.get_or_init(|| self.people.name_index());
-        let related = index.related(user.as_str()).into_iter().map(|other| other.user);
+    pub(super) fn judged_user(&self, user: &UserName) -> JudgedUser {
+        let older = self.older_certificates.get_or_init(|| self.index_older_certificates());
         let person = self.people.user(user);
         let mut judged = JudgedUser {
             is_past_last_day: person.is_some_and(|it| it.must_be_out() && !it.is_blocked),
             is_known: self.people.knows(user),
-            related: related.filter(|other| self.can_connect(other)).cloned().collect(),
+            related: self.related_with_access(user),
+            prefixed: older.containing(user.as_str()).into_iter().cloned().collect(),
             ..JudgedUser::new(user.clone())
         };
         if !judged.is_known {
-            judged.near = index.near(user.as_str()).into_iter().cloned().collect();
+            judged.near = self.index().near(user.as_str()).into_iter().cloned().collect();
         }
         judged
+    }
+
+    /// Returns the user with access whom `user` may have meant, if jeton does not know that name.
+    pub(crate) fn meant_by(&self, user: &UserName) -> Option<UserName> {
+        if self.people.knows(user) {
+            return None;
+        }
+        self.related_with_access(user).into_iter().next()
+    }
+
+    fn related_with_access(&self, user: &UserName) -> Vec<UserName> {
+        let related = self.index().related(user.as_str()).into_iter().map(|other| other.user);
+        related.filter(|other| self.can_connect(other)).cloned().collect()
+    }
+
+    fn index(&self) -> &NameIndex {
+        self.index.get_or_init(|| self.people.name_index())
+    }
+
+    /// Indexes the names that have a working certificate of the PKI, and nothing from jeton.
+    fn index_older_certificates(&self) -> PrefixedNames {
+        let mut names = PrefixedNames::default();
+        for person in self.people.users() {
+            if person.is_only_in_pki() && person.working_devices().next().is_some() {
+                names.add(&person.name);
+            }
+        }
+        names
     }
 
     fn can_connect(&self, user: &UserName) -> bool {

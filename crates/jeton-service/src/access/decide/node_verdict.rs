@@ -135,6 +135,7 @@ impl Case {
         {
             user.is_known |= there.is_known;
             add_missing(&mut user.related, &there.related);
+            add_missing(&mut user.prefixed, &there.prefixed);
             add_missing(&mut user.near, &there.near);
         }
     }

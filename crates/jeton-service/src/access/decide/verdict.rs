@@ -35,6 +35,10 @@ pub(crate) struct JudgedUser {
     pub(crate) is_known: bool,
     /// The users with access who may be the same person.
     pub(crate) related: Vec<UserName>,
+    /// The working certificates from before jeton that have the user's name after a prefix, such as
+    /// `iphone_mira`. jeton 0.9.0 sends none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) prefixed: Vec<UserName>,
     /// The users whom an unknown name may have meant.
     pub(crate) near: Vec<UserName>,
 }
@@ -47,6 +51,7 @@ impl JudgedUser {
             is_past_last_day: false,
             is_known: true,
             related: Vec::new(),
+            prefixed: Vec::new(),
             near: Vec::new(),
         }
     }
@@ -153,12 +158,10 @@ fn add_other_names(
     open_ways: &mut Vec<WayIn>,
     doubts: &mut Vec<Doubt>,
 ) {
-    let JudgedUser { name, related, near, .. } = user;
+    let JudgedUser { name, related, prefixed, near, .. } = user;
+    let mut similar = Vec::new();
     match (user.is_known, related.is_empty()) {
-        (true, true) => {}
-        (true, false) => {
-            doubts.push(Doubt::SimilarNames { user: name.clone(), related: related.clone() });
-        }
+        (true, _) => similar.clone_from(related),
         (false, true) => {
             let (user, near) = (name.clone(), near.clone());
             let position = if is_partial { doubts.len() } else { 0 };
@@ -171,6 +174,12 @@ fn add_other_names(
             let remedy = format!("names must match exactly: `{command}`");
             open_ways.push(WayIn::new(WayInKind::OtherUser, cause, remedy));
         }
+    }
+
+    // `anna.smith` is no sign that `smith` was mistyped, so such a name never opens the verdict.
+    similar.extend(prefixed.iter().filter(|other| !related.contains(other)).cloned());
+    if !similar.is_empty() {
+        doubts.push(Doubt::SimilarNames { user: name.clone(), related: similar });
     }
 }
 

@@ -38,10 +38,14 @@ impl Access {
         Ok(people)
     }
 
-    /// Returns `users` and the users with related names, or all users if one of `users` is unknown.
-    /// Only a look at all names finds the name that a typo stands for.
-    pub(crate) async fn view_or_all(&self, users: &[UserName]) -> Result<People, ServiceError> {
-        let people = self.view(ViewScope::Everything, ViewOf::users(users)).await?;
+    /// Returns the view `of` some `users`, or all users if one of `users` is unknown. Only a look at
+    /// all names finds the name that a typo stands for.
+    pub(crate) async fn view_or_all(
+        &self,
+        users: &[UserName],
+        of: ViewOf,
+    ) -> Result<People, ServiceError> {
+        let people = self.view(ViewScope::Everything, of).await?;
         if users.iter().all(|user| people.knows(user)) {
             return Ok(people);
         }

@@ -109,6 +109,23 @@ async fn each_node_gives_the_same_answer_about_the_pki_or_says_that_it_cannot() 
 }
 
 #[tokio::test]
+async fn each_node_names_an_older_certificate_that_has_the_users_name_after_a_prefix() {
+    let site = Site::new();
+    let (nodes, _lines) = cluster(&site).await;
+    let _pki = add_pki(&nodes[0], &["iphone_mira", "iphone_noor", "kasimira"]);
+    for node in &nodes {
+        let known = node.block("mira").await;
+        assert_eq!((known.verdict, known.doubts.len()), (Some(Unchecked), 1));
+        assert!(known.doubts[0].ends_with("run `jeton user block iphone_mira`"), "{known:?}");
+
+        let unknown = node.block("noor").await;
+        assert_eq!((unknown.verdict, unknown.did_you_mean), (Some(Unchecked), None));
+    }
+    assert_eq!(nodes[0].access.state().registry().pki_devices().count(), 0);
+    assert_eq!(nodes[0].access.unfinished(vec![user("mira")]).await.unwrap(), []);
+}
+
+#[tokio::test]
 async fn a_server_on_a_member_without_settings_counts_at_each_node() {
     let site = Site::new();
     let (nodes, _lines) = cluster(&site).await;

@@ -168,7 +168,8 @@ async fn one_unknown_name_needs_the_view_of_all_users() {
     let site = Site::new();
     site.issue("mira").await;
     for (names, expected) in [(["mira", "mira"], false), (["mira", "typo"], true)] {
-        let people = site.bare_node().access.view_or_all(&names.map(user)).await.unwrap();
+        let (node, users) = (site.bare_node(), names.map(user));
+        let people = node.access.view_or_all(&users, ViewOf::users(&users)).await.unwrap();
         assert_eq!(people.has_all_users, expected);
     }
 }

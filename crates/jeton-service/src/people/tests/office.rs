@@ -194,9 +194,10 @@ impl Office {
             clients: &clients,
         };
         self.user_index.follow(sources);
-        let ViewOf::Names(names) = of else { return self.build(scope, None, &pkis) };
-        let (selection, pkis) = self.user_index.select(names, sources);
-        self.build(scope, Some(&selection), &pkis)
+        match self.user_index.select(of, sources) {
+            Some((selection, pkis)) => self.build(scope, Some(&selection), &pkis),
+            None => self.build(scope, None, &pkis),
+        }
     }
 
     fn build(

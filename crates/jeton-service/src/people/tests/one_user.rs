@@ -176,3 +176,23 @@ fn the_view_of_one_user_has_no_stranger_while_the_tables_grow() {
         assert_eq!(Vec::from_iter(rows), [(name.as_str(), 2, 1)]);
     }
 }
+
+#[test]
+fn only_the_view_for_a_verdict_has_the_certificates_with_a_name_after_a_prefix() {
+    let mut office = Office::new();
+    for name in ["mira", "iphone_mira", "iphone_olga", "kasimira"] {
+        office.pki(name, 100, None);
+    }
+    let certificate = office.pki("only-in-the-ledger-mira", 100, None);
+    office.index.clients.pop();
+    office.register(RegistryChange::RevokeInPki { certificate, cause: RevocationCause::Device });
+
+    let mira = [user("mira")];
+    for (of, expected) in [
+        (ViewOf::users(&mira), &["mira"][..]),
+        (ViewOf::judged(&mira), &["iphone_mira", "mira", "only-in-the-ledger-mira"]),
+    ] {
+        let people = office.view_of(ViewScope::Everything, &of);
+        assert_eq!(Vec::from_iter(people.users().map(|it| it.name.as_str())), expected);
+    }
+}

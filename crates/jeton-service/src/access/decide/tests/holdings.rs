@@ -69,6 +69,55 @@ fn a_similar_name_is_a_doubt_only_if_its_user_can_connect_or_get_a_profile() {
     );
 }
 
+const IPHONE: &str = "iphone_mira";
+
+fn add_iphone(scene: &mut Scene) {
+    scene.office.pki(IPHONE, 100, None);
+}
+
+#[test]
+fn a_name_after_a_prefix_is_a_doubt_only_for_a_working_certificate_from_before_jeton() {
+    fn set_address(scene: &mut Scene) {
+        let email = Some("other@example.com".parse().unwrap());
+        scene.office.register(RegistryChange::SetEmail { user: user(IPHONE), email });
+    }
+    assert_verdicts(
+        mira,
+        &[
+            (&[add_iphone], Unchecked),
+            (&[|it| add_file(it, IPHONE)], Unchecked),
+            (&[add_iphone, |it| it.block(IPHONE)], Unchecked),
+            (&[add_iphone, |it| it.set_last_day(IPHONE, day(9))], Unchecked),
+            (&[|it| _ = it.office.pki(IPHONE, 100, Some(0))], Out),
+            (&[|it| _ = it.office.pki(IPHONE, 1, None), |it| it.office.now = day(2)], Out),
+            (&[|it| _ = it.office.pki("kasimira", 100, None)], Out),
+            (&[add_iphone, |it| _ = it.office.issue(IPHONE, 100)], Out),
+            (&[add_iphone, |it| _ = it.office.link(IPHONE, None)], Out),
+            (&[add_iphone, |it| _ = it.office.bind(IPHONE)], Out),
+            (&[add_iphone, set_address], Out),
+        ],
+    );
+}
+
+#[test]
+fn one_doubt_names_each_similar_certificate_once() {
+    let mut scene = Scene::after(add_iphone);
+    scene.office.pki("mira-x-mira", 100, None);
+    let [doubt] = scene.mira().doubts.try_into().unwrap();
+    assert!(doubt.starts_with("is mira-x-mira or iphone_mira the same person as mira?"), "{doubt}");
+}
+
+#[test]
+fn a_name_after_a_prefix_never_opens_the_verdict_of_an_unknown_name() {
+    for (certificate, expected) in [("iphone_noor", Unchecked), ("noor-iphone", Open)] {
+        let mut scene = Scene::after(|it| it.block("noor"));
+        scene.office.pki(certificate, 100, None);
+        let found = scene.verdict(Judged::User(user("noor")));
+        assert_eq!(found.verdict, expected, "{found:?}");
+        assert!(format!("{found:?}").contains(&format!("jeton user block {certificate}")));
+    }
+}
+
 #[test]
 fn one_certificate_or_server_is_enough_to_explain_a_listed_name() {
     fn was_listed(scene: &mut Scene) -> Judged {
