@@ -15,11 +15,18 @@ const NO_SERVER: &str = "jeton knows no VPN server to check; name its configurat
 const APPLIANCE: &str = "jeton has only exported profiles, so it can neither revoke nor check access \
                          at your VPN server; check there that the access has ended";
 
+/// What to do about certificates that jeton cannot list.
+const REVOKE_THERE: &str = "look there for certificates of the user, and revoke them";
+
+/// What to do about a server that jeton has not tested.
+const TRY_PROFILE: &str = "check that a revoked profile cannot connect there";
+
 /// The most tunnels of one server that a sentence names.
 const TUNNELS_MAX: usize = 3;
 
 impl Doubt {
-    /// Returns the sentence for people, which includes what to do.
+    /// Returns the sentence for people, which includes what to do. The offer to ignore the doubt
+    /// comes last, because an administrator who only follows that learns nothing about the user.
     pub(crate) fn text(&self, commands: &CommandLines) -> String {
         let text = self.statement(commands);
         match self.limitation() {
@@ -33,18 +40,19 @@ impl Doubt {
         match self {
             Self::NoServer => NO_SERVER.to_owned(),
             Self::Appliance => APPLIANCE.to_owned(),
-            Self::ServerUnreadable(text) | Self::PkiUnreadable(text) => text.clone(),
+            Self::ServerUnreadable(text) => text.clone(),
+            Self::PkiUnreadable(text) => format!("{text}; {REVOKE_THERE}"),
             Self::PkiNotListed { server } => {
-                format!("jeton cannot list the certificates in the PKI of {server}")
+                format!("jeton cannot list the certificates in the PKI of {server}; {REVOKE_THERE}")
             }
             Self::IndexIncomplete { file } => format!(
                 "{} shows that the CA signs certificates without index.txt, so jeton may not know \
-                 all of them",
+                 all of them; find any other certificate of the user, and revoke it at that CA",
                 file.display()
             ),
             Self::ServerElsewhere { server } => format!(
                 "{server} is on another machine, where jeton sees neither the PKI's CRL nor how \
-                 clients log in"
+                 clients log in; check there that no other certificate or password of the user works"
             ),
             Self::UnnamedServer { label } => {
                 format!("jeton neither checks nor disconnects at {label}; {NAME_IT}")
@@ -59,25 +67,30 @@ impl Doubt {
             }
             Self::SessionTokens { line } => format!(
                 "a session token can outlive the password, because of {line}; jeton closes such a \
-                 connection when it sees it"
+                 connection when it sees it, so check in `jeton status` that the user stays out"
             ),
             Self::UnknownFingerprints { server, count } => {
                 let count = counted(*count, "fingerprint");
-                format!("{server} has {count} whose certificate jeton cannot find")
+                format!(
+                    "{server} has {count} whose certificate jeton cannot find; remove any that \
+                     belongs to the user, and restart the server"
+                )
             }
-            Self::OtherCa { server, ca } => {
-                format!("{server} trusts the CA {ca}, whose certificates jeton cannot list")
-            }
+            Self::OtherCa { server, ca } => format!(
+                "{server} trusts the CA {ca}, whose certificates jeton cannot list; if the user has \
+                 one, revoke it at that CA"
+            ),
             Self::FormerCa { server, ca } => format!(
                 "{server} still trusts jeton's former CA {ca:?}, of which jeton may not know every \
-                 device"
+                 device; revoke that CA as described under \"Replace the CA\" in the manual"
             ),
             Self::DeviceOfRevokedCa { device } => format!(
                 "the device {device} dates from a former CA of jeton; if you ever renewed that CA, \
-                 the device is refused only if you have revoked each of the CA's certificates"
+                 check that you have revoked each of its certificates, or the device still connects"
             ),
             Self::DeviceOlderThanCa { device } => format!(
-                "the device {device} is older than jeton's CA, so it may be from a former CA"
+                "the device {device} is older than jeton's CA, so it may be from a former CA; \
+                 check that no server trusts such a CA"
             ),
             Self::OlderProfile { device, label, last_seen } => {
                 older_profile(device, label, *last_seen, commands)
@@ -101,9 +114,14 @@ impl Doubt {
                  index.txt, and repeat the block"
             ),
 
-            Self::NoProcess { server } => format!("jeton finds no process that runs with {server}"),
-            Self::NotTested { server, reason, .. } => {
-                format!("{server} has the revocation, but was not seen to refuse: {reason}")
+            Self::NoProcess { server } => format!(
+                "jeton finds no process that runs with {server}; if the server runs, {TRY_PROFILE}"
+            ),
+            Self::NotTested { server, reason, is_unfinished } => {
+                let text =
+                    format!("{server} has the revocation, but was not seen to refuse: {reason}");
+                // An unfinished test needs only time.
+                if *is_unfinished { text } else { format!("{text}; {TRY_PROFILE}") }
             }
             Self::NotConfirmed { cause, remedy } => format!("{cause}; {remedy}"),
             Self::RemotesPending => "jeton is still testing the other addresses in the profiles; \
@@ -117,8 +135,8 @@ impl Doubt {
                  repeat this, and check that `jeton enforce` runs"
             ),
             Self::UnknownTunnels { server, names } => format!(
-                "{server}: a tunnel may remain, because jeton cannot tell whose these are: {}; a \
-                 restart of the server closes them",
+                "{server}: a tunnel may remain, because jeton cannot tell whose these are: {}; check \
+                 that none is the user's, or restart the server, which closes them",
                 tunnel_names(names)
             ),
             Self::MayBeConnected { server, user } => format!(

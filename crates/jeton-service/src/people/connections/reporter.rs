@@ -200,7 +200,8 @@ impl ConnectionReporter {
     /// Carries out the `orders`, and returns the tunnels, or why the socket gives no list.
     fn ask_socket(&mut self, orders: &[Closing]) -> Result<Vec<Tunnel>, SocketState> {
         let Some(server) = &self.server else {
-            let why = "a tunnel may remain, because jeton has not read the server's configuration";
+            let why = "a tunnel may remain, because jeton has not read the server's configuration; \
+                       run `jeton config check`";
             return Err(SocketState::Unusable(why.to_owned()));
         };
         self.loss = None;

@@ -78,3 +78,33 @@ fn a_sentence_names_the_first_users_and_tunnels_and_counts_the_rest() {
         assert!(doubt.text(&CommandLines::default()).contains(words), "{doubt:?}");
     }
 }
+
+#[test]
+fn a_doubt_says_what_to_check_or_revoke_before_it_offers_to_be_ignored() {
+    let (server, text) = (|| SERVER.to_owned(), String::new);
+    for (doubt, step) in [
+        (Doubt::UnnamedServer { label: text() }, "add its file"),
+        (Doubt::ServerElsewhere { server: server() }, "check there"),
+        (Doubt::OtherCa { server: server(), ca: text() }, "revoke it at that CA"),
+        (Doubt::FormerCa { server: server(), ca: text() }, "revoke that CA"),
+        (Doubt::DeviceOfRevokedCa { device: text() }, "check that you have revoked"),
+        (Doubt::DeviceOlderThanCa { device: text() }, "check that no server"),
+        (Doubt::UnknownLinks { count: 1 }, "revoke by user"),
+        (Doubt::UnknownFingerprints { server: server(), count: 1 }, "remove any"),
+        (Doubt::SessionTokens { line: text() }, "check in `jeton status`"),
+        (Doubt::PkiUnreadable(text()), "revoke them"),
+        (Doubt::PkiNotListed { server: server() }, "revoke them"),
+        (Doubt::IndexIncomplete { file: "ca.srl".into() }, "revoke it at that CA"),
+        (Doubt::NoProcess { server: server() }, "check that a revoked profile"),
+        (
+            Doubt::NotTested { server: server(), reason: text(), is_unfinished: false },
+            "check that a revoked profile",
+        ),
+        (Doubt::SocketUnusable { server: server(), why: "restart it".to_owned() }, "restart it"),
+        (Doubt::UnknownTunnels { server: server(), names: vec![None] }, "check that none"),
+    ] {
+        let sentence = doubt.text(&CommandLines::default());
+        let (before, _) = sentence.split_once("; to accept this").unwrap();
+        assert!(before.contains(step), "{sentence}");
+    }
+}
