@@ -321,7 +321,6 @@ class ThreeMachines(Case):
         for machine, members in (self.second, 4), (self.third, 4), (self.first, 5):
             machine.must(f"{wipe}; systemctl restart jeton")
             self.wait_for_voters(machine, members)
-        # A first report after `cluster remove` would leave nothing for `enforce remove` to do.
         self.wait_for_servers(self.first, 2)
         self.follow("If it hosts a VPN server", RECOVERY, old=first_id)
         self.wait_for_servers(self.first, 1)

@@ -5,8 +5,7 @@ use std::time::Instant;
 
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{
-    AccessChange, NodeId, REPORT_LEN_MAX, RevocationPosition, SERVERS_MAX, ServerName,
-    ServerReport, State,
+    AccessChange, REPORT_LEN_MAX, RevocationPosition, SERVERS_MAX, ServerName, ServerReport,
 };
 use jeton_openvpn::probe::ProbeOutcome;
 
@@ -16,7 +15,7 @@ use super::machines::{machine_and_file, servers_on_machine};
 use super::startup;
 use super::state::Coordinator;
 use crate::api::enforcement::{EnforcementReport, ReportWriter, ServerFacts};
-use crate::api::servers::MachineName;
+use crate::api::servers::{MachineName, node_beside};
 
 impl Coordinator {
     /// Stores the report of a server on another `machine`, which has sent it from that address, or
@@ -43,9 +42,10 @@ impl Coordinator {
                 return Err(EnforcementError::Full);
             }
             if machine.is_none()
-                && let Some(former) = self.former_name(&state, &report.server)
+                && let Some(former) =
+                    former_name(state.servers().keys(), &report.server, self.is_lone())
             {
-                self.ledger.change_access(AccessChange::ForgetServer(former)).await?;
+                self.ledger.change_access(AccessChange::ForgetServer(former.clone())).await?;
             }
         }
 
@@ -138,19 +138,44 @@ impl Coordinator {
         let report = ServerReport { position, at, facts };
         Ok(self.ledger.change_access(AccessChange::Report { server, report }).await?)
     }
+}
 
-    /// Returns the name that the server with this `file` had beside a node that is no longer a
-    /// member. A node gets a new id when it is restored, or when it joins again.
-    fn former_name(&self, state: &State, file: &str) -> Option<ServerName> {
-        let members = self.cluster.members_known_here().members;
-        let is_former_node = |machine: &str| {
-            let Ok(id) = machine.parse::<NodeId>() else { return false };
-            id.to_string() == machine && members.iter().all(|member| member.node_id != id)
-        };
-        let is_former_name = |name: &&ServerName| {
-            let (machine, its_file) = machine_and_file(name);
-            its_file == Some(file) && is_former_node(machine)
-        };
-        state.servers().keys().find(is_former_name).cloned()
+/// Returns the entry that the server with this `file` had beside this node before a restore gave the
+/// node a new id, if no other server can own that entry.
+///
+/// Nearly every server is called `server.conf`. So unless this node `is_lone` and just one entry fits,
+/// an entry may belong to a server that still runs elsewhere, and only `enforce remove` drops it.
+fn former_name<'a>(
+    names: impl IntoIterator<Item = &'a ServerName>,
+    file: &str,
+    is_lone: bool,
+) -> Option<&'a ServerName> {
+    let mut fitting = names.into_iter().filter(|name| {
+        machine_and_file(name).1 == Some(file) && node_beside(name.as_str()).is_some()
+    });
+    let first = fitting.next()?;
+    (is_lone && fitting.next().is_none()).then_some(first)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn takes_over_an_entry_only_if_it_can_have_no_other_owner() {
+        const OLD: &str = "000000000000000a/server.conf";
+        const OTHER: &str = "000000000000000b/server.conf";
+        for (case, names, is_lone, expected) in [
+            ("a restored machine", &[OLD][..], true, Some(OLD)),
+            ("with a second server", &["000000000000000a/tcp.conf", OLD], true, Some(OLD)),
+            ("with a gateway", &["gateway/server.conf", OLD], true, Some(OLD)),
+            ("only a gateway", &["gateway/server.conf"], true, None),
+            ("the survivor of a cluster", &[OLD, OTHER], true, None),
+            ("a new member", &[OLD], false, None),
+        ] {
+            let names: Vec<ServerName> = names.iter().map(|name| name.parse().unwrap()).collect();
+            let found = former_name(&names, "server.conf", is_lone);
+            assert_eq!(found.map(ServerName::as_str), expected, "{case}");
+        }
     }
 }

@@ -119,7 +119,9 @@ impl Coordinator {
 
     /// Returns `true` if the ledger has no other member.
     pub(super) fn is_lone(&self) -> bool {
-        self.cluster.members_known_here().members.len() <= 1
+        // A node that is joining may know only the first member so far, so a count is not enough.
+        let own = self.ledger.status().node_id;
+        self.cluster.members_known_here().members.iter().all(|member| member.node_id == own)
     }
 
     /// Returns the position that servers have to confirm for all revocations so far. Returns `None`

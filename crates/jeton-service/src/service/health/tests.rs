@@ -354,6 +354,21 @@ async fn a_device_that_has_connected_also_ends_a_warning_about_the_test_device()
 }
 
 #[tokio::test]
+async fn the_first_report_of_a_lone_node_replaces_one_former_entry_but_not_one_of_two() {
+    for (former_nodes, entries) in [(&[7][..], 1), (&[7, 8], 3)] {
+        let site = Site::new();
+        for node in former_nodes {
+            site.report(NodeId(*node), |_| {}).await;
+        }
+        let (server, facts) = ("server.conf".into(), ServerFacts::default());
+        let report = EnforcementReport { server, position: Default::default(), facts };
+        let service = service(&site, None);
+        service.coordinator.store_report(ReportWriter::Enforce, None, &report).await.unwrap();
+        assert_eq!(service.ledger.copy().state.servers().len(), entries, "{former_nodes:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_restarted_service_knows_who_wrote_the_last_report() {
     for (writer, waits) in [(ReportWriter::Enforce, true), (ReportWriter::Service, false)] {
         let site = Site::new();
