@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::os::address::is_own;
 use jeton_core::profile::server::option_list::OptionList;
 use jeton_core::profile::server::syntax::ConfigOption;
-use jeton_openvpn::probe::LeadsHere;
+use jeton_openvpn::probe::{LeadsHere, is_loopback_host};
 
 use crate::host::plan::{Due, PlanStep, TaskKind};
 use crate::host::wording;
@@ -93,6 +93,9 @@ pub(super) fn host_task(
     let resolved = surroundings.resolve(host);
     let elsewhere = match LeadsHere::decide(host, &resolved, |address| surroundings.is_own(address))
     {
+        // nss-myhostname and systemd-resolved answer for the machine's own name with the addresses
+        // of its interfaces, wherever DNS leads.
+        LeadsHere::Yes if surroundings.hostname().matches(host) && !is_loopback_host(host) => None,
         LeadsHere::Yes => return None,
         LeadsHere::No => resolved.first(),
         LeadsHere::CannotTell => None,
@@ -106,7 +109,7 @@ pub(super) fn host_task(
             ),
             Due::Now,
         ),
-        // jeton sees neither where a router forwards, nor the DNS record behind `/etc/hosts`.
+        // jeton sees neither where a router forwards, nor the DNS record behind a local answer.
         Some(_) | None => (
             format!(
                 "If you have not done so yet, point {host} or your router here, and stop the old VPN server."

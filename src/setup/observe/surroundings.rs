@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use jeton_core::os::address;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::client::VpnAddress;
-use jeton_openvpn::probe::routes;
+use jeton_openvpn::probe::{Hostname, routes};
 use jeton_openvpn::server::VpnServer;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Public};
@@ -43,6 +43,8 @@ pub(crate) trait Surroundings {
     fn resolve(&self, host: &str) -> Vec<IpAddr>;
 
     fn is_own(&self, address: IpAddr) -> bool;
+
+    fn hostname(&self) -> Hostname;
 
     /// Returns the address that this machine has instead of `old`; `None` if it has `old`.
     fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr>;
@@ -100,6 +102,10 @@ impl Surroundings for RealSurroundings {
 
     fn is_own(&self, address: IpAddr) -> bool {
         address::is_own(address)
+    }
+
+    fn hostname(&self) -> Hostname {
+        Hostname::of_this_machine()
     }
 
     fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr> {

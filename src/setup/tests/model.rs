@@ -12,6 +12,7 @@ use jeton_core::problem::Problem;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::findings::Sampling;
+use jeton_openvpn::probe::Hostname;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Public, source};
@@ -48,6 +49,7 @@ pub(crate) struct ModelMachine {
     pub(crate) router: Option<BTreeMap<u16, u16>>,
     /// The public address, which belongs to the router if there is one.
     pub(crate) address: IpAddr,
+    pub(crate) hostname: &'static str,
     /// The DNS records.
     pub(crate) names: BTreeMap<&'static str, IpAddr>,
     pub(crate) has_apparmor_tools: bool,
@@ -70,6 +72,7 @@ impl ModelMachine {
             programs: BTreeMap::new(),
             router: None,
             address: [203, 0, 113, 7].into(),
+            hostname: "debian",
             names: BTreeMap::new(),
             has_apparmor_tools: false,
             has_apparmor_profile: false,
@@ -243,6 +246,10 @@ impl Surroundings for ModelMachine {
 
     fn is_own(&self, address: IpAddr) -> bool {
         self.address_instead_of(address).is_none()
+    }
+
+    fn hostname(&self) -> Hostname {
+        Hostname::new(self.hostname)
     }
 
     fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr> {

@@ -9,6 +9,7 @@
 mod configuration;
 mod control_failure;
 mod handshake;
+mod hostname;
 pub mod knock;
 mod leads_here;
 mod outcome;
@@ -20,6 +21,7 @@ pub mod trial;
 pub use configuration::Probe;
 pub use control_failure::{ControlFailure, FailureStage};
 pub use handshake::Handshake;
+pub use hostname::Hostname;
 pub use leads_here::{LeadsHere, is_loopback_host};
 pub use outcome::{ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
 pub use remotes::RemoteAddress;

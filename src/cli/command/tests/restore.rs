@@ -79,16 +79,19 @@ fn can_be_repeated_after_an_error_of_the_checks() {
 #[test]
 fn lists_what_still_leads_to_the_old_machine() {
     const NEW: &str = "198.51.100.9";
-    for (record, has_router, expected) in [
-        (ADDRESS, false, Some(Due::Now)),
-        (NEW, false, None),
-        ("127.0.1.1", false, Some(Due::Later)),
-        ("192.0.2.1", true, Some(Due::Later)),
+    for (record, hostname, has_router, expected) in [
+        (ADDRESS, "debian", false, Some(Due::Now)),
+        (ADDRESS, HOST, false, Some(Due::Now)),
+        (NEW, "debian", false, None),
+        (NEW, HOST, false, Some(Due::Later)),
+        ("127.0.1.1", "debian", false, Some(Due::Later)),
+        ("192.0.2.1", "debian", true, Some(Due::Later)),
     ] {
         let mut model = installed(&format!("--vpn-host {HOST}"));
         model.machine.append(CONF, &format!("push \"dhcp-option DNS {ADDRESS}\""));
         move_to(&mut model, if has_router { "192.168.1.50" } else { NEW });
         model.names.insert(HOST, record.parse().unwrap());
+        model.hostname = hostname;
         model.router = has_router.then(BTreeMap::new);
         for options in ["--dry-run", "--yes"] {
             let run = restore(&model, options, pipe()).succeeded();

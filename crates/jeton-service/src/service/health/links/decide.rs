@@ -8,7 +8,7 @@ use core::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use jeton_core::problem::Problem;
 use jeton_core::token::url::PublicUrl;
-use jeton_openvpn::probe::LeadsHere;
+use jeton_openvpn::probe::{Hostname, LeadsHere};
 
 use super::checks::LinkOutcome;
 use crate::api::links::LinkHealth;
@@ -27,7 +27,7 @@ pub(super) struct Deployment {
     pub(super) has_tls: bool,
     pub(super) is_container: bool,
     /// This machine's host name, which `/etc/hosts` often maps to a loopback address.
-    pub(super) hostname: String,
+    pub(super) hostname: Hostname,
     pub(super) has_other_nodes: bool,
     /// Whether a node may answer that is too old to identify its ledger.
     pub(super) may_have_old_nodes: bool,
@@ -144,7 +144,6 @@ impl Deployment {
     fn may_differ_for_recipients(&self, own: IpAddr) -> bool {
         let host = self.url.host();
         let is_name = host != "localhost" && host.parse::<IpAddr>().is_err();
-        let is_hostname = host.split('.').next() == self.hostname.split('.').next();
         let is_private = match own {
             IpAddr::V4(own) => own.is_private() || own.is_loopback(),
             IpAddr::V6(own) => own.is_unique_local() || own.is_loopback(),
@@ -152,7 +151,7 @@ impl Deployment {
         // Only the machine's own name gets the benefit of the doubt. An administrator who maps
         // another name to 127.0.0.1 wants this check to reach the local proxy.
         let is_own_name = LeadsHere::decide(host, &[own], |_| true) == LeadsHere::CannotTell
-            && (own == OWN_NAME_ADDRESS || is_hostname);
+            && (own == OWN_NAME_ADDRESS || self.hostname.matches(host));
         let is_exposed = !self.listen.ip().is_loopback();
         // A local DNS record bypasses the router, which forwards port 443 to jeton's port.
         let is_forwarded = self.has_tls && self.url.port() == 443 && self.listen.port() != 443;

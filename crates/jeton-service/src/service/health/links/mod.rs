@@ -21,6 +21,7 @@ use jeton_core::problem::Problem;
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
 use jeton_ledger::StateVersion;
+use jeton_openvpn::probe::Hostname;
 use tokio::time::Instant;
 
 use self::checks::{CHECKED_EVERY, LinkOutcome, LinkTarget, RETRIED_EVERY};
@@ -73,7 +74,7 @@ impl PublicEndpoint {
             has_tls,
             has_other_nodes,
             is_container: observe::is_container(),
-            hostname: observe::hostname(),
+            hostname: Hostname::of_this_machine(),
             may_have_old_nodes: false,
             has_answered: false,
         }

@@ -73,11 +73,6 @@ pub(super) fn resolve(host: &str, port: u16) -> Vec<SocketAddr> {
     addresses
 }
 
-pub(super) fn hostname() -> String {
-    let name = input::text(Path::new("/proc/sys/kernel/hostname"), input::KEY_MAX);
-    name.unwrap_or_default().trim().to_ascii_lowercase()
-}
-
 /// Returns `true` if jeton is the first process, as in its container.
 pub(super) fn is_container() -> bool {
     std::process::id() == 1

@@ -26,7 +26,7 @@ fn listening(listen: &str) -> Deployment {
         listen: listen.parse().unwrap(),
         has_tls: true,
         is_container: false,
-        hostname: "gateway".to_owned(),
+        hostname: Hostname::new("gateway"),
         has_other_nodes: false,
         may_have_old_nodes: false,
         has_answered: false,
@@ -102,7 +102,7 @@ fn a_certificate_in_front_of_this_ledger_counts_at_any_address() {
 
 #[test]
 fn a_healthy_layout_has_no_problem() {
-    let named = Deployment { hostname: "vpn".to_owned(), ..listening("192.0.2.1:443") };
+    let named = Deployment { hostname: Hostname::new("vpn"), ..listening("192.0.2.1:443") };
     let trial = Deployment { has_other_nodes: true, ..localhost(false) };
     for (layout, deployment, address, answer, expected) in [
         ("a public server", direct(), OWN, jeton(None), Working),
