@@ -1,5 +1,7 @@
 //! Finds a certificate in a PKI, checks that it is a client's, and moves its files as easy-rsa does.
 
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -32,6 +34,45 @@ const EXPORTS: [(&str, &str); 7] = [
     ("private", "p1"),
 ];
 
+/// Finds certificates by their serial numbers in one PKI.
+pub(super) struct CertificateSearch<'a> {
+    pki: &'a Path,
+    /// The files in `issued`, which need not be named after their users. They are read at most once,
+    /// or many searches would take quadratic time.
+    issued: OnceCell<BTreeMap<PkiSerial, PathBuf>>,
+}
+
+impl<'a> CertificateSearch<'a> {
+    pub(super) const fn new(pki: &'a Path) -> Self {
+        Self { pki, issued: OnceCell::new() }
+    }
+
+    pub(super) fn find(&self, serial: PkiSerial, user: &UserName) -> Option<CertificateFile> {
+        let (pki, read) = (self.pki, |path| CertificateFile::read(path, serial));
+        let by_name = BY_NAME.map(|dir| pki.join(dir).join(format!("{}.crt", user.as_str())));
+        if let Some(file) = by_name.into_iter().find_map(read) {
+            return Some(file);
+        }
+        let under_other_name = self.issued().get(&serial).cloned();
+        let by_serial = BY_SERIAL.map(|(dir, end)| pki.join(dir).join(format!("{serial}.{end}")));
+        under_other_name.into_iter().chain(by_serial).find_map(read)
+    }
+
+    fn issued(&self) -> &BTreeMap<PkiSerial, PathBuf> {
+        self.issued.get_or_init(|| {
+            let mut paths = BTreeMap::new();
+            for path in issued_files(self.pki) {
+                let certificate = read_certificates(&path).into_iter().next();
+                if let Some(serial) = certificate.and_then(|it| PkiSerial::from_bytes(it.serial()))
+                {
+                    paths.entry(serial).or_insert(path);
+                }
+            }
+            paths
+        })
+    }
+}
+
 /// A certificate, and the file in the PKI that has it.
 pub(super) struct CertificateFile {
     serial: PkiSerial,
@@ -40,13 +81,6 @@ pub(super) struct CertificateFile {
 }
 
 impl CertificateFile {
-    pub(super) fn find(pki: &Path, serial: PkiSerial, user: &UserName) -> Option<Self> {
-        let by_name = BY_NAME.map(|dir| pki.join(dir).join(format!("{}.crt", user.as_str())));
-        let by_serial = BY_SERIAL.map(|(dir, end)| pki.join(dir).join(format!("{serial}.{end}")));
-        let mut paths = by_name.into_iter().chain(issued_files(pki)).chain(by_serial);
-        paths.find_map(|path| Self::read(path, serial))
-    }
-
     /// Finds a certificate among the files of those that the PKI has revoked.
     pub(super) fn find_revoked(pki: &Path, serial: PkiSerial) -> Option<Self> {
         Self::read(revoked_file(pki, serial), serial)

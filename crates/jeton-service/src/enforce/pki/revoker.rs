@@ -20,8 +20,9 @@ use jeton_openvpn::server::{CrlVerify, VpnServer};
 use rustix::process::geteuid;
 use zeroize::Zeroizing;
 
-use super::certificate::{CertificateFile, keep_as_revoked};
+use super::certificate::{CertificateSearch, keep_as_revoked};
 use super::crl::CrlPlaces;
+use super::index_crl::IndexCrl;
 use super::lost_rows::LostRowCheck;
 use super::saved_requests::PkiRecords;
 use crate::api::ways_in::PkiObstacle;
@@ -250,8 +251,11 @@ impl PkiChange<'_> {
         let (mut due, valid): (Vec<&PkiTarget>, Vec<_>) =
             targets.iter().partition(|target| is_revoked(&self.index, target) == Some(true));
         due.retain(|target| !places.have(target.serial));
-        let admitted = self.admit(&valid, outcome)?;
+        let search = CertificateSearch::new(pki);
+        let admitted = self.admit(&valid, &search, outcome)?;
         due.extend(&admitted);
+        // The files of a lost row are among the revoked ones already.
+        let to_retire = due.clone();
         let before = self.index.to_text();
         for row in lost {
             if self.put_back(row) {
@@ -267,16 +271,16 @@ impl PkiChange<'_> {
         for target in &admitted {
             self.index.revoke(target.serial.as_bytes(), self.now);
         }
-        let crl = places.sign(&authority, self.index.revocations(), self.now, self.now)?;
+        let crl = IndexCrl::sign(&places, &authority, &self.index, self.now)?;
         check_unused(pki, &before)?;
         self.write_index(&before, &serials(&admitted)).map_err(unwritable(pki))?;
 
-        let moved = due
+        let moved = to_retire
             .iter()
-            .filter_map(|target| CertificateFile::find(pki, target.serial, &target.user))
+            .filter_map(|target| search.find(target.serial, &target.user))
             .filter(|file| file.is_of_client(&self.revoker.servers))
             .try_for_each(|file| file.retire(pki, &self.records.dir));
-        places.install(&crl, &serials(&due))?;
+        crl.install(|| read_index(pki), &serials(&due))?;
         outcome.revoked.extend(due.into_iter().cloned());
         moved.map_err(unwritable(pki))
     }
@@ -310,15 +314,16 @@ impl PkiChange<'_> {
             // Without its file, the new row would look like a user's certificate.
             keep_as_revoked(pki, serial, certificate).map_err(unwritable(pki))?;
         }
-        let crl = places.sign(&authority, self.index.revocations(), self.now, self.now)?;
+        let crl = IndexCrl::sign(&places, &authority, &self.index, self.now)?;
         self.write_index(&before, &serials).map_err(unwritable(pki))?;
-        places.install(&crl, &serials)
+        crl.install(|| read_index(pki), &serials)
     }
 
     /// Returns the `valid` certificates that pass root's checks and fit into the daily limit.
     fn admit<'t>(
         &self,
         valid: &[&'t PkiTarget],
+        search: &CertificateSearch<'_>,
         outcome: &mut PkiOutcome,
     ) -> Result<Vec<&'t PkiTarget>, Failure> {
         let is_limited = matches!(self.by, Authorization::Service);
@@ -336,7 +341,7 @@ impl PkiChange<'_> {
                 outcome.refuse(target, &cause, true);
                 continue;
             }
-            match CertificateFile::find(self.pki, target.serial, &target.user) {
+            match search.find(target.serial, &target.user) {
                 Some(file) if file.is_of_client(&self.revoker.servers) => {
                     admitted.push(target);
                     if counts {

@@ -4,12 +4,16 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::symlink;
 
+use jeton_core::failure::Failure;
 use jeton_core::x509::Crl;
 use jeton_openvpn::pki::read_certificates;
+use jeton_openvpn::server::VpnServer;
 
 use super::{Machine, assert_refused, assert_revoked};
 use crate::enforce::pki::crl::CrlPlaces;
-use crate::enforce::tests::site::{NOW, Site, read, revoked_in, write};
+use crate::enforce::pki::index_crl::IndexCrl;
+use crate::enforce::pki::revoker::{read_index, servers_of};
+use crate::enforce::tests::site::{NOW, Site, read, revoked_in, serial, write};
 
 #[test]
 fn gives_the_crl_to_each_server_that_may_trust_the_pki() {
@@ -122,6 +126,62 @@ fn starts_again_if_the_service_writes_the_file_first() {
     let new = machine.pki.crl(0, &[1]);
     places.install_in_file(&file, &new, &mut write_once).unwrap();
     assert_eq!(read(&file), format!("{new}{of_service}"));
+}
+
+/// Signs and installs the revocation of mira. `interfere` runs before each check of the index, and
+/// gets the number of that check.
+fn install_beside(machine: &Machine, interfere: impl Fn(usize)) -> Result<(), Failure> {
+    let pki = &machine.pki;
+    pki.mark_revoked(1);
+    let (index, authority) = (read_index(&pki.dir)?, pki.authority());
+    let ca = &read_certificates(&pki.path("ca.crt"))[0];
+    let servers = [VpnServer::read(&machine.servers[0]).unwrap()];
+    let places = CrlPlaces::read(&pki.dir, ca, &servers_of(&pki.dir, &servers))?;
+
+    let mut checks = 0;
+    let check = || {
+        checks += 1;
+        interfere(checks);
+        read_index(&pki.dir)
+    };
+    IndexCrl::sign(&places, &authority, &index, NOW)?.install(check, &[serial(1)])
+}
+
+#[test]
+fn a_crl_from_before_another_revocation_never_reaches_the_server() {
+    let machine = Machine::new();
+    let revoke_olga = |check| {
+        if check == 1 {
+            machine.pki.mark_revoked(2);
+            machine.install_new_crl();
+        }
+        assert_eq!(machine.refused(), [1, 2]);
+    };
+    install_beside(&machine, revoke_olga).unwrap();
+}
+
+#[test]
+fn signs_again_after_a_change_during_the_write_and_keeps_its_own_revocation() {
+    let machine = Machine::new();
+    let before = machine.pki.index();
+    let write_over_the_index = |check| {
+        if check == 2 {
+            write(&machine.pki.path("index.txt"), &before);
+            machine.pki.mark_revoked(2);
+        }
+    };
+    install_beside(&machine, write_over_the_index).unwrap();
+    let mut refused = machine.refused();
+    refused.sort_unstable();
+    assert_eq!(refused, [1, 2]);
+}
+
+#[test]
+fn installs_nothing_while_another_program_keeps_changing_the_index() {
+    let machine = Machine::new();
+    let issue = |check| machine.pki.client(10 + u8::try_from(check).unwrap(), "new");
+    let failure = install_beside(&machine, issue).unwrap_err();
+    assert!(failure.reason().contains("keeps changing") && machine.refused().is_empty());
 }
 
 #[test]

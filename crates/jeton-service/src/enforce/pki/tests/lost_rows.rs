@@ -8,6 +8,7 @@ use rcgen::IsCa;
 
 use super::{Machine, assert_refused, assert_revoked, target};
 use crate::enforce::pki::Authorization::Service;
+use crate::enforce::pki::certificate::CertificateSearch;
 use crate::enforce::pki::saved_requests::PkiRecords;
 use crate::enforce::tests::site::{DAY_S, NOW, TestPki, chmod, params, read, serial, write};
 
@@ -65,6 +66,20 @@ fn a_row_that_is_put_back_neither_waits_for_the_daily_limit_nor_counts() {
 
     assert_revoked(&machine.revoke_at(&[target(1, "mira")], Service, tomorrow), &[1]);
     assert_eq!(Vec::from_iter(lock().recent(tomorrow).unwrap().into_keys()), others);
+}
+
+#[test]
+fn reads_the_issued_files_once_however_many_certificates_it_looks_for() {
+    let machine = Machine::new();
+    let pki = &machine.pki;
+    fs::rename(pki.path("issued/mira.crt"), pki.path("issued/phone.crt")).unwrap();
+    let (search, mira) = (CertificateSearch::new(&pki.dir), target(1, "mira").user);
+    assert_eq!(search.find(serial(1), &mira).unwrap().path, pki.path("issued/phone.crt"));
+
+    // Only another pass over the directory could find this file.
+    pki.client(3, "tablet");
+    assert!(search.find(serial(3), &mira).is_none());
+    assert!(CertificateSearch::new(&pki.dir).find(serial(3), &mira).is_some());
 }
 
 /// Has `issuer` sign another certificate with the number 1, and puts it among the revoked files.

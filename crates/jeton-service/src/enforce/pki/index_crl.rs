@@ -1,0 +1,73 @@
+//! Keeps a new CRL from replacing one that knows more revocations.
+//!
+//! Most versions of easy-rsa take no lock, so an administrator can revoke someone and install a CRL
+//! between jeton's signature and its write. That always changes the index first, whereas the dates of
+//! two CRLs may be equal, or come from a wrong clock.
+
+use std::collections::BTreeSet;
+
+use jeton_core::failure::Failure;
+use jeton_core::profile::IndexEditor;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::PkiSerial;
+
+use super::crl::CrlPlaces;
+use crate::certificates::ca::CertificateAuthority;
+use crate::enforce::shared_file::ATTEMPTS;
+
+/// A signed CRL, and the index whose revocations it lists.
+pub(super) struct IndexCrl<'a> {
+    places: &'a CrlPlaces<'a>,
+    authority: &'a CertificateAuthority,
+    index: &'a IndexEditor,
+    now: UnixSeconds,
+    pem: String,
+}
+
+impl<'a> IndexCrl<'a> {
+    pub(super) fn sign(
+        places: &'a CrlPlaces<'a>,
+        authority: &'a CertificateAuthority,
+        index: &'a IndexEditor,
+        now: UnixSeconds,
+    ) -> Result<Self, Failure> {
+        let pem = places.sign(authority, index.revocations(), now, now)?;
+        Ok(Self { places, authority, index, now, pem })
+    }
+
+    /// Writes the CRL, which has the newly revoked `serials`, to every place. Signs again whenever
+    /// `read_index` returns another index than the one that was signed.
+    pub(super) fn install(
+        mut self,
+        mut read_index: impl FnMut() -> Result<IndexEditor, Failure>,
+        serials: &[PkiSerial],
+    ) -> Result<(), Failure> {
+        let mut signed = self.index.to_text();
+        let mut is_installed = false;
+        for _ in 0..ATTEMPTS {
+            let present = read_index()?;
+            if present.to_text() != signed {
+                self.sign_again(&present)?;
+                (signed, is_installed) = (present.to_text(), false);
+            } else if is_installed {
+                return Ok(());
+            } else {
+                // This waits for other writers of the files, so the index is checked once more after it.
+                self.places.install(&self.pem, serials)?;
+                is_installed = true;
+            }
+        }
+        Err(Failure::say("another program keeps changing the index of the PKI", "try again"))
+    }
+
+    /// Signs the revocations of the `present` index, and also jeton's own, because the other program
+    /// may have written over them.
+    fn sign_again(&mut self, present: &IndexEditor) -> Result<(), Failure> {
+        let mut revocations = present.revocations();
+        let listed: BTreeSet<_> = revocations.iter().map(|entry| entry.serial.clone()).collect();
+        let own = self.index.revocations().into_iter();
+        revocations.extend(own.filter(|entry| !listed.contains(&entry.serial)));
+        self.pem = self.places.sign(self.authority, revocations, self.now, self.now)?;
+        Ok(())
+    }
+}
