@@ -1,5 +1,7 @@
 //! What the checks at the end of `jeton setup` have proved. Pure.
 
+use jeton_openvpn::findings::FindingName;
+
 use crate::diagnose::doctor::{CheckResult, DoctorCheck};
 
 const LINKS: &str = "links";
@@ -152,7 +154,9 @@ impl SetupProof {
     }
 
     fn is_kept(&self, promise: Promise) -> bool {
-        if self.impossible.contains(&promise) {
+        if self.impossible.contains(&promise)
+            || (promise == Promise::ProfileConnects && self.may_have_wrong_port())
+        {
             return false;
         }
         let Some(name) = self.proof(promise) else { return true };
@@ -160,6 +164,19 @@ impl SetupProof {
         // A passive run does not even list the check of a revocation.
         (own.peek().is_some() || (name == REVOCATION && self.is_passive))
             && own.all(|check| self.leaves_no_doubt(check))
+    }
+
+    /// Returns `true` if the profiles have another port than the server, and no `remote` has answered.
+    /// A router may forward that port, but a handshake at the server's own port does not show it.
+    fn may_have_wrong_port(&self) -> bool {
+        let mut reported = self.checks.iter().flat_map(|check| &check.reports);
+        // A run that has spared the handshakes says that instead.
+        let is_settled = |check: &DoctorCheck| {
+            (check.has_tried_remote && check.result == CheckResult::Ok)
+                || (check.name == HANDSHAKE && self.is_spared(check))
+        };
+        reported.any(|known| known.name == FindingName::PortDiffers.as_str())
+            && !self.checks.iter().any(is_settled)
     }
 
     /// Returns what has to work, and is not known to. A block cannot be tested before a profile
@@ -195,8 +212,10 @@ fn is_sign_of_failure(check: &DoctorCheck) -> bool {
 mod tests {
     use CheckResult::{NotTested, Ok, Warning};
     use Promise::{BlockDisconnects, BlockLocksOut, LinksAreTrusted, ProfileConnects};
+    use jeton_core::problem::Problem;
 
     use super::*;
+    use crate::diagnose::problems::{KnownProblem, ProblemSource};
 
     fn outcome(results: &[(&'static str, CheckResult)]) -> SetupProof {
         let checks =
@@ -259,6 +278,29 @@ mod tests {
             assert_eq!(outcome.last_lines(false).starts_with("Ready."), ending == Ending::Ready);
             assert_eq!(outcome.remarkable().len(), shown, "{:?}", outcome.checks);
             assert_eq!(outcome.doubts_links(), ending == unconfirmed());
+        }
+    }
+
+    #[test]
+    fn is_not_ready_with_another_port_in_the_profiles_unless_a_remote_has_answered() {
+        let problem = Problem::warning("").named(FindingName::PortDiffers.as_str());
+        let reports = Some(KnownProblem::new(ProblemSource::Findings, problem.clone()).into());
+        let port_differs = DoctorCheck { reports, ..problem.into() };
+        let of_remote = |result, name| DoctorCheck {
+            has_tried_remote: true,
+            ..DoctorCheck::new(result, name, "")
+        };
+        for (check, ending) in [
+            (of_remote(NotTested, REMOTE), Ending::Unconfirmed(vec![ProfileConnects])),
+            (of_remote(Ok, REMOTE), Ending::Ready),
+            // The `remote` is the listening address of another server.
+            (of_remote(Ok, HANDSHAKE), Ending::Ready),
+            (DoctorCheck::new(NotTested, HANDSHAKE, ""), Ending::Untested),
+        ] {
+            let mut outcome = at_home(Ok, false);
+            outcome.is_passive = ending == Ending::Untested;
+            outcome.checks.extend([port_differs.clone(), check]);
+            assert_eq!(outcome.ending(false), ending, "{:?}", outcome.checks);
         }
     }
 }

@@ -31,6 +31,9 @@ pub(crate) struct DoctorCheck {
     /// Whether the check speaks against a working installation, even if it is only a warning.
     #[serde(skip)]
     pub(crate) is_obstacle: bool,
+    /// Whether the check is a handshake at an address and port that the profiles contain.
+    #[serde(skip)]
+    pub(crate) has_tried_remote: bool,
     /// The problem of `jeton status` that this check reports, if any.
     #[serde(skip)]
     pub(crate) reports: Option<Box<KnownProblem>>,
@@ -53,6 +56,7 @@ impl DoctorCheck {
             detail: one_line(detail.as_ref()),
             hint: None,
             is_obstacle: result == CheckResult::Fault,
+            has_tried_remote: false,
             reports: None,
         }
     }

@@ -146,8 +146,9 @@ impl<'a> Connecting<'a> {
     fn check(&self, route: &VpnRoute<'_>, attempt: &RouteAttempt) -> DoctorCheck {
         let name =
             if route.server.is_some() || self.servers.is_empty() { "handshake" } else { "remote" };
-        let say = |result, what: &str| {
-            DoctorCheck::new(result, name, format!("{}: {what}", route.label()))
+        let say = |result, what: &str| DoctorCheck {
+            has_tried_remote: route.is_in_profile,
+            ..DoctorCheck::new(result, name, format!("{}: {what}", route.label()))
         };
         if self.tells_nothing(route, attempt) {
             let what = "this machine resolves the name to a loopback address, probably in \

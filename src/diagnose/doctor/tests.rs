@@ -70,6 +70,18 @@ fn tries_each_listener_and_each_other_remote_once() {
 }
 
 #[test]
+fn says_which_handshakes_have_tried_a_remote_of_the_profile() {
+    let servers = [server("")];
+    for (remote, expected) in [("127.0.0.1", &[true][..]), ("vpn.example 1195", &[false, true])] {
+        let probe = probe(&format!("remote {remote}"));
+        let attempts = expected.iter().map(|_| at(Yes, PASSED)).collect();
+        let checks = connecting(&probe, &servers, attempts).checks();
+        let found = checks.iter().take(expected.len()).map(|check| check.has_tried_remote);
+        assert_eq!(Vec::from_iter(found), expected, "{remote}");
+    }
+}
+
+#[test]
 fn does_not_blame_the_tls_key_for_a_lost_local_address() {
     let (probe, servers) = (probe("remote 203.0.113.99"), [server("local 203.0.113.99")]);
     let check = connecting(&probe, &servers, vec![at(No, Silent)]).checks().remove(0);
