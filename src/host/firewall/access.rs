@@ -8,7 +8,8 @@ use jeton_openvpn::server::IpFamily;
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum PortAccess {
     Nobody,
-    /// Networks that may reach every port, which says nothing about the purpose of this one.
+    /// Networks of several addresses that may reach every port, which says nothing about the
+    /// purpose of this one.
     TrustedNetworks,
     /// Networks for which the administrator has opened this port.
     ChosenNetworks,
@@ -30,5 +31,50 @@ impl RecipientSources<'_> {
         first.is_none_or(|first| {
             first.is_ipv6() == (self.family == IpFamily::V6) && !self.tunnels.contains(&first)
         })
+    }
+}
+
+/// Returns `true` if `source` is one IP or MAC address, such as `203.0.113.7` or `203.0.113.7/32`.
+///
+/// A rule that opens all ports to one address is meant for the administrator's own computer, so it
+/// is no sign that recipients can reach the links.
+pub(super) fn is_one_address(source: &str) -> bool {
+    let (address, mask) = source.split_once('/').map_or((source, None), |(a, b)| (a, Some(b)));
+    match address.parse() {
+        Ok(IpAddr::V4(_)) => matches!(mask, None | Some("32" | "255.255.255.255")),
+        Ok(IpAddr::V6(_)) => matches!(mask, None | Some("128")),
+        Err(_) => is_mac_address(source),
+    }
+}
+
+fn is_mac_address(text: &str) -> bool {
+    text.split(':').count() == 6 && text.split(':').all(|byte| u8::from_str_radix(byte, 16).is_ok())
+}
+
+/// Returns `true` if packets from the `uplink` match a rule for the interface with this `name`, which
+/// may end with the firewall's `wildcard`. Without a known uplink, only internal interfaces do not.
+pub(super) fn is_uplink(name: &str, wildcard: char, uplink: Option<&str>) -> bool {
+    match (uplink, name.strip_suffix(wildcard)) {
+        (None, _) => !["lo", "tun", "tap"].iter().any(|inner| name.starts_with(inner)),
+        (Some(uplink), Some(prefix)) => uplink.starts_with(prefix),
+        (Some(uplink), None) => uplink == name,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn knows_one_address_however_it_is_written() {
+        let one = "203.0.113.7 203.0.113.7/32 203.0.113.7/255.255.255.255 2001:db8::7 \
+                   2001:db8::7/128 02:00:5E:00:53:af";
+        let more =
+            "203.0.113.6/31 203.0.113.0/255.255.255.0 2001:db8::/32 ::/0 ipset:office @office";
+        for (sources, expected) in [(one, true), (more, false)] {
+            for source in sources.split(' ') {
+                assert_eq!(is_one_address(source), expected, "{source}");
+            }
+        }
     }
 }

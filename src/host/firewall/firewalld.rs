@@ -4,7 +4,7 @@ use std::str::SplitWhitespace;
 
 use jeton_openvpn::server::IpFamily;
 
-use super::access::{PortAccess, RecipientSources};
+use super::access::{PortAccess, RecipientSources, is_one_address};
 use super::ports;
 use super::rule::FirewallRule;
 use crate::host::program::output;
@@ -69,24 +69,25 @@ pub(super) fn access(
 ) -> PortAccess {
     let mut access = PortAccess::Nobody;
     for rule in rules.lines().filter(|rule| rule.contains(" source ")) {
-        if quoted_value(rule, " source address=").is_some_and(|network| !sources.may_be_in(network))
-        {
+        let source =
+            quoted_value(rule, " source address=").or_else(|| quoted_value(rule, " source mac="));
+        if source.is_some_and(|network| !sources.may_be_in(network)) {
             continue;
         }
-        if rich_rule_opens(rule, sources.family, port) {
+        if rich_rule_opens_all(rule, sources.family, port) {
+            if !source.is_some_and(is_one_address) {
+                access = PortAccess::TrustedNetworks;
+            }
+        } else if rich_rule_opens(rule, sources.family, port) {
             return PortAccess::ChosenNetworks;
-        }
-        if rule.contains(" accept") && !RULE_ELEMENTS.iter().any(|element| rule.contains(element)) {
-            access = PortAccess::TrustedNetworks;
         }
     }
     for zone in by_source {
-        if !values(zone, "sources:").any(|network| sources.may_be_in(network)) {
-            continue;
-        }
-        if accepts_everything(zone) {
+        let networks: Vec<_> =
+            values(zone, "sources:").filter(|network| sources.may_be_in(network)).collect();
+        if accepts_everything(zone) && !networks.iter().copied().all(is_one_address) {
             access = PortAccess::TrustedNetworks;
-        } else if is_open(zone, sources.family, port) {
+        } else if !networks.is_empty() && lists_port(zone, sources.family, port) {
             return PortAccess::ChosenNetworks;
         }
     }
@@ -111,8 +112,11 @@ fn accepts_everything(zone: &str) -> bool {
 }
 
 fn is_open(zone: &str, family: IpFamily, port: u16) -> bool {
-    accepts_everything(zone)
-        || values(zone, "services:").any(|service| service_has(service, port))
+    accepts_everything(zone) || lists_port(zone, family, port)
+}
+
+fn lists_port(zone: &str, family: IpFamily, port: u16) -> bool {
+    values(zone, "services:").any(|service| service_has(service, port))
         || values(zone, "ports:").any(|listed| ports::include(listed, port))
         || zone
             .lines()
@@ -121,6 +125,14 @@ fn is_open(zone: &str, family: IpFamily, port: u16) -> bool {
 
 fn service_has(service: &str, port: u16) -> bool {
     matches!((service, port), ("https", 443) | ("http", 80))
+}
+
+/// Returns `true` if a rich `rule` opens `port` only because it opens every port.
+fn rich_rule_opens_all(rule: &str, family: IpFamily, port: u16) -> bool {
+    if quoted_value(rule, " port port=").is_some_and(ports::are_all) {
+        return rich_rule_opens(rule, family, port);
+    }
+    rule.contains(" accept") && !RULE_ELEMENTS.iter().any(|element| rule.contains(element))
 }
 
 fn rich_rule_opens(rule: &str, family: IpFamily, port: u16) -> bool {
@@ -181,6 +193,32 @@ mod tests {
             ("target: default\nsources: ipset:office\nservices: ssh https", ChosenNetworks),
         ] {
             assert_eq!(access("", &[zone.to_owned()], sources, 443), expected, "{zone}");
+        }
+    }
+
+    #[test]
+    fn one_address_counts_only_for_a_port_that_its_rule_names() {
+        use PortAccess::{ChosenNetworks, Nobody, TrustedNetworks};
+        let sources = RecipientSources { family: IpFamily::V4, tunnels: &[] };
+        for (rule, expected) in [
+            ("address='203.0.113.7' accept", Nobody),
+            ("address='203.0.113.7/32' accept", Nobody),
+            ("mac='02:00:5E:00:53:AF' accept", Nobody),
+            ("address='203.0.113.7' port port='1-65535' protocol='tcp' accept", Nobody),
+            ("NOT address='203.0.113.7' accept", TrustedNetworks),
+            ("address='203.0.113.7' service name='https' accept", ChosenNetworks),
+        ] {
+            let rule = format!("rule family='ipv4' source {rule}").replace('\'', "\"");
+            assert_eq!(access(&rule, &[], sources, 443), expected, "{rule}");
+        }
+        for (zone, expected) in [
+            ("sources: 203.0.113.7 198.51.100.7/32", Nobody),
+            ("sources: 203.0.113.7 2001:db8::/32", Nobody),
+            ("sources: 203.0.113.7 192.168.1.0/24", TrustedNetworks),
+            ("sources: 203.0.113.7\nports: 443/tcp", ChosenNetworks),
+        ] {
+            let zones = [format!("target: ACCEPT\n{zone}")];
+            assert_eq!(access("", &zones, sources, 443), expected, "{zone}");
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Follows the first packet of a connection from the internet through the output of `iptables-save`.
 //! Pure.
 
+use super::access::{is_one_address, is_uplink};
 use super::ports;
 
 /// The most jumps from chain to chain that are followed.
@@ -13,7 +14,7 @@ pub(super) fn closes(saved: &str, uplink: Option<&str>, port: u16) -> bool {
     let table: Vec<_> = table.take_while(|line| *line != "COMMIT").collect();
     let packet = FirstPacket { uplink, port };
     packet
-        .is_dropped_by(&table, "INPUT", JUMPS_MAX)
+        .is_dropped_by(&table, "INPUT", RuleScope::default(), JUMPS_MAX)
         .unwrap_or_else(|| table.iter().any(|line| line.starts_with(":INPUT DROP")))
 }
 
@@ -22,19 +23,35 @@ struct FirstPacket<'a> {
     port: u16,
 }
 
+/// What a rule is limited to, together with the rules that jump to its chain.
+#[derive(Clone, Copy, Default)]
+struct RuleScope {
+    has_one_source: bool,
+    names_port: bool,
+}
+
 impl FirstPacket<'_> {
     /// Returns `Some(false)` if `chain` may let the packet in, and `None` if it leaves that to its caller.
-    fn is_dropped_by(&self, table: &[&str], chain: &str, jumps_left: usize) -> Option<bool> {
+    fn is_dropped_by(
+        &self,
+        table: &[&str],
+        chain: &str,
+        outer: RuleScope,
+        jumps_left: usize,
+    ) -> Option<bool> {
         let Some(jumps_left) = jumps_left.checked_sub(1) else { return Some(false) };
         let prefix = format!("-A {chain} ");
         for rule in table.iter().filter_map(|line| line.strip_prefix(&prefix)) {
-            let Some((target, is_certain)) = self.target(rule) else { continue };
+            let mut scope = outer;
+            let Some((target, is_certain)) = self.target(rule, &mut scope) else { continue };
             let is_dropped = match target {
                 "RETURN" if is_certain => return None,
+                // Recipients do not come from the one address that may reach all ports.
+                "ACCEPT" | "RETURN" if scope.has_one_source && !scope.names_port => None,
                 // A program decides about a queued packet. After an uncertain return, either way may lead in.
                 "ACCEPT" | "NFQUEUE" | "QUEUE" | "RETURN" => Some(false),
                 "DROP" | "REJECT" => Some(true),
-                other_chain => self.is_dropped_by(table, other_chain, jumps_left),
+                other_chain => self.is_dropped_by(table, other_chain, scope, jumps_left),
             };
             // A condition such as a rate limit drops only some packets, and the others go on.
             if is_dropped == Some(false) || is_dropped == Some(true) && is_certain {
@@ -45,7 +62,8 @@ impl FirstPacket<'_> {
     }
 
     /// Returns the target of `rule` if the rule may match this packet, and whether it certainly does.
-    fn target<'r>(&self, rule: &'r str) -> Option<(&'r str, bool)> {
+    /// Adds the limits of the rule to `scope`.
+    fn target<'r>(&self, rule: &'r str, scope: &mut RuleScope) -> Option<(&'r str, bool)> {
         // Only comments and the prefixes for the log are quoted.
         let mut words = rule.split('"').step_by(2).flat_map(str::split_whitespace);
         let mut is_negated = false;
@@ -55,15 +73,20 @@ impl FirstPacket<'_> {
             let matches = match word {
                 "-j" | "-g" => return Some((words.next()?, is_certain)),
                 "-p" => Some(words.next()? == "tcp"),
-                "-i" => Some(self.arrives_on(words.next()?)),
+                "-i" => Some(is_uplink(words.next()?, '+', self.uplink)),
                 // A rule for other addresses may be meant for this machine, a proxy or a country.
                 "-d" | "-s" => {
-                    let is_loopback =
-                        matches!(words.next()?, "127.0.0.0/8" | "127.0.0.1/32" | "::1/128");
+                    let network = words.next()?;
+                    scope.has_one_source |= word == "-s" && !is_negated && is_one_address(network);
+                    let is_loopback = matches!(network, "127.0.0.0/8" | "127.0.0.1/32" | "::1/128");
                     is_certain &= is_loopback;
                     is_loopback.then_some(false)
                 }
-                "--dport" | "--dports" => Some(ports::include(words.next()?, self.port)),
+                "--dport" | "--dports" => {
+                    let listed = words.next()?;
+                    scope.names_port |= !ports::are_all(listed);
+                    Some(ports::include(listed, self.port))
+                }
                 "--state" | "--ctstate" => Some(words.next()?.contains("NEW")),
                 "-m" | "--comment" => None,
                 other => {
@@ -77,14 +100,6 @@ impl FirstPacket<'_> {
             is_negated = word == "!";
         }
         None
-    }
-
-    fn arrives_on(&self, interface: &str) -> bool {
-        match (self.uplink, interface.strip_suffix('+')) {
-            (None, _) => !["lo", "tun", "tap"].iter().any(|inner| interface.starts_with(inner)),
-            (Some(uplink), Some(prefix)) => uplink.starts_with(prefix),
-            (Some(uplink), None) => uplink == interface,
-        }
     }
 }
 
@@ -102,6 +117,17 @@ mod tests {
             ("DROP", "-A INPUT -p udp -m udp --dport 443 -j ACCEPT", true),
             ("DROP", "-A INPUT -s 10.0.0.0/8 -p tcp -m tcp --dport 443 -j ACCEPT", false),
             ("DROP", "-A INPUT -s 10.0.0.0/8 -p tcp -m tcp --dport 22 -j ACCEPT", true),
+            ("DROP", "-A INPUT -s 10.0.0.0/8 -j ACCEPT", false),
+            ("DROP", "-A INPUT -s 203.0.113.7/32 -j ACCEPT", true),
+            ("DROP", "-A INPUT -s 203.0.113.7/32 -j ADMIN\n-A ADMIN -j ACCEPT", true),
+            ("DROP", "-A INPUT ! -s 203.0.113.7/32 -j ACCEPT", false),
+            ("DROP", "-A INPUT -d 203.0.113.7/32 -j ACCEPT", false),
+            ("DROP", "-A INPUT -s 203.0.113.7/32 -p tcp --dport 443 -j ACCEPT", false),
+            (
+                "DROP",
+                "-A INPUT -p tcp --dport 443 -j WEB\n-A WEB -s 203.0.113.7/32 -j ACCEPT",
+                false,
+            ),
             ("DROP", "-A INPUT -s 127.0.0.0/8 -j ACCEPT", true),
             ("DROP", "-A INPUT -m set --match-set allowed src -j ACCEPT", false),
             ("DROP", "-A INPUT -j NFQUEUE --queue-num 0", false),

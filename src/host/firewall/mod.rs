@@ -180,11 +180,13 @@ impl FamilyFirewalls {
     }
 
     /// Returns who can reach `port` if it is not open to everyone. With nftables and iptables, a port that
-    /// any source can reach counts as open.
+    /// some recipients may reach counts as open.
     fn access(&self, port: u16) -> PortAccess {
         let sources = RecipientSources { family: self.family, tunnels: &self.tunnels };
         match self.listings.first() {
-            Some(FirewallListing::Ufw(status)) => ufw::access(status, sources, port),
+            Some(FirewallListing::Ufw(status)) => {
+                ufw::access(status, sources, self.uplink.as_deref(), port)
+            }
             Some(FirewallListing::Firewalld { rules, by_source, .. }) => {
                 firewalld::access(rules, by_source, sources, port)
             }
@@ -202,7 +204,8 @@ impl FamilyFirewalls {
         let mut found = Vec::new();
         for listing in &self.listings {
             if let FirewallListing::Nftables(rules) = listing
-                && let Some(chain) = nftables::closing_chain(rules, self.family, port)
+                && let Some(chain) =
+                    nftables::closing_chain(rules, self.family, self.uplink.as_deref(), port)
             {
                 let remedy =
                     format!("nft insert rule {chain} tcp dport {port} accept\n{NOT_SAVED}");

@@ -5,6 +5,7 @@
 
 use jeton_openvpn::server::IpFamily;
 
+use super::access::{is_one_address, is_uplink};
 use super::ports;
 
 /// The words with which a rule may let a packet in, directly or through other rules.
@@ -25,14 +26,21 @@ const OTHER_TRAFFIC: [&str; 9] = [
 ];
 
 /// Returns the family, table and name of a chain that certainly drops new connections to `port`.
-pub(super) fn closing_chain(ruleset: &str, family: IpFamily, port: u16) -> Option<String> {
+pub(super) fn closing_chain(
+    ruleset: &str,
+    family: IpFamily,
+    uplink: Option<&str>,
+    port: u16,
+) -> Option<String> {
     let family = if family == IpFamily::V6 { "ip6 " } else { "ip " };
     for table in format!("\n{ruleset}").split("\ntable ").skip(1) {
         let applies = table.starts_with(family) || table.starts_with("inet ");
         if !applies || table.contains("flags dormant") {
             continue;
         }
-        if let Some(chain) = table.split("\tchain ").skip(1).find(|chain| closes(chain, port)) {
+        if let Some(chain) =
+            table.split("\tchain ").skip(1).find(|chain| closes(chain, uplink, port))
+        {
             return Some(format!("{} {}", heading(table), heading(chain)));
         }
     }
@@ -43,7 +51,7 @@ fn heading(block: &str) -> &str {
     block.split(" {").next().unwrap_or_default()
 }
 
-fn closes(chain: &str, port: u16) -> bool {
+fn closes(chain: &str, uplink: Option<&str>, port: u16) -> bool {
     let mut lines = chain.lines().take_while(|line| *line != "\t}");
     let Some(hook) = lines.find(|line| line.contains(" hook input ")) else { return false };
     for rule in lines {
@@ -51,14 +59,14 @@ fn closes(chain: &str, port: u16) -> bool {
             return true;
         }
         let may_admit = rule.split_whitespace().any(|word| ADMITTING.contains(&word));
-        if may_admit && !is_for_something_else(rule, port) {
+        if may_admit && !is_for_something_else(rule, uplink, port) {
             return false;
         }
     }
     hook.contains("policy drop")
 }
 
-fn is_for_something_else(rule: &str, port: u16) -> bool {
+fn is_for_something_else(rule: &str, uplink: Option<&str>, port: u16) -> bool {
     // A comment can contain any words.
     let rule = format!(" {} ", rule.split(" comment \"").next().unwrap_or_default().trim());
     let is_for_old_connections =
@@ -66,7 +74,23 @@ fn is_for_something_else(rule: &str, port: u16) -> bool {
     let is_for_other_traffic =
         OTHER_TRAFFIC.iter().any(|words| rule.contains(&format!(" {words} ")));
     !rule.contains(" != ")
-        && (is_for_old_connections || is_for_other_traffic || has_only_other_ports(&rule, port))
+        && (is_for_old_connections
+            || is_for_other_traffic
+            || has_only_other_ports(&rule, port)
+            || opens_all_ports_to_others(&rule, uplink))
+}
+
+/// Returns `true` if `rule` opens every port, but only to one address or on another interface than the
+/// `uplink`.
+fn opens_all_ports_to_others(rule: &str, uplink: Option<&str>) -> bool {
+    let value = |key: &str| rule.split_once(key)?.1.split(' ').next();
+    let interface = value(" iifname ").or_else(|| value(" iif "));
+    // A name without quotes is a set or an index.
+    let interface = interface.and_then(|name| name.strip_prefix('"')?.strip_suffix('"'));
+    rule.ends_with(" accept ")
+        && value(" dport ").is_none_or(ports::are_all)
+        && (value(" saddr ").is_some_and(is_one_address)
+            || interface.is_some_and(|name| !is_uplink(name, '*', uplink)))
 }
 
 /// Returns `true` if `rule` has a list of port numbers, and `port` is not among them.
@@ -92,15 +116,19 @@ mod tests {
 
     use super::*;
 
+    const UPLINK: Option<&str> = Some("eth0");
     const RULES: &str = "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority \
          filter; policy accept;\n\t\ttcp dport { 22, 80 } accept\n\t\tudp dport 443 accept\n\t\t\
          counter packets 1 bytes 60 reject with icmpx port-unreachable\n\t}\n}\n";
 
     #[test]
     fn names_the_chain_that_closes_a_port() {
-        assert_eq!(closing_chain(RULES, V4, 443).as_deref(), Some("inet filter input"));
-        assert_eq!(closing_chain(RULES, V4, 80), None);
-        assert_eq!(closing_chain(&RULES.replace("counter", "tcp dport 25 counter"), V4, 443), None);
+        assert_eq!(closing_chain(RULES, V4, UPLINK, 443).as_deref(), Some("inet filter input"));
+        assert_eq!(closing_chain(RULES, V4, UPLINK, 80), None);
+        assert_eq!(
+            closing_chain(&RULES.replace("counter", "tcp dport 25 counter"), V4, UPLINK, 443),
+            None
+        );
     }
 
     #[test]
@@ -122,6 +150,16 @@ mod tests {
             ("tcp dport > 100 accept", false),
             ("meta l4proto . th dport { 6 . 443 } accept", false),
             ("iifname \"eth0\" accept", false),
+            ("iifname \"eth*\" accept", false),
+            ("iifname { \"eth0\", \"eth1\" } accept", false),
+            ("iifname \"tun0\" accept", true),
+            ("iif \"eth1\" ip saddr 192.168.1.0/24 accept", true),
+            ("iifname \"eth1\" tcp dport 443 accept", false),
+            ("ip saddr 203.0.113.7 counter packets 0 bytes 0 accept comment \"admin\"", true),
+            ("ip saddr 203.0.113.7 tcp dport 443 accept", false),
+            ("ip saddr 203.0.113.7 jump admin", false),
+            ("ip saddr != 203.0.113.7 accept", false),
+            ("ip saddr @offices accept", false),
             ("iifname != \"lo\" accept", false),
             ("ip saddr 203.0.113.0/24 accept comment \"not udp dport 53\"", false),
             ("ct state established,related,new accept", false),
@@ -132,14 +170,14 @@ mod tests {
             let hook = "type filter hook input priority filter; policy drop;";
             let rules =
                 format!("table inet f {{\n\tchain in {{\n\t\t{hook}\n\t\t{rule}\n\t}}\n}}\n");
-            assert_eq!(closing_chain(&rules, V4, 443).is_some(), is_closed, "{rule}");
+            assert_eq!(closing_chain(&rules, V4, UPLINK, 443).is_some(), is_closed, "{rule}");
         }
     }
 
     #[test]
     fn a_table_closes_only_its_family() {
         let rules = RULES.replace("inet", "ip6");
-        assert_eq!(closing_chain(&rules, V4, 443), None);
-        assert_eq!(closing_chain(&rules, V6, 443).as_deref(), Some("ip6 filter input"));
+        assert_eq!(closing_chain(&rules, V4, UPLINK, 443), None);
+        assert_eq!(closing_chain(&rules, V6, UPLINK, 443).as_deref(), Some("ip6 filter input"));
     }
 }

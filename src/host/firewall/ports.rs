@@ -16,6 +16,11 @@ pub(super) fn include(ports: &str, port: u16) -> bool {
     })
 }
 
+/// Returns `true` if `ports` is the whole range, such as `1:65535/tcp`, and so names no port.
+pub(super) fn are_all(ports: &str) -> bool {
+    !ports.contains(',') && include(ports, 1) && include(ports, u16::MAX)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

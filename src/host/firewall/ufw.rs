@@ -2,7 +2,7 @@
 
 use jeton_openvpn::server::IpFamily;
 
-use super::access::{PortAccess, RecipientSources};
+use super::access::{PortAccess, RecipientSources, is_one_address};
 use super::ports;
 use super::rule::{FirewallRule, UfwPlace};
 
@@ -47,21 +47,40 @@ impl<'a> UfwRule<'a> {
         let has_port = words.any(|word| word == "Anywhere" || ports::include(word, port));
         has_port && (self.interface.is_none() || uplink.is_none() || self.interface == uplink)
     }
+
+    fn is_for_all_ports(&self) -> bool {
+        self.destination == "Anywhere" || self.destination.split_whitespace().any(ports::are_all)
+    }
 }
 
 /// Returns which of the `sources` the rules for certain networks let reach `port`.
-pub(super) fn access(status: &str, sources: RecipientSources<'_>, port: u16) -> PortAccess {
+pub(super) fn access(
+    status: &str,
+    sources: RecipientSources<'_>,
+    uplink: Option<&str>,
+    port: u16,
+) -> PortAccess {
     let mut access = PortAccess::Nobody;
     for rule in status.lines().filter_map(UfwRule::parse).filter(UfwRule::allows) {
-        if rule.source.is_some_and(|source| sources.may_be_in(source)) && rule.applies(None, port) {
-            access = access.max(if rule.destination == "Anywhere" {
-                PortAccess::TrustedNetworks
-            } else {
-                PortAccess::ChosenNetworks
-            });
+        let Some(source) = rule.source.filter(|source| sources.may_be_in(source)) else { continue };
+        if rule.is_for_all_ports() {
+            if rule.applies(uplink, port) && is_network_for_tcp(source) {
+                access = PortAccess::TrustedNetworks;
+            }
+        } else if rule.applies(None, port) {
+            return PortAccess::ChosenNetworks;
         }
     }
     access
+}
+
+/// Returns `true` if `source` admits TCP from several addresses. A rule without ports shows its
+/// protocol there, as in `10.0.0.0/8/udp`.
+fn is_network_for_tcp(source: &str) -> bool {
+    let network = source.strip_suffix("/tcp").unwrap_or(source);
+    let has_other_protocol =
+        network.rsplit_once('/').is_some_and(|(_, end)| end.starts_with(char::is_alphabetic));
+    !has_other_protocol && !is_one_address(network)
 }
 
 /// Returns the rule that opens `port` on the interface `uplink`, if ufw closes it. The first rule
@@ -130,10 +149,19 @@ mod tests {
             ("Anywhere  ALLOW IN  10.8.0.0/24", Nobody),
             ("Anywhere (v6)  ALLOW IN  2001:db8::/32", Nobody),
             ("Anywhere  ALLOW IN  192.168.1.0/24", TrustedNetworks),
-            ("Anywhere  ALLOW IN  192.168.1.9   # office", TrustedNetworks),
-            ("443/tcp  ALLOW IN  10.0.0.0/8\nAnywhere  ALLOW IN  192.168.1.9", ChosenNetworks),
+            ("Anywhere  ALLOW IN  192.168.1.8/31   # office", TrustedNetworks),
+            ("Anywhere  ALLOW IN  192.168.1.0/24/tcp", TrustedNetworks),
+            ("Anywhere on wan  ALLOW IN  192.168.1.0/24", TrustedNetworks),
+            ("Anywhere on lan  ALLOW IN  192.168.1.0/24", Nobody),
+            ("Anywhere  ALLOW IN  192.168.1.0/24/udp", Nobody),
+            ("Anywhere  ALLOW IN  192.168.1.9   # laptop", Nobody),
+            ("Anywhere  ALLOW IN  192.168.1.9/tcp", Nobody),
+            ("1:65535/tcp  ALLOW IN  192.168.1.9", Nobody),
+            ("443/tcp  ALLOW IN  192.168.1.9", ChosenNetworks),
+            ("443/tcp on lan  ALLOW IN  192.168.1.0/24", ChosenNetworks),
+            ("443/tcp  ALLOW IN  10.0.0.0/8\nAnywhere  ALLOW IN  192.168.1.0/24", ChosenNetworks),
         ] {
-            assert_eq!(access(rules, sources, 443), expected, "{rules}");
+            assert_eq!(access(rules, sources, Some("wan"), 443), expected, "{rules}");
         }
     }
 }

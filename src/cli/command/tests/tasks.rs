@@ -31,6 +31,7 @@ fn a_run_that_changes_the_exports_and_the_url_gives_the_other_nodes_both_tasks()
 fn a_firewall_that_admits_some_networks_is_not_called_closed() {
     for (rule, is_closed, enter_opens) in [
         ("22/tcp  ALLOW IN  192.0.2.0/24", true, true),
+        ("Anywhere  ALLOW IN  192.0.2.7", true, true),
         ("Anywhere  ALLOW IN  192.0.2.0/24", false, true),
         ("443/tcp  ALLOW IN  192.0.2.0/24", false, false),
     ] {
