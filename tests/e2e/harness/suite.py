@@ -78,7 +78,13 @@ class Result(unittest.TextTestResult):
 # address like the second one, aria2 looks up no names. With mounts of their own, the containers of
 # one keep no file system that another unmounts, and no node takes over the gate's rules of another.
 NETWORK = "ip link set lo up && ip address add 192.0.2.1/32 dev lo && mkdir -p /var/cache/jeton"
-NETWORK += ' && mount -t tmpfs -o mode=755 none /var/cache/jeton && exec env E2E_IS_ISOLATED=1 "$@"'
+NETWORK += " && mount -t tmpfs -o mode=755 none /var/cache/jeton"
+# As on Debian and in Docker, `localhost` also has the address ::1, whatever this machine has.
+# The file is not deleted but left on a detached tmpfs, because tests mount their own over it.
+NETWORK += ' && dir=$(mktemp -d) && mount -t tmpfs none "$dir" && cp /etc/hosts "$dir"'
+NETWORK += ' && { echo; echo "::1 localhost"; } >> "$dir/hosts" && mount --bind "$dir/hosts" /etc/hosts'
+NETWORK += ' && umount "$dir" && rmdir "$dir"'
+NETWORK += ' && exec env E2E_IS_ISOLATED=1 "$@"'
 IN_ITS_OWN_NETWORK = ["unshare", "--net", "--mount", "sh", "-c", NETWORK, "sh"]
 
 

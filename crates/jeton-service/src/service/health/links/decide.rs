@@ -56,6 +56,14 @@ pub(super) enum UrlAnswer {
     },
 }
 
+/// How far a request has come. The farthest is first.
+#[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
+enum Contact {
+    Answered,
+    Failed,
+    Refused,
+}
+
 /// Returns the best outcome among the addresses, because a client tries them in turn.
 pub(super) fn decide(deployment: &Deployment, results: &[AddressResult]) -> LinkOutcome {
     // For example, `localhost` has the address ::1 even where IPv6 is turned off.
@@ -64,8 +72,15 @@ pub(super) fn decide(deployment: &Deployment, results: &[AddressResult]) -> Link
     });
     // A client that reaches jeton tries no further address, so such an answer outweighs silence.
     let has_reached = results.iter().any(AddressResult::is_from_own_ledger);
-    let decisive = usable.filter(|result| result.is_from_own_ledger() || !has_reached);
-    let best = decisive.map(|result| deployment.judge(result)).min_by_key(|one| one.health);
+    // After a refused connection, a client goes on to the address that answers.
+    let has_answer = results.iter().any(|result| result.contact() == Contact::Answered);
+    let mut decisive: Vec<_> = usable
+        .filter(|result| result.is_from_own_ledger() || !has_reached)
+        .filter(|result| result.contact() != Contact::Refused || !has_answer)
+        .collect();
+    // Of equally good outcomes, the first is reported, so that must be the one that a client meets.
+    decisive.sort_by_key(|result| result.contact());
+    let best = decisive.into_iter().map(|it| deployment.judge(it)).min_by_key(|one| one.health);
     best.unwrap_or_else(|| {
         deployment.unanswered(format!("{} has no usable address", deployment.url.host()))
     })
@@ -74,6 +89,16 @@ pub(super) fn decide(deployment: &Deployment, results: &[AddressResult]) -> Link
 impl AddressResult {
     pub(super) const fn is_from_own_ledger(&self) -> bool {
         matches!(self.answer, UrlAnswer::OwnLedger { .. })
+    }
+
+    const fn contact(&self) -> Contact {
+        match self.answer {
+            UrlAnswer::Missing(VisitError::Refused) => Contact::Refused,
+            UrlAnswer::Missing(_) => Contact::Failed,
+            UrlAnswer::Stranger(_) | UrlAnswer::OtherLedger | UrlAnswer::OwnLedger { .. } => {
+                Contact::Answered
+            }
+        }
     }
 }
 

@@ -53,13 +53,17 @@ fn localhost(is_container: bool) -> Deployment {
     Deployment { url: "https://localhost".parse().unwrap(), is_container, ..forwarded() }
 }
 
-fn outcome(deployment: &Deployment, answers: &[(&str, UrlAnswer)]) -> (LinkHealth, &'static str) {
+fn judged(deployment: &Deployment, answers: &[(&str, UrlAnswer)]) -> LinkOutcome {
     let results = answers.iter().map(|(ip, answer)| AddressResult {
         address: SocketAddr::new(ip.parse().unwrap(), 443),
         is_own: *ip != OTHER,
         answer: answer.clone(),
     });
-    let LinkOutcome { health, problem, .. } = decide(deployment, &Vec::from_iter(results));
+    decide(deployment, &Vec::from_iter(results))
+}
+
+fn outcome(deployment: &Deployment, answers: &[(&str, UrlAnswer)]) -> (LinkHealth, &'static str) {
+    let LinkOutcome { health, problem, .. } = judged(deployment, answers);
     assert_eq!(problem.as_ref().is_some_and(Problem::is_fault), health == Dead);
     (health, problem.map_or("", |problem| problem.name.unwrap()))
 }
@@ -151,6 +155,27 @@ fn several_addresses_count_as_they_would_for_a_client() {
         ([(OTHER, Missing(TimedOut)), (OWN, jeton(Some(Expired(DATE))))], Dead),
     ] {
         assert_eq!(outcome(&direct(), &answers).0, expected);
+    }
+}
+
+#[test]
+fn a_refused_connection_hides_nothing_that_happens_at_another_address() {
+    for (refusing, other, expected, words) in [
+        ("::1", (OWN, Stranger(502)), Dead, "status 502"),
+        ("::1", (OWN, OtherLedger), Dead, "another ledger"),
+        ("::1", (OWN, Missing(TimedOut)), Dead, "times out"),
+        ("::1", (OWN, Missing(Refused)), Dead, "refused"),
+        (OTHER, (OWN, Stranger(502)), Dead, "status 502"),
+        ("::1", (OWN, Stranger(403)), Unchecked, "status 403"),
+        ("::1", (OTHER, Stranger(200)), Unchecked, "status 200"),
+    ] {
+        let mut answers = [(refusing, Missing(Refused)), other];
+        for _ in 0..2 {
+            let LinkOutcome { health, detail, .. } = judged(&proxied(), &answers);
+            let detail = detail.unwrap();
+            assert!(health == expected && detail.contains(words), "{words}: {detail}");
+            answers.reverse();
+        }
     }
 }
 
