@@ -16,6 +16,9 @@ pub(super) const PROGRAM: &str = "openvpn";
 /// The id of `nobody`, which most servers change to.
 const NOBODY: u32 = 65_534;
 
+/// The options that say where a server listens.
+const LISTENER_OPTIONS: [&str; 3] = ["proto", "port", "lport"];
+
 /// What the configuration says about the process to look for.
 pub(crate) struct WantedServer<'a> {
     pub(crate) file: &'a Path,
@@ -40,11 +43,11 @@ pub(crate) struct ServerLaunch {
 }
 
 impl ServerLaunch {
-    /// Returns the newest trusted process of `wanted`, or else the newest other process.
+    /// Returns the process that most likely is the server `wanted`.
     pub(crate) fn find(wanted: &WantedServer<'_>) -> Option<Self> {
         let processes = ServerProcess::all(PROGRAM).into_iter();
         let launches = processes.filter_map(|process| Self::examine(process, wanted));
-        launches.min_by_key(|launch| !launch.is_trusted)
+        launches.min_by_key(|launch| rank(launch.is_trusted, &launch.start))
     }
 
     /// Returns how `process` was started, if that was with the file of `wanted`.
@@ -93,6 +96,15 @@ impl ServerLaunch {
     pub(crate) fn has_own_root(&self) -> bool {
         self.locate(Path::new("/")) != Path::new("/")
     }
+}
+
+/// Orders the processes of one file, the best first. Among equals, the newest is found first.
+///
+/// A second container for TCP runs the same file with `--proto tcp`. Profiles are made for the file,
+/// so they must be compared with the process that listens as the file says.
+fn rank(is_trusted: bool, start: &StartOptions) -> (bool, bool) {
+    let mut names = start.before.iter().chain(&start.after).filter_map(|words| words.first());
+    (!is_trusted, names.any(|name| LISTENER_OPTIONS.contains(&name.as_str())))
 }
 
 fn locate(view: Option<&FileView>, path: &Path) -> PathBuf {
@@ -226,4 +238,29 @@ pub fn container_configs() -> Vec<ContainerConfig> {
         Some(ContainerConfig { pid: process.id().pid, only_inside: path_in_container(&file), file })
     };
     ServerProcess::all(PROGRAM).iter().filter_map(config).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn prefers_a_trusted_process_and_then_one_that_listens_as_its_file_says() {
+        // The newest process comes first.
+        for (processes, expected) in [
+            ([(true, "--config a --proto tcp"), (true, "--config a")], 1),
+            ([(true, "--port 443 --config a"), (true, "--config a --verb 3")], 1),
+            ([(true, "--config a --verb 3"), (true, "--config a")], 0),
+            ([(true, "--config a --proto tcp"), (true, "--config a --port 443")], 0),
+            ([(false, "--config a"), (true, "--config a --proto tcp")], 1),
+        ] {
+            let best = processes.iter().min_by_key(|(is_trusted, line)| {
+                let words: Vec<_> = line.split(' ').map(str::to_owned).collect();
+                let OpenVpnCommand { directory, before, after, .. } =
+                    OpenVpnCommand::parse(&words).unwrap();
+                rank(*is_trusted, &StartOptions { directory, before, after })
+            });
+            assert_eq!(best, Some(&processes[expected]));
+        }
+    }
 }

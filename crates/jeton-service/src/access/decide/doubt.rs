@@ -16,9 +16,10 @@ use crate::api::problem_names::SERVER_NOT_MANAGED;
 const NAMES_MAX: usize = 8;
 
 /// The remedy for a running server that no setting names.
-pub(super) const NAME_IT: &str = "add its file to `config` under [openvpn] in jeton.toml and restart \
-                                  jeton (on a node without that section, run `jeton setup`), or stop \
-                                  that server, which locks out its users";
+pub(super) const NAME_IT: &str = "add its file, which no other server may use, to `config` under \
+                                  [openvpn] in jeton.toml and restart jeton (on a node without that \
+                                  section, run `jeton setup`), or stop that server, which locks out \
+                                  its users";
 
 /// A permanent cause of doubts, which `openvpn.ignore` can accept.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
