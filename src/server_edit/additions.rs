@@ -161,15 +161,21 @@ pub(crate) fn missing(
     {
         take(chooser.tmp_dir().map(Vec::from_iter), OptionalLine::TmpDir);
     }
-    // A revocation alone leaves the tunnel up until its next handshake.
-    let can_revoke = needs.issues || has_device_keys || needs.revokes_in_pki;
-    if can_revoke && server.management.is_none() {
+    if needs_socket(server, needs.issues || needs.revokes_in_pki) {
         take(chooser.socket(), OptionalLine::Socket);
     }
     if needs.shares_port_of(server) && server.port_share_dir.is_none() {
         take(chooser.port_share(needs.listen), OptionalLine::PortShare);
     }
     all
+}
+
+/// Returns `true` if jeton can revoke devices of `server`, but has no management interface to disconnect
+/// them, so that their tunnels stay up until the next handshake. `has_revoker` says whether jeton signs
+/// a CRL, of its own CA or of the PKI.
+pub(crate) fn needs_socket(server: &VpnServer, has_revoker: bool) -> bool {
+    let has_device_keys = server.control_key(ControlChannelKind::CryptV2).is_some();
+    (has_revoker || has_device_keys) && server.management.is_none()
 }
 
 /// Takes the optional `capath` out of `additions`, because the server's user cannot enter `dir`.

@@ -4,11 +4,13 @@
 //! each step. `links` reaches the service, and `supply` gets profiles. `connecting` judges their
 //! handshakes with the servers, and `revocation` shows that a revoked device is refused.
 //! `real_names` helps where a server refuses the reserved name. `provider` asks the sign-in provider.
-//! `host` checks forwarding and scripts, and `collected` adds the problems that `status` shows.
+//! `host` checks forwarding and scripts, `disconnection` the management interface, and `collected` adds
+//! the problems that `status` shows.
 
 mod check;
 mod collected;
 mod connecting;
+mod disconnection;
 mod host;
 mod links;
 mod provider;
@@ -224,6 +226,10 @@ fn configuration(config: &Config, diagnosis: &Diagnosis, is_setup: bool) -> Vec<
     let inspections = inspections(config);
     checks.extend(unknown_servers(config));
     checks.extend(inspections.iter().flat_map(|inspection| host::check(&inspection.server)));
+    // `setup` adds the socket, or says in its own words that a block disconnects nobody.
+    if !is_setup {
+        checks.extend(inspections.iter().filter_map(|it| disconnection::check(config, &it.server)));
+    }
     if has_none_in(ProblemSource::Findings) && !inspections.is_empty() {
         let names: Vec<_> = inspections.iter().map(|inspection| inspection.server.name()).collect();
         let detail = format!("profiles fit {}", names.join(" and "));

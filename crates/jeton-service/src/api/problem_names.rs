@@ -16,6 +16,9 @@ pub const SERVER_NOT_RUNNING: &str = "server-not-running";
 /// The profiles lead to a server that accepts revoked devices.
 pub const SERVER_NOT_MANAGED: &str = "server-not-managed";
 
+/// jeton cannot disconnect the clients of a server.
+pub const SOCKET_UNUSABLE: &str = "management-socket-unusable";
+
 /// A blocked user or a revoked device can still connect.
 pub const WAY_IN_OPEN: &str = "way-in-open";
 

@@ -10,7 +10,7 @@ use jeton_core::token::{UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::intrusions::Intrusion;
-use crate::api::problem_names::SERVER_NOT_MANAGED;
+use crate::api::problem_names::{SERVER_NOT_MANAGED, SOCKET_UNUSABLE};
 
 /// The most names that one sentence lists.
 const NAMES_MAX: usize = 8;
@@ -70,7 +70,7 @@ impl Limitation {
             Self::SessionTokens => "session-tokens",
             Self::PkiUnreadable => "pki-unreadable",
             Self::IndexIncomplete => "index-incomplete",
-            Self::SocketUnusable => "management-socket-unusable",
+            Self::SocketUnusable => SOCKET_UNUSABLE,
             Self::UnknownTunnelOwner => "tunnel-owner-unknown",
         }
     }
