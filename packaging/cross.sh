@@ -27,7 +27,7 @@ check_emulator() {
     local debian=arm64
     [ "$1" != "$(uname -m)" ] || return 0
     [ "$1" = aarch64 ] || debian=amd64
-    emulator "$1" >/dev/null || missing "qemu-$1" 'sudo apt-get install qemu-user-static'
+    emulator "$1" >/dev/null || missing "qemu-$1" 'sudo apt-get install qemu-user'
     [ -d "$(libraries "$1")/lib" ] || missing "the C library for $1" \
         "sudo apt-get install libc6-$debian-cross, or set QEMU_LD_PREFIX to a root file system for $1"
 }

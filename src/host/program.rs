@@ -9,6 +9,9 @@ pub(crate) fn output(program: &str, arguments: &[&str]) -> Option<String> {
         return answer.ok();
     }
     let mut command = Command::new(program);
-    let done = command.args(arguments).env("LC_ALL", "C").stdin(Stdio::null()).output().ok()?;
+    // The output is parsed, so it must be English. Python's gettext, which ufw uses, prefers
+    // `LANGUAGE` even to `LC_ALL=C`.
+    command.env("LC_ALL", "C").env_remove("LANGUAGE");
+    let done = command.args(arguments).stdin(Stdio::null()).output().ok()?;
     done.status.success().then(|| String::from_utf8_lossy(&done.stdout).into_owned())
 }

@@ -181,7 +181,7 @@ class Contents(Case):
         other = "x86_64" if must(["uname", "-m"]).strip() == "aarch64" else "aarch64"
         done = run(["env", f"PATH={tools}", f"QEMU_LD_PREFIX={tools}", PACKAGING / "cross.sh", "check", other])
         self.assertEqual(done.returncode, 1)
-        for command in "rustup", "pipx install cargo-zigbuild", "install qemu-user-static", "install libc6-":
+        for command in "rustup", "pipx install cargo-zigbuild", "install qemu-user$", "install libc6-":
             self.assertRegex(done.stderr, f"(?m)^hint: .*{command}")
         refused = run(["make", "--directory", ROOT, "deb", "ARCH=armhf"])
         self.assertIn("ARCH=armhf is not supported", refused.stderr)

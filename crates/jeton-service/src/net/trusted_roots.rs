@@ -11,10 +11,19 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 
-/// Where distributions keep the certificates of the authorities that they trust: Debian, Fedora,
-/// Alpine.
-const ROOTS: [&str; 3] =
-    ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"];
+/// Where distributions keep the certificates of the authorities that they trust.
+const ROOTS: [&str; 5] = [
+    // Debian, Ubuntu and Arch.
+    "/etc/ssl/certs/ca-certificates.crt",
+    // RHEL, and older releases of Fedora.
+    "/etc/pki/tls/certs/ca-bundle.crt",
+    // Alpine.
+    "/etc/ssl/cert.pem",
+    // Fedora, which may have no link to it at the paths above.
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+    // openSUSE.
+    "/etc/ssl/ca-bundle.pem",
+];
 
 /// Returns a configuration that trusts `more`, and the authorities that this machine trusts or those
 /// in the file that `SSL_CERT_FILE` names.
