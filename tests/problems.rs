@@ -291,6 +291,42 @@ fn doctor_judges_the_url_alike_if_it_cannot_ask_the_service() {
 }
 
 #[test]
+fn only_doctor_warns_about_a_server_without_any_management_interface() {
+    const SERVER: &str = "demo/openvpn/server.conf";
+    let machine = Installation::new();
+    let warns = || {
+        let (has_failed, said) = machine.run("doctor");
+        assert!(!has_failed, "{said}");
+        said.contains("management-socket-unusable: server.conf has no management interface")
+    };
+    assert!(!warns());
+
+    machine.edit(SERVER, "\nmanagement ", "\n# management ");
+    assert!(warns());
+    assert_eq!(machine.problems(), [""; 0]);
+
+    let settings = machine.read(CONFIG);
+    for line in ["ignore = ['management-socket-unusable']", "management = ['unix:///run/vpn.sock']"]
+    {
+        machine
+            .write(CONFIG, &settings.replace("\n[openvpn]\n", &format!("\n[openvpn]\n{line}\n")));
+        assert!(!warns(), "{line}");
+    }
+}
+
+#[test]
+fn reads_the_firewall_in_english_whatever_the_language_is() {
+    let mut machine = Installation::new();
+    closed_firewall(&mut machine);
+    let translated = "#!/bin/sh\n[ -z \"$LANGUAGE\" ] || exec echo 'Estado: ativo'\n";
+    machine.edit("bin/ufw", "#!/bin/sh\n", translated);
+    let mut status = jeton(&machine.path("node"), &["status"]);
+    let output = status.env("PATH", machine.path("bin")).env("LANGUAGE", "pt_BR").output().unwrap();
+    let said = text(&output.stdout) + &text(&output.stderr);
+    assert!(said.contains("links-port-closed"), "{said}");
+}
+
+#[test]
 fn status_names_an_expired_root_that_keeps_the_service_from_starting() {
     let mut machine = Installation::new();
     machine.service = None;

@@ -64,7 +64,7 @@ fn a_user_is_out_only_if_each_server_was_seen_to_refuse() {
         (
             &[|it| it.report(Confirmed, Some("off"))],
             Unchecked,
-            "not seen to refuse: off; to accept",
+            "not seen to refuse: off; check that",
         ),
         (&[|it| it.report(Pending, Some("wait"))], Unchecked, "not seen to refuse: wait\""),
         (&[|it| it.report(Pending, None)], Open, "closing: true"),
