@@ -268,13 +268,17 @@ impl Redeemer {
         let CheckedAttempt { attempt, token, kind, now, .. } = *checked;
         let user = &token.claims().user;
 
-        // Spend a counted use only on files that were checked after the request arrived.
-        let max_age = match checked.uses_left() {
-            Some(_) => yield_to_other_requests().await,
-            None => FILES_AGE_MAX,
+        let arrived_at = Instant::now();
+        let since = if checked.uses_left().is_some() {
+            // Spend a limited use only on files that were checked after the request arrived. Let this
+            // thread's other requests run first, so that downloads of one profile share that check.
+            yield_now().await;
+            arrived_at
+        } else {
+            arrived_at.checked_sub(FILES_AGE_MAX).unwrap_or(arrived_at)
         };
         let profiles = self.profiles.rendered.load_full();
-        let rendered = profiles.load(user, kind, now, max_age)?;
+        let rendered = profiles.load(user, kind, now, since)?;
         check_stops(&self.profiles.stops.load(), user, kind)?;
 
         let key_dates = if rendered.profile.has_download_keys() {
@@ -363,14 +367,6 @@ impl Redeemer {
         let lag = status.staleness.seconds().saturating_add(uncertainty);
         Ok(KeyDates { issued_at: token.claims().issued_at, now, lag })
     }
-}
-
-/// Lets this thread's other requests run, so that concurrent downloads of a profile share one check
-/// of its files. Returns how long the caller has waited.
-async fn yield_to_other_requests() -> Duration {
-    let arrived_at = Instant::now();
-    yield_now().await;
-    arrived_at.elapsed()
 }
 
 /// Answers another member of the ledger. The token in its question is verified here, too.

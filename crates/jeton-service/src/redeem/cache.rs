@@ -7,7 +7,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use jeton_core::keyring::Keyring;
 use jeton_core::profile::{Fingerprint, Profile, ProfileError, ProfileSource};
@@ -142,7 +142,7 @@ pub(crate) struct RenderedProfiles {
 pub(crate) struct Rendered {
     pub(crate) profile: Profile,
     files: Fingerprint,
-    /// When the last look began that found these files.
+    /// When the last check began that found these files.
     seen_at: Mutex<Instant>,
     facts: OnceLock<ProfileFacts>,
 }
@@ -158,18 +158,18 @@ impl RenderedProfiles {
     }
 
     /// Loads a profile, as [`ProfileSource::load`] does. An entry is valid while the files are
-    /// unchanged and the certificate has not expired. Files that were looked at less than `max_age`
-    /// ago count as unchanged.
+    /// unchanged and the certificate has not expired. The files are checked unless another check has
+    /// begun after `since`.
     pub(crate) fn load(
         &self,
         user: &UserName,
         kind: ProfileKind,
         now: UnixSeconds,
-        max_age: Duration,
+        since: Instant,
     ) -> Result<Arc<Rendered>, ProfileError> {
         let key = KeyDigest::from_key((user, kind));
         let mut known = self.rendered.get(key).filter(|known| known.profile.is_valid_at(now));
-        if let Some(known) = known.take_if(|known| known.seen_at.lock().elapsed() < max_age) {
+        if let Some(known) = known.take_if(|known| *known.seen_at.lock() > since) {
             return Ok(known);
         }
         // Taken before the files are read, so that a change during the read makes the next lookup
@@ -219,6 +219,7 @@ impl QrCodes {
 #[cfg(test)]
 mod tests {
     use std::path::PathBuf;
+    use std::time::Duration;
 
     use jeton_core::profile::{EasyRsa, EasyRsaFiles, SharedFiles};
 
@@ -246,7 +247,7 @@ mod tests {
         let basis = |name: &str| {
             let (user, now) = (UserName::new(name).unwrap(), UnixSeconds::new(1_798_761_600));
             let loaded =
-                profiles.load(&user, ProfileKind::UserLocked, now, Duration::ZERO).unwrap();
+                profiles.load(&user, ProfileKind::UserLocked, now, Instant::now()).unwrap();
             let (facts, expected) = (profiles.facts(&loaded), profile_facts(&loaded.profile));
             assert_eq!(facts.certificate.unwrap(), expected.certificate.unwrap());
             assert_eq!(facts.basis, expected.basis);
@@ -260,15 +261,16 @@ mod tests {
     }
 
     #[test]
-    fn looks_at_the_files_again_unless_it_just_did() {
+    fn checks_the_files_again_unless_it_just_did() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let source = FakeProfiles { files: vec![file.path().into()], ..FakeProfiles::default() };
         let loads = Arc::clone(&source.loads);
         let profiles = RenderedProfiles::new(Box::new(source), CacheSizes::default());
         let alice = UserName::new("alice").unwrap();
         let loads_after = |max_age| {
-            let now = UnixSeconds::default();
-            profiles.load(&alice, ProfileKind::UserLocked, now, max_age).unwrap();
+            let (now, since) =
+                (UnixSeconds::default(), Instant::now().checked_sub(max_age).unwrap());
+            profiles.load(&alice, ProfileKind::UserLocked, now, since).unwrap();
             loads.load(Ordering::SeqCst)
         };
         const HOUR: Duration = Duration::from_secs(3_600);
@@ -278,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_look_counts_only_for_the_requests_that_arrived_before_it() {
+    fn a_check_counts_only_for_the_requests_that_arrived_before_it() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let source = FakeProfiles { files: vec![file.path().into()], ..FakeProfiles::default() };
         let loads = Arc::clone(&source.loads);
@@ -286,14 +288,14 @@ mod tests {
         let alice = UserName::new("alice").unwrap();
         let loads_for = |arrived_at: Instant| {
             let now = UnixSeconds::default();
-            profiles.load(&alice, ProfileKind::UserLocked, now, arrived_at.elapsed()).unwrap();
+            profiles.load(&alice, ProfileKind::UserLocked, now, arrived_at).unwrap();
             loads.load(Ordering::SeqCst)
         };
         assert_eq!(loads_for(Instant::now()), 1);
 
         let early = Instant::now();
-        // A busy machine may delay a load after its age was taken, which makes it look again.
-        std::thread::sleep(Duration::from_millis(500));
+        // A check that begins within the same tick of the clock does not count.
+        while Instant::now() == early {}
         assert_eq!(loads_for(Instant::now()), 1);
         std::fs::write(file.path(), "changed").unwrap();
         assert_eq!([loads_for(early), loads_for(Instant::now())], [1, 2]);
@@ -332,7 +334,7 @@ mod tests {
         let alice = UserName::new("alice").unwrap();
         for expected in ["", "changed"] {
             let kind = ProfileKind::UserLocked;
-            let loaded = profiles.load(&alice, kind, UnixSeconds::default(), Duration::ZERO);
+            let loaded = profiles.load(&alice, kind, UnixSeconds::default(), Instant::now());
             assert_eq!(loaded.unwrap().profile.text(), expected);
         }
     }

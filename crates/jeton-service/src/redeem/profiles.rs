@@ -1,7 +1,7 @@
 //! The profiles that this node delivers.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::Instant;
 
 use arc_swap::ArcSwap;
 use jeton_core::profile::{Passwords, Profile, ProfileError, ProfileSource};
@@ -84,7 +84,7 @@ impl ProfileStore {
     ///
     /// [`ProfileError`] if there is none to deliver.
     pub fn load(&self, user: &UserName, kind: ProfileKind) -> Result<Profile, ProfileError> {
-        let rendered = self.rendered.load().load(user, kind, self.ledger.now(), Duration::ZERO)?;
+        let rendered = self.rendered.load().load(user, kind, self.ledger.now(), Instant::now())?;
         Ok(rendered.profile.clone())
     }
 
@@ -92,7 +92,7 @@ impl ProfileStore {
     #[must_use]
     pub fn basis(&self, user: &UserName, kind: ProfileKind) -> Option<Arc<ProfileBasis>> {
         let profiles = self.rendered.load();
-        let rendered = profiles.load(user, kind, self.ledger.now(), Duration::ZERO).ok()?;
+        let rendered = profiles.load(user, kind, self.ledger.now(), Instant::now()).ok()?;
         Some(profiles.facts(&rendered).basis)
     }
 }
