@@ -43,7 +43,8 @@ pub struct TokenQuery {
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TokenState {
-    /// It was never used. An unlimited token is not counted and stays in this state.
+    /// No use was counted. An unlimited token stays in this state unless its downloads get
+    /// certificates.
     Unused,
     /// It was used and has uses left.
     InUse,

@@ -243,7 +243,8 @@ impl From<Lifetime> for u32 {
 pub enum UseLimit {
     /// At most this many; the ledger counts them.
     Limited(NonZeroU32),
-    /// Any number until the token expires; the ledger does not count them.
+    /// Any number until the token expires. The ledger counts them only if each download gets a
+    /// certificate of its own, and then stops at 10,000.
     Unlimited,
 }
 

@@ -45,7 +45,8 @@ pub struct TokenInfo {
     /// How many uses it has in all; `null` if they are not limited.
     #[schema(required = true)]
     pub uses: Option<u32>,
-    /// How many uses are spent; always 0 if they are not limited, because they are not counted.
+    /// How many uses are spent. Those of an unlimited token are counted only if each gets a
+    /// certificate.
     pub used: u32,
     /// How many uses are left; `null` if they are not limited.
     #[schema(required = true)]

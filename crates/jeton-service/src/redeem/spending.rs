@@ -34,7 +34,8 @@ impl Redeemer {
         }
     }
 
-    /// Spends a use on a profile that needs no new certificate. An unlimited token is not counted.
+    /// Spends a use on a profile that needs no new certificate. Only here is an unlimited token not
+    /// counted.
     pub(super) async fn spend_without_issuing(
         &self,
         checked: &CheckedAttempt<'_>,

@@ -64,7 +64,8 @@ const ID_LIKE_LEN_MAX: usize = 40;
 /// This command needs the running service and its admin key.
 ///
 /// The links stop working at once. In a cluster, a node that cannot reach the others may still
-/// accept links with unlimited uses, for at most `cluster.max_staleness_s` seconds.
+/// accept unlimited links whose downloads get no certificate, for at most
+/// `cluster.max_staleness_s` seconds.
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct RevokeArgs {

@@ -255,7 +255,8 @@ impl PublicListener {
 
 /// Runs `work` to its end, even if the caller stops waiting. Returns `None` if it panics.
 ///
-/// Only work that has to wait gets a task. Unlimited links and most refusals do not.
+/// Only work that has to wait gets a task. Most refusals do not, nor do unlimited links
+/// without a new certificate.
 fn run_to_end<T: Send + 'static>(
     work: impl Future<Output = T> + Send + 'static,
 ) -> impl Future<Output = Option<T>> {
