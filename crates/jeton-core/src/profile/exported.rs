@@ -176,6 +176,15 @@ impl Profile {
         is_federated.then_some("AWS VPN Client")
     }
 
+    /// Returns the clients that accept it and can then connect. OpenVPN Connect would spend a use on
+    /// importing the other profiles, and fail afterwards.
+    #[doc(hidden)]
+    pub fn working_clients(&self) -> Clients {
+        let fails_in_connect =
+            self.needs_tap() || self.vendor_client().is_some() || self.has_rejected_option();
+        self.clients().without(if fails_in_connect { Clients::CONNECT } else { Clients::NONE })
+    }
+
     /// Returns why some clients reject the profile, and advice.
     #[doc(hidden)]
     pub const fn findings(&self) -> &Findings {

@@ -202,13 +202,11 @@ fn render(
 ) -> Result<HttpResponse, Denial> {
     let import = listener.public_url().import_by_path_of(token).map_err(Denial::Link)?;
     let claims = delivery.token.claims();
-    // OpenVPN Connect would spend a use on the import, and then fail to connect.
     let needs_tap = delivery.profile.needs_tap();
     let vendor_client = delivery.profile.vendor_client();
     let has_rejected_option = delivery.profile.has_rejected_option();
     let fits_no_usual_app = vendor_client.is_some() || has_rejected_option;
-    let unable = if needs_tap || fits_no_usual_app { Clients::CONNECT } else { Clients::NONE };
-    let clients = delivery.profile.clients().without(unable);
+    let clients = delivery.profile.working_clients();
     let import = clients.contain(Clients::CONNECT).then_some(&*import);
     let address = format!("{}{REST_PATH}?token={token}", listener.public_url());
     let pieces = address.as_bytes().chunks(PIECE_LEN);
