@@ -236,4 +236,21 @@ pub(crate) struct MailReport {
     /// What to do about that.
     #[schema(required = true)]
     pub(crate) hint: Option<String>,
+    /// What the failure means for a series of emails; missing if the email was sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) failure: Option<MailFailure>,
+}
+
+/// What a program that sends many emails should do after one has failed.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct MailFailure {
+    /// Whether the email may arrive anyway, so that its link should not be revoked.
+    pub(crate) may_arrive: bool,
+    /// Stop once this many emails in a row have failed with this `pattern`. It is 1 if no other email
+    /// would pass either, and `null` if the failure concerns only this recipient.
+    #[schema(required = true)]
+    pub(crate) stop_after: Option<usize>,
+    /// A text that is the same for equal refusals. Use it only to compare them.
+    #[schema(required = true)]
+    pub(crate) pattern: Option<String>,
 }

@@ -17,9 +17,9 @@ const HIDDEN: &str = "[hidden]";
 pub struct MailError {
     pub(super) effect: MailEffect,
     /// Whether the mail was handed over without an answer, so that it may arrive.
-    pub(super) is_in_doubt: bool,
+    pub(crate) is_in_doubt: bool,
     /// What equal refusals have in common. `None` if repetition would say nothing about the account.
-    pub(super) pattern: Option<String>,
+    pub(crate) pattern: Option<String>,
     pub what: String,
     pub hint: String,
 }

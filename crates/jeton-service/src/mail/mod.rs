@@ -20,6 +20,7 @@ mod secret;
 pub mod settings;
 mod smtp;
 
+pub(crate) use error::MailError;
 pub use mailer::Mailer;
 pub use message::{Destination, RenewalNotice};
 pub use settings::MailConfig;

@@ -137,6 +137,19 @@ impl MailQueue {
     }
 }
 
+impl MailError {
+    /// Returns how many such errors in a row stop a run that tries each mail once; `None` if they
+    /// never do. This is the rule of [`MailQueue::fail`], for the admin pages, which have no queue.
+    pub(crate) fn stops_after(&self) -> Option<usize> {
+        match self.effect {
+            MailEffect::Fatal | MailEffect::Interrupted | MailEffect::Unreachable => Some(1),
+            MailEffect::Deferred | MailEffect::Rejected => {
+                self.pattern.as_ref().map(|_| EQUAL_REFUSALS_MAX)
+            }
+        }
+    }
+}
+
 const fn give_up(is_repeated: bool) -> AfterFailure {
     if is_repeated { AfterFailure::StopAsRepeated } else { AfterFailure::Skip }
 }

@@ -1,13 +1,10 @@
-// Actions on many users: comparing with a staff list, and mailing renewal links. Each shows the plan
-// of the API first, and acts only when the reader agrees.
+// Compares the users with a staff list. It shows the plan of the API first, and blocks users only when
+// the reader agrees.
 import { api, ApiError } from "./api.js";
 import { ask, openForm, showOutcome } from "./dialogs.js";
-import { $, errorLines, hasAppliance, message, showToast, subject, withUnit } from "./dom.js";
-import { swap } from "./lists.js";
-import { INVITATION_HOURS } from "./new_link.js";
+import { $, byReason, hasAppliance, listed, message, withUnit } from "./dom.js";
 import { reportRevocation } from "./outcome.js";
 import { describeRow, forgetQuestions, readStaff, rowFinder } from "./staff_table.js";
-import { formatDate } from "./times.js";
 
 /** The most users that one request blocks. */
 const BLOCKS_MAX = 60;
@@ -18,29 +15,6 @@ const SPARED = {
   listed_twice: "Kept, because your list contains them both as enabled and as disabled",
   pki_only: "Kept, because they only have a certificate from your PKI",
 };
-
-const SKIPPED = {
-  live_link: "Skipped, because a renewal link is still valid",
-  idle: "Skipped, because the user was not seen for 90 days and may have left",
-  autologin_denied: "Skipped, because the user may no longer have autologin profiles",
-  no_profile: "Skipped, because jeton has no profile for the user",
-  no_later_expiry: "Skipped, because a new profile would not last longer",
-  not_issuing: "Skipped, because jeton issues no certificates here",
-  no_address: "Skipped, because the user has no email address",
-  reminded: "Skipped, because the user was reminded less than a week ago",
-};
-
-/** Returns a paragraph that lists `names`, or no paragraph if there is no name. */
-function listed(title, names, className = "remark") {
-  return names.length ? [message("p", className, `${title}:`, names.join(", "))] : [];
-}
-
-/** Returns a paragraph for each reason among `entries`, which are pairs of a name and a reason. */
-function byReason(titles, entries) {
-  const reasons = new Set(entries.map(([, reason]) => reason));
-  const namesWith = (wanted) => entries.filter(([, reason]) => reason === wanted).map(([name]) => name);
-  return [...reasons].flatMap((reason) => listed(titles[reason] ?? reason, namesWith(reason)));
-}
 
 export function compareStaff(button) {
   const dialog = $("#staff");
@@ -119,96 +93,4 @@ async function blockAll(users) {
     }
   }
   return results;
-}
-
-export async function mailRenewals(button) {
-  const { select, user } = button.dataset;
-  const plan = await api("GET", `renewals?${new URLSearchParams(user ? { select, user } : { select })}`);
-  const obstacle = ({ skipped, email }) => skipped ?? (email ? undefined : "no_address");
-  const renewals = plan.devices.filter((renewal) => !obstacle(renewal));
-  const reminders = (plan.reminders ?? []).filter((renewal) => !obstacle(renewal));
-  const skipped = plan.devices.concat(plan.reminders ?? []).filter(obstacle);
-  const lasts = (until) => (until ? ` (new profile valid until ${formatDate(new Date(until))})` : "");
-  const describe = ({ device, email, profile_valid_until }) => `${device} to ${email}${lasts(profile_valid_until)}`;
-  const details = [
-    ...listed("To be emailed", renewals.map(describe)),
-    ...listed("To be asked to sign in, without a renewal link", reminders.map(describe)),
-    ...byReason(SKIPPED, skipped.map((renewal) => [renewal.device, obstacle(renewal)])),
-    ...listed("Warning", plan.warnings),
-  ];
-  const count = renewals.length + reminders.length;
-  if (count === 0) {
-    showOutcome(button, "There is nothing to email", details);
-    return;
-  }
-
-  const mails = withUnit(count, reminders.length ? "renewal notice" : "renewal link");
-  const lifetime = `Each link works once within ${withUnit(INVITATION_HOURS / 24, "day")}. `;
-  ask(button, {
-    title: `Email ${mails}?`,
-    text: `${renewals.length ? lifetime : ""}Keep this page open until the emails are sent.`,
-    details,
-    action: "Send",
-    isHarmless: true,
-    send: () => mailAll(renewals, reminders),
-    report: ({ sent, error }) => {
-      const problems = error ? [message("p", "problem", ...errorLines(error))] : [];
-      showOutcome(button, `Emailed ${sent} of ${mails}`, problems);
-      swap();
-    },
-  });
-}
-
-/** Mails a link for each renewal and then the reminders, and stops at the first error. */
-async function mailAll(renewals, reminders) {
-  let sent = 0;
-  try {
-    for (const { user, device, email } of renewals) {
-      const request = { user, renews: device, exclusive: true, email, lifetime: INVITATION_HOURS * 3600 };
-      const link = await api("POST", "tokens", request).catch((error) => {
-        // Another run has renewed this device since the plan was shown.
-        if (error.code !== "needless_renewal") throw error;
-      });
-      if (!link) continue;
-      if (!link.mail.sent) {
-        // While this link is valid, no renewal would send another one.
-        await api("POST", "revocations", { token: link.id, expires_at: link.expires_at });
-        throw new ApiError(`the email to ${email} failed: ${link.mail.problem}`, link.mail.hint);
-      }
-      sent += 1;
-    }
-    for (const { device } of reminders) {
-      await mailReminder(device);
-      sent += 1;
-    }
-  } catch (error) {
-    return { sent, error };
-  }
-  return { sent };
-}
-
-async function mailReminder(device) {
-  const { mail } = await api("POST", "renewals/reminders", { device, send: true });
-  if (!mail.sent) throw new ApiError(`the email to ${mail.to} failed: ${mail.problem}`, mail.hint);
-}
-
-/** Shows where a user who signs in replaces a device, and offers to mail that address. */
-export function remind(button) {
-  const { id, shown, email } = subject(button);
-  const title = `Renew ${id}`;
-  const text = `${shown} replaces this device after signing in. A renewal link would bypass the sign-in provider.`;
-  const details = listed("The URL to open on the device", [button.dataset.page]);
-  if (!email || button.dataset.canMail !== "true") {
-    showOutcome(button, title, [message("p", "", text), ...details]);
-    return;
-  }
-  ask(button, {
-    title,
-    text,
-    details,
-    action: "Email a reminder",
-    isHarmless: true,
-    send: () => mailReminder(id),
-    report: () => showToast(`Emailed a reminder to ${email}.`),
-  });
 }

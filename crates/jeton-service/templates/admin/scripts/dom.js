@@ -23,6 +23,18 @@ export function message(tag, className, text, hint) {
   return element;
 }
 
+/** Returns a paragraph that lists `names`, or no paragraph if there is no name. */
+export function listed(title, names, className = "remark", separator = ", ") {
+  return names.length ? [message("p", className, `${title}:`, names.join(separator))] : [];
+}
+
+/** Returns a paragraph for each reason among `entries`, which are pairs of a name and a reason. */
+export function byReason(titles, entries) {
+  const reasons = new Set(entries.map(([, reason]) => reason));
+  const namesWith = (wanted) => entries.filter(([, reason]) => reason === wanted).map(([name]) => name);
+  return [...reasons].flatMap((reason) => listed(titles[reason] ?? reason, namesWith(reason)));
+}
+
 /** Shows a message for a while. Screen readers read it out. */
 export function showToast(text, hint = "", isBad = false) {
   const toast = message("div", isBad ? "toast bad" : "toast", text, hint);

@@ -3,11 +3,12 @@
 // as HTML and are swapped in. Changes go to /api/v1, which makes every decision.
 // No module builds HTML from text.
 import { handleFragment } from "./sign_in.js";
-import { compareStaff, mailRenewals, remind } from "./bulk.js";
+import { compareStaff } from "./bulk.js";
 import { open } from "./dialogs.js";
 import { $, busy, errorLines, showToast } from "./dom.js";
 import { refresh } from "./lists.js";
 import { addUser, chooseUser, closeLinks, copy, discardLinks, newLink, renew, sendAgain } from "./new_link.js";
+import { mailRenewals, remind } from "./renewals.js";
 import * as revoking from "./revoking.js";
 import * as settings from "./settings.js";
 import { MINUTE_MS, updateTimes } from "./times.js";

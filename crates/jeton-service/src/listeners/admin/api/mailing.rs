@@ -7,10 +7,10 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UnixSeconds;
 
 use crate::api::renewals::RenewalReason;
-use crate::api::tokens::MailReport;
+use crate::api::tokens::{MailFailure, MailReport};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
-use crate::mail::{Destination, Mailer, RenewalNotice};
+use crate::mail::{Destination, MailError, Mailer, RenewalNotice};
 use crate::mint::Minted;
 use crate::people::Device;
 use crate::texts::share::Language;
@@ -64,8 +64,7 @@ impl MailRequest {
             }
             error
         };
-        let (problem, hint) = web::block(send).await?.map(|error| (error.what, error.hint)).unzip();
-        Ok(MailReport { to, sent: problem.is_none(), problem, hint })
+        Ok(report(to, web::block(send).await?))
     }
 
     /// Asks the user of `device` to replace it at `page`. Tries once.
@@ -88,9 +87,18 @@ impl MailRequest {
                 "reminder not mailed"
             );
         }
-        let (problem, hint) = error.map(|error| (error.what, error.hint)).unzip();
-        Ok(MailReport { to, sent: problem.is_none(), problem, hint })
+        Ok(report(to, error))
     }
+}
+
+fn report(to: MailAddress, error: Option<MailError>) -> MailReport {
+    let failure = error.as_ref().map(|error| MailFailure {
+        may_arrive: error.is_in_doubt,
+        stop_after: error.stops_after(),
+        pattern: error.pattern.clone(),
+    });
+    let (problem, hint) = error.map(|error| (error.what, error.hint)).unzip();
+    MailReport { to, sent: problem.is_none(), problem, hint, failure }
 }
 
 /// Returns the most urgent reason to renew `device`, for its user.

@@ -35,6 +35,8 @@ const ASSETS: &[(&str, &str, &str)] = &[
     script!("lists.js"),
     script!("new_link.js"),
     script!("outcome.js"),
+    script!("renewal_run.js"),
+    script!("renewals.js"),
     script!("revoking.js"),
     script!("settings.js"),
     script!("sign_in.js"),

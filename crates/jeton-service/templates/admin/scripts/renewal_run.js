@@ -1,0 +1,71 @@
+// Emails renewal links or reminders one after the other. It goes on and stops for the same reasons as
+// `jeton device renew --mail`, but tries each email only once, because the reader is waiting.
+import { api, ApiError } from "./api.js";
+import { INVITATION_HOURS } from "./new_link.js";
+
+/** The errors of the API that concern one user or device. Any other error would recur. */
+const ERRORS_OF_ONE = new Set([
+  "access_ended",
+  "blocked",
+  "dead",
+  "need_autologin",
+  "no_access",
+  "no_address",
+  "no_device",
+  "no_profile",
+  "no_self_service",
+  "no_user",
+  "self_service",
+]);
+
+/** Emails a renewal link. Returns the API's report on the email. */
+export async function mailLink({ user, device, email }) {
+  const request = { user, renews: device, exclusive: true, email, lifetime: INVITATION_HOURS * 3600 };
+  const { id, expires_at, mail } = await api("POST", "tokens", request);
+  if (!mail.sent && !mail.failure.may_arrive) {
+    // While this link is valid, no renewal would send another one.
+    await api("POST", "revocations", { token: id, expires_at }).catch((error) => {
+      const text = `${mail.problem}, and the link is not revoked: ${error.message}`;
+      throw new ApiError(text, `revoke the link ${id} under Links`, "unsent_link");
+    });
+  }
+  return mail;
+}
+
+/** Emails a reminder to sign in. Returns the API's report on the email. */
+export async function mailReminder({ device }) {
+  return (await api("POST", "renewals/reminders", { device, send: true })).mail;
+}
+
+/** Sends each of `renewals` with `send`. Returns them with a `state`, which is "sent", "needless",
+ * "perhaps", "failed" or "untried". After a failure, they also have a `problem` and a `hint`. */
+export async function mailEach(renewals, send) {
+  const results = [];
+  // The equal refusals since the last email that was sent.
+  let streak = { count: 0 };
+  for (const renewal of renewals) {
+    const { stopAfter, pattern, ...result } = await attempt(renewal, send);
+    results.push({ ...renewal, ...result });
+    if (result.state === "sent") streak = { count: 0 };
+    // A problem of one recipient says nothing about the account, so it leaves the streak alone.
+    if (!stopAfter) continue;
+    streak = { pattern, count: pattern === streak.pattern ? streak.count + 1 : 1 };
+    if (streak.count >= stopAfter) break;
+  }
+  const untried = renewals.slice(results.length).map((renewal) => ({ ...renewal, state: "untried" }));
+  return [...results, ...untried];
+}
+
+async function attempt(renewal, send) {
+  try {
+    const { sent, problem, hint, failure } = await send(renewal);
+    if (sent) return { state: "sent" };
+    const { may_arrive: mayArrive, stop_after: stopAfter, pattern } = failure;
+    return { state: mayArrive ? "perhaps" : "failed", problem, hint, stopAfter, pattern };
+  } catch ({ code, message: problem, hint }) {
+    // Another run has renewed this device since the plan was shown.
+    if (code === "needless_renewal") return { state: "needless" };
+    // Without an answer from jeton, nobody knows whether the email has left.
+    return { state: code ? "failed" : "perhaps", problem, hint, stopAfter: ERRORS_OF_ONE.has(code) ? null : 1 };
+  }
+}

@@ -1,0 +1,138 @@
+// The questions before renewal links and reminders are emailed, and the results.
+import { api, ApiError } from "./api.js";
+import { ask, showOutcome } from "./dialogs.js";
+import { asSentence, byReason, listed, message, showToast, subject, withUnit } from "./dom.js";
+import { swap } from "./lists.js";
+import { INVITATION_HOURS } from "./new_link.js";
+import { mailEach, mailLink, mailReminder } from "./renewal_run.js";
+import { formatDate } from "./times.js";
+
+const SKIPPED = {
+  live_link: "Skipped, because a renewal link is still valid",
+  unmailed_link: "Skipped, because a renewal link is still valid. jeton may not have emailed it, so use Renew if nobody has it",
+  idle: "Skipped, because the user was not seen for 90 days and may have left",
+  autologin_denied: "Skipped, because the user may no longer have autologin profiles",
+  no_profile: "Skipped, because jeton has no profile for the user",
+  no_later_expiry: "Skipped, because a new profile would not last longer",
+  not_issuing: "Skipped, because jeton issues no certificates here",
+  no_address: "Skipped, because the user has no email address",
+  reminded: "Skipped, because the user was reminded less than a week ago",
+};
+
+const WHY_NO_REPEAT = "a repeat would also renew the profiles that users have just installed";
+
+/** Returns why a device gets no email, if there is a reason. */
+function obstacle({ skipped, email, unmailed_link: unmailedLink }) {
+  if (email && unmailedLink) return "unmailed_link";
+  return skipped ?? (email ? undefined : "no_address");
+}
+
+/** Returns `true` if a device is skipped because its user has got a link or a reminder before. */
+const hadItsTurn = ({ skipped }) => skipped === "live_link" || skipped === "reminded";
+
+const listSkipped = (skipped) => byReason(SKIPPED, skipped.map((renewal) => [renewal.device, obstacle(renewal)]));
+
+const describe = ({ device, email }) => `${device} to ${email}`;
+
+export async function mailRenewals(button) {
+  const { select, user } = button.dataset;
+  const plan = await api("GET", `renewals?${new URLSearchParams(user ? { select, user } : { select })}`);
+  const renewals = plan.devices.filter((renewal) => !obstacle(renewal));
+  const reminders = (plan.reminders ?? []).filter((renewal) => !obstacle(renewal));
+  const skipped = plan.devices.concat(plan.reminders ?? []).filter(obstacle);
+  // These come before the recipients, who may fill many screens.
+  const remarks = [...listSkipped(skipped), ...listed("Warning", plan.warnings)];
+  const count = renewals.length + reminders.length;
+  if (count === 0) {
+    showOutcome(button, "There is nothing to email", remarks);
+    return;
+  }
+
+  // Only this selection also covers the devices that a renewal brings about.
+  const canResume = select !== "all";
+  const mails = withUnit(count, reminders.length ? "renewal notice" : "renewal link");
+  const sentences = [
+    renewals.length && `Each link works once within ${withUnit(INVITATION_HOURS / 24, "day")}.`,
+    !canResume && `Do this only once, because ${WHY_NO_REPEAT}.`,
+    "Keep this page open until the emails are sent.",
+  ];
+  ask(button, {
+    title: `Email ${mails}?`,
+    text: sentences.filter(Boolean).join(" "),
+    details: [
+      ...remarks,
+      ...listRenewals(renewals),
+      ...listed("To be asked to sign in, without a renewal link", reminders.map(describe), "remark", "\n"),
+    ],
+    action: "Send",
+    isHarmless: true,
+    // A failure of the links does not hold back the reminders.
+    send: async () => [...(await mailEach(renewals, mailLink)), ...(await mailEach(reminders, mailReminder))],
+    report: (results) => {
+      const sent = results.filter(({ state }) => state === "sent").length;
+      showOutcome(button, `Emailed ${sent} of ${mails}`, describeResults(results, skipped, canResume));
+      swap();
+    },
+  });
+}
+
+/** Lists who gets a link. The end that most new profiles share is stated once. */
+function listRenewals(renewals) {
+  const endOf = ({ profile_valid_until: until }) => (until ? `until ${formatDate(new Date(until))}` : "without an end");
+  const counts = new Map();
+  for (const end of renewals.map(endOf)) counts.set(end, (counts.get(end) ?? 0) + 1);
+  const [usual] = [...counts.keys()].sort((a, b) => counts.get(b) - counts.get(a));
+
+  const profiles = renewals.length === 1 ? "a new profile that is" : "new profiles that are";
+  const title = `To be emailed, for ${profiles} valid ${usual}${counts.size > 1 ? " unless noted" : ""}`;
+  const line = (renewal) => (endOf(renewal) === usual ? describe(renewal) : `${describe(renewal)} (${endOf(renewal)})`);
+  return listed(title, renewals.map(line), "remark", "\n");
+}
+
+/** Returns paragraphs that say what to do next, and name everyone whom a run has missed. */
+function describeResults(results, skipped, canResume) {
+  const having = (...states) => results.filter(({ state }) => states.includes(state));
+  const withProblem = (result) => `${describe(result)}: ${result.problem}`;
+  // If the run cannot be resumed, these need Renew just as the failed ones do.
+  const leftOut = canResume ? [] : skipped.filter((renewal) => !hadItsTurn(renewal));
+  const hasMissedSome = having("failed", "untried").length + leftOut.length > 0;
+  const hasReachedSome = having("sent", "perhaps", "needless").length > 0 || skipped.some(hadItsTurn);
+  const advice =
+    canResume || !hasReachedSome
+      ? "Once you have fixed the cause, choose Email renewal links again. Nobody gets a second link."
+      : `Do not repeat this, because ${WHY_NO_REPEAT}. Use Renew for each device that was missed.`;
+  const hints = new Set(results.map(({ hint }) => hint).filter(Boolean));
+  return [
+    ...(hasMissedSome ? [message("p", "", advice)] : []),
+    ...listed("Not emailed", having("failed").map(withProblem), "problem", "\n"),
+    ...listed("Perhaps emailed. If the email does not arrive, use Renew", having("perhaps").map(withProblem), "problem", "\n"),
+    ...[...hints].map((hint) => message("p", "soft", `Hint: ${asSentence(hint)}`)),
+    ...listed("Not tried, because these emails would probably have failed too", having("untried").map(describe), "problem", "\n"),
+    ...listed("Skipped, because renewed or revoked meanwhile", having("needless").map(({ device }) => device)),
+    ...listSkipped(leftOut),
+  ];
+}
+
+/** Shows where a user who signs in replaces a device, and offers to mail that address. */
+export function remind(button) {
+  const { id, shown, email } = subject(button);
+  const title = `Renew ${id}`;
+  const text = `${shown} replaces this device after signing in. A renewal link would bypass the sign-in provider.`;
+  const details = listed("The URL to open on the device", [button.dataset.page]);
+  if (!email || button.dataset.canMail !== "true") {
+    showOutcome(button, title, [message("p", "", text), ...details]);
+    return;
+  }
+  ask(button, {
+    title,
+    text,
+    details,
+    action: "Email a reminder",
+    isHarmless: true,
+    send: async () => {
+      const mail = await mailReminder({ device: id });
+      if (!mail.sent) throw new ApiError(`the email to ${mail.to} failed: ${mail.problem}`, mail.hint);
+    },
+    report: () => showToast(`Emailed a reminder to ${email}.`),
+  });
+}
