@@ -207,6 +207,10 @@ impl Mailing {
         let mut journal = self.journal.unwrap_or_default();
         let advice = is_table.then_some(HOW_TO_RESUME);
         let result = send(&mailer, minter, &mut journal, &mut postings, None, advice)?;
+        // The table of results, if there is one, lists these as unsent.
+        if are_shown || !is_table {
+            report_untried(&postings);
+        }
         let result = if is_table {
             conclude(&postings, &journal, result).map_err(|failure| resumable(&failure))
         } else {
@@ -296,7 +300,23 @@ fn conclude_named(postings: &[Posting], result: Result<(), Failure>) -> Result<(
     let revoke = posting
         .mailed()
         .map(|(id, _)| format!(". To revoke its link: jeton revoke --batch {}", id.batch()));
-    Err(Failure::say(&error.what, error.hint.clone() + &revoke.unwrap_or_default()))
+    // Without a journal, the next run does not know who has got an email.
+    let repeat = if postings.iter().any(Posting::is_sent) {
+        ". Do not repeat this command, which would email some users twice: name only those who \
+         were not emailed"
+    } else {
+        ""
+    };
+    Err(Failure::say(&error.what, format!("{}{repeat}{}", error.hint, revoke.unwrap_or_default())))
+}
+
+/// Names the users whom a run has not reached before it stopped.
+fn report_untried(postings: &[Posting]) {
+    let untried = postings.iter().filter(|posting| matches!(posting.state, PostingState::Unsent));
+    let users: Vec<_> = untried.map(|posting| posting.minted.claims.user.to_string()).collect();
+    if !users.is_empty() {
+        output::remark(&format!("not emailed, because the run has stopped: {}", users.join(", ")));
+    }
 }
 
 fn report_failures(postings: &[Posting]) {

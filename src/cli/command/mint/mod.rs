@@ -12,6 +12,7 @@ mod save;
 mod service;
 mod sheet_file;
 pub(super) mod show;
+mod stored_addresses;
 
 use std::io::ErrorKind::PermissionDenied;
 use std::path::PathBuf;

@@ -2,7 +2,7 @@
 //!
 //! Links work without the service. Unless an option needs the service, its failure is one remark.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::thread;
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use jeton_service::api::inspection::Forecast;
 use jeton_service::api::notice::ServiceNotice;
 use jeton_service::api::people::ProblemInfo;
 use jeton_service::api::problem_names::WAY_IN_OPEN;
-use jeton_service::api::tokens::{LinkRecord, RecordedToken};
+use jeton_service::api::tokens::LinkRecord;
 use jeton_service::api::users::{UserInfo, UserList};
 use jeton_service::mint::Minted;
 use jeton_service::mint::order_check::OrderCheck;
@@ -31,6 +31,7 @@ use jeton_service::tables::orders_csv::Orders;
 use jeton_service::tables::{MintedPart, MintedParts};
 use jeton_service::texts::humanize::local_time;
 
+use super::stored_addresses;
 use super::blocked::BlockedOrders;
 use super::outlook::LinkOutlook;
 use crate::cli::terminal::{output, progress};
@@ -48,7 +49,7 @@ const ANSWER_TIME: Duration = Duration::from_secs(10);
 const QUICK_RECORDS_MAX: usize = 1_000;
 
 /// The most names for which the service is asked one by one, which spares it a list of all users.
-const SINGLE_QUESTIONS_MAX: usize = 16;
+pub(super) const SINGLE_QUESTIONS_MAX: usize = 16;
 
 /// A service that has answered.
 pub(super) struct MintService {
@@ -253,7 +254,7 @@ impl MintService {
         bar.finish_and_clear();
 
         match recorded {
-            Ok(answers) => Ok(compare_addresses(links, &answers)),
+            Ok(answers) => Ok(stored_addresses::compare(links, &answers, self.recorder.node())),
             Err(failure) if !self.is_required => {
                 remark_unrecorded(&failure);
                 Ok(None)
@@ -266,33 +267,6 @@ impl MintService {
 /// Returns `true` if this run has warned of a lost key, which the service reports as `problem` too.
 fn is_repetition(problem: &ProblemInfo, has_lost_key: bool) -> bool {
     has_lost_key && problem.name.as_deref() == Some(WAY_IN_OPEN)
-}
-
-/// Warns of each link that went to another address than the stored one. Returns a remark on the
-/// addresses of the other links.
-fn compare_addresses(links: &SentLinks, answers: &[RecordedToken]) -> Option<String> {
-    let ids = links.tokens.iter().map(|token| token.id().nonce);
-    let mailed_to: HashMap<_, _> = ids.zip(&links.addresses).collect();
-    let mut stored_as_mailed = BTreeSet::new();
-    for RecordedToken { id, user, stored_email, .. } in answers {
-        let (Some(stored), Some(to)) = (stored_email, mailed_to.get(id)) else { continue };
-        if stored.as_str().to_lowercase() == to.as_str().to_lowercase() {
-            stored_as_mailed.insert(stored.as_str());
-            continue;
-        }
-        let cause = format!("renewal emails for {user} still go to {stored}, not to {to}");
-        output::report(&Problem::warning(cause).with_remedy(format!(
-            "to change that: jeton user set {} {}",
-            shell::option("--email", to.as_str()),
-            shell::operand(user.as_str())
-        )));
-    }
-
-    match Vec::from_iter(stored_as_mailed).as_slice() {
-        [] => None,
-        [only] => Some(format!("Renewal emails go to {only}.")),
-        _ => Some("Renewal emails go to the same addresses.".to_owned()),
-    }
 }
 
 /// Says why the links are not recorded.

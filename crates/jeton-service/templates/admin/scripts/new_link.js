@@ -66,7 +66,7 @@ export async function sendAgain(pressed) {
   updateTimes(createDialog);
 
   const parts = ["email", "resending", ...(network === undefined ? ["unknown-network"] : [])];
-  const settings = { title: `Send again to ${shown}`, email, parts, hours: INVITATION_HOURS };
+  const settings = { title: `Send again to ${shown}`, email, parts, hours: INVITATION_HOURS, replaced: earlier.map(({ dataset }) => dataset.id) };
   openCreateDialog(button, settings, () => ({ user, profile_type: kind }), (token) => revokeEarlier(earlier, token));
   createForm.uses.value = uses;
   createForm.note.value = note;
@@ -140,8 +140,9 @@ async function checkNewName(name) {
 let usualHours;
 
 /** Opens the form with the optional `parts`. `identify` returns the fields that say whose link it is, and
- * `finish` runs once the link is shown, and may return a paragraph to show with it. */
-function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAutologin = false }, identify, finish) {
+ * `finish` runs once the link is shown, and may return a paragraph to show with it. It also deals with
+ * the links whose IDs are in `replaced`. */
+function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAutologin = false, replaced = [] }, identify, finish) {
   $("h2", createDialog).textContent = title;
   for (const part of $$("[data-part]", createDialog)) {
     part.hidden = !parts.includes(part.dataset.part);
@@ -152,9 +153,10 @@ function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAuto
   $("#why-not").hidden = mayAutologin;
 
   openForm(createDialog, opener, async () => {
-    const request = readForm();
-    const token = await api("POST", "tokens", { ...request, ...(await identify()) });
-    showLinks(token, opener);
+    const request = { ...readForm(), ...(await identify()) };
+    const earlier = request.email ? await workingLinks(request.user) : [];
+    const token = await api("POST", "tokens", request);
+    showLinks(token, opener, earlier.filter((id) => !replaced.includes(id)));
     const remark = await finish?.(token);
     if (remark && linksDialog.open) $("[data-remarks]", linksDialog).replaceChildren(remark);
     // The reader has closed the dialog already.
@@ -166,6 +168,16 @@ function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAuto
   updateForm();
   createForm.hours.focus();
   createForm.hours.select();
+}
+
+/** Returns the IDs of the links of `user` that still work. */
+async function workingLinks(user) {
+  const { tokens } = await api("GET", `tokens?${new URLSearchParams({ user })}`).catch((error) => {
+    // The request that creates the link says what is wrong with the name.
+    if (error.code !== "request") throw error;
+    return { tokens: [] };
+  });
+  return tokens.map(({ id }) => id);
 }
 
 /** Returns the address to email the link to, if any. The form shows only one of the two fields. */
@@ -229,8 +241,8 @@ export function closeLinks() {
   else $("#leave").showModal();
 }
 
-/** Shows the links of a new token. They are not shown again. */
-function showLinks(token, opener) {
+/** Shows the links of a new token. They are not shown again. `earlier` has the IDs of its user's other links. */
+function showLinks(token, opener, earlier) {
   const fact = (name, text) => {
     $(`[data-fact=${name}]`, linksDialog).textContent = text;
   };
@@ -252,7 +264,7 @@ function showLinks(token, opener) {
   $("details", linksDialog).open = false;
   $("[data-lost-key]", linksDialog).hidden = !token.delivers_lost_key;
   $("[data-remarks]", linksDialog).replaceChildren();
-  showMail(token);
+  showMail(token, earlier);
   // A link that was mailed is not lost when the dialog closes.
   isCopied = token.mail?.sent === true;
   createDialog.close();
@@ -261,7 +273,7 @@ function showLinks(token, opener) {
 }
 
 /** Says what became of the mail of a new token, if there was one. */
-function showMail({ user, mail, stored_email: stored }) {
+function showMail({ id, user, mail, stored_email: stored }, earlier) {
   const mailed = $("[data-mailed]", linksDialog);
   const problem = $("[data-not-mailed]", linksDialog);
   mailed.hidden = !mail?.sent;
@@ -270,7 +282,14 @@ function showMail({ user, mail, stored_email: stored }) {
   const warning = $("[data-other-address]", linksDialog);
   warning.hidden = !stored || isStored;
   $("[data-fact=stored]", warning).textContent = stored ?? "";
-  $("a", warning).href = `/users/${encodeURIComponent(user)}?settings`;
+  const userPage = `/users/${encodeURIComponent(user)}`;
+  $("a", warning).href = `${userPage}?settings`;
+  // If the stored address is wrong, those links are in a stranger's mailbox.
+  const others = $("[data-earlier]", warning);
+  others.hidden = earlier.length === 0;
+  $("[data-fact=earlier]", others).textContent = earlier.length === 1 ? "An earlier link still works" : `${earlier.length} earlier links still work`;
+  $("[data-fact=kept]", others).textContent = id;
+  $("a", others).href = `${userPage}#links`;
   const renewals = isStored ? " Renewal emails go there, too." : "";
   mailed.textContent = mail?.sent ? `The mail server has accepted the email to ${mail.to}.${renewals}` : "";
   problem.hidden = true;

@@ -1,0 +1,143 @@
+//! What `jeton mint --mail` says about the stored addresses of the users whom it has emailed.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use jeton_core::problem::Problem;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::{counted, shell};
+use jeton_core::token::{Nonce, UserName};
+use jeton_service::api::tokens::RecordedToken;
+
+use super::service::{SINGLE_QUESTIONS_MAX, SentLinks};
+use crate::cli::terminal::output;
+use crate::client::query::TokenFilter;
+use crate::client::{AdminClient, ClientError};
+
+/// The most ids in a command that a hint spells out.
+const IDS_MAX: usize = 5;
+
+/// A link that went to another address than its user's stored one.
+struct OtherAddress<'a> {
+    user: &'a UserName,
+    stored: &'a MailAddress,
+    to: &'a MailAddress,
+}
+
+/// Warns of each link that went to another address than the stored one. Returns a remark on the
+/// addresses of the other links.
+pub(super) fn compare(
+    links: &SentLinks,
+    answers: &[RecordedToken],
+    node: &AdminClient,
+) -> Option<String> {
+    let ids = links.tokens.iter().map(|token| token.id().nonce);
+    let mailed_to: HashMap<_, _> = ids.zip(&links.addresses).collect();
+    let mut stored_as_mailed = BTreeSet::new();
+    let mut others = Vec::new();
+    for RecordedToken { id, user, stored_email, .. } in answers {
+        let (Some(stored), Some(to)) = (stored_email, mailed_to.get(id)) else { continue };
+        if stored.as_str().to_lowercase() == to.as_str().to_lowercase() {
+            stored_as_mailed.insert(stored.as_str());
+        } else {
+            others.push(OtherAddress { user, stored, to });
+        }
+    }
+
+    let users = others.iter().map(|other| other.user).collect();
+    // A resumed table has links of an earlier run, but they are in the same batch.
+    let batches: HashSet<_> = mailed_to.keys().map(|id| id.batch()).collect();
+    let mut earlier = working_links(&users, node, |id| !batches.contains(&id.batch())).ok();
+    for other in others {
+        output::report(&other.warning());
+        let ids = earlier.as_mut().map(|earlier| earlier.remove(other.user).unwrap_or_default());
+        if let Some(warning) = earlier_links_warning(other.user, ids.as_deref()) {
+            output::report(&warning);
+        }
+    }
+
+    match Vec::from_iter(stored_as_mailed).as_slice() {
+        [] => None,
+        [only] => Some(format!("Renewal emails go to {only}.")),
+        _ => Some("Renewal emails go to the same addresses.".to_owned()),
+    }
+}
+
+impl OtherAddress<'_> {
+    fn warning(&self) -> Problem {
+        let Self { user, stored, to } = self;
+        let cause = format!("renewal emails for {user} still go to {stored}, not to {to}");
+        Problem::warning(cause).with_remedy(format!(
+            "to change that: jeton user set {} {}",
+            shell::option("--email", to.as_str()),
+            shell::operand(user.as_str())
+        ))
+    }
+}
+
+/// Returns the ids of the recorded links of `users` that still work, as far as each `is_wanted`.
+fn working_links(
+    users: &BTreeSet<&UserName>,
+    node: &AdminClient,
+    is_wanted: impl Fn(Nonce) -> bool,
+) -> Result<HashMap<UserName, Vec<Nonce>>, ClientError> {
+    // Each request reads all links, so many users share one.
+    let asked: Vec<_> = if users.len() <= SINGLE_QUESTIONS_MAX {
+        users.iter().map(|user| Some((*user).clone())).collect()
+    } else {
+        vec![None]
+    };
+    let mut found = HashMap::<_, Vec<_>>::new();
+    for user in asked {
+        for page in node.tokens(&TokenFilter { user, ..TokenFilter::default() }) {
+            for link in page?.tokens {
+                if users.contains(&link.user) && is_wanted(link.id) {
+                    found.entry(link.user).or_default().push(link.id);
+                }
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Returns a warning about the earlier links of `user`, which may be in the wrong mailbox. `ids` is
+/// `None` if the service has not listed them.
+fn earlier_links_warning(user: &UserName, ids: Option<&[Nonce]>) -> Option<Problem> {
+    let cause = match ids {
+        Some([]) => return None,
+        Some([_]) => format!("an earlier link for {user} still works"),
+        Some(ids) => format!("{} for {user} still work", counted(ids.len(), "earlier link")),
+        None => format!("earlier links for {user} may still work"),
+    };
+    let remedy = match ids.filter(|ids| ids.len() <= IDS_MAX) {
+        Some(ids) => {
+            let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
+            format!("if the earlier address was wrong: jeton revoke {ids}")
+        }
+        None => format!(
+            "if the earlier address was wrong, find their ids with `jeton list {}`, and run `jeton \
+             revoke ID`",
+            shell::option("--user", user.as_str())
+        ),
+    };
+    Some(Problem::warning(cause).with_remedy(remedy))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spells_out_a_few_ids_and_otherwise_says_where_to_find_them() {
+        let (user, ids) = (UserName::new("maria").unwrap(), [Nonce([0; 16]); IDS_MAX + 1]);
+        assert_eq!(earlier_links_warning(&user, Some(&[])), None);
+        for (ids, cause, remedy) in [
+            (Some(&ids[..1]), "an earlier link", format!("jeton revoke {}", ids[0])),
+            (Some(&ids[..2]), "2 earlier links", format!("jeton revoke {0} {0}", ids[0])),
+            (Some(&ids[..]), "6 earlier links", "jeton list --user maria".to_owned()),
+            (None, "may still work", "jeton list --user maria".to_owned()),
+        ] {
+            let text = earlier_links_warning(&user, ids).unwrap().to_remark();
+            assert!(text.contains(cause) && text.contains(&remedy), "{text}");
+        }
+    }
+}
