@@ -100,6 +100,13 @@ impl Person {
         self.invitation().is_some()
     }
 
+    /// Returns `true` if the invitation has ended, and may have been revoked. Emailing a link leaves
+    /// the same note as an expiry does, so only a link that the ledger still has proves an expiry.
+    pub(crate) fn may_have_revoked_invitation(&self) -> bool {
+        let has_revoked_link = self.links.iter().any(|link| link.state == TokenState::Revoked);
+        self.has_expired_invitation() && (self.missed_link.is_none() || has_revoked_link)
+    }
+
     pub(crate) fn has_expired_invitation(&self) -> bool {
         self.invitation().is_some_and(|invitation| invitation.expired)
     }

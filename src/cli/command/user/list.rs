@@ -23,8 +23,8 @@ Examples:
 
 DEVICES counts the certificates that are neither expired nor revoked, and LINKS the recorded
 links that can still be used. UNTIL is the end of the user's access. PROBLEM says why a link
-would give no profile, which clients the profile needs, or that an invitation has expired in the
-last 30 days. Times are in UTC.
+would give no profile, which clients the profile needs, or that an unused invitation has
+stopped working in the last 30 days. Times are in UTC.
 
 JSON and CSV also have the kinds of profile that a link can give now, and their expiry.";
 
@@ -92,7 +92,8 @@ fn for_people(users: &[UserInfo]) -> Table {
             ("autologin", |user| json!(user.autologin)),
             ("problem", |user| match problem(user) {
                 None if !user.profile => "there is no profile to deliver".into(),
-                None if is_expired(user) == Some(true) => "the invitation has expired".into(),
+                // The API also calls a revoked invitation expired.
+                None if is_expired(user) == Some(true) => "the invitation no longer works".into(),
                 problem => problem.into(),
             }),
         ],
@@ -182,7 +183,7 @@ mod tests {
             let carol = json!({ "user": "carol", "autologin": false, "profile": true, "invitation": invitation });
             let users = [serde_json::from_value(carol).unwrap()];
             let text = written(&users, UserFormat::Text).unwrap();
-            assert_eq!(text.contains("the invitation has expired"), expired, "{text}");
+            assert_eq!(text.contains("the invitation no longer works"), expired, "{text}");
             assert!(written(&users, UserFormat::Csv).unwrap().ends_with(&format!(",{word}\n")));
         }
     }

@@ -77,8 +77,13 @@ fn for_people(user: &UserDetails) -> String {
         facts.add("account", format!("bound, with the code {code}"));
     }
     if let Some(Invitation { expired, expires_at }) = user.invitation {
-        let state = if expired { "expired on" } else { "not used yet, expires on" };
-        facts.add("invitation", format!("{state} {}", local_time::on_paper(expires_at)));
+        // The API also calls a revoked invitation expired, and then gives the time of its email.
+        let state = if expired {
+            "no longer works".to_owned()
+        } else {
+            format!("not used yet, expires on {}", local_time::on_paper(expires_at))
+        };
+        facts.add("invitation", state);
     }
 
     let links = match user.links.as_slice() {

@@ -60,7 +60,7 @@ export async function sendAgain(pressed) {
   const earlier = $$("li", $("template", button).content.cloneNode(true));
   const replaces = earlier.length
     ? `The new link replaces ${earlier.length === 1 ? "this unused link" : "these unused links"}, which jeton then revokes:`
-    : "The new link replaces the expired one.";
+    : "The new link replaces the one that no longer works.";
   $("[data-replaces]", createDialog).textContent = kindTitle ? `The profile kind stays ${kindTitle}. ${replaces}` : replaces;
   $("[data-replaced]", createDialog).replaceChildren(...earlier);
   updateTimes(createDialog);
@@ -119,7 +119,7 @@ export function addUser(button) {
 
 function similarNameWarning(user, similar) {
   const text = `Warning: jeton knows a user with a similar name: ${user} is not the user ${similar}.`;
-  return message("p", "remark", text, `If that is the same person, revoke this link under Links, and use New Token URL for ${similar}.`);
+  return message("p", "remark", text, `If that is the same person, choose Revoke all links on the page of ${user}, and use New Token URL for ${similar}.`);
 }
 
 /** Keeps a new colleague from getting the identity of an existing user. Returns the user whom a typo

@@ -160,12 +160,18 @@ fn connected(people: &People, tunnels: &[ServerTunnels], frame: &Frame) -> Overv
 fn invited(people: &People, frame: &Frame, records: &LinkRecords) -> OverviewCard {
     let entries = people.users().filter_map(|person| {
         let invitation = person.invitation()?;
-        let line = if invitation.expired { "The link has expired" } else { "The link expires" };
+        let (line, at) = if person.may_have_revoked_invitation() {
+            ("The link no longer works", None)
+        } else if invitation.expired {
+            ("The link has expired", Some(invitation.expires_at))
+        } else {
+            ("The link expires", Some(invitation.expires_at))
+        };
         let can_send = person.has_profile && person.has_access(people.now);
         let resending = Resending::new(person, records).filter(|_| can_send);
         Some(CardEntry {
             send_again_to: resending.map(|resending| (visible_email(person, frame), resending)),
-            ..CardEntry::new(&person.name, line, Some(invitation.expires_at))
+            ..CardEntry::new(&person.name, line, at)
         })
     });
     OverviewCard {

@@ -50,6 +50,7 @@ pub(super) struct UserRow {
     /// Whether a new link would deliver a profile.
     pub(super) can_download: bool,
     pub(super) invitation: Option<Invitation>,
+    pub(super) may_have_revoked_invitation: bool,
     /// Set if the invitation can be sent again.
     pub(super) resending: Option<Resending>,
 }
@@ -163,6 +164,7 @@ impl UserRow {
             is_blocked: person.is_blocked,
             can_download: has_profile && person.has_access(frame.now),
             invitation: person.invitation(),
+            may_have_revoked_invitation: person.may_have_revoked_invitation(),
             resending: None,
         }
     }
@@ -235,6 +237,8 @@ fn user_badge(person: &Person, has_profile: bool, has_way_in: bool, now: UnixSec
         ("", "Past the last day")
     } else if !has_profile {
         ("soon", "No profile to deliver")
+    } else if person.may_have_revoked_invitation() {
+        ("soon", "Invitation no longer works")
     } else if person.has_expired_invitation() {
         ("soon", "Invitation expired")
     } else if person.is_invited() {
