@@ -213,7 +213,7 @@ fn the_audit_log_records_every_outcome_and_survives_rotation() {
 #[test]
 fn a_hangup_reloads_the_keys_and_a_bad_set_changes_nothing() {
     let (dir, _) = init();
-    let node = Running::serve(dir.path());
+    let mut node = Running::serve(dir.path());
     let trusted = dir.path().join("keys/trusted/profile");
     let is_refused = |link: &str| fetch(dir.path(), link).0 == 404;
     // The reload happens some time after the signal.
@@ -231,15 +231,13 @@ fn a_hangup_reloads_the_keys_and_a_bad_set_changes_nothing() {
     assert!(is_refused(&link));
     fs::write(trusted.join("bad.pem"), "no key").unwrap();
     node.signal(Signal::HUP);
-    std::thread::sleep(Duration::from_millis(300));
+    wait_for_log(&mut node, "new keys rejected, the old ones stay in use");
     assert!(is_refused(&link), "a bad set was accepted");
     fs::remove_file(trusted.join("bad.pem")).unwrap();
     node.signal(Signal::HUP);
     wait_until_accepted();
     node.signal(Signal::TERM);
-    let (code, log) = node.wait();
-    assert_eq!(code, Some(0));
-    assert!(log.contains("new keys rejected, the old ones stay in use"), "{log}");
+    assert_eq!(node.wait().0, Some(0));
 }
 
 /// Reads the log of a running node up to the first line with `words`; returns that line.

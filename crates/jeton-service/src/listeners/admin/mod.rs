@@ -36,7 +36,7 @@ use actix_web::middleware::from_fn;
 use actix_web::web::{Data, ServiceConfig, scope};
 use rustls::ServerConfig;
 
-use crate::net::http_server::{HttpServer, TrustedProxies, run_until};
+use crate::net::http_server::{HttpServer, LAST_REQUEST_TIME, TrustedProxies, run_until};
 use crate::net::web_security::security_headers;
 pub use api::fuzzing;
 use error::AdminError;
@@ -125,6 +125,7 @@ fn server(connections: NonZeroUsize, tls: Option<Arc<ServerConfig>>) -> HttpServ
         handshake_time: HEAD_TIME,
         head_time: HEAD_TIME,
         keep_alive: HEAD_TIME,
+        last_request_time: LAST_REQUEST_TIME,
         stop_time: HEAD_TIME,
     }
 }

@@ -76,8 +76,24 @@ const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 /// How many callers a node that waits to join serves at a time.
 const WAITING_SLOTS: NonZeroUsize = NonZeroUsize::new(64).unwrap();
 
+/// The limits of the connections that are not authenticated.
+#[derive(Clone, Copy)]
+pub(super) struct StrangerLimits {
+    /// How many there may be at a time.
+    pub(super) slots: NonZeroUsize,
+    pub(super) handshake_time: Duration,
+    pub(super) head_time: Duration,
+}
+
+impl StrangerLimits {
+    pub(super) const fn new(slots: NonZeroUsize) -> Self {
+        Self { slots, handshake_time: HANDSHAKE_TIME, head_time: HEAD_TIME }
+    }
+}
+
 /// What all connections share.
 struct Listener {
+    limits: StrangerLimits,
     node: ListeningNode,
     tls: Arc<ServerConfig>,
     node_connections: Semaphore,
@@ -100,7 +116,7 @@ pub async fn run(
     slots: NonZeroUsize,
     shutdown: impl Future<Output = ()>,
 ) -> io::Result<()> {
-    accept(socket, tls, ListeningNode::Member(listener), slots, shutdown).await
+    accept(socket, tls, ListeningNode::Member(listener), StrangerLimits::new(slots), shutdown).await
 }
 
 /// Answers greetings for a node that waits to join, until the future is dropped.
@@ -118,21 +134,22 @@ pub async fn run_waiting(
     let certificate = NodeCertificate::issue(Arc::new(authority), NodeId::default(), now);
     let certificate = Arc::new(certificate.map_err(io::Error::other)?);
     let tls = certificate.server_config().map_err(io::Error::other)?;
-    accept(socket, tls, ListeningNode::Waiting(greeter), WAITING_SLOTS, std::future::pending())
-        .await
+    let limits = StrangerLimits::new(WAITING_SLOTS);
+    accept(socket, tls, ListeningNode::Waiting(greeter), limits, std::future::pending()).await
 }
 
-async fn accept(
+pub(super) async fn accept(
     socket: TcpListener,
     tls: ServerConfig,
     node: ListeningNode,
-    slots: NonZeroUsize,
+    limits: StrangerLimits,
     shutdown: impl Future<Output = ()>,
 ) -> io::Result<()> {
     socket.set_nonblocking(true)?;
     let socket = tokio::net::TcpListener::from_std(socket)?;
     let (closing, closed) = watch::channel(false);
     let shared = Arc::new(Listener {
+        limits,
         node,
         tls: Arc::new(tls),
         node_connections: Semaphore::new(NODE_CONNECTIONS_MAX),
@@ -140,7 +157,7 @@ async fn accept(
         closed,
         started: Instant::now(),
     });
-    let limit = Arc::new(ConnectionLimit::new(slots.get()));
+    let limit = Arc::new(ConnectionLimit::new(limits.slots.get()));
     let mut connections = JoinSet::new();
     let mut shutdown = pin!(shutdown);
     loop {
@@ -203,7 +220,7 @@ impl Listener {
     async fn authenticate(&self, stream: TcpStream, from: IpAddr, slot: Slot) {
         // Without it responses are only slower.
         let _ = stream.set_nodelay(true);
-        let handshake = timeout(HANDSHAKE_TIME, self.shake_hands(stream, &slot)).await;
+        let handshake = timeout(self.limits.handshake_time, self.shake_hands(stream, &slot)).await;
         let Ok(Ok(stream)) = handshake else { return };
         let caller = self.caller(&stream);
         if caller.is_none() {
@@ -258,7 +275,9 @@ impl Listener {
         if caller.is_some() {
             http.header_read_timeout(KEEP_ALIVE);
         } else {
-            http.header_read_timeout(HEAD_TIME).keep_alive(false).max_buf_size(HEAD_LEN_MAX);
+            http.header_read_timeout(self.limits.head_time)
+                .keep_alive(false)
+                .max_buf_size(HEAD_LEN_MAX);
         }
         let mut connection = pin!(http.serve_connection(TokioIo::new(stream), handler));
         let mut closed = self.closed.clone();

@@ -26,7 +26,8 @@ use tokio::sync::Notify;
 use tokio_rustls::TlsConnector;
 
 use super::connection::{CallFailure, PeerConnection};
-use super::listener::{ISSUING_PATH, MESSAGE_PATH};
+use super::listen::{StrangerLimits, accept};
+use super::listener::{ISSUING_PATH, ListeningNode, MESSAGE_PATH};
 use super::welcome::JOIN_PATH;
 use super::*;
 use crate::certificates::issuing::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply};
@@ -159,8 +160,21 @@ struct TestNode {
     invites: Arc<Invites>,
 }
 
+fn usual_limits() -> StrangerLimits {
+    StrangerLimits::new(SLOTS.try_into().unwrap())
+}
+
+/// Limits under which no idle connection is closed during a test.
+fn patient_limits() -> StrangerLimits {
+    StrangerLimits { handshake_time: 3_600 * SECOND, head_time: 3_600 * SECOND, ..usual_limits() }
+}
+
 impl TestNode {
     fn new() -> Self {
+        Self::with_limits(usual_limits())
+    }
+
+    fn with_limits(limits: StrangerLimits) -> Self {
         let authority = Arc::new(Authority::make(LEDGER, now()).unwrap());
         let socket = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = socket.local_addr().unwrap().to_string().parse().unwrap();
@@ -189,8 +203,8 @@ impl TestNode {
         });
         let tls = certificate(&authority, 1).server_config().unwrap();
         tokio::spawn(async move {
-            let slots = SLOTS.try_into().unwrap();
-            run(socket, tls, listener, slots, std::future::pending()).await.unwrap();
+            let node = ListeningNode::Member(listener);
+            accept(socket, tls, node, limits, std::future::pending()).await.unwrap();
         });
         Self { address, authority, echo, members, invites }
     }
@@ -580,14 +594,19 @@ async fn is_closed(stream: &mut TcpStream) -> bool {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn idle_unauthenticated_connections_keep_out_neither_nodes_nor_invited_ones() {
-    let node = TestNode::new();
-    // A node has connected from this subnet; otherwise its rate would be exceeded.
-    network(&node.authority, 2).call(&node.to(1), b"x".to_vec(), PATIENCE).await.unwrap();
+fn client_without_certificate(node: &TestNode) -> TlsConnector {
     let mut client = certificate(&node.authority, 3).client_config().unwrap();
     client.client_auth_cert_resolver = Arc::new(NoCertificate);
-    let client = TlsConnector::from(Arc::new(client));
+    TlsConnector::from(Arc::new(client))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn idle_unauthenticated_connections_keep_out_neither_nodes_nor_invited_ones() {
+    // A call that had to wait for one of them to time out would fail.
+    let node = TestNode::with_limits(patient_limits());
+    // A node has connected from this subnet; otherwise its rate would be exceeded.
+    network(&node.authority, 2).call(&node.to(1), b"x".to_vec(), PATIENCE).await.unwrap();
+    let client = client_without_certificate(&node);
     // Half of them complete the handshake, and none sends a request.
     let (mut without_tls, mut with_tls) = (Vec::new(), Vec::new());
     for number in 0..3 * SLOTS {
@@ -599,33 +618,35 @@ async fn idle_unauthenticated_connections_keep_out_neither_nodes_nor_invited_one
             with_tls.push(client.connect(name, stream).await.unwrap());
         }
         if number % 64 == 0 {
-            let begun = std::time::Instant::now();
             let two = network(&node.authority, 2);
             two.call(&node.to(1), b"x".to_vec(), PATIENCE).await.unwrap();
-            // Idle connections last three seconds or more.
-            assert!(
-                begun.elapsed() < 2 * SECOND,
-                "a node waits behind unauthenticated connections"
-            );
         }
     }
     join(&node.invite(1), NodeId(0xabc), &own_address(), "1.2.3").await.unwrap();
     let mut left = 0;
     let with_tls = with_tls.iter_mut().map(|stream| stream.get_mut().0);
-    let mut sockets: Vec<_> = with_tls.chain(&mut without_tls).collect();
-    for stream in &mut sockets {
+    for stream in with_tls.chain(&mut without_tls) {
         left += usize::from(!is_closed(stream).await);
     }
     assert!((1..=SLOTS).contains(&left), "{left} unauthenticated connections are open");
-    // The others are closed as well, after their time limits.
-    let begun = std::time::Instant::now();
-    while left > 0 {
-        assert!(begun.elapsed() < PATIENCE, "{left} unauthenticated connections are still open");
-        tokio::time::sleep(Duration::from_millis(50)).await;
-        left = 0;
-        for stream in &mut sockets {
-            left += usize::from(!is_closed(stream).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_idle_unauthenticated_connection_is_closed_before_or_after_its_handshake() {
+    let short = Duration::from_millis(50);
+    for (has_tls, limits) in [
+        (false, StrangerLimits { handshake_time: short, ..patient_limits() }),
+        (true, StrangerLimits { head_time: short, ..patient_limits() }),
+    ] {
+        let node = TestNode::with_limits(limits);
+        let mut stream = TcpStream::connect(node.address.as_str()).await.unwrap();
+        if has_tls {
+            let name = NODE_1.try_into().unwrap();
+            let connected = client_without_certificate(&node).connect(name, stream).await;
+            (stream, _) = connected.unwrap().into_inner();
         }
+        let ended = tokio::time::timeout(PATIENCE, stream.read_to_end(&mut Vec::new())).await;
+        assert!(ended.is_ok(), "the connection is still open; with TLS: {has_tls}");
     }
 }
 

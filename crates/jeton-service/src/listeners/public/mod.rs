@@ -60,8 +60,8 @@ pub use redemption_log::RedemptionLog;
 pub use request_id::{RandomRequestIds, RequestIds};
 
 use crate::activity::metrics::TlsVersion;
-use crate::net::http_server::HttpServer;
 pub use crate::net::http_server::TrustedProxies;
+use crate::net::http_server::{HttpServer, LAST_REQUEST_TIME};
 pub use crate::net::rate_limit::Rate;
 
 /// The name of [`PublicListener`] in 0.2.0 and before.
@@ -126,6 +126,7 @@ fn http_server(
         handshake_time: limits.handshake_time,
         head_time: limits.head_time,
         keep_alive: limits.keep_alive,
+        last_request_time: LAST_REQUEST_TIME,
         stop_time: limits.stop_time,
     }
 }

@@ -65,9 +65,8 @@ const DISCONNECT_TIME: Duration = Duration::from_secs(1);
 /// stopped accepting more. Those that no worker has when it stops are reset.
 const HANDOVER_TIME: Duration = Duration::from_millis(20);
 
-/// How long a connection may still begin a request after the server has begun to stop. Its client
-/// may have connected just before, and would get an empty response.
-const LAST_REQUEST_TIME: Duration = Duration::from_millis(500);
+/// The usual [`HttpServer::last_request_time`].
+pub(crate) const LAST_REQUEST_TIME: Duration = Duration::from_millis(500);
 
 /// How long a connection of a listed proxy may be idle, at least. If it is closed just as the proxy
 /// reuses it, the user gets 502. So the proxy must close first: most do after one or two minutes, and
@@ -101,6 +100,9 @@ pub(crate) struct HttpServer {
     pub(crate) head_time: Duration,
     /// How long a connection may be idle between two requests.
     pub(crate) keep_alive: Duration,
+    /// How long a connection may still begin a request after the server has begun to stop. Its client
+    /// may have connected just before, and would get an empty response.
+    pub(crate) last_request_time: Duration,
     /// How long requests under way may take when the server stops, in whole seconds.
     pub(crate) stop_time: Duration,
 }
@@ -334,12 +336,13 @@ impl HttpServer {
         });
         let this = Arc::clone(&self);
         let opening = stopping.clone();
+        let last_request_time = self.last_request_time;
         let http = HttpService::build()
             .graceful_shutdown_signal(move || {
                 let stopping = stopping.clone();
                 async move {
                     stopping.notified().await;
-                    sleep(LAST_REQUEST_TIME).await;
+                    sleep(last_request_time).await;
                 }
             })
             .keep_alive(self.longest_keep_alive())

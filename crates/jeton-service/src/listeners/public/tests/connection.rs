@@ -2,6 +2,7 @@
 
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
+use std::num::NonZeroUsize;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -9,8 +10,9 @@ use jeton_core::keyring::Keyring;
 use jeton_core::token::url::REST_PATH as R;
 use socket2::{Domain, Socket, Type};
 
-use super::fixture::{Fixture, limits, link, profile_of, request};
-use crate::listeners::public::{PublicLimits, TrustedProxies};
+use super::fixture::{Fixture, Server, limits, link, profile_of, request};
+use crate::listeners::public::{PublicLimits, TrustedProxies, configure, http_server};
+use crate::net::http_server::HttpServer;
 
 /// A body of ambiguous length can smuggle a second request. Source: RUSTSEC-2021-0081.
 #[test]
@@ -221,8 +223,17 @@ fn shutdown_finishes_downloads_and_accepts_no_new_ones() {
 /// systemd keeps the port open while it restarts a node, so clients connect until the end.
 #[test]
 fn shutdown_answers_a_client_that_has_just_connected() {
+    // However slow this machine is, no time limit closes the connection.
+    let long = Duration::from_secs(600);
+    let limits = PublicLimits { head_time: long, keep_alive: long, stop_time: long, ..limits() };
     let fixture = Fixture::new();
-    let mut server = fixture.open();
+    let listener = fixture.listener(&limits, TrustedProxies::default());
+    let usual = http_server(None, &listener, &limits, NonZeroUsize::MIN);
+    let http = HttpServer { last_request_time: long, ..usual };
+    let mut server = Server::start(async move |socket, stopped| {
+        let shutdown = async move { drop(stopped.await) };
+        http.run(socket, move |app| configure(app, &listener), shutdown).await
+    });
     let mut stream = server.connect();
     let mut get = || {
         stream.write_all(b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
@@ -237,5 +248,6 @@ fn shutdown_answers_a_client_that_has_just_connected() {
         thread::sleep(Duration::from_millis(5));
     }
     assert!(get());
+    drop(stream);
     server.join().unwrap();
 }
