@@ -109,7 +109,7 @@ lint: ## run clippy on the binary and on the library without features, then lint
 	$(MAKE) lint-layout lint-docs
 
 check: fmt-check test lint lint-scripts deny check-licenses check-core check-features doc test-engine simulate-short e2e-short fuzz-short
-check: ## the checks that CI runs; needs root and test-deps
+check: ## the checks that .ci/run runs; needs root and test-deps
 
 check-release: ## all other checks, which take hours; needs root, and installs their tools
 	$(MAKE) test-deps bench-deps release-deps

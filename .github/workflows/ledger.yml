@@ -1,5 +1,5 @@
 # Every Monday, runs the tests of the ledger's engine that take too long for a pull request, the
-# simulation with seeds that no earlier run has tried, and every planted bug.
+# simulation with seeds that no earlier run has tried, every planted bug, and every fuzzer.
 name: ledger
 on:
   schedule:
@@ -29,3 +29,17 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: make planted
+
+  fuzz:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v6
+      - run: cargo install --locked cargo-fuzz
+      - run: make fuzz S=120
+      - name: Keep the input that has failed
+        if: failure()
+        uses: actions/upload-artifact@v6
+        with:
+          name: fuzz-artifacts
+          path: fuzz/artifacts
