@@ -8,7 +8,7 @@ import { collectErrors, runScenario } from './scenario.mjs';
 
 const YEAR = new Date().getFullYear() + 2;
 const IPHONE = 'Mozilla/5.0 (iPhone; CPU iPhone OS 18_0 like Mac OS X) Safari/604.1';
-const KINDS = /profile kind|user-locked|autologin/i;
+const KINDS = /profile type|user-locked|autologin/i;
 
 await runScenario(async (browser, options) => {
   const page = await (await newContext(browser, { bypassCSP: true })).newPage();

@@ -61,7 +61,7 @@ export async function sendAgain(pressed) {
   const replaces = earlier.length
     ? `The new link replaces ${earlier.length === 1 ? "this unused link" : "these unused links"}, which jeton then revokes:`
     : "The new link replaces the one that no longer works.";
-  $("[data-replaces]", createDialog).textContent = kindTitle ? `The profile kind stays ${kindTitle}. ${replaces}` : replaces;
+  $("[data-replaces]", createDialog).textContent = kindTitle ? `The profile type stays ${kindTitle}. ${replaces}` : replaces;
   $("[data-replaced]", createDialog).replaceChildren(...earlier);
   updateTimes(createDialog);
 

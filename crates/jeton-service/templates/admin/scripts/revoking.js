@@ -51,12 +51,12 @@ export function revokeBatch(button) {
 
 export function revokeDevice(button) {
   const device = subject(button);
-  const { id, shown } = device;
+  const { id, shown, described } = device;
   ask(button, {
-    title: `Revoke ${deviceName(device)}?`,
+    title: `Revoke the device ${described}?`,
     text: hasAppliance()
       ? `jeton cannot revoke an exported profile. It marks the certificate as lost, and tells you what to do at your VPN server. All devices of ${shown} share this certificate. This cannot be undone.`
-      : `jeton asks the VPN servers to refuse and disconnect ${id}. Other devices and the links of ${shown} keep working. This cannot be undone.`,
+      : `jeton asks the VPN servers to refuse and disconnect it. Other devices and the links of ${shown} keep working. This cannot be undone.`,
     action: "Revoke",
     send: () => api("POST", "devices/revocations", { device: id }),
     report: (result) => reportRevocation(button, { device: result.device, name: deviceName(device), owner: device.user }, [result]),

@@ -141,7 +141,7 @@ impl TokensPageQuery {
     fn to_token_query(&self) -> Result<TokenQuery, PageError> {
         Ok(TokenQuery {
             user: parse_optional(&self.user, "user", TOKENS)?,
-            kind: parse_optional(&self.profile_type, "profile kind", TOKENS)?,
+            kind: parse_optional(&self.profile_type, "profile type", TOKENS)?,
             state: parse_optional(&self.state, "state", TOKENS)?.unwrap_or_default(),
             batch: parse_optional(&self.batch, "batch", TOKENS)?,
             ..TokenQuery::default()
