@@ -81,6 +81,7 @@ async function correctAnAddress(page, options) {
   await email.fill('maria@example.com');
   await make(dialog);
   await dialog.getByRole('alert').filter({ hasText: 'still go to mario@example.com' }).waitFor();
+  await dialog.getByRole('alert').filter({ hasText: 'An earlier link still works' }).waitFor();
   await auditState(page, options, 'link-to-another-address');
   await dialog.getByRole('link', { name: 'Change the stored address' }).click();
   await dialog.getByLabel('Email address').fill('maria@example.com');
@@ -114,6 +115,6 @@ async function mistypeAName(page, options) {
   await page.getByRole('button', { name: 'Add user' }).click();
   await dialog.getByLabel('User name').fill('carlo');
   await make(dialog);
-  await dialog.getByText('carlo is not the user carol').waitFor();
+  await dialog.getByText(/carlo is not the user carol.*Revoke all links/).waitFor();
   await auditState(page, options, 'user-with-a-similar-name');
 }

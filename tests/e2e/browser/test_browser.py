@@ -13,7 +13,7 @@ from pathlib import Path
 import installers
 from cluster import Member, enable_cluster_listener, own_id, promote
 from fixtures import Case, World, vpn_directory
-from mail_servers import Mailpit, configure
+from mail_servers import Mailpit, ScriptedServer, configure
 from operators import ROLES, Operator, admin_token, record_tokens
 from processes import E2E, ENVIRONMENT, ROOT, run, wait_until
 from tiers import long_story
@@ -220,6 +220,41 @@ class Browser(Case):
         viewer = Operator(world, role="viewer")
         self.assertNotIn("mira@", json.dumps(viewer.events()))
         self.assertIn("to be mailed to mira@example.com", json.dumps(world.audit))
+
+    def test_a_renewal_goes_on_after_a_refused_recipient_and_names_whom_it_has_missed(self):
+        def script(command):
+            if command.startswith("RCPT") and "user03@" in command:
+                return "550 5.1.1 no such user"
+            if command.startswith("RCPT") and len(server.mails) == 11:
+                return "550 5.4.5 Daily user sending limit exceeded"
+            return "" if command == "." and server.mails[-1]["To"].startswith("user05@") else None
+
+        world, server = self.issuing_world(), self.enterContext(ScriptedServer(script))
+        configure(world, server.port)
+        world.serve()
+        operator = Operator(world)
+        users = [f"user{number:02}" for number in range(1, 51)]
+        for user in users:
+            self.assert_profile(world.download(operator.mint(user, note="work phone").token))
+            operator.must("POST", f"users/{user}/settings", {"email": f"{user}@example.com"})
+        self.run_scenario("renewal_run", world)
+
+        # The email to user05 has arrived although jeton cannot know it, so its link must work.
+        reached = [user for user in users[:12] if user != "user03"]
+        self.assertEqual([mail["To"].partition("@")[0] for mail in server.mails], reached)
+        links = operator.must("GET", "tokens")["tokens"]
+        self.assertEqual(sorted(link["user"] for link in links), reached)
+
+    def test_a_renewal_stops_after_five_equal_refusals(self):
+        users = [f"user{number}" for number in range(7)]
+        world = self.issuing_world(*users)
+        refusing = ScriptedServer(lambda command: "554 no" if command == "DATA" else None)
+        configure(world, self.enterContext(refusing).port)
+        world.serve()
+        for user in users:
+            world.must("user", "set", user, "--email", f"{user}@example.com")
+        self.run_scenario("renewal_refusals", world)
+        self.assertEqual(Operator(world).must("GET", "tokens")["tokens"], [])
 
     @long_story
     def test_the_pages_are_accessible_with_no_user_and_with_2_000(self):

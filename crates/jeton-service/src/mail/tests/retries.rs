@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::replies::{DATA, RCPT, explain};
+use crate::mail::MailConfig;
 use crate::mail::error::MailError;
 use crate::mail::queue::{AfterFailure, MailQueue};
 use crate::node::config::{Config, Environment};
@@ -111,4 +112,27 @@ fn all_mails_wait_while_the_server_takes_none() {
         (now < 200).then(|| explain(DATA, "454 Maximum sending rate exceeded"))
     });
     assert_eq!((tally.sent, tally.refusals), (MAILS, 9));
+}
+
+#[test]
+fn the_pages_are_told_to_stop_where_a_queue_without_retries_stops() {
+    let text = "[mail]\nfrom = 'a@b'\nhost = 'mail.test'";
+    let (config, _) = Config::parse(text, &Environment::default(), Path::new("jeton.toml"));
+    let config = MailConfig { retry_time: Duration::ZERO, ..config.mail.unwrap() };
+    for (reply, expected) in [
+        ("550 5.1.1 no such user", None),
+        ("452 4.2.2 mailbox full", None),
+        ("550 no", Some(5)),
+        ("452 not now", Some(5)),
+        ("421 4.7.0 try again later", Some(1)),
+        ("550 5.4.5 Daily user sending limit exceeded", Some(1)),
+    ] {
+        let error = explain(RCPT, reply);
+        let mut queue = MailQueue::new(MAILS, &config);
+        let stopped_after = (1..=MAILS).find(|_| {
+            let mail = queue.pop(Duration::ZERO).unwrap();
+            queue.fail(mail, &error, mail.due) != AfterFailure::Skip
+        });
+        assert_eq!((error.stops_after(), stopped_after), (expected, expected), "{reply}");
+    }
 }
