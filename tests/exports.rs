@@ -153,6 +153,19 @@ fn a_last_day_ends_the_links_but_not_the_profile() {
     }
     // The year in which rcgen's certificates expire.
     assert!(machine.download("alice").contains("# valid until 4096-"));
+    let said = machine.must("device renew --all --user alice --dry-run");
+    assert!(said.contains("The new profile is valid for") && said.contains("4096"), "{said}");
+}
+
+#[test]
+fn a_qr_code_comes_with_a_warning_if_the_app_cannot_import_the_export() {
+    let machine = Appliance::new();
+    let export = fs::read_to_string(machine.path("exports/bob.ovpn")).unwrap();
+    fs::write(machine.path("node/profiles/bob.ovpn"), format!("ca ca.crt\n{export}")).unwrap();
+    let said = machine.must("mint --user alice --user bob --qr");
+    assert_eq!(said.matches("cannot import the profile of").count(), 1, "{said}");
+    assert!(said.contains("cannot import the profile of bob"), "{said}");
+    assert!(!machine.must("mint --user bob").contains("cannot import"));
 }
 
 #[test]

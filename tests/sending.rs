@@ -11,9 +11,10 @@ if [ -e "refuse-$5" ]; then read -r code <"refuse-$5"; exit "$code"; fi
 while IFS= read -r line; do printf '%s\n' "$line"; done >>"mail-$5"
 "#;
 
-/// The exit codes of `sendmail` that stop a run, and that fail one email.
+/// The exit codes of `sendmail` that stop a run, that fail one email, and that leave it in doubt.
 const BROKEN: &str = "1";
 const NO_SUCH_USER: &str = "67";
+const TRY_LATER: &str = "75";
 
 /// A server on which alice and bob have certificates from the PKI, and gus has a temporary one.
 struct MailingServer(ServerWithGuest);
@@ -22,8 +23,8 @@ impl MailingServer {
     fn new() -> Self {
         let server = Self(ServerWithGuest::new());
         server.write("sendmail", SENDMAIL);
-        let mail =
-            "[mail]\nfrom = 'vpn@example.com'\nper_minute = 60000\nsendmail = '/bin/sh sendmail'";
+        let mail = "[mail]\nfrom = 'vpn@example.com'\nper_minute = 60000\nretry_time_s = 1\n\
+                    sendmail = '/bin/sh sendmail'";
         server.write("jeton.toml", &format!("{}\n{mail}\n", server.read("jeton.toml")));
         server
     }
@@ -132,4 +133,77 @@ fn a_repeat_of_another_renewal_emails_only_the_rest_as_its_hint_says() {
             1
         );
     }
+}
+
+#[test]
+fn a_renewal_of_all_does_not_take_an_email_that_may_have_arrived_for_a_missing_one() {
+    let server = MailingServer::new();
+    server.store_addresses(&["alice", "bob"]);
+    server.write("refuse-alice@example.com", TRY_LATER);
+    server.write("refuse-bob@example.com", NO_SUCH_USER);
+    let (_, notes) = server.run("device renew --all --mail", 1);
+    assert!(notes.contains("missed 1 user: bob\n"), "{notes}");
+    assert!(notes.contains("may still need a link: alice"), "{notes}");
+    assert!(notes.contains("do not repeat --all") && !notes.contains("start over"), "{notes}");
+}
+
+#[test]
+fn the_warning_about_another_address_says_how_to_revoke_only_the_earlier_link() {
+    let server = MailingServer::new();
+    let mint = |address: &str| {
+        let (link, notes) =
+            server.run(&format!("mint --user maria --mail {address} --format text"), 0);
+        (link_in(&link), notes)
+    };
+    let (wrong, _) = mint("mario@example.com");
+    assert!(!server.run("mint --user bob --mail bob@example.com", 0).1.contains("earlier"));
+    let (right, notes) = mint("maria@example.com");
+    assert!(notes.contains("an earlier link for maria still works"), "{notes}");
+
+    let (_, command) = notes.split_once("was wrong: jeton ").unwrap();
+    server.run(command.lines().next().unwrap(), 0);
+    assert_ne!(fetch(&server.0.node(), &wrong).0, 200);
+    assert_eq!(fetch(&server.0.node(), &right).0, 200);
+    let (_, notes) = mint("maria@example.com");
+    assert!(notes.contains("still go to") && !notes.contains("earlier link"), "{notes}");
+}
+
+#[test]
+fn a_mint_for_several_users_names_whom_it_has_missed_and_warns_of_a_repeat() {
+    let server = MailingServer::new();
+    server.store_addresses(&["alice", "bob", "gus"]);
+    server.write("refuse-bob@example.com", BROKEN);
+    let (_, notes) = server.run("mint --user alice --user bob --user gus --mail", 1);
+    assert!(notes.contains("not emailed: bob") && notes.contains("stopped: gus\n"), "{notes}");
+    assert!(notes.contains("Do not repeat this command"), "{notes}");
+    let (_, notes) = server.run("mint --user bob --user gus --mail", 1);
+    assert!(!notes.contains("Do not repeat"), "nobody has got an email: {notes}");
+}
+
+#[test]
+fn a_revoked_invitation_no_longer_works_but_stays_expired_for_programs() {
+    let server = MailingServer::new();
+    let (link, _) = server.run("mint --user maria --mail maria@example.com --format text", 0);
+    server.run(&format!("revoke {}", link_in(&link)), 0);
+    for command in ["user list", "user show maria"] {
+        let (text, _) = server.run(command, 0);
+        assert!(text.contains("no longer works") && !text.contains("expired"), "{text}");
+    }
+    assert!(server.run("user list --format csv", 0).0.contains(",expired\n"));
+}
+
+#[test]
+fn a_passed_mail_test_says_what_the_pages_need() {
+    let (_, notes) = MailingServer::new().run("mail test olga@example.com", 0);
+    assert!(notes.contains("systemctl reload jeton") && notes.contains("`mail.host`"), "{notes}");
+}
+
+#[test]
+fn sacli_names_the_block_of_a_user() {
+    let server = MailingServer::new();
+    server.run("user block maria", 0);
+    let (link, notes) = server.run("sacli --user maria AddProfileToken", 1);
+    assert!(link.is_empty() && notes.contains("maria is blocked"), "{notes}");
+    assert!(notes.contains("jeton user unblock maria") && !notes.contains("jeton mint"), "{notes}");
+    server.run("sacli --user alice AddProfileToken", 0);
 }

@@ -92,5 +92,24 @@ pub(crate) fn run(args: &MailArgs, global: &Global) -> Result<(), Failure> {
         "Nothing was sent. Some servers check the sender only when an email is sent, so also run: \
          jeton mail test ADDRESS"
     });
+    output::remark(&next_step(&mail.carrier));
     Ok(())
+}
+
+/// Says what the admin pages need before they can send through `carrier`.
+fn next_step(carrier: &Carrier) -> String {
+    let condition = match carrier {
+        Carrier::Sendmail(_) => {
+            "The packaged service cannot use `mail.sendmail`, and needs `mail.host`. "
+        }
+        Carrier::Smtp(server)
+            if server.login.as_ref().is_some_and(|it| it.secret.is_variable()) =>
+        {
+            "The service does not see this shell's variables, so set `mail.password_file`. "
+        }
+        Carrier::Smtp(_) => "",
+    };
+    format!(
+        "{condition}To use new settings in the admin pages, reload the service: systemctl reload jeton"
+    )
 }

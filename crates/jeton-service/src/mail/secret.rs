@@ -42,6 +42,11 @@ impl SecretSource {
         }
     }
 
+    /// Returns `true` if a secret comes from the environment.
+    pub fn is_variable(&self) -> bool {
+        !matches!(self, Self::Command(_)) && self.file().is_none()
+    }
+
     /// Returns the secret. A token endpoint may have a certificate of one of `roots`.
     pub(super) fn fetch(
         &self,

@@ -216,6 +216,9 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
             args.print(parts, &orders, &blocked, batch, recorder, global).map(|()| None)?
         }
     };
+    if let Some(config) = args.own_config(global).filter(|_| args.qr) {
+        refused::warn_of_codes(&orders, config, now);
+    }
     // A resumed run keeps its earlier links, which have other dates.
     let dates = dates.filter(|_| resumed.is_none() && args.save.is_none() && !args.is_brief());
     let remarks: Vec<_> = dates.into_iter().chain(addresses).collect();
@@ -242,6 +245,12 @@ impl MintArgs {
             }
             Ok(_) | Err(_) => Ok(None),
         }
+    }
+
+    /// Returns this machine's configuration, unless the links are for another service.
+    fn own_config<'a>(&self, global: &'a Global) -> Option<&'a Config> {
+        let config = global.loaded().ok()?;
+        (self.recording.is_local() && !self.minter.is_foreign_to(config)).then_some(config)
     }
 
     fn node_for_last_days(&self, global: &Global) -> Result<AdminClient, Failure> {

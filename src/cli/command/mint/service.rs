@@ -31,9 +31,9 @@ use jeton_service::tables::orders_csv::Orders;
 use jeton_service::tables::{MintedPart, MintedParts};
 use jeton_service::texts::humanize::local_time;
 
-use super::stored_addresses;
 use super::blocked::BlockedOrders;
 use super::outlook::LinkOutlook;
+use super::stored_addresses;
 use crate::cli::terminal::{output, progress};
 use crate::cli::{minting, notice};
 use crate::client::recording::Recorder;
@@ -49,7 +49,7 @@ const ANSWER_TIME: Duration = Duration::from_secs(10);
 const QUICK_RECORDS_MAX: usize = 1_000;
 
 /// The most names for which the service is asked one by one, which spares it a list of all users.
-pub(super) const SINGLE_QUESTIONS_MAX: usize = 16;
+const SINGLE_QUESTIONS_MAX: usize = 16;
 
 /// A service that has answered.
 pub(super) struct MintService {
@@ -254,7 +254,9 @@ impl MintService {
         bar.finish_and_clear();
 
         match recorded {
-            Ok(answers) => Ok(stored_addresses::compare(links, &answers, self.recorder.node())),
+            Ok(answers) => {
+                Ok(stored_addresses::compare(tokens, addresses, &answers, self.recorder.node()))
+            }
             Err(failure) if !self.is_required => {
                 remark_unrecorded(&failure);
                 Ok(None)

@@ -5,16 +5,18 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use jeton_core::problem::Problem;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::{counted, shell};
-use jeton_core::token::{Nonce, UserName};
+use jeton_core::token::{Nonce, Token, UserName};
 use jeton_service::api::tokens::RecordedToken;
 
-use super::service::{SINGLE_QUESTIONS_MAX, SentLinks};
 use crate::cli::terminal::output;
 use crate::client::query::TokenFilter;
 use crate::client::{AdminClient, ClientError};
 
 /// The most ids in a command that a hint spells out.
 const IDS_MAX: usize = 5;
+
+/// The most users whose links are requested one by one. Each request reads all links.
+const SINGLE_REQUESTS_MAX: usize = 16;
 
 /// A link that went to another address than its user's stored one.
 struct OtherAddress<'a> {
@@ -23,15 +25,16 @@ struct OtherAddress<'a> {
     to: &'a MailAddress,
 }
 
-/// Warns of each link that went to another address than the stored one. Returns a remark on the
-/// addresses of the other links.
+/// Warns of each of `tokens` that went to another of `addresses` than the stored one. Returns a remark
+/// on the addresses of the other links.
 pub(super) fn compare(
-    links: &SentLinks,
+    tokens: &[Token],
+    addresses: &[MailAddress],
     answers: &[RecordedToken],
     node: &AdminClient,
 ) -> Option<String> {
-    let ids = links.tokens.iter().map(|token| token.id().nonce);
-    let mailed_to: HashMap<_, _> = ids.zip(&links.addresses).collect();
+    let ids = tokens.iter().map(|token| token.id().nonce);
+    let mailed_to: HashMap<_, _> = ids.zip(addresses).collect();
     let mut stored_as_mailed = BTreeSet::new();
     let mut others = Vec::new();
     for RecordedToken { id, user, stored_email, .. } in answers {
@@ -80,8 +83,7 @@ fn working_links(
     node: &AdminClient,
     is_wanted: impl Fn(Nonce) -> bool,
 ) -> Result<HashMap<UserName, Vec<Nonce>>, ClientError> {
-    // Each request reads all links, so many users share one.
-    let asked: Vec<_> = if users.len() <= SINGLE_QUESTIONS_MAX {
+    let asked: Vec<_> = if users.len() <= SINGLE_REQUESTS_MAX {
         users.iter().map(|user| Some((*user).clone())).collect()
     } else {
         vec![None]

@@ -10,6 +10,8 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{local_socket, random};
 use jeton_core::problem::Problem;
+use jeton_core::text::shell;
+use jeton_core::token::UserName;
 use jeton_service::api::inspection::Would;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
@@ -34,6 +36,7 @@ const UNCHECKED: &str = "user and permission are not checked, and ListProfileTok
 struct ReachableNode {
     client: AdminClient,
     check: OrderCheck,
+    blocked: Vec<UserName>,
 }
 
 /// Mints, and prints the link as `written`.
@@ -48,7 +51,11 @@ pub(super) fn run(
     let node = ReachableNode::find(minter, global)?
         .map(|node| ReachableNode { check: node.check.with_passwords(passwords), ..node });
     let orders = match &node {
-        Some(node) => Orders::given(vec![order.clone()], &node.check)?,
+        Some(node) => {
+            // A block also revokes the user's links and certificate, so it explains those errors.
+            node.check_block(order.user.name())?;
+            Orders::given(vec![order.clone()], &node.check)?
+        }
         None => {
             let check = OrderCheck::offline(permission.read()?).with_passwords(passwords);
             Orders::given(vec![order.clone()], &check)?
@@ -115,11 +122,27 @@ impl ReachableNode {
 
     /// Asks the service for its users; returns `None` if it is unreachable.
     fn ask(client: AdminClient) -> Result<Option<Self>, ClientError> {
-        match client.users().map(|users| OrderCheck::from_users(users, Permissions::Unknown)) {
-            Ok(check) => Ok(Some(Self { client, check })),
+        match client.users() {
+            Ok(list) => {
+                let blocked = list.users.iter().filter(|info| info.blocked);
+                let blocked = blocked.map(|info| info.user.clone()).collect();
+                let check = OrderCheck::from_users(list, Permissions::Unknown);
+                Ok(Some(Self { client, check, blocked }))
+            }
             Err(ClientError::Unreachable { .. } | ClientError::Forbidden { .. }) => Ok(None),
             Err(error) => Err(error),
         }
+    }
+
+    fn check_block(&self, user: &UserName) -> Result<(), Failure> {
+        if !self.blocked.contains(user) {
+            return Ok(());
+        }
+        let unblock = format!("jeton user unblock {}", shell::operand(user.as_str()));
+        Err(Failure::say(
+            format!("{user} is blocked"),
+            format!("no link was shown; if the user should have access again, run `{unblock}`"),
+        ))
     }
 
     /// Rejects a link that the service would refuse, and records the others. Returns a warning if

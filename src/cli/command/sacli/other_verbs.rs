@@ -9,13 +9,13 @@ use jeton_core::text::shell;
 use super::arguments::{NAME, PUT, SacliArgs, UNSET, is_called};
 use super::property;
 
-/// Stands for the user in a hint.
+/// These stand for the user in a hint, as an operand and as an option.
 const USER: &str = "{user}";
+const USER_OPTION: &str = "{--user}";
 
 const BLOCK: &str = "`jeton user block {user}` refuses the user's links, and revokes and \
                      disconnects the user's devices";
 const UNBLOCK: &str = "`jeton user unblock {user}` lets a blocked user have new links";
-const MINT: &str = "`sacli --user NAME AddProfileToken` mints a link to a profile";
 const ADMIN_TOKEN: &str = "`jeton admin-link` signs in an administrator, and prints a token for \
                            the API with `--format token`";
 
@@ -37,14 +37,20 @@ fn instead_of(verb: &str) -> Option<&'static str> {
         "EnumClients" | "ListUserProfiles" | "UserPropProfileCount" => {
             "`jeton device list` lists the devices, and `jeton user list` counts them for each user"
         }
-        "GetUserlogin"
-        | "GetAutologin"
-        | "GetGeneric"
-        | "Get1"
-        | "Get5"
-        | "GetInstaller"
-        | "AutoGenerateOnBehalfOf"
-        | "AutoGenerateClient" => MINT,
+        "GetUserlogin" | "Get1" | "Get5" => {
+            "`jeton mint {--user} --save FILE` writes the user's profile to a file"
+        }
+        "GetAutologin" => {
+            "`jeton mint {--user} --profile-type autologin --save FILE` writes that profile to a file"
+        }
+        "GetGeneric" => {
+            "`jeton mint {--user} --profile-type server-locked --save FILE` writes that profile to \
+             a file, if the server accepts a password alone"
+        }
+        "GetInstaller" | "AutoGenerateOnBehalfOf" | "AutoGenerateClient" => {
+            "`sacli --user NAME AddProfileToken` mints a link to a profile, and `jeton mint \
+             {--user} --save FILE` writes one to a file"
+        }
         "UserPropGet" => "`jeton user list` lists the users and who may have autologin",
         "VPNStatus" | "VPNSummary" => {
             "`jeton status` counts the connections, and `jeton user list` shows who is connected"
@@ -89,12 +95,20 @@ pub(super) fn failure(args: &SacliArgs) -> Failure {
     let (what, hint) = if matches!(verb, PUT | UNSET) {
         (format!("{verb} of this property"), instead_of_property(args))
     } else {
-        let supported = "jeton supports AddProfileToken, ListProfileTokens, DeleteProfileToken and \
-                         apicall; `jeton help` lists its own commands";
+        let supported = "jeton supports AddProfileToken, ListProfileTokens, DeleteProfileToken, \
+                         UserPropPut, UserPropDel and apicall; `jeton help` lists its own commands";
         (format!("the verb {verb}"), instead_of(verb).unwrap_or(supported))
     };
     let user = args.user.as_ref().map_or("NAME", |user| user.as_str());
-    Failure::say(format!("{what} is not supported"), hint.replace(USER, &shell::operand(user)))
+    Failure::say(format!("{what} is not supported"), for_user(hint, user))
+}
+
+fn for_user(hint: &str, user: &str) -> String {
+    if hint.contains(USER_OPTION) {
+        hint.replace(USER_OPTION, &shell::option("--user", user))
+    } else {
+        hint.replace(USER, &shell::operand(user))
+    }
 }
 
 /// Adds the command to use, if an unknown option belongs to a verb that is not supported.
@@ -105,7 +119,7 @@ pub(crate) fn explain_usage(mut error: clap::Error, arguments: &[OsString]) -> c
         && error.kind() == ErrorKind::UnknownArgument
         && let Some((verb, hint)) = words.find_map(|word| Some((word, instead_of(word)?)))
     {
-        let tip = format!("the verb {verb} is not supported: {}", hint.replace(USER, "NAME"));
+        let tip = format!("the verb {verb} is not supported: {}", for_user(hint, "NAME"));
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     }
     error
@@ -119,7 +133,10 @@ mod tests {
     #[test]
     fn the_hint_names_the_command_that_does_the_job() {
         for (line, command) in [
-            ("-u a GetAutologin", "AddProfileToken"),
+            ("-u a GetAutologin", "`jeton mint --user a --profile-type autologin --save FILE`"),
+            ("--user=-a GetUserlogin", "`jeton mint --user=-a --save FILE`"),
+            ("GetGeneric", "--user NAME --profile-type server-locked --save FILE"),
+            ("-u a AutoGenerateClient", "AddProfileToken"),
             ("-u mira RevokeUser", "`jeton user block mira`"),
             ("-u o'brien UserPropDelAll", "`jeton user block \"o'brien\"`"),
             ("DisconnectUser", "`jeton user block NAME`"),
@@ -134,6 +151,7 @@ mod tests {
             ("--user a --new_pass b SetLocalPassword", "no passwords"),
             ("VPNStatus", "jeton status"),
             ("Whatever", "ListProfileTokens"),
+            ("Whatever", "UserPropPut"),
         ] {
             let failure = failure(&parsed(line).unwrap()).to_string();
             assert!(failure.contains("is not supported\nhint: "), "{failure}");

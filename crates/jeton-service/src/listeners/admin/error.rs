@@ -147,6 +147,10 @@ const NOT_ADMITTED_HINT: &str = "check that jeton trusts the admin key and that 
     revoked or older than the ledger";
 const LOGIN_HINT: &str =
     "the password is what `jeton admin-link --role operator --format token` prints";
+const NO_MAIL_HINT: &str =
+    "set [mail] in jeton.toml, try it with `jeton mail test`, and reload the service";
+const ADDRESS_HINT: &str =
+    "enter only the address, such as alice@example.com, without a name or angle brackets";
 const NO_CLUSTER_LISTENER_HINT: &str = "on its machine, run `jeton cluster invite --address HOST`, \
     which adds [cluster] to its jeton.toml and restarts it";
 const EXPORTED_PROFILES_HINT: &str = "revoke only the links. `jeton device revoke` and `jeton user \
@@ -212,6 +216,7 @@ impl AdminError {
             Self::OwnKey => {
                 ("own_key", "trust another admin key and revoke this one with a token of that key")
             }
+            Self::Request(RequestFault::NoAddress { .. }) => ("request", ADDRESS_HINT),
             Self::Request(_) => ("request", "see /openapi.json for the fields and their formats"),
             Self::TooLarge => ("too_large", "send at most 16 KiB, or 8 MiB for a list of staff"),
             Self::ContentType => ("content_type", "send `Content-Type: application/json`"),
@@ -221,9 +226,7 @@ impl AdminError {
                 "no_signing_key",
                 "use `jeton mint` where the key is, or set `admin.signing_key` in jeton.toml",
             ),
-            Self::NoMail => {
-                ("no_mail", "set [mail] in jeton.toml, and try it with `jeton mail test`")
-            }
+            Self::NoMail => ("no_mail", NO_MAIL_HINT),
             Self::UntrustedSigningKey => (
                 "untrusted_signing_key",
                 "copy its public key into the directory `profile` of `keys.trusted`",

@@ -23,6 +23,9 @@ pub(super) enum RequestFault {
     QueryEncoding,
     #[error("{part} `{name}` {what}")]
     Field { part: Part, name: String, what: Cow<'static, str> },
+    /// People type this field into the pages, so it has a hint of its own.
+    #[error("{part} `{name}` must be one email address")]
+    NoAddress { part: Part, name: &'static str },
     #[error("{part} `{name}` is given twice")]
     Twice { part: Part, name: String },
     #[error("{part} `{name}` is unknown; {}", expected(known))]

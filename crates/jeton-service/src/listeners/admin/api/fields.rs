@@ -11,6 +11,7 @@ use std::str::FromStr;
 
 use actix_web::{HttpMessage as _, HttpRequest};
 use jeton_core::text::encoding;
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::percent::{self, Plus};
 use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, Visitor};
@@ -89,6 +90,16 @@ impl Fields {
         name: &'static str,
     ) -> Result<Option<T>, AdminError> {
         self.take_optional(name).map(|value| self.text(name, &value)).transpose()
+    }
+
+    /// Takes an email address; `None` if it is missing or null.
+    pub(super) fn address(
+        &mut self,
+        name: &'static str,
+    ) -> Result<Option<MailAddress>, AdminError> {
+        let text: Option<String> = self.optional(name)?;
+        let address = text.map(MailAddress::try_from).transpose();
+        address.map_err(|_| RequestFault::NoAddress { part: self.part, name }.into())
     }
 
     /// Takes a text, which is required.

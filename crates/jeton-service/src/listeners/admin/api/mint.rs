@@ -224,7 +224,7 @@ impl NewToken {
             uses: uses(fields)?,
             network: fields.optional("network")?,
             note: fields.optional("note")?,
-            email: fields.optional("email")?,
+            email: fields.address("email")?,
             renews: fields.optional("renews")?,
             exclusive: fields.switch("exclusive")?,
             language: fields.one_of(

@@ -123,7 +123,7 @@ pub(super) fn read(fields: &mut Fields) -> Result<RecordRequest, AdminError> {
                 token: fields.required("token")?,
                 note: fields.optional("note")?,
                 renews: fields.optional("renews")?,
-                mailed_to: fields.optional("mailed_to")?,
+                mailed_to: fields.address("mailed_to")?,
                 exclusive: fields.switch("exclusive")?,
             })
         })?;

@@ -210,7 +210,7 @@ fn read(fields: &mut Fields) -> Result<NewUserSettings, AdminError> {
     let closed = "closed_elsewhere";
     Ok(NewUserSettings {
         until: fields.has("until").then_some(fields.optional("until")?),
-        email: fields.has("email").then_some(fields.optional("email")?),
+        email: fields.has("email").then_some(fields.address("email")?),
         closed_elsewhere: fields.has(closed).then(|| fields.boolean(closed)).transpose()?,
         account: fields.has("account").then_some(fields.optional("account")?),
     })

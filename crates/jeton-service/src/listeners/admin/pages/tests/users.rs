@@ -163,6 +163,52 @@ async fn send_again_replaces_each_waiting_link_and_keeps_the_kind_and_the_networ
     }
 }
 
+#[tokio::test(flavor = "local")]
+async fn the_pages_call_an_invitation_expired_only_if_it_cannot_have_been_revoked() {
+    for (is_revoked, said, unsaid) in
+        [(true, "no longer works", "expired"), (false, "expired", "no longer works")]
+    {
+        let (world, bearer) = (minting_world(), admin(AdminRole::Admin));
+        let request = json!({ "user": "alice", "lifetime": 30 });
+        let (_, link) = world.post("/api/v1/tokens", &bearer, request).await;
+        let mailed = json!({ "links": [{ "token": link["token"], "mailed_to": "a@example.com" }] });
+        world.post("/api/v1/records", &bearer, mailed).await;
+        if is_revoked {
+            world.post("/api/v1/revocations", &bearer, json!({ "token": link["id"] })).await;
+        }
+
+        let now = UnixSeconds::new(NOW + if is_revoked { 0 } else { 30 });
+        world.clock.set(now);
+        let claims = Claims { issued_at: now, ..claims(Purpose::Admin(AdminRole::Operator)) };
+        let cookie = world.post_token(&token(&claims)).await.cookie();
+        for (uri, subject) in [
+            ("/overview", "The link"),
+            ("/users", "Invitation"),
+            ("/users/alice", "The invitation"),
+        ] {
+            let body =
+                world.page(uri, &cookie).await.body.replace("link has expired", "link expired");
+            assert!(body.contains(&format!("{subject} {said}")), "{uri}: {body}");
+            assert!(!body.contains(&format!("{subject} {unsaid}")), "{uri}: {body}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn an_address_with_a_name_gets_a_hint_for_people() {
+    let (world, bearer) = (minting_world(), admin(AdminRole::Admin));
+    let email = "Alice Keller <alice@example.com>";
+    for (uri, request) in [
+        ("/api/v1/tokens", json!({ "user": "alice", "email": email })),
+        ("/api/v1/users/alice/settings", json!({ "email": email })),
+    ] {
+        let (_, answer) = world.post(uri, &bearer, request).await;
+        assert_eq!(answer["error"]["code"], "request", "{uri}");
+        let hint = answer["error"]["hint"].as_str().unwrap();
+        assert!(hint.starts_with("enter only the address"), "{uri}: {hint}");
+    }
+}
+
 /// An empty network would let the new link work from anywhere, without a word.
 #[tokio::test(flavor = "local")]
 async fn send_again_does_not_guess_the_network_of_a_link_from_before_a_restart() {
