@@ -142,7 +142,9 @@ impl MailError {
     /// never do. This is the rule of [`MailQueue::fail`], for the admin pages, which have no queue.
     pub(crate) fn stops_after(&self) -> Option<usize> {
         match self.effect {
-            MailEffect::Fatal | MailEffect::Interrupted | MailEffect::Unreachable => Some(1),
+            MailEffect::Fatal => Some(1),
+            // The queue stops only if an interruption lasts. Without retries, the next mail shows that.
+            MailEffect::Interrupted | MailEffect::Unreachable => Some(2),
             MailEffect::Deferred | MailEffect::Rejected => {
                 self.pattern.as_ref().map(|_| EQUAL_REFUSALS_MAX)
             }

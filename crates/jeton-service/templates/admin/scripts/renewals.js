@@ -104,8 +104,8 @@ function describeResults(results, skipped, canResume) {
   const hints = new Set(results.map(({ hint }) => hint).filter(Boolean));
   return [
     ...(hasMissedSome ? [message("p", "", advice)] : []),
-    ...listed("Not emailed", having("failed").map(withProblem), "problem", "\n"),
-    ...listed("Perhaps emailed. If the email does not arrive, use Renew", having("perhaps").map(withProblem), "problem", "\n"),
+    ...listed("Not emailed", having("failed").map(withProblem), "problem", "\n\n"),
+    ...listed("Perhaps emailed. If the email does not arrive, use Renew", having("perhaps").map(withProblem), "problem", "\n\n"),
     ...[...hints].map((hint) => message("p", "soft", `Hint: ${asSentence(hint)}`)),
     ...listed("Not tried, because these emails would probably have failed too", having("untried").map(describe), "problem", "\n"),
     ...listed("Skipped, because renewed or revoked meanwhile", having("needless").map(({ device }) => device)),
