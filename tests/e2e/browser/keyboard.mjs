@@ -44,6 +44,8 @@ await runScenario(async (browser, { link }) => {
   );
   await page.keyboard.press('Escape');
   await dialog.waitFor({ state: 'hidden' });
+  // If the list was replaced meanwhile, the focus moves in the dialog's `close` event, a moment later.
+  await page.waitForFunction(() => document.activeElement.closest('main'));
   const at = await focused(page);
   assert.match(at.name, /new token url/i, 'the focus returns to the button');
   assert.match(at.row + at.name, /alice/);
