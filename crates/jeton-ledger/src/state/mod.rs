@@ -454,8 +454,10 @@ impl State {
         let expiring = expiring.filter_map(|(nonce, until)| Some((((*until)?, *nonce), ())));
         let revocations = expiring.collect();
         let mut state = Self { parts, tokens, revocations, downloads, clock_reading: None };
-        // Snapshots of the first version lack it.
-        state.advance_horizon();
+        // Only these snapshots lack it. Otherwise, advancing it here could skip the sweep of `apply`.
+        if state.version() < StateVersion::TIME_HORIZON {
+            state.advance_horizon();
+        }
         state
     }
 }
