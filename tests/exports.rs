@@ -154,7 +154,8 @@ fn a_last_day_ends_the_links_but_not_the_profile() {
     // The year in which rcgen's certificates expire.
     assert!(machine.download("alice").contains("# valid until 4096-"));
     let said = machine.must("device renew --all --user alice --dry-run");
-    assert!(said.contains("The new profile is valid for") && said.contains("4096"), "{said}");
+    let lifetime = said.lines().find(|line| line.starts_with("The new profile is valid for"));
+    assert!(lifetime.unwrap().contains(" 4096"), "{said}");
 }
 
 #[test]
