@@ -6,7 +6,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::Nonce;
-use jeton_service::mail::settings::{Carrier, Security};
+use jeton_service::mail::settings::{Carrier, PASSWORD_VARIABLE, Security};
 use serde_json::json;
 
 use crate::cli::global::Global;
@@ -98,18 +98,43 @@ pub(crate) fn run(args: &MailArgs, global: &Global) -> Result<(), Failure> {
 
 /// Says what the admin pages need before they can send through `carrier`.
 fn next_step(carrier: &Carrier) -> String {
-    let condition = match carrier {
+    const RELOAD: &str =
+        "To use new settings in the admin pages, reload the service: systemctl reload jeton";
+    match carrier {
         Carrier::Sendmail(_) => {
-            "The packaged service cannot use `mail.sendmail`, and needs `mail.host`. "
+            format!(
+                "The packaged service cannot use `mail.sendmail`, and needs `mail.host`. {RELOAD}"
+            )
         }
+        // This command cannot see the service's environment, and a reload does not change it.
         Carrier::Smtp(server)
             if server.login.as_ref().is_some_and(|it| it.secret.is_variable()) =>
         {
-            "The service does not see this shell's variables, so set `mail.password_file`. "
+            format!("The service needs {PASSWORD_VARIABLE} in its own environment. {RELOAD}")
         }
-        Carrier::Smtp(_) => "",
-    };
-    format!(
-        "{condition}To use new settings in the admin pages, reload the service: systemctl reload jeton"
-    )
+        Carrier::Smtp(_) => RELOAD.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use jeton_service::node::config::{Config, Environment};
+
+    use super::*;
+
+    #[test]
+    fn names_the_variable_only_if_the_password_comes_from_it() {
+        for (login, expected) in
+            [("", false), ("user = 'vpn'", true), ("user = 'vpn'\npassword_file = 'secret'", false)]
+        {
+            let text = format!("[mail]\nfrom = 'a@b'\nhost = 'mail.test'\n{login}");
+            let (config, _) =
+                Config::parse(&text, &Environment::default(), Path::new("jeton.toml"));
+            let step = next_step(&config.mail.unwrap().carrier);
+            assert_eq!(step.contains(PASSWORD_VARIABLE), expected, "{step}");
+            assert!(step.ends_with("systemctl reload jeton"), "{step}");
+        }
+    }
 }

@@ -10,7 +10,7 @@ use jeton_core::text::mail_address::MailAddress;
 use lettre::transport::smtp::authentication::Mechanism;
 
 /// The variable with the password, if `mail.password_file` is not set.
-pub(crate) const PASSWORD_VARIABLE: &str = "JETON_MAIL_PASSWORD";
+pub const PASSWORD_VARIABLE: &str = "JETON_MAIL_PASSWORD";
 
 /// `[mail]`: how links are mailed.
 #[derive(Clone, Debug, Eq, PartialEq)]
