@@ -307,7 +307,7 @@ fn conclude_named(postings: &[Posting], result: Result<(), Failure>) -> Result<(
     } else {
         ""
     };
-    Err(Failure::say(&error.what, format!("{}{repeat}{}", error.hint, revoke.unwrap_or_default())))
+    Err(Failure::say(&error.what, format!("{}{}{repeat}", error.hint, revoke.unwrap_or_default())))
 }
 
 /// Names the users whom a run has not reached before it stopped.

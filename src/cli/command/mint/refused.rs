@@ -68,8 +68,8 @@ pub(super) fn warn_of_codes(orders: &Orders<'_>, config: &Config, now: UnixSecon
         let profile = source.load(order.user.name(), order.kind, now);
         if profile.is_ok_and(|profile| !profile.working_clients().contain(Clients::CONNECT)) {
             let cause = format!(
-                "OpenVPN Connect cannot import the profile of {}, so scanning its code would waste \
-                 a use",
+                "OpenVPN Connect cannot import the profile of {}, or cannot connect with it, so \
+                 scanning its code would waste a use",
                 order.user
             );
             let remedy = "send the share link instead, whose page offers the file";
