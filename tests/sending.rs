@@ -207,3 +207,15 @@ fn sacli_names_the_block_of_a_user() {
     assert!(notes.contains("jeton user unblock maria") && !notes.contains("jeton mint"), "{notes}");
     server.run("sacli --user alice AddProfileToken", 0);
 }
+
+#[test]
+fn a_corrected_table_of_many_users_names_the_earlier_link_of_each() {
+    const USERS: usize = 17;
+    let server = MailingServer::new();
+    for (table, expected) in [("wrong", 0), ("right", USERS)] {
+        let rows = (0..USERS).map(|number| format!("pc{number},{table}{number}@example.com"));
+        server.write(table, &format!("user,email\n{}\n", Vec::from_iter(rows).join("\n")));
+        let (_, notes) = server.run(&format!("mint --csv {table} --mail"), 0);
+        assert_eq!(notes.matches("an earlier link for pc").count(), expected, "{notes}");
+    }
+}

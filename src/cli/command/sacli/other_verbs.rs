@@ -103,6 +103,7 @@ pub(super) fn failure(args: &SacliArgs) -> Failure {
     Failure::say(format!("{what} is not supported"), for_user(hint, user))
 }
 
+/// Puts `user` into a hint. It replaces only one placeholder, because the name may contain the other.
 fn for_user(hint: &str, user: &str) -> String {
     if hint.contains(USER_OPTION) {
         hint.replace(USER_OPTION, &shell::option("--user", user))
