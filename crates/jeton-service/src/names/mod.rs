@@ -2,48 +2,27 @@
 //!
 //! One person has many names: `mira`, `Mira`, `mira@example.com`, `CORP\mira`, `mira-laptop`. This
 //! is the only rule that relates them. It never merges users: each caller decides what a
-//! [`NameRelation`] means for it. Only verdicts also look for `iphone_mira`, in [`PrefixedNames`].
+//! [`NameRelation`] means for it. Only verdicts also look for `iphone_mira`, in [`NamesByWords`].
 
-mod prefixed;
+mod spelling;
 mod typos;
+mod words;
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
+use icu_normalizer::ComposingNormalizerBorrowed;
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::text::plain_text::{is_invisible, steers};
 use jeton_core::token::UserName;
 
-pub(crate) use self::prefixed::PrefixedNames;
+pub(crate) use self::spelling::plain_letters;
+use self::spelling::{NameKey, Spelling};
 pub use self::typos::typo_distance;
 use self::typos::{Letters, differ_only_in_digits};
+pub(crate) use self::words::NamesByWords;
 
 /// What stands between a name and its suffix.
 const SEPARATORS: [char; 5] = ['-', '_', '.', '+', ' '];
-
-/// What programs write for a character that their encoding lacks.
-const LOST: [char; 2] = ['?', '\u{fffd}'];
-
-/// The letters whose accent is not a character of its own in Unicode, and their plain forms.
-const PLAIN_LETTERS: [(char, &str); 9] = [
-    ('\u{df}', "ss"),
-    ('\u{e6}', "ae"),
-    ('\u{f0}', "d"),
-    ('\u{f8}', "o"),
-    ('\u{fe}', "th"),
-    ('\u{111}', "d"),
-    ('\u{131}', "i"),
-    ('\u{142}', "l"),
-    ('\u{153}', "oe"),
-];
-
-/// The letters that are also written as two. Source: ICAO Doc 9303, part 3, section 6.
-const DIGRAPHS: [(char, &str); 5] =
-    [('\u{e4}', "ae"), ('\u{e5}', "aa"), ('\u{f6}', "oe"), ('\u{f8}', "oe"), ('\u{fc}', "ue")];
-
-/// Texts that readers confuse, each with the text that stands for both.
-const CONFUSED: [(&str, &str); 4] = [("0", "o"), ("1", "l"), ("rn", "m"), ("vv", "w")];
 
 /// How a name is related to that of a user, the closest relation first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -309,14 +288,17 @@ fn split_domain(name: &str) -> (&str, Option<NameDomain>) {
     }
 }
 
-/// Returns `text`, which is in lower case, without accents and with [`PLAIN_LETTERS`].
-pub(crate) fn plain_letters(text: &str) -> String {
-    let decomposed = DecomposingNormalizerBorrowed::new_nfd().normalize(text);
-    replaced(&decomposed.replace(|c| matches!(c, '\u{300}'..='\u{36f}'), ""), &PLAIN_LETTERS)
-}
-
-fn replaced(text: &str, letters: &[(char, &str)]) -> String {
-    letters.iter().fold(text.to_owned(), |text, (from, to)| text.replace(*from, to))
+/// Returns the spellings of both domains if they are of the same kind, and are not the same domain.
+fn differing_domains(
+    left: Option<&NameDomain>,
+    right: Option<&NameDomain>,
+) -> Option<(Spelling, Spelling)> {
+    let ((NameDomain::Mail(left), NameDomain::Mail(right))
+    | (NameDomain::Windows(left), NameDomain::Windows(right))) = (left?, right?)
+    else {
+        return None;
+    };
+    Some((Spelling::new(left), Spelling::new(right))).filter(|(left, right)| !left.fits(right))
 }
 
 #[derive(Debug, Eq, PartialEq)]
@@ -330,16 +312,6 @@ enum NameDomain {
 enum NamePart {
     Account,
     Stem,
-}
-
-#[derive(Debug, Eq, Hash, PartialEq)]
-enum NameKey {
-    /// A plain form, with one text for the texts that readers confuse.
-    Outline(String),
-    /// The mask of a name that has lost a character.
-    Lost(String),
-    /// The mask of a name that has a character to lose.
-    Losable(String),
 }
 
 #[derive(Debug)]
@@ -391,13 +363,9 @@ impl ParsedName {
         if self.text.to_lowercase() == other.text.to_lowercase() {
             return Some(NameRelation::LetterCase);
         }
-        if let (Some(NameDomain::Mail(left)), Some(NameDomain::Mail(right)))
-        | (Some(NameDomain::Windows(left)), Some(NameDomain::Windows(right))) =
-            (&self.domain, &other.domain)
-            && !Spelling::new(left).fits(&Spelling::new(right))
+        if let Some((left, right)) = differing_domains(self.domain.as_ref(), other.domain.as_ref())
         {
-            let is_imitation = self.account.imitates(&other.account)
-                && Spelling::new(left).imitates(&Spelling::new(right));
+            let is_imitation = self.account.imitates(&other.account) && left.imitates(&right);
             return is_imitation.then_some(NameRelation::Imitation);
         }
 
@@ -420,62 +388,6 @@ impl ParsedName {
     /// Returns `true` if this name is all of `address`, in any spelling.
     fn is_address(&self, address: &Self) -> bool {
         self.relation(address).is_some_and(|relation| relation <= NameRelation::Spelling)
-    }
-}
-
-/// The forms of a text in which it is compared, all in lower case and without blanks.
-#[derive(Debug)]
-struct Spelling {
-    /// The text without accents, and with [`DIGRAPHS`] if that is another text.
-    plain: Vec<String>,
-    /// The text with one `?` for each run of characters that ASCII lacks, if it has any.
-    mask: Option<String>,
-    has_lost_characters: bool,
-}
-
-impl Spelling {
-    fn new(text: &str) -> Self {
-        if text.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'?') {
-            let plain = vec![text.to_ascii_lowercase()];
-            return Self { plain, mask: None, has_lost_characters: false };
-        }
-
-        let composed = ComposingNormalizerBorrowed::new_nfkc().normalize(text);
-        let shown = composed.chars().filter(|c| *c != ' ' && !is_invisible(*c) && !steers(*c));
-        let shown: String = shown.flat_map(char::to_lowercase).collect();
-        let mut plain = vec![plain_letters(&replaced(&shown, &DIGRAPHS)), plain_letters(&shown)];
-        plain.dedup();
-
-        let mut mask: Vec<_> = shown.chars().map(|c| if c.is_ascii() { c } else { '?' }).collect();
-        mask.dedup_by(|left, right| *left == '?' && *right == '?');
-        let mask = mask.contains(&'?').then(|| String::from_iter(mask));
-        Self { plain, mask, has_lost_characters: shown.contains(LOST) }
-    }
-
-    /// Returns `true` if both may be spellings of one text.
-    fn fits(&self, other: &Self) -> bool {
-        self.plain.iter().any(|plain| other.plain.contains(plain))
-            || (self.has_lost_characters != other.has_lost_characters && self.mask == other.mask)
-    }
-
-    fn imitates(&self, other: &Self) -> bool {
-        self.outlines().any(|own| other.outlines().any(|outline| outline == own))
-    }
-
-    fn outlines(&self) -> impl Iterator<Item = String> {
-        self.plain.iter().map(|plain| {
-            CONFUSED.into_iter().fold(plain.clone(), |text, (from, to)| text.replace(from, to))
-        })
-    }
-
-    /// Returns the outlines, and then the mask as the key `if_lost` or `if_whole`.
-    fn keys(
-        &self,
-        if_lost: fn(String) -> NameKey,
-        if_whole: fn(String) -> NameKey,
-    ) -> Vec<NameKey> {
-        let mask = self.mask.clone().map(if self.has_lost_characters { if_lost } else { if_whole });
-        self.outlines().map(NameKey::Outline).chain(mask).collect()
     }
 }
 

@@ -2,7 +2,7 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UserName;
 
 use super::NameRelation::{Address, Domain, Identical, Imitation, LetterCase, Spelling, Suffix};
-use super::{NameIndex, PrefixedNames, without_domain};
+use super::{NameIndex, NamesByWords, without_domain};
 
 fn user(name: &str) -> UserName {
     UserName::new(name).unwrap()
@@ -53,35 +53,71 @@ fn relates_two_names_in_both_directions() {
     }
 }
 
-#[test]
-fn finds_a_name_after_a_prefix_only_between_separators_and_in_one_direction() {
-    for (name, asked, expected) in [
-        ("iphone_mira", "mira", true),
-        ("Office-Client-gateway-mira", "mira", true),
-        ("acme-mira-laptop", "mira", true),
-        ("iPhone Mira", "mira", true),
-        ("acme+mira.holt_2", "mira.holt", true),
-        ("iphone_joerg", "j\u{f6}rg", true),
-        ("iphone_j?rg", "j\u{f6}rg", true),
-        ("iphone_mira", "mira@example.com", true),
-        ("iphone_mira@example.com", "mira", true),
-        ("iphone_mira@example.com", "mira@example.com", true),
-        ("iphone_mira@example.org", "mira@example.com", false),
-        ("olga@vpn.mira.example", "mira", false),
-        ("kasimira", "mira", false),
-        ("iphone_kasimira", "mira", false),
-        ("iphone_miranda", "mira", false),
-        ("iphone_mira2", "mira", false),
-        ("iphone_rnira", "mira", false),
-        ("iphone_mira", "mira.holt", false),
-        ("mira", "iphone_mira", false),
-        ("mira-laptop", "mira", false),
-    ] {
-        let mut names = PrefixedNames::default();
-        names.add(&user(name));
-        assert_eq!(names.containing(asked).len(), usize::from(expected), "{name} {asked}");
+fn contains(name: &str, asked: &str) -> bool {
+    let mut names = NamesByWords::default();
+    names.extend([&user(name)]);
+    !names.containing(asked).is_empty()
+}
+
+/// Checks rows of a user, the names that contain the user, and names that do not.
+fn assert_contained(rows: &[(&str, &str, &str)]) {
+    for (asked, named, not_named) in rows {
+        for (names, expected) in [(named, true), (not_named, false)] {
+            for name in names.split(',').filter(|name| !name.is_empty()) {
+                assert_eq!(contains(name, asked), expected, "{asked} in {name}");
+            }
+        }
     }
-    assert_eq!(index("iphone_mira").find("mira"), []);
+}
+
+#[test]
+fn finds_the_words_of_a_user_only_in_their_order_and_in_one_direction() {
+    const HOLT: &str = "mira_holt,mira-holt,miraholt,MiraHolt-iPad,mira_holt_example_com,\
+                        acme+mira.holt_2,2MIRAHOLT";
+    const NOT_HOLT: &str = "mholt,holt_mira,iphone_mira,mira_x_holt,mira_holter,amira_holt";
+    assert_contained(&[
+        ("mira", "iphone_mira,acme-mira-laptop,iPhone Mira,mira-laptop", "kasimira,miranda"),
+        ("mira", "MiraPhone,iPhoneMira,mira2,2mira,mira's,mi_ra,Mira", "MIRAPhone,PCMira,mira"),
+        ("mira", "iphone_mira2", "iphone_kasimira,iphone_miranda,iphone_rnira"),
+        ("mira.holt", HOLT, NOT_HOLT),
+        ("mira.holt@example.com", HOLT, NOT_HOLT),
+        ("MiraHolt", HOLT, NOT_HOLT),
+        ("pc1", "pc-1,office-pc1,pc1a,PC_1_2", "pc10,pc01,pc,mypc1"),
+        ("iphone_mira", "iPhoneMira", "mira,iphone"),
+        ("---", "", "mira,mira---"),
+    ]);
+    assert_eq!(index("iphone_mira,mira_holt").find("mira.holt"), []);
+}
+
+#[test]
+fn compares_words_in_any_spelling() {
+    assert_contained(&[
+        ("j\u{f6}rg", "iphone_joerg,JorgPhone,iphone_j?rg,J??RG2,Jo\u{308}rgPhone", "j\u{e4}rg_2"),
+        ("j?rg", "iphone_j\u{f6}rg,iphone_j?rg", "iphone_jarg,iphone_jorg"),
+        ("rg", "", "j?rg,J?RG,j\u{fffd}rg,q\u{308}rg"),
+        ("ren\u{e9}", "Ren?Phone,Ren\u{e9}Phone,rene2", "ren?e,ren_2"),
+        ("ren\u{e9}.\u{f6}z", "ren?_?z,Ren??z,rene_oez", "ren?_oz"),
+        ("o\u{2019}brien", "o_brien,obrien,iphone_o?brien", "brien"),
+        ("\u{5c71}\u{7530}", "pc_\u{5c71}\u{7530}2,pc_??", "pc_\u{5c71},pc_\u{7530}\u{4e2d}"),
+    ]);
+}
+
+#[test]
+fn a_domain_has_no_words_and_must_not_differ() {
+    assert_contained(&[
+        ("mira", "iphone_mira@example.com", "olga@vpn.mira.example"),
+        ("mira@example.com", "iphone_mira,mira2@Example.com", "iphone_mira@example.org"),
+    ]);
+}
+
+#[test]
+fn finds_words_among_names_that_were_filed_at_different_times() {
+    let mut names = NamesByWords::default();
+    for batch in ["zoe_mira,miranda,mir", "", "a-mira,mirb,mira_holt,mira0,kasimira"] {
+        names.extend(&Vec::from_iter(batch.split_terminator(',').map(user)));
+    }
+    let found = Vec::from_iter(names.containing("mira").into_iter().map(UserName::as_str));
+    assert_eq!(found, ["a-mira", "mira0", "mira_holt", "zoe_mira"]);
 }
 
 #[test]

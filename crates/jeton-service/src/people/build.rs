@@ -57,6 +57,7 @@ impl People {
             serves_any_user: evidence.serves_any_user,
             delivers_exports: evidence.delivers_exports,
             has_plain_names: evidence.has_plain_names,
+            names_in_pki: Arc::clone(&evidence.names_in_pki),
             persons,
         }
     }

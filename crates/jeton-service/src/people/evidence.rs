@@ -1,6 +1,7 @@
 //! What the view is built from.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
 
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{TokenId, UnixSeconds, UserName};
@@ -9,6 +10,8 @@ use jeton_ledger::{
     UserSettings,
 };
 use jeton_openvpn::pki::PkiIndex;
+
+use crate::names::NamesByWords;
 
 /// Everything that jeton knows about users at one moment.
 pub struct Evidence<'a> {
@@ -19,6 +22,8 @@ pub struct Evidence<'a> {
     pub state: &'a State,
     /// With a selection, these have only its users, and so has `profile_users`.
     pub(crate) pkis: &'a [PkiIndex],
+    /// The names that have had a certificate of a PKI, whether or not the view covers them.
+    pub(crate) names_in_pki: Arc<NamesByWords>,
     pub clients: &'a ClientNames,
     /// The users that the source of profiles lists.
     pub(crate) profile_users: &'a [UserName],
@@ -49,8 +54,8 @@ pub(crate) enum ViewOf {
     /// The users who have these names, or devices of these names, and the users with related names.
     /// Only the latter may lack a connection under a login that is not their name.
     Names(Vec<String>),
-    /// The same, and the certificates of the PKI that have one of the names after a prefix.
-    NamesAndPrefixed(Vec<String>),
+    /// The same, and the certificates of the PKI whose names contain the words of one of the names.
+    NamesAndOlder(Vec<String>),
 }
 
 impl ViewOf {
@@ -60,7 +65,7 @@ impl ViewOf {
 
     /// Covers everyone whom a verdict about `users` may name.
     pub(crate) fn judged(users: &[UserName]) -> Self {
-        Self::NamesAndPrefixed(users.iter().map(|user| user.as_str().to_owned()).collect())
+        Self::NamesAndOlder(users.iter().map(|user| user.as_str().to_owned()).collect())
     }
 
     /// Covers the devices that `text` may name. A serial number or a download shows no user.

@@ -5,6 +5,7 @@
 //! question, [`UserIndex::follow`] adds each part of the sources that it has not seen.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::mem;
 use std::sync::Arc;
 
 use jeton_core::profile::Fingerprint;
@@ -15,7 +16,7 @@ use jeton_openvpn::pki::{PkiByUser, PkiIndex};
 
 use super::device::DAY_S;
 use super::evidence::{ClientNames, SelectedUsers, ViewOf, ViewScope};
-use crate::names::{NameCandidates, PrefixedNames};
+use crate::names::{NameCandidates, NamesByWords};
 
 const FIRST_TOKEN: TokenId = TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) };
 
@@ -53,8 +54,10 @@ struct FiledUsers {
     entries: HashMap<Box<str>, FiledUser>,
     by_name: NameCandidates<UserName>,
     by_address: NameCandidates<UserName>,
-    /// The users who have had a certificate of the PKI.
-    in_pki: PrefixedNames,
+    /// The users who have had a certificate of the PKI. Each view shares this.
+    in_pki: Arc<NamesByWords>,
+    /// The users whom [`UserIndex::follow`] has yet to add to `in_pki`, which takes them all at once.
+    new_in_pki: Vec<UserName>,
 }
 
 #[derive(Debug, Default)]
@@ -93,6 +96,10 @@ impl UserIndex {
             self.pkis_by_user = pkis.iter().cloned().map(PkiByUser::new).collect();
             self.seen_pkis = Arc::clone(pkis);
         }
+        if !self.users.new_in_pki.is_empty() {
+            Arc::make_mut(&mut self.users.in_pki).extend(&mem::take(&mut self.users.new_in_pki));
+        }
+
         if !Arc::ptr_eq(&self.seen_clients, clients) {
             for name in clients.all() {
                 if !self.listed.contains(name) {
@@ -103,6 +110,10 @@ impl UserIndex {
             }
             self.seen_clients = Arc::clone(clients);
         }
+    }
+
+    pub(super) fn names_in_pki(&self) -> Arc<NamesByWords> {
+        Arc::clone(&self.users.in_pki)
     }
 
     pub(super) fn add_users<'a>(&mut self, users: impl IntoIterator<Item = &'a UserName>) {
@@ -122,9 +133,9 @@ impl UserIndex {
         let names = match of {
             ViewOf::All => return None,
             ViewOf::Names(names) => names,
-            ViewOf::NamesAndPrefixed(names) => {
-                let prefixed = names.iter().flat_map(|name| self.users.in_pki.containing(name));
-                selected.users.extend(prefixed.cloned());
+            ViewOf::NamesAndOlder(names) => {
+                let older = names.iter().flat_map(|name| self.users.in_pki.containing(name));
+                selected.users.extend(older.cloned());
                 names
             }
         };
@@ -180,7 +191,7 @@ impl FiledUsers {
             && !filed.is_in_pki
         {
             filed.is_in_pki = true;
-            self.in_pki.add(user);
+            self.new_in_pki.push(user.clone());
         }
     }
 

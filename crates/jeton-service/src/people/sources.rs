@@ -157,6 +157,7 @@ impl PeopleSources {
             selection,
             state: sources.state,
             pkis,
+            names_in_pki: self.index.lock().names_in_pki(),
             clients: sources.clients,
             profile_users: &profile_users,
             serves_any_user: self.profiles.serves_any_user(),

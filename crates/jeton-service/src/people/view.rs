@@ -1,6 +1,7 @@
 //! The view, and the search for a user or a device.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{UnixSeconds, UserName};
@@ -13,7 +14,7 @@ use super::device::Device;
 use super::evidence::ViewScope;
 use super::person::Person;
 use crate::api::people::DeviceSource;
-use crate::names::NameIndex;
+use crate::names::{NameIndex, NamesByWords};
 
 /// The most names that an error suggests.
 const SUGGESTIONS_MAX: usize = 8;
@@ -46,6 +47,8 @@ pub struct People {
     pub serves_any_user: bool,
     pub(crate) delivers_exports: bool,
     pub(crate) has_plain_names: bool,
+    /// The names that have had a certificate of a PKI, whether or not this view covers them.
+    pub(crate) names_in_pki: Arc<NamesByWords>,
     /// Sorted by name.
     pub(super) persons: Vec<Person>,
 }

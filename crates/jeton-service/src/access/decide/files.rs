@@ -11,7 +11,7 @@ use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdin
 use super::reasons::Reasons;
 use super::verdict::JudgedUser;
 use crate::api::ways_in::WayIn;
-use crate::names::{NameIndex, PrefixedNames};
+use crate::names::NameIndex;
 use crate::people::connections::ServerTunnels;
 use crate::people::{ClientNames, Device, People};
 
@@ -163,22 +163,20 @@ pub(crate) fn pki_certificates(people: &People, user: &UserName) -> Vec<PkiDevic
 pub(crate) struct OtherNames<'a> {
     people: &'a People,
     index: OnceLock<NameIndex>,
-    older_certificates: OnceLock<PrefixedNames>,
 }
 
 impl<'a> OtherNames<'a> {
     pub(crate) const fn new(people: &'a People) -> Self {
-        Self { people, index: OnceLock::new(), older_certificates: OnceLock::new() }
+        Self { people, index: OnceLock::new() }
     }
 
     pub(super) fn judged_user(&self, user: &UserName) -> JudgedUser {
-        let older = self.older_certificates.get_or_init(|| self.index_older_certificates());
         let person = self.people.user(user);
         let mut judged = JudgedUser {
             is_past_last_day: person.is_some_and(|it| it.must_be_out() && !it.is_blocked),
             is_known: self.people.knows(user),
             related: self.related_with_access(user),
-            prefixed: older.containing(user.as_str()).into_iter().cloned().collect(),
+            older_certificates: self.older_certificates(user),
             ..JudgedUser::new(user.clone())
         };
         if !judged.is_known {
@@ -204,15 +202,15 @@ impl<'a> OtherNames<'a> {
         self.index.get_or_init(|| self.people.name_index())
     }
 
-    /// Indexes the names that have a working certificate of the PKI, and nothing from jeton.
-    fn index_older_certificates(&self) -> PrefixedNames {
-        let mut names = PrefixedNames::default();
-        for person in self.people.users() {
-            if person.is_only_in_pki() && person.working_devices().next().is_some() {
-                names.add(&person.name);
-            }
-        }
+    /// Returns the names that contain the words of `user`, have a working certificate of the PKI, and
+    /// have nothing from jeton.
+    fn older_certificates(&self, user: &UserName) -> Vec<UserName> {
+        let names = self.people.names_in_pki.containing(user.as_str()).into_iter();
         names
+            .filter_map(|name| self.people.user(name))
+            .filter(|person| person.is_only_in_pki() && person.working_devices().next().is_some())
+            .map(|person| person.name.clone())
+            .collect()
     }
 
     fn can_connect(&self, user: &UserName) -> bool {

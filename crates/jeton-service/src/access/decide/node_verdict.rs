@@ -135,7 +135,7 @@ impl Case {
         {
             user.is_known |= there.is_known;
             add_missing(&mut user.related, &there.related);
-            add_missing(&mut user.prefixed, &there.prefixed);
+            add_missing(&mut user.older_certificates, &there.older_certificates);
             add_missing(&mut user.near, &there.near);
         }
     }

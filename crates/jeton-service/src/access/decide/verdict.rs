@@ -35,10 +35,10 @@ pub(crate) struct JudgedUser {
     pub(crate) is_known: bool,
     /// The users with access who may be the same person.
     pub(crate) related: Vec<UserName>,
-    /// The working certificates from before jeton that have the user's name after a prefix, such as
-    /// `iphone_mira`. jeton 0.9.0 sends none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) prefixed: Vec<UserName>,
+    /// The working certificates from before jeton whose names contain the user's words, such as
+    /// `iphone_mira`. jeton 0.9.0 sends none, and 0.9.1 only those with a prefix.
+    #[serde(rename = "prefixed", default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) older_certificates: Vec<UserName>,
     /// The users whom an unknown name may have meant.
     pub(crate) near: Vec<UserName>,
 }
@@ -51,7 +51,7 @@ impl JudgedUser {
             is_past_last_day: false,
             is_known: true,
             related: Vec::new(),
-            prefixed: Vec::new(),
+            older_certificates: Vec::new(),
             near: Vec::new(),
         }
     }
@@ -158,7 +158,7 @@ fn add_other_names(
     open_ways: &mut Vec<WayIn>,
     doubts: &mut Vec<Doubt>,
 ) {
-    let JudgedUser { name, related, prefixed, near, .. } = user;
+    let JudgedUser { name, related, older_certificates, near, .. } = user;
     let mut similar = Vec::new();
     match (user.is_known, related.is_empty()) {
         (true, _) => similar.clone_from(related),
@@ -177,7 +177,7 @@ fn add_other_names(
     }
 
     // `anna.smith` is no sign that `smith` was mistyped, so such a name never opens the verdict.
-    similar.extend(prefixed.iter().filter(|other| !related.contains(other)).cloned());
+    similar.extend(older_certificates.iter().filter(|other| !related.contains(other)).cloned());
     if !similar.is_empty() {
         doubts.push(Doubt::SimilarNames { user: name.clone(), related: similar });
     }

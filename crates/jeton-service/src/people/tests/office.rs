@@ -206,12 +206,21 @@ impl Office {
         selection: Option<&SelectedUsers>,
         pkis: &[PkiIndex],
     ) -> People {
+        let mut index = UserIndex::default();
+        index.follow(IndexedSources {
+            now: self.now,
+            scope,
+            state: &self.state,
+            pkis: &pkis.into(),
+            clients: &Arc::default(),
+        });
         People::new(&Evidence {
             now: self.now,
             scope,
             selection,
             state: &self.state,
             pkis,
+            names_in_pki: index.names_in_pki(),
             clients: &self.clients,
             profile_users: &[],
             serves_any_user: self.issues,

@@ -178,9 +178,9 @@ fn the_view_of_one_user_has_no_stranger_while_the_tables_grow() {
 }
 
 #[test]
-fn only_the_view_for_a_verdict_has_the_certificates_with_a_name_after_a_prefix() {
+fn only_the_view_for_a_verdict_has_the_certificates_that_contain_the_name() {
     let mut office = Office::new();
-    for name in ["mira", "iphone_mira", "iphone_olga", "kasimira"] {
+    for name in ["mira", "iphone_mira", "iphone_olga", "kasimira", "MiraPhone"] {
         office.pki(name, 100, None);
     }
     let certificate = office.pki("only-in-the-ledger-mira", 100, None);
@@ -190,7 +190,7 @@ fn only_the_view_for_a_verdict_has_the_certificates_with_a_name_after_a_prefix()
     let mira = [user("mira")];
     for (of, expected) in [
         (ViewOf::users(&mira), &["mira"][..]),
-        (ViewOf::judged(&mira), &["iphone_mira", "mira", "only-in-the-ledger-mira"]),
+        (ViewOf::judged(&mira), &["MiraPhone", "iphone_mira", "mira", "only-in-the-ledger-mira"]),
     ] {
         let people = office.view_of(ViewScope::Everything, &of);
         assert_eq!(Vec::from_iter(people.users().map(|it| it.name.as_str())), expected);

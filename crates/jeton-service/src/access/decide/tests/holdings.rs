@@ -76,7 +76,7 @@ fn add_iphone(scene: &mut Scene) {
 }
 
 #[test]
-fn a_name_after_a_prefix_is_a_doubt_only_for_a_working_certificate_from_before_jeton() {
+fn a_name_that_contains_the_user_is_a_doubt_only_for_a_working_certificate_from_before_jeton() {
     fn set_address(scene: &mut Scene) {
         let email = Some("other@example.com".parse().unwrap());
         scene.office.register(RegistryChange::SetEmail { user: user(IPHONE), email });
@@ -85,6 +85,7 @@ fn a_name_after_a_prefix_is_a_doubt_only_for_a_working_certificate_from_before_j
         mira,
         &[
             (&[add_iphone], Unchecked),
+            (&[|it| _ = it.office.pki("MiraPhone", 100, None)], Unchecked),
             (&[|it| add_file(it, IPHONE)], Unchecked),
             (&[add_iphone, |it| it.block(IPHONE)], Unchecked),
             (&[add_iphone, |it| it.set_last_day(IPHONE, day(9))], Unchecked),
@@ -108,8 +109,10 @@ fn one_doubt_names_each_similar_certificate_once() {
 }
 
 #[test]
-fn a_name_after_a_prefix_never_opens_the_verdict_of_an_unknown_name() {
-    for (certificate, expected) in [("iphone_noor", Unchecked), ("noor-iphone", Open)] {
+fn a_name_that_contains_the_user_never_opens_the_verdict_of_an_unknown_name() {
+    for (certificate, expected) in
+        [("iphone_noor", Unchecked), ("noor2", Unchecked), ("noor-iphone", Open)]
+    {
         let mut scene = Scene::after(|it| it.block("noor"));
         scene.office.pki(certificate, 100, None);
         let found = scene.verdict(Judged::User(user("noor")));
