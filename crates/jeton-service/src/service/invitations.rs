@@ -60,13 +60,13 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::access::tests::site::{NoMembers, Site};
+    use crate::access::tests::site::{FixedMembers, Site};
     use crate::people::tests::{Office, user};
 
     #[tokio::test(start_paused = true)]
     async fn notes_an_expired_invitation_soon_after_the_node_is_ready() {
         let site = Site::new();
-        let (ledger, cluster) = (site.ledger.clone(), Arc::new(NoMembers));
+        let (ledger, cluster) = (site.ledger.clone(), Arc::new(FixedMembers::default()));
         let service =
             Service::new(site.redeemer(), ledger, cluster, Arc::default(), Arc::default(), None);
         let link = Office::new().link("carol", None);

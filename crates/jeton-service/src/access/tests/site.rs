@@ -65,17 +65,17 @@ impl ProfileSource for IssuedProfiles {
     }
 }
 
-/// A cluster that lists no member, and that nobody changes.
-#[derive(Debug)]
-pub(crate) struct NoMembers;
+/// A cluster that nobody changes. By default, it lists no member.
+#[derive(Debug, Default)]
+pub(crate) struct FixedMembers(pub(crate) Vec<jeton_ledger::MemberStatus>);
 
-impl Membership for NoMembers {
+impl Membership for FixedMembers {
     fn members(&self) -> Pin<Box<dyn Future<Output = MemberList> + Send + '_>> {
         Box::pin(ready(self.members_known_here()))
     }
 
     fn members_known_here(&self) -> MemberList {
-        MemberList { members: Vec::new(), is_by_leader: true, is_half_changed: false }
+        MemberList { members: self.0.clone(), is_by_leader: true, is_half_changed: false }
     }
 
     fn peer_errors(&self) -> Vec<Problem> {
@@ -177,8 +177,12 @@ impl Site {
         let (redeemer, activity) = (self.redeemer_of(profiles), Arc::<Activity>::default());
         let (profiles, ledger) = (Arc::clone(&redeemer.profiles), self.ledger.clone());
         let issuing = Arc::clone(&redeemer.issuing);
-        let coordinator =
-            Coordinator::new(profiles.clone(), issuing, ledger.clone(), Arc::new(NoMembers));
+        let coordinator = Coordinator::new(
+            profiles.clone(),
+            issuing,
+            ledger.clone(),
+            Arc::new(FixedMembers::default()),
+        );
         let people =
             Arc::new(PeopleSources::new(profiles.clone(), ledger.clone(), activity.clone()));
         let (coordinator, nodes) = (Arc::new(coordinator), Arc::default());

@@ -43,7 +43,7 @@ impl Coordinator {
             }
             if machine.is_none()
                 && let Some(former) =
-                    former_name(state.servers().keys(), &report.server, self.is_lone())
+                    former_name(state.servers().keys(), &report.server, self.is_only_host())
             {
                 self.ledger.change_access(AccessChange::ForgetServer(former.clone())).await?;
             }
@@ -143,18 +143,18 @@ impl Coordinator {
 /// Returns the entry that the server with this `file` had beside this node before a restore gave the
 /// node a new id, if no other server can own that entry.
 ///
-/// Nearly every server is called `server.conf`. So unless this node `is_lone` and just one entry fits,
-/// an entry may belong to a server that still runs elsewhere, and only `enforce remove` drops it.
+/// Nearly every server is called `server.conf`. So unless this node `is_only_host` and just one entry
+/// fits, an entry may belong to a server that still runs elsewhere. Only `enforce remove` drops it.
 fn former_name<'a>(
     names: impl IntoIterator<Item = &'a ServerName>,
     file: &str,
-    is_lone: bool,
+    is_only_host: bool,
 ) -> Option<&'a ServerName> {
     let mut fitting = names.into_iter().filter(|name| {
         machine_and_file(name).1 == Some(file) && node_beside(name.as_str()).is_some()
     });
     let first = fitting.next()?;
-    (is_lone && fitting.next().is_none()).then_some(first)
+    (is_only_host && fitting.next().is_none()).then_some(first)
 }
 
 #[cfg(test)]
@@ -165,7 +165,7 @@ mod tests {
     fn takes_over_an_entry_only_if_it_can_have_no_other_owner() {
         const OLD: &str = "000000000000000a/server.conf";
         const OTHER: &str = "000000000000000b/server.conf";
-        for (case, names, is_lone, expected) in [
+        for (case, names, is_only_host, expected) in [
             ("a restored machine", &[OLD][..], true, Some(OLD)),
             ("with a second server", &["000000000000000a/tcp.conf", OLD], true, Some(OLD)),
             ("with a gateway", &["gateway/server.conf", OLD], true, Some(OLD)),
@@ -174,7 +174,7 @@ mod tests {
             ("a new member", &[OLD], false, None),
         ] {
             let names: Vec<ServerName> = names.iter().map(|name| name.parse().unwrap()).collect();
-            let found = former_name(&names, "server.conf", is_lone);
+            let found = former_name(&names, "server.conf", is_only_host);
             assert_eq!(found.map(ServerName::as_str), expected, "{case}");
         }
     }

@@ -124,6 +124,13 @@ impl Coordinator {
         self.cluster.members_known_here().members.iter().all(|member| member.node_id == own)
     }
 
+    /// Returns `true` if no other member can have a VPN server. An ephemeral node never has one.
+    pub(super) fn is_only_host(&self) -> bool {
+        let own = self.ledger.status().node_id;
+        let members = self.cluster.members_known_here().members;
+        members.iter().all(|member| member.node_id == own || member.traits.is_ephemeral)
+    }
+
     /// Returns the position that servers have to confirm for all revocations so far. Returns `None`
     /// if no server can tell one device from another.
     pub(crate) fn revoked_position(&self) -> Option<RevocationPosition> {

@@ -11,14 +11,14 @@ use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::raft::PeerAddress;
 use jeton_ledger::{
     AccessChange, DownloadRule, IndexGap, Ledger as _, MemberList, MemberRole, MemberStatus,
-    NodeId, RegistryChange, StalledMember,
+    MemberTraits, NodeId, RegistryChange, StalledMember,
 };
 use jeton_openvpn::findings::{FindingName, VpnFinding};
 use jeton_openvpn::probe::{ControlFailure, FailureStage};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::survey::Survey;
-use crate::access::tests::site::{NoMembers, Site};
+use crate::access::tests::site::{FixedMembers, Site};
 use crate::api::connections::{ConnectionReport, Tunnel};
 use crate::api::enforcement::{EnforcementReport, ReportWriter, ServerFacts};
 use crate::api::probe::ServerIdentity;
@@ -46,7 +46,7 @@ impl ServedCertificate for Overdue {
 }
 
 pub(crate) fn service(site: &Site, certificate: Option<Arc<dyn ServedCertificate>>) -> Service {
-    let (ledger, cluster) = (site.ledger.clone(), Arc::new(NoMembers));
+    let (ledger, cluster) = (site.ledger.clone(), Arc::new(FixedMembers::default()));
     Service::new(site.redeemer(), ledger, cluster, Arc::default(), Arc::default(), certificate)
 }
 
@@ -235,7 +235,7 @@ fn lagging_member() -> MemberList {
         last_contact: Some(Duration::ZERO),
         clock_offset: None,
         version: None,
-        traits: jeton_ledger::MemberTraits::UNKNOWN,
+        traits: MemberTraits::UNKNOWN,
     };
     MemberList { members: vec![member], is_by_leader: true, is_half_changed: false }
 }
@@ -354,17 +354,43 @@ async fn a_device_that_has_connected_also_ends_a_warning_about_the_test_device()
 }
 
 #[tokio::test]
-async fn the_first_report_of_a_lone_node_replaces_one_former_entry_but_not_one_of_two() {
-    for (former_nodes, entries) in [(&[7][..], 1), (&[7, 8], 3)] {
+async fn a_first_report_replaces_a_former_entry_only_if_no_other_server_can_own_it() {
+    const DOWNLOADS: MemberTraits = MemberTraits::EPHEMERAL;
+    const WITHOUT_SERVER: MemberTraits = MemberTraits { is_ephemeral: false, hosts_vpn: false };
+    for (former_nodes, other_members, entries) in [
+        (&[7][..], &[][..], 1),
+        (&[7, 8], &[], 3),
+        (&[7], &[DOWNLOADS, DOWNLOADS], 1),
+        (&[7, 8], &[DOWNLOADS], 3),
+        (&[7], &[MemberTraits::UNKNOWN], 2),
+        (&[7], &[DOWNLOADS, WITHOUT_SERVER], 2),
+    ] {
         let site = Site::new();
         for node in former_nodes {
             site.report(NodeId(*node), |_| {}).await;
         }
+        let others = (20..).map(NodeId).zip(other_members.iter().copied());
+        let members = others.chain([(site.ledger.status().node_id, MemberTraits::UNKNOWN)]);
+        let members = members.map(|(node_id, traits)| MemberStatus {
+            node_id,
+            address: String::new(),
+            role: MemberRole::Learner,
+            is_leader: false,
+            lag: None,
+            last_contact: None,
+            clock_offset: None,
+            version: None,
+            traits,
+        });
+        let (ledger, cluster) = (site.ledger.clone(), Arc::new(FixedMembers(members.collect())));
+        let service =
+            Service::new(site.redeemer(), ledger, cluster, Arc::default(), Arc::default(), None);
+
         let (server, facts) = ("server.conf".into(), ServerFacts::default());
         let report = EnforcementReport { server, position: Default::default(), facts };
-        let service = service(&site, None);
         service.coordinator.store_report(ReportWriter::Enforce, None, &report).await.unwrap();
-        assert_eq!(service.ledger.copy().state.servers().len(), entries, "{former_nodes:?}");
+        let found = service.ledger.copy().state.servers().len();
+        assert_eq!(found, entries, "{former_nodes:?} {other_members:?}");
     }
 }
 
