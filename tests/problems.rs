@@ -315,6 +315,31 @@ fn only_doctor_warns_about_a_server_without_any_management_interface() {
 }
 
 #[test]
+fn a_pki_that_a_setting_names_counts_like_one_beside_the_server() {
+    let mut machine = Installation::new();
+    machine.service = None;
+    let pki = machine.path("home/admin/easy-rsa/pki");
+    fs::create_dir_all(pki.parent().unwrap()).unwrap();
+    fs::rename(machine.path("demo/openvpn/pki"), &pki).unwrap();
+    fs::create_dir(machine.path("demo/openvpn/pki")).unwrap();
+    for file in ["ca.crt", "crl.pem"] {
+        fs::copy(pki.join(file), machine.path("demo/openvpn/pki").join(file)).unwrap();
+    }
+    let setting = format!("probe = false\npki = '{}'", pki.display());
+    machine.change(CONFIG, "probe = false", &setting);
+    let (_, said) = machine.run("user block nobody --wait 0");
+    assert!(said.contains("nobody") && !said.contains("other-ca-trusted"), "{said}");
+
+    let index = fs::read_to_string(pki.join("index.txt")).unwrap();
+    let row = "R\t20990101000000Z\t250101000000Z\t7A\tunknown\t/CN=olga\n";
+    fs::write(pki.join("index.txt"), index + row).unwrap();
+    let remedy = format!("cd {} && ", pki.parent().unwrap().display());
+    for said in [machine.wait_for("pki-revocations-missing"), machine.run("doctor").1] {
+        assert!(said.contains("(\"olga\")") && said.contains(&remedy), "{said}");
+    }
+}
+
+#[test]
 fn reads_the_firewall_in_english_whatever_the_language_is() {
     let mut machine = Installation::new();
     closed_firewall(&mut machine);

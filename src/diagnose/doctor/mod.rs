@@ -259,7 +259,8 @@ fn unknown_servers(config: &Config) -> Option<DoctorCheck> {
 /// Returns the servers that this user can read. The `remote` lines of a profile lead to the others.
 fn inspections(config: &Config) -> Vec<ServerInspection> {
     let servers = config.openvpn.config.iter().filter_map(|path| VpnServer::read(path).ok());
-    servers.map(ServerInspection::read).collect()
+    let named_pkis = config.pki_places().dirs;
+    servers.map(|server| ServerInspection::read_with_pkis(server, &named_pkis)).collect()
 }
 
 /// The steps from a profile on, and the checks so far.

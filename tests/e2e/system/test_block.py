@@ -599,6 +599,32 @@ class Packaged(Installed):
         self.conf.write_text(self.conf.read_text() + "verify-client-cert optional\n")
         self.assertIn("needs only a password", self.machine.run("jeton user block paul").stdout)
 
+    def block_with_the_pki_in(self, home: str, owner: str) -> None:
+        self.install(installers.nyr)
+        profiles = {user: self.add_user(user) for user in ("olga", "paul")}
+        self.must(f"useradd --create-home --home-dir /home/admin admin; chmod 700 {home}")
+        self.must(f"mv /etc/openvpn/server/easy-rsa {home}; chown -R {owner}: {home}/easy-rsa")
+        self.must(f"{self.setup} --pki {home}/easy-rsa/pki --no-revoke-in-pki")
+        self.assert_connects(profiles["olga"])
+
+        text = self.machine.run("jeton user block olga --wait 60").stdout
+        self.assertNotIn("not checked", text)
+        self.must(re.findall(f"run `(cd {home}/easy-rsa [^`]+)`", text)[0])
+        self.assertRegex(self.must("jeton user block olga --wait 60 2>&1"), r"\Aolga is out")
+        self.assert_is_refused(profiles["olga"])
+
+        self.must(f"cd {home}/easy-rsa; runuser -u {owner} -- /usr/share/easy-rsa/easyrsa --batch revoke paul")
+        wait_until("an error", lambda: "pki-revocations-missing" in said(self.machine.run("jeton status")))
+        self.assert_connects(profiles["paul"])
+
+    @long_story
+    def test_the_printed_command_works_in_the_home_of_root(self) -> None:
+        self.block_with_the_pki_in("/root", "root")
+
+    @long_story
+    def test_the_printed_command_works_in_the_home_of_a_user(self) -> None:
+        self.block_with_the_pki_in("/home/admin", "admin")
+
     @long_story
     def test_the_service_sees_a_former_ca_and_a_fingerprint(self) -> None:
         self.install(installers.nyr)

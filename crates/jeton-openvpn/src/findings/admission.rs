@@ -54,10 +54,14 @@ pub struct ServerAdmission {
     pub has_ca: bool,
     /// Whether the gate checks the TLS key of every client.
     pub has_gate: bool,
-    /// The PKI that the server trusts, if jeton has found it near the server.
+    /// The PKI that the server trusts, if it is near the server or a setting names it.
     pub pki: Option<PathBuf>,
+    /// Whether the index of that PKI belongs to another user than root.
+    pub has_pki_of_user: bool,
     /// The certificates of that PKI that the server refuses.
     pub revoked: BTreeSet<PkiSerial>,
+    /// Where the server looks for revoked certificates.
+    pub crl: Option<CrlVerify>,
     /// What must change before a revocation in the PKI can reach the server.
     pub crl_prerequisite: Option<String>,
     pub former_cas: Vec<FormerCa>,
@@ -119,11 +123,12 @@ impl FormerCa {
 /// has the certificate of jeton's present CA.
 pub fn read_admission(
     files: &[PathBuf],
+    named_pkis: &[PathBuf],
     publication: Option<&Path>,
     ca_file: Option<&Path>,
     now: UnixSeconds,
 ) -> Admissions {
-    let loaded = LoadedServers::load(files, publication, &Calendar::at(now));
+    let loaded = LoadedServers::load(files, named_pkis, publication, &Calendar::at(now));
     let ca = ca_file.and_then(first_in);
     let chains = ca_file.map(|file| published::ca_chains(file, publication)).unwrap_or_default();
     let mut facts = Admissions::default();

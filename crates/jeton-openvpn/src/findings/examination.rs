@@ -61,6 +61,8 @@ pub struct IssuedTerms<'a> {
 pub struct Examiner<'a> {
     /// The configuration file of each server.
     pub servers: &'a [PathBuf],
+    /// The PKIs that the settings name, for a server that has none nearby.
+    pub named_pkis: &'a [PathBuf],
     /// The file in which root publishes what it has read of the servers.
     pub published: Option<PathBuf>,
     /// The names of the findings to leave out.
@@ -112,7 +114,12 @@ impl Examiner<'_> {
     /// Reads the servers, and compares the profiles with them.
     pub fn examine(&self, now: UnixSeconds) -> Examination {
         let calendar = Calendar::at(now);
-        let servers = LoadedServers::load(self.servers, self.published.as_deref(), &calendar);
+        let servers = LoadedServers::load(
+            self.servers,
+            self.named_pkis,
+            self.published.as_deref(),
+            &calendar,
+        );
         self.examine_loaded(&servers, &calendar)
     }
 

@@ -6,9 +6,9 @@ use std::{fs, io};
 
 use jeton_core::os::account::Account;
 use jeton_core::os::acl::{ENTER, READ};
-use jeton_core::os::file_version::{FileMemo, FileStamp};
+use jeton_core::os::file_version::FileStamp;
 use jeton_core::os::input;
-use jeton_core::profile::{RevokedEntry, revoked_certificates, revoked_users};
+use jeton_core::profile::RevokedEntry;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::openssl::{certificates_in, crls_in, decimal_serial};
 use serde::{Deserialize, Serialize};
@@ -108,7 +108,7 @@ pub struct ServerInspection {
     /// The limit on the tasks of the server's user, if it is too low for the gate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) low_task_limit: Option<usize>,
-    /// The PKI that the server trusts, if it is in a usual place.
+    /// The PKI that the server trusts, if it is in a usual place or a setting names it.
     pub pki: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) pki_owner: Option<pki::PkiOwner>,
@@ -138,10 +138,11 @@ impl ServerInspection {
     /// `watched`, also if the result is an error.
     pub(super) fn read_and_watch(
         file: &Path,
+        named_pkis: &[PathBuf],
         watched: &mut Vec<FileStamp>,
     ) -> Result<Self, ServerError> {
         let server = VpnServer::read_noting(file, |path| watched.push(FileStamp::new(path)))?;
-        let inspection = Self::read(server);
+        let inspection = Self::read_with_pkis(server, named_pkis);
         watched.extend(inspection.all_stamps());
         Ok(inspection)
     }
@@ -159,6 +160,11 @@ impl ServerInspection {
     /// Reads the files that `server` names, as far as this user may. Root also records what a new
     /// process has loaded, for [`Self::restart`].
     pub fn read(server: VpnServer) -> Self {
+        Self::read_with_pkis(server, &[])
+    }
+
+    /// Like [`Self::read`], but also tries the `named_pkis` if no PKI is near the server.
+    pub fn read_with_pkis(server: VpnServer, named_pkis: &[PathBuf]) -> Self {
         let stamps = server.files.iter().map(|file| FileStamp::new(file)).collect();
         let mut inspection = Self { stamps, ..Self::default() };
         inspection.read_certificates(&server);
@@ -178,7 +184,7 @@ impl ServerInspection {
         inspection.read_client_files(&server);
         (inspection.user_files, inspection.fixed_addresses) = user_files::read(&server);
         inspection.check_programs(&server);
-        inspection.read_pki(&server);
+        inspection.read_pki(&server, named_pkis);
         if server.gate.command.is_some() {
             inspection.full_tmp_dir = tmp_dir::find_full(&server, process.as_ref());
         }
@@ -413,44 +419,6 @@ impl ServerInspection {
         }
         self.client_files = Some(files);
     }
-
-    /// Reads the index of the PKI that the server trusts. No profile needs the index, so it is no
-    /// error if this user cannot read it.
-    fn read_pki(&mut self, server: &VpnServer) {
-        self.pki = pki::find(server);
-        self.access = AccessFiles::read(server, self.pki.as_deref());
-        let Some(dir) = &self.pki else { return };
-        self.pki_owner = pki::PkiOwner::find(dir);
-        self.easy_rsa = Some(pki::PkiCommands::new(self.pki.clone()).call_from_anywhere());
-        self.name_in_pki = pki::issued_name(server, dir);
-        self.stamps.push(FileStamp::new(&dir.join("issued")));
-
-        let index = dir.join("index.txt");
-        self.stamps.push(FileStamp::new(&index));
-        let (users, certificates) = revocations_in(&index);
-        self.revoked_users = users;
-
-        let pem = input::bytes(&pki::ca_certificate_file(dir), input::KEY_MAX).unwrap_or_default();
-        self.pki_ca = certificates_in(&pem).into_iter().next();
-        if !certificates.is_empty()
-            && let Some(ca) = self.pki_ca.clone()
-        {
-            self.pki_revocations = Some(PkiRevocations { ca, certificates });
-        }
-    }
-}
-
-/// The users without a valid certificate, and the revoked certificates.
-type IndexRevocations = (BTreeSet<String>, Vec<RevokedEntry>);
-
-/// Returns what `index` lists as revoked. Each verdict and each check of a server asks.
-fn revocations_in(index: &Path) -> IndexRevocations {
-    static LAST: FileMemo<IndexRevocations> = FileMemo::empty();
-    let read = || {
-        let text = input::text(index, input::INDEX_MAX).ok()?;
-        Some((revoked_users(&text), revoked_certificates(&text)))
-    };
-    LAST.get(index, read).as_deref().cloned().unwrap_or_default()
 }
 
 fn says_disable(client_file: &Path) -> bool {

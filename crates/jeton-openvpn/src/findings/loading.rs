@@ -32,8 +32,8 @@ pub(super) struct LoadedServers {
 }
 
 /// One attempt to read a server.
-struct ServerReading {
-    inspection: Result<ServerInspection, String>,
+pub(super) struct ServerReading {
+    pub(super) inspection: Result<ServerInspection, String>,
     is_current: bool,
     /// What to do about a file that could not be read.
     remedy: &'static str,
@@ -47,13 +47,18 @@ impl From<PublishedInspection> for ServerReading {
 
 impl LoadedServers {
     /// Loads the servers with the configuration `files`. Root publishes them in `publication`.
-    pub(super) fn load(files: &[PathBuf], publication: Option<&Path>, calendar: &Calendar) -> Self {
+    pub(super) fn load(
+        files: &[PathBuf],
+        named_pkis: &[PathBuf],
+        publication: Option<&Path>,
+        calendar: &Calendar,
+    ) -> Self {
         let mut servers = Self { are_all_known: true, ..Self::default() };
         for file in files {
             servers.stamps.push(FileStamp::new(file));
             let published =
                 publication.and_then(|path| servers.read_published(path, file, calendar));
-            let reading = servers.choose_reading(file, published, calendar);
+            let reading = servers.choose_reading(file, named_pkis, published, calendar);
             servers.add(file, reading);
         }
         servers
@@ -80,19 +85,25 @@ impl LoadedServers {
 
     /// Prefers root's reading, because root sees more, such as the server's process. This user's
     /// reading wins only if it is complete and the files have changed since root read them.
-    fn choose_reading(
+    pub(super) fn choose_reading(
         &mut self,
         file: &Path,
+        named_pkis: &[PathBuf],
         published: Option<PublishedInspection>,
         calendar: &Calendar,
     ) -> ServerReading {
-        let Some(published) = published else { return self.read_files(file) };
+        let Some(published) = published else { return self.read_files(file, named_pkis) };
         if published.is_current && published.due.is_none() {
             return published.into();
         }
 
-        let own = self.read_files(file);
-        if own.inspection.as_ref().is_ok_and(|inspection| inspection.unread.is_empty()) {
+        let mut own = self.read_files(file, named_pkis);
+        if let Ok(inspection) = &mut own.inspection
+            && inspection.unread.is_empty()
+        {
+            if let Ok(earlier) = published.inspection {
+                inspection.keep_pki_of(earlier);
+            }
             return own;
         }
         if let Some(due) = published.due {
@@ -102,8 +113,8 @@ impl LoadedServers {
         published.into()
     }
 
-    fn read_files(&mut self, file: &Path) -> ServerReading {
-        let inspection = ServerInspection::read_and_watch(file, &mut self.stamps);
+    fn read_files(&mut self, file: &Path, named_pkis: &[PathBuf]) -> ServerReading {
+        let inspection = ServerInspection::read_and_watch(file, named_pkis, &mut self.stamps);
         let may_lack_access = match &inspection {
             Ok(_) => !geteuid().is_root(),
             Err(error) => error.is_permission_denied(),

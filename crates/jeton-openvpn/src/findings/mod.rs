@@ -3,6 +3,7 @@
 //! ```text
 //! reading
 //!   inspection         a server's configuration, with the public content of the files that it names
+//!   server_pki         the part of that about the PKI which the server trusts
 //!   running, tmp_dir   the server's process, and the room in its temporary directory
 //!   unnamed            the running servers that trust the same CA, and that no setting names
 //!   user_files         what the files of users in `client-config-dir` do
@@ -56,6 +57,7 @@ mod published;
 mod revocation;
 mod roots;
 mod server_names;
+mod server_pki;
 mod stopping;
 mod stops;
 mod task_limit;

@@ -234,8 +234,9 @@ impl Publisher {
         let mut stamps = Vec::new();
         let mut servers = Vec::new();
         for file in &self.servers {
-            let inspection = ServerInspection::read_and_watch(file, &mut stamps)
-                .map_err(|error| error_chain(&error));
+            let inspection =
+                ServerInspection::read_and_watch(file, &self.pki_places.dirs, &mut stamps)
+                    .map_err(|error| error_chain(&error));
             servers.push((key(file), inspection));
         }
         let named: Vec<_> = servers.iter().filter_map(|(_, read)| read.as_ref().ok()).collect();

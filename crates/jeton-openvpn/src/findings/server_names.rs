@@ -27,7 +27,7 @@ impl ServerNames {
         pkis: &[PkiIndex],
         now: UnixSeconds,
     ) -> Self {
-        let loaded = LoadedServers::load(files, publication, &Calendar::at(now));
+        let loaded = LoadedServers::load(files, &[], publication, &Calendar::at(now));
         let mut names = Self { is_complete: loaded.are_all_known, ..Self::default() };
 
         for inspection in &loaded.inspections {

@@ -56,15 +56,16 @@ pub fn find(server: &VpnServer) -> Option<PathBuf> {
 /// Returns the PKI of `server` and its copies.
 pub fn find_copies(server: &VpnServer) -> PkiCopies {
     let search = PkiSearch::new(server);
-    // jeton does not open a `pkcs12` file, so only the place speaks for the PKI of its CA.
-    let is_ca_hidden = server.ca.is_none() && server.pkcs12.is_some();
-    let lists_clients = |pki: &PathBuf| {
-        pki.join("index.txt").is_file() && search.trusts(pki).unwrap_or(is_ca_hidden)
-    };
-
-    let mut pkis: Vec<_> = search.candidates().filter(lists_clients).collect();
+    let mut pkis: Vec<_> = search.candidates().filter(|pki| search.lists_clients(pki)).collect();
     pkis.sort_by_key(|pki| !search.is_easy_rsa_3(pki));
     PkiCopies::compare(&pkis)
+}
+
+/// Returns the first of the `named` PKIs that [`find`] would accept if it were near `server`.
+pub(crate) fn find_among(server: &VpnServer, named: &[PathBuf]) -> Option<PathBuf> {
+    let search = PkiSearch::new(server);
+    // The indexes of the users' certificates are known by their canonical paths, too.
+    named.iter().find(|pki| search.lists_clients(pki))?.canonicalize().ok()
 }
 
 /// Returns the PKI near a `file` of the server, for a configuration that names no server.
@@ -88,6 +89,13 @@ impl<'a> PkiSearch<'a> {
     /// side cannot be read.
     pub fn trusts(&self, pki: &Path) -> Option<bool> {
         self.trusted.accept_clients_of(&ca_certificate_file(pki))
+    }
+
+    /// Returns `true` if `pki` has an index, and the server accepts its clients.
+    fn lists_clients(&self, pki: &Path) -> bool {
+        // jeton does not open a `pkcs12` file, so only the place speaks for the PKI of its CA.
+        let is_ca_hidden = self.server.ca.is_none() && self.server.pkcs12.is_some();
+        pki.join("index.txt").is_file() && self.trusts(pki).unwrap_or(is_ca_hidden)
     }
 
     /// Returns `true` if `pki` has the layout of easy-rsa 3, from which jeton can render profiles.

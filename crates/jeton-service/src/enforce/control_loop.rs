@@ -34,6 +34,8 @@ pub struct EnforcementSettings {
     pub ca_cert: Option<PathBuf>,
     /// The configuration files of all VPN servers on this machine. They may share a CRL file.
     pub servers: Vec<PathBuf>,
+    /// The PKIs that the settings name. Only the remedies for a server's faults refer to them.
+    pub named_pkis: Vec<PathBuf>,
     /// The file to which a node on this machine writes the gate's rules: `gate.rules`.
     pub node_rules: Option<PathBuf>,
     /// Whether the node is on another machine. Such a node adopts no rules, which are unsigned.

@@ -173,7 +173,8 @@ impl Enforcer {
         }
 
         // A handshake may show that the server needs no restart, so its clients are disconnected.
-        let checked = self.watch.check(desired, &mut self.progress.lines);
+        let checked =
+            self.watch.check(desired, &self.settings.named_pkis, &mut self.progress.lines);
         if checked.as_ref().is_err_and(|fault| fault.kind != ServerFaultKind::Restart) {
             return checked;
         }

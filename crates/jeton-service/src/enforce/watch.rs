@@ -115,6 +115,7 @@ impl ServerWatch {
     pub(super) fn check(
         &mut self,
         desired: &DesiredState,
+        named_pkis: &[PathBuf],
         known_lines: &mut String,
     ) -> Result<(), ServerFault> {
         if let Some((verdict, files)) = &self.verdict
@@ -124,7 +125,7 @@ impl ServerWatch {
         }
         let Some(server) = &self.server else { return Ok(()) };
 
-        let inspection = ServerInspection::read(server.clone());
+        let inspection = ServerInspection::read_with_pkis(server.clone(), named_pkis);
         self.is_running = inspection.started_at.is_some();
         self.identity = server_identity::read(&inspection, self.identity.process.take());
         let process = self.identity.process.as_deref().unwrap_or_default();

@@ -93,6 +93,7 @@ impl Runner {
             scope,
             ca_cert: Arc::clone(&self.ca_cert),
             servers: self.config.openvpn.config.clone(),
+            named_pkis: self.config.pki_places().dirs,
             node_rules: self.config.gate_rules.clone(),
             management: self.config.openvpn.management.clone(),
             last_fault: Mutex::default(),
@@ -143,6 +144,7 @@ struct NodeSource {
     /// A reload may change this path.
     ca_cert: Arc<Mutex<Option<PathBuf>>>,
     servers: Vec<PathBuf>,
+    named_pkis: Vec<PathBuf>,
     node_rules: Option<PathBuf>,
     management: ManagementSettings,
     last_fault: Mutex<Option<ServerFault>>,
@@ -153,6 +155,7 @@ impl StateSource for NodeSource {
         EnforcementSettings {
             ca_cert: self.ca_cert.lock().clone(),
             servers: self.servers.clone(),
+            named_pkis: self.named_pkis.clone(),
             node_rules: self.node_rules.clone(),
             is_remote: false,
             management: self.management.clone(),

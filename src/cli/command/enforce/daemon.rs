@@ -57,6 +57,7 @@ pub(super) fn beside_node(
         let settings = EnforcementSettings {
             ca_cert: ca_cert.or_else(|| config.ca_cert()).map(Path::to_owned),
             servers: if named.is_empty() { config.openvpn.config.clone() } else { named.clone() },
+            named_pkis: config.pki_places().dirs,
             node_rules: config.gate_rules.clone(),
             is_remote: false,
             management: config.openvpn.management.clone(),
@@ -85,6 +86,7 @@ pub(super) fn elsewhere(
     let settings = EnforcementSettings {
         ca_cert: ca_cert.map(Path::to_owned),
         servers: checked(named, ca_cert)?,
+        named_pkis: Vec::new(),
         node_rules: None,
         is_remote: true,
         management,

@@ -55,6 +55,27 @@ pub(super) const CASES: &[Case] = &[
         revoke(site, "bob");
         site.write("pki/ca.crt", &TestCert::root("Other").pem);
     }),
+    fault(PkiRevocationsMissing, "the PKI is elsewhere, and a setting names it", |site| {
+        revoke(site, "bob");
+        site.move_pki_away();
+    })
+    .saying("home/admin/pki/crl.pem"),
+    absent(PkiRevocationsMissing, "the PKI is elsewhere, and no setting names it", |site| {
+        revoke(site, "bob");
+        site.move_pki_away();
+        site.named_pkis.clear();
+    }),
+    absent(PkiRevocationsMissing, "the server does not trust the named PKI", |site| {
+        revoke(site, "bob");
+        site.write("pki/ca.crt", &TestCert::root("Other").pem);
+        site.move_pki_away();
+    }),
+    absent(PkiRevocationsMissing, "a PKI near the server comes before the named one", |site| {
+        revoke(site, "bob");
+        site.move_pki_away();
+        site.write("pki/ca.crt", &site.ca.pem);
+        site.write("pki/index.txt", "");
+    }),
     absent(PkiRevocationsMissing, "this user cannot read the CRL", |site| {
         revoke(site, "bob");
         site.observe(|inspection| inspection.crls = None);

@@ -1,5 +1,6 @@
 //! Tables of cases. Each case changes a healthy [`Site`], and says what becomes of one finding.
 
+mod loading;
 mod pki;
 mod site;
 mod stopping;

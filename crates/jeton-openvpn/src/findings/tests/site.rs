@@ -53,6 +53,7 @@ pub(super) struct Site {
     pub(super) has_device_keys: bool,
     pub(super) has_template: bool,
     pub(super) servers: Vec<PathBuf>,
+    pub(super) named_pkis: Vec<PathBuf>,
     pub(super) ignore: Vec<String>,
     pub(super) written_crl: Option<PathBuf>,
     pub(super) written_rules: Option<PathBuf>,
@@ -72,6 +73,7 @@ impl Site {
             has_device_keys: false,
             has_template: true,
             servers: vec![dir.path().join("server.conf")],
+            named_pkis: Vec::new(),
             ignore: Vec::new(),
             written_crl: None,
             written_rules: None,
@@ -176,6 +178,13 @@ impl Site {
         self.own_ca = Some(ca.clone());
     }
 
+    /// Moves the PKI to where no search finds it, and names it.
+    pub(super) fn move_pki_away(&mut self) {
+        fs::create_dir_all(self.path("home/admin")).unwrap();
+        fs::rename(self.path("pki"), self.path("home/admin/pki")).unwrap();
+        self.named_pkis.push(self.path("home/admin/pki"));
+    }
+
     /// Pretends that the server's process was found.
     pub(super) fn running(&mut self) {
         self.observe(|inspection| inspection.started_at = Some(day(-1)));
@@ -194,6 +203,7 @@ impl Site {
         let source = self.source();
         let examiner = Examiner {
             servers: &self.servers,
+            named_pkis: &self.named_pkis,
             published: None,
             ignore: &self.ignore,
             source: source.as_deref(),
@@ -207,7 +217,7 @@ impl Site {
         };
 
         let calendar = Calendar::at(NOW);
-        let mut servers = LoadedServers::load(&self.servers, None, &calendar);
+        let mut servers = LoadedServers::load(&self.servers, &self.named_pkis, None, &calendar);
         for observation in &self.observations {
             servers.inspections.iter_mut().for_each(observation);
         }

@@ -72,7 +72,6 @@ impl AccessFacts {
 
     /// Takes what `people` shows of the PKIs.
     pub(crate) fn add_pkis(&mut self, people: &People) {
-        self.assign_pkis(&people.pki_dirs);
         self.knows_pki = !people.pki_dirs.is_empty() && people.pki_doubts.is_empty();
         self.index_bypasses.clone_from(&people.index_bypasses);
         self.has_renewed_root = people.has_renewed_root;
@@ -86,19 +85,6 @@ impl AccessFacts {
             if node_beside(&server).is_none_or(|node| !covered.contains(&node)) {
                 self.blind_spots.push(Doubt::ServerElsewhere { server });
             }
-        }
-    }
-
-    /// Takes the PKIs whose indexes were read. A single PKI that is near no server was named in the
-    /// configuration, and so stands for the only CA of a server without a PKI.
-    pub(super) fn assign_pkis(&mut self, dirs: &[PathBuf]) {
-        let [dir] = dirs else { return };
-        if self.servers.iter().any(|server| server.pki.is_some()) {
-            return;
-        }
-        for server in self.servers.iter_mut().filter(|server| server.foreign_cas.len() == 1) {
-            server.pki = Some(dir.clone());
-            server.foreign_cas.clear();
         }
     }
 }

@@ -24,6 +24,7 @@ const SILENT_AFTER: Duration = Duration::from_secs(10);
 pub(crate) struct AccessSettings {
     pub(crate) config_file: Option<PathBuf>,
     pub(crate) servers: Vec<PathBuf>,
+    pub(crate) named_pkis: Vec<PathBuf>,
     pub(crate) ca_cert: Option<PathBuf>,
     pub(crate) revokes_in_pki: bool,
     /// Whether new devices get the name of their user as their common name.
@@ -44,7 +45,8 @@ pub(crate) struct ServerFiles;
 impl AdmissionSource for ServerFiles {
     fn read(&self, settings: &AccessSettings, now: UnixSeconds) -> Admissions {
         let publication = settings.config_file.as_deref().map(published_path);
-        read_admission(&settings.servers, publication.as_deref(), settings.ca_cert.as_deref(), now)
+        let AccessSettings { servers, named_pkis, ca_cert, .. } = settings;
+        read_admission(servers, named_pkis, publication.as_deref(), ca_cert.as_deref(), now)
     }
 }
 

@@ -84,6 +84,7 @@ pub fn examine_source(
     };
     let examiner = Examiner {
         servers: &config.openvpn.config,
+        named_pkis: &config.pki_places().dirs,
         published: config.file.as_deref().map(published_path),
         ignore: &config.openvpn.ignore,
         source,
@@ -337,6 +338,7 @@ fn configure_people(service: &Service, config: &Config, result: &Examination) {
     service.access.machine.configure(AccessSettings {
         config_file: config.file.clone(),
         servers: config.openvpn.config.clone(),
+        named_pkis: config.pki_places().dirs,
         ca_cert: config.ca_cert().map(ToOwned::to_owned),
         revokes_in_pki: config.openvpn.revoke_in_pki,
         has_plain_names: config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names),

@@ -76,8 +76,8 @@ fn knows_the_pki_only_if_it_has_read_one_and_failed_to_read_none() {
 }
 
 #[test]
-fn the_only_pki_explains_the_only_unknown_ca_of_a_server() {
+fn a_pki_that_a_server_does_not_trust_explains_none_of_its_cas() {
     let mut scene = Scene::after(|it| it.facts.servers[0].foreign_cas.push("CA".to_owned()));
     scene.facts.add_pkis(&scene.office.view());
-    assert_eq!(scene.case("mira").reasons.doubts, []);
+    assert!(matches!(scene.case("mira").reasons.doubts[..], [Doubt::OtherCa { .. }]));
 }

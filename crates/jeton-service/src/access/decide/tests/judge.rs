@@ -336,29 +336,6 @@ fn a_certificate_is_about_to_close_only_if_nothing_is_in_the_way() {
 }
 
 #[test]
-fn assigns_a_single_pki_only_to_servers_with_one_unknown_ca() {
-    let unknown = |count: usize| ServerAdmission {
-        foreign_cas: vec!["CA".to_owned(); count],
-        ..ServerAdmission::default()
-    };
-    for (dirs, second, is_assigned) in [
-        (&["/a"][..], unknown(2), true),
-        (&["/a", "/b"], unknown(2), false),
-        (&["/a"], server("b", "/b", &[]), false),
-    ] {
-        let mut facts = facts([unknown(1), second.clone()]);
-        facts.assign_pkis(&dirs.iter().map(Into::into).collect::<Vec<_>>());
-        let first = &facts.servers[0];
-        assert_eq!(
-            [first.pki.is_some(), first.foreign_cas.is_empty()],
-            [is_assigned; 2],
-            "{dirs:?}"
-        );
-        assert_eq!(facts.servers[1].pki, second.pki);
-    }
-}
-
-#[test]
 fn a_certificate_without_an_entry_is_open_unless_each_server_refuses_it() {
     let not_after = UnixSeconds::new(1_800_000_000);
     let certificate = PkiDevice { serial: serial(1), user: mira().user, not_after };
