@@ -7,6 +7,8 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
 use jeton_openvpn::management::ManagementError;
+use jeton_service::api::ways_in::PkiQuery;
+use jeton_service::enforce::EnforcementSettings;
 use jeton_service::enforce::pki::{
     Authorization, PkiOutcome, PkiRevoker, PkiTarget, disconnect_users,
 };
@@ -15,6 +17,7 @@ use jeton_service::node::config::Config;
 use rustix::process::geteuid;
 use zeroize::Zeroizing;
 
+use crate::client::enforcement::EnforcementClient;
 use crate::grant;
 
 /// The PKIs of this machine, locked if this command may revoke in them. A command takes the lock
@@ -54,6 +57,7 @@ impl<'a> LocalPki<'a> {
         if !outcome.revoked.is_empty() {
             publish(self.config);
         }
+        report_refusals(self.config, &outcome);
         outcome
     }
 }
@@ -68,6 +72,17 @@ fn publish(config: &Config) {
     if let Some(mut publisher) = grant::publisher_for_node(config) {
         // The service reports a publication that is out of date.
         let _ = publisher.refresh();
+    }
+}
+
+/// Tells the service which certificates this command could not revoke, so that no verdict recommends
+/// the command again.
+fn report_refusals(config: &Config, outcome: &PkiOutcome) {
+    let refused: Vec<_> = outcome.obstacles.iter().flat_map(|it| &it.serials).copied().collect();
+    if !refused.is_empty() {
+        let node = EnforcementClient::local(config, EnforcementSettings::default());
+        // Only advice depends on this, and the command prints the obstacles anyway.
+        let _ = node.pki_requests(&PkiQuery { refused, ..PkiQuery::default() });
     }
 }
 

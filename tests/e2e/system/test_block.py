@@ -241,6 +241,25 @@ def a_directory_of_serial_numbers(site: Site) -> None:
     assert_shut_out(site, "mira", profile)
 
 
+def a_refused_command_is_not_recommended_again(site: Site) -> None:
+    (site.vpn / "revoked").mkdir(0o755)
+    site.edit("crl-verify", "crl-verify revoked dir")
+    start(site)
+    profile = site.by_hand("mira")
+    key = site.pki / "private/ca.key"
+    offline = key.rename(site.dir / "offline.key")
+    command = re.findall("run `(JETON_OPENVPN_REVOKE_IN_PKI=true [^`]+)`", block_fails(site, "mira"))[0]
+    refused = said(site.run("sh", "-c", f"PATH={site.public_program().parent}:$PATH; {command}"), 1)
+    repeated = block_fails(site, "mira")
+    for text in refused, repeated, json.dumps(faults(site)):
+        assert "with the tools of the PKI" in text and "device revoke" not in text, text
+
+    offline.rename(key)
+    site.easy_rsa("revoke", "mira")
+    Path(re.findall(r"create the empty file (\S+)", repeated)[0]).touch()
+    assert_shut_out(site, "mira", profile)
+
+
 def a_device_of_a_former_ca(site: Site) -> None:
     start(site, "--issue")
     profile = site.download("nora")
@@ -544,6 +563,7 @@ class WaysIn(unittest.TestCase):
             root_revokes_no_certificate_of_a_server,
             a_revocation_must_reach_the_server,
             a_directory_of_serial_numbers,
+            a_refused_command_is_not_recommended_again,
             a_device_of_a_former_ca,
             a_fingerprint,
             a_password,

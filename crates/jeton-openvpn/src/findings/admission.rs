@@ -181,6 +181,8 @@ fn admission(
         has_ca: !server.trusts_only_fingerprints() && !server.login.ignores_certificates,
         has_gate: server.asks_gate() && server.control_keys.len() == 1,
         pki: inspection.pki.clone(),
+        has_pki_of_user: inspection.pki_owner.is_some(),
+        crl: server.crl.as_ref().map(|line| line.value.clone()),
         crl_prerequisite: crl_prerequisite(inspection),
         former_cas: former_crls
             .map(|crl| former_ca(inspection, crl, &crls, &revoked, chains))

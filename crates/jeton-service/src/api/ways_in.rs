@@ -220,6 +220,9 @@ pub struct PkiQuery {
     pub has: Option<RevocationPosition>,
     /// What the service `jeton enforce` could not revoke; `None` from any other sender.
     pub obstacles: Option<Vec<PkiObstacle>>,
+    /// The certificates that a command has just failed to revoke. jeton 0.9.1 ignores them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub refused: Vec<PkiSerial>,
 }
 
 /// The unexpired certificates whose revocation a command has recorded, the oldest request first.

@@ -38,6 +38,8 @@ pub(crate) struct AccessFacts {
     /// The common name and the expiry of that CA.
     pub(crate) ca: Option<(String, UnixSeconds)>,
     pub(crate) revoking: PkiRevoking,
+    /// The certificates that a command has tried to revoke in the PKI, and could not.
+    pub(crate) refused: BTreeSet<PkiSerial>,
     pub(crate) commands: CommandLines,
     /// The setting `openvpn.ignore`.
     pub(crate) ignore: Vec<String>,

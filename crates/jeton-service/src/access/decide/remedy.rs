@@ -1,9 +1,11 @@
 //! The commands that revoke a certificate of the PKI. They work on this machine as printed. Pure.
 
 use jeton_core::text::shell;
-use jeton_ledger::PkiDevice;
+use jeton_core::x509::openssl::decimal_serial;
+use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::ServerAdmission;
 use jeton_openvpn::pki::UnindexedCertificate;
+use jeton_openvpn::server::CrlVerify;
 
 use super::facts::{AccessFacts, HeldCertificate, Holdings, PkiRevoking};
 use crate::api::ways_in::{WayIn, WayInKind};
@@ -27,7 +29,7 @@ impl AccessFacts {
             && admitting.iter().any(|server| server.crl_prerequisite.is_none());
         match &self.revoking {
             PkiRevoking::Off => is_restored = false,
-            PkiRevoking::Silent => {}
+            PkiRevoking::Silent => is_restored &= !self.is_bound_to_fail(serial, admitting),
             PkiRevoking::Running(obstacles) => {
                 if let Some(obstacle) = obstacles.iter().find(|it| it.serials.contains(&serial)) {
                     cause = format!("{cause}: {}", obstacle.cause);
@@ -76,12 +78,15 @@ impl AccessFacts {
         let prerequisite = admitting.iter().find_map(|server| server.crl_prerequisite.as_ref());
 
         let mut closing = false;
-        let command = match &self.revoking {
-            PkiRevoking::Off => easy_rsa.unwrap_or_else(|| format!("{ALLOW_ONCE} {revoke}")),
-            PkiRevoking::Silent | PkiRevoking::Running(_) if !certificate.is_requested => revoke,
+        // There is none if easy-rsa is the better way, or if `jeton enforce` has been refused.
+        let own_command = match &self.revoking {
+            PkiRevoking::Off => easy_rsa.is_none().then(|| format!("{ALLOW_ONCE} {revoke}")),
+            PkiRevoking::Silent | PkiRevoking::Running(_) if !certificate.is_requested => {
+                Some(revoke)
+            }
             PkiRevoking::Silent => {
                 cause.push_str(", and `jeton enforce` is not running to revoke it");
-                revoke
+                Some(revoke)
             }
             PkiRevoking::Running(obstacles) => {
                 let obstacle = obstacles.iter().find(|obstacle| obstacle.serials.contains(&serial));
@@ -90,21 +95,71 @@ impl AccessFacts {
                     cause = format!("{cause}: {}", obstacle.cause);
                 }
                 match obstacle.map(|obstacle| obstacle.needs_approval) {
-                    Some(true) => self.commands.line("enforce approve", "--yes"),
-                    Some(false) => easy_rsa.unwrap_or(revoke),
-                    None => revoke,
+                    Some(true) => Some(self.commands.line("enforce approve", "--yes")),
+                    Some(false) => None,
+                    None => Some(revoke),
                 }
             }
+        };
+        let own_command = own_command.filter(|_| !self.is_bound_to_fail(serial, admitting));
+        let action = match own_command.or(easy_rsa) {
+            Some(command) => format!("as root, run `{command}`"),
+            None => steps_by_hand(certificate, admitting),
         };
 
         let remedy = match prerequisite {
             Some(step) if certificate.is_revoked => step.clone(),
-            Some(step) => format!("as root, run `{command}`; then {step}"),
-            None => format!("as root, run `{command}`"),
+            Some(step) => format!("{action}; then {step}"),
+            None => action,
         };
         let way = WayIn::new(WayInKind::PkiCertificate, cause, remedy);
         WayIn { serial: Some(serial), closing, ..way }
     }
+
+    /// Returns `true` if a command of jeton would not revoke the certificate with this `serial`,
+    /// because one has failed already, or because root changes only a PKI of its own.
+    fn is_bound_to_fail(&self, serial: PkiSerial, admitting: &[&ServerAdmission]) -> bool {
+        self.refused.contains(&serial)
+            || (!admitting.is_empty() && admitting.iter().all(|server| server.has_pki_of_user))
+    }
+}
+
+/// Returns how to revoke `certificate` if no command is known to work. It names the files that the
+/// `admitting` servers read, because `jeton setup` may have pointed them away from the usual `crl.pem`.
+fn steps_by_hand(certificate: &HeldCertificate, admitting: &[&ServerAdmission]) -> String {
+    let serial = certificate.serial;
+    let pki = match &certificate.pki {
+        Some(dir) => format!("the PKI in {}", dir.display()),
+        None => "its PKI".to_owned(),
+    };
+    let mut steps = Vec::new();
+    if !certificate.is_revoked {
+        steps.push(format!("revoke the certificate {serial} with the tools of {pki}"));
+    }
+
+    let pki = if certificate.is_revoked { pki } else { "that PKI".to_owned() };
+    if admitting.is_empty() {
+        steps.push(format!("give a new CRL of {pki} to the VPN server"));
+    }
+    for server in admitting {
+        let step = match &server.crl {
+            Some(CrlVerify::File(file)) => format!(
+                "put a new CRL of {pki} into {}, which is the file that OpenVPN reads, and keep \
+                 any CRLs of other CAs there",
+                file.display()
+            ),
+            Some(CrlVerify::Directory(dir)) => {
+                let file = dir.join(decimal_serial(serial.as_bytes()));
+                format!("create the empty file {}", file.display())
+            }
+            // The server's `crl_prerequisite` says where that CRL goes.
+            Some(CrlVerify::Inline(_)) | None => format!("create a new CRL of {pki}"),
+        };
+        if !steps.contains(&step) {
+            steps.push(step);
+        }
+    }
+    steps.join("; then ")
 }
 
 /// Returns the command line for easy-rsa, if it can revoke `certificate` by the user's name. That

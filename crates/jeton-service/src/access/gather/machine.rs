@@ -1,11 +1,12 @@
 //! The VPN servers of this machine, and what `jeton enforce` has said about its PKI.
 
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::State;
+use jeton_ledger::{PkiSerial, State};
 use jeton_openvpn::findings::{Admissions, published_path, read_admission};
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -56,11 +57,18 @@ pub(crate) struct Machine {
     settings: watch::Sender<AccessSettings>,
     /// The last report of `jeton enforce`, and its time.
     obstacles: Mutex<Option<(Vec<PkiObstacle>, Instant)>>,
+    /// The certificates that a command has failed to revoke since the service started.
+    refused: Mutex<BTreeSet<PkiSerial>>,
 }
 
 impl Machine {
     pub(crate) fn new(source: Box<dyn AdmissionSource>) -> Self {
-        Self { source, settings: watch::Sender::default(), obstacles: Mutex::default() }
+        Self {
+            source,
+            settings: watch::Sender::default(),
+            obstacles: Mutex::default(),
+            refused: Mutex::default(),
+        }
     }
 
     /// Goes by `settings` from now on. The node also calls this when a server's file has changed.
@@ -109,6 +117,7 @@ impl Machine {
             ca_since: read.ca_since,
             ca: read.ca,
             revoking: self.revoking(),
+            refused: self.refused.lock().clone(),
             commands: CommandLines { config_file },
             ignore,
             ..AccessFacts::default()
@@ -136,6 +145,10 @@ impl Machine {
         if let Some(obstacles) = query.obstacles {
             *self.obstacles.lock() = Some((obstacles, Instant::now()));
         }
+        // The ledger's records limit the size of the set.
+        let is_recorded = |serial: &PkiSerial| state.registry().pki_device(*serial).is_some();
+        self.refused.lock().extend(query.refused.into_iter().filter(is_recorded));
+
         let position = state.access().position();
         if query.has == Some(position) {
             return None;

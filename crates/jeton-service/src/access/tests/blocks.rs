@@ -30,7 +30,7 @@ fn serial(number: u8) -> PkiSerial {
 
 /// Returns the certificates that root is asked to revoke, as `jeton enforce` would.
 pub(super) fn requests(node: &TestNode) -> Vec<PkiSerial> {
-    let query = PkiQuery { has: None, obstacles: Some(Vec::new()) };
+    let query = PkiQuery { obstacles: Some(Vec::new()), ..PkiQuery::default() };
     let answer = node.access.machine.answer(query, &node.access.state(), day(0)).unwrap();
     answer.certificates.iter().map(|certificate| certificate.serial).collect()
 }
@@ -137,10 +137,30 @@ async fn a_block_requests_the_certificates_of_the_user_and_waits_for_root() {
     assert_eq!(request.cause, RevocationCause::Block);
     let has = Some(state.access().position());
     assert!(
-        node.access.machine.answer(PkiQuery { has, obstacles: None }, &state, day(0)).is_none()
+        node.access
+            .machine
+            .answer(PkiQuery { has, ..PkiQuery::default() }, &state, day(0))
+            .is_none()
     );
     let late = node.access.machine.answer(PkiQuery::default(), &state, day(20_000));
     assert_eq!(late.unwrap().certificates, []);
+}
+
+#[tokio::test]
+async fn a_command_that_has_failed_to_revoke_is_not_recommended_again() {
+    let site = Site::new();
+    let node = site.node().await;
+    let _pki = add_pki(&node, &["mira", "olga"]);
+    let is_recommended = async |name| {
+        node.block(name).await.open_ways[0].remedy.contains("JETON_OPENVPN_REVOKE_IN_PKI=true")
+    };
+    assert!(is_recommended("mira").await);
+
+    // No revocation of olga's certificate is recorded yet, so no command can have tried it.
+    let query = PkiQuery { refused: vec![serial(1), serial(2)], ..PkiQuery::default() };
+    node.access.machine.answer(query, &node.access.state(), day(0));
+    assert_eq!([is_recommended("mira").await, is_recommended("olga").await], [false, true]);
+    assert!(!node.access.machine.revokes_in_pki());
 }
 
 #[tokio::test(start_paused = true)]

@@ -58,7 +58,7 @@ impl PkiService<'_> {
             }
 
             // The enforcement loops report a node that does not answer.
-            let query = PkiQuery { has, obstacles: Some(obstacles.clone()) };
+            let query = PkiQuery { has, obstacles: Some(obstacles.clone()), refused: Vec::new() };
             if let Ok(Some(requests)) = (self.ask_node)(&query) {
                 has = Some(requests.position);
                 let mut outcome = self.revoke(requests, &mut crls);

@@ -6,7 +6,7 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::{EasyRsaRecipe, FormerCa, ServerAdmission, UnnamedServer};
 use jeton_openvpn::pki::UnindexedCertificate;
-use jeton_openvpn::server::Restart;
+use jeton_openvpn::server::{CrlVerify, Restart};
 
 use crate::access::decide::doubt::{CommandLines, Doubt};
 use crate::access::decide::facts::{
@@ -411,6 +411,30 @@ fn offers_easy_rsa_only_if_the_name_stands_for_one_valid_certificate_of_that_pki
 }
 
 #[test]
+fn the_steps_by_hand_name_the_place_that_each_server_reads() {
+    const REVOKE: &str = "revoke the certificate 01 with the tools of the PKI in /a; then ";
+    const FILE: &str = "into /x.pem, which is the file that OpenVPN reads, and keep any CRLs of \
+                        other CAs there";
+    let file = || Some(CrlVerify::File("/x.pem".into()));
+    let directory = Some(CrlVerify::Directory("/revoked".into()));
+    for (crls, is_revoked, expected) in [
+        (vec![file(), file()], false, format!("{REVOKE}put a new CRL of that PKI {FILE}")),
+        (vec![file()], true, format!("put a new CRL of the PKI in /a {FILE}")),
+        (vec![directory], false, format!("{REVOKE}create the empty file /revoked/1")),
+        (vec![None], false, format!("{REVOKE}create a new CRL of that PKI; then add a line")),
+        (vec![], false, format!("{REVOKE}give a new CRL of that PKI to the VPN server")),
+    ] {
+        let mut facts = AccessFacts { refused: [serial(1)].into(), ..facts([]) };
+        for crl in crls {
+            let crl_prerequisite = crl.is_none().then(|| "add a line".to_owned());
+            facts.servers.push(ServerAdmission { crl, crl_prerequisite, ..server("a", "/a", &[]) });
+        }
+        let ways = facts.judge(&with_certificate(Some("/a"), is_revoked)).open_ways;
+        assert_eq!(ways[0].remedy, expected);
+    }
+}
+
+#[test]
 fn leaves_a_deleted_row_to_root_only_if_root_will_put_it_back() {
     const REVOKED: &str = "/a/revoked/certs_by_serial/01.crt";
     let running = || PkiRevoking::Running(Vec::new());
@@ -432,8 +456,14 @@ fn leaves_a_deleted_row_to_root_only_if_root_will_put_it_back() {
         let server = ServerAdmission { crl_prerequisite, ..server("a", "/a", &[]) };
         let facts = AccessFacts { revoking, ..facts([server]) };
 
-        let way = facts.judge(&Holdings { unindexed: vec![file], ..mira() }).open_ways.remove(0);
+        let holdings = Holdings { unindexed: vec![file], ..mira() };
+        let way = facts.judge(&holdings).open_ways.remove(0);
         assert_eq!(way.serial.map(|_| way.closing), expected, "{way:?}");
         assert_eq!(way.remedy.contains("printf"), expected.is_none(), "{way:?}");
+
+        // Once a command has failed, only a running `jeton enforce` may still put the row back.
+        let facts = AccessFacts { refused: [serial(1)].into(), ..facts };
+        let way = facts.judge(&holdings).open_ways.remove(0);
+        assert_eq!(way.remedy.contains("printf"), expected != Some(true), "{way:?}");
     }
 }

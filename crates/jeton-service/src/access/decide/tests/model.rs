@@ -326,6 +326,44 @@ fn chooses_the_command_that_can_revoke_the_certificate() {
 }
 
 #[test]
+fn recommends_no_command_that_is_bound_to_be_refused() {
+    const ONCE: &str = "as root, run `JETON_OPENVPN_REVOKE_IN_PKI=true jeton device revoke 01`";
+    const EASY_RSA: &str = "as root, run `cd / && easyrsa revoke mira`";
+    const BY_HAND: &str = "revoke the certificate 01 with the tools of the PKI in";
+    let obstacle = |needs_approval| {
+        let serials = vec![serial(0)];
+        PkiRevoking::Running(vec![PkiObstacle { serials, cause: String::new(), needs_approval }])
+    };
+    // The columns after the first: whether the PKI is a user's, and whether a command has failed.
+    for (revoking, is_of_user, has_failed, has_easy_rsa, expected) in [
+        (PkiRevoking::Off, false, false, false, ONCE),
+        (PkiRevoking::Off, true, false, false, BY_HAND),
+        (PkiRevoking::Off, true, false, true, EASY_RSA),
+        (PkiRevoking::Off, false, true, false, BY_HAND),
+        (PkiRevoking::Silent, true, false, true, EASY_RSA),
+        (PkiRevoking::Silent, false, true, true, EASY_RSA),
+        (PkiRevoking::Silent, false, true, false, BY_HAND),
+        (PkiRevoking::Running(Vec::new()), true, false, false, BY_HAND),
+        (obstacle(false), false, false, false, BY_HAND),
+        (obstacle(true), false, true, false, BY_HAND),
+    ] {
+        let site = Site::single(Origin::Pki, &[], false);
+        let refused = BTreeSet::from([serial(usize::from(!has_failed))]);
+        let mut facts = AccessFacts { revoking, refused, ..site.facts() };
+        facts.servers[0].has_pki_of_user = is_of_user;
+        facts.servers[0].files.easy_rsa = has_easy_rsa.then(|| EasyRsaRecipe {
+            enter: "cd /".to_owned(),
+            call: "easyrsa".to_owned(),
+            finish: Vec::new(),
+            issued: Arc::new(["mira".to_owned()].into()),
+        });
+
+        let remedy = facts.judge(&site.holdings()).open_ways.remove(0).remedy;
+        assert!(remedy.starts_with(expected), "{:?}: {remedy}", facts.revoking);
+    }
+}
+
+#[test]
 fn counts_a_server_that_no_setting_names() {
     for (origin, refuses_only, ways) in [
         (Origin::PresentCa, Some(BTreeSet::new()), 1),
