@@ -340,6 +340,28 @@ fn a_pki_that_a_setting_names_counts_like_one_beside_the_server() {
 }
 
 #[test]
+fn a_chain_of_iptables_gets_the_command_of_the_iptables_that_manages_it() {
+    let mut machine = Installation::new();
+    closed_firewall(&mut machine);
+    fs::remove_file(machine.path("bin/ufw")).unwrap();
+    let install = |program: &str, output: &str| {
+        let file = format!("bin/{program}");
+        machine.write(&file, &format!("#!/bin/sh\necho '{output}'\n"));
+        fs::set_permissions(machine.path(&file), Permissions::from_mode(0o755)).unwrap();
+    };
+    let hook = "type filter hook input priority filter; policy drop;";
+    install("nft", &format!("table ip filter {{\n\tchain INPUT {{\n\t\t{hook}\n\t}}\n}}"));
+    machine.wait_for("nft insert rule ip filter INPUT");
+
+    for (variant, program) in [("nf_tables", "iptables"), ("legacy", "iptables-nft")] {
+        install("iptables", &format!("iptables v1.8.7 ({variant})"));
+        install(&format!("{program}-save"), "*filter\n:INPUT DROP [0:0]\nCOMMIT");
+        let said = machine.wait_for(&format!(": {program} -I INPUT"));
+        assert!(!said.contains("nft insert"), "{said}");
+    }
+}
+
+#[test]
 fn reads_the_firewall_in_english_whatever_the_language_is() {
     let mut machine = Installation::new();
     closed_firewall(&mut machine);

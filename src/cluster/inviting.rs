@@ -22,9 +22,10 @@ use zeroize::Zeroizing;
 
 use crate::client::{AdminClient, members};
 use crate::diagnose::doctor;
+use crate::host::firewall::{self, PortClients};
 use crate::host::layout::Layout;
 use crate::host::settings_file::{SettingsEdit, listener_changes, restart_service};
-use crate::host::{firewall, systemd};
+use crate::host::systemd;
 use crate::init::new_node;
 use crate::setup::observe::proxy;
 
@@ -76,7 +77,9 @@ pub(crate) fn invite(
             })?
         }
     };
-    firewall::remedies(address.host(), address.port()).iter().for_each(|remedy| report(remedy));
+    for remedy in firewall::remedies(address.host(), address.port(), PortClients::KnownMachines) {
+        report(&remedy);
+    }
     Ok(invitation)
 }
 

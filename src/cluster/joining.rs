@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use jeton_core::failure::Failure;
+use jeton_core::os::address;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::x509::Certificate;
 use jeton_ledger::raft::Identity;
@@ -20,7 +21,7 @@ use super::node_settings::{CA_KEY, NodeSettings};
 use super::secret_choice::{SECRET_FILE, SecretChoice};
 use super::starting::{NodeStart, TEST_LINK, UNFINISHED};
 use crate::dialog::RunResult;
-use crate::host::firewall;
+use crate::host::firewall::{self, PortClients};
 use crate::host::layout::Layout;
 use crate::host::plan::{ChangeKind, NoteKind, PlanStep, RunPlan};
 use crate::host::settings_file::listener_changes;
@@ -114,9 +115,15 @@ impl<'a> JoinPlan<'a> {
             let text = "Another program uses the public port, so jeton runs behind it.";
             plan.add(PlanStep::new(NoteKind::BehindProxy, text));
         } else {
-            plan.extend(firewall::preparation(self.url.host(), self.config.public.listen.port()));
+            let public = &self.config.public;
+            let clients = PortClients::of_listener(public, address::is_own);
+            plan.extend(firewall::preparation(self.url.host(), public.listen.port(), clients));
         }
-        plan.extend(firewall::preparation(self.address.host(), self.address.port()));
+        plan.extend(firewall::preparation(
+            self.address.host(),
+            self.address.port(),
+            PortClients::KnownMachines,
+        ));
         plan
     }
 

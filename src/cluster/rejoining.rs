@@ -20,7 +20,7 @@ use super::joining;
 use super::secret_choice::SecretChoice;
 use super::starting::{NodeStart, TEST_LINK, UNFINISHED};
 use crate::dialog::RunResult;
-use crate::host::firewall;
+use crate::host::firewall::{self, PortClients};
 use crate::host::layout::Layout;
 use crate::host::plan::{ChangeKind, PlanStep, RunPlan};
 use crate::host::settings_file::{SettingsEdit, listener_changes};
@@ -96,7 +96,11 @@ impl<'a> RejoinPlan<'a> {
             steps.into_iter().map(|(kind, text)| PlanStep::new(kind, text)).collect();
         plan.extend(self.secret.step(self.layout));
         plan.extend(NodeStart::steps_for(self.layout, self.layout.path(TEST_LINK).exists()));
-        plan.extend(firewall::preparation(address.host(), address.port()));
+        plan.extend(firewall::preparation(
+            address.host(),
+            address.port(),
+            PortClients::KnownMachines,
+        ));
         plan
     }
 

@@ -3,28 +3,55 @@
 use std::net::IpAddr;
 
 use jeton_openvpn::server::IpFamily;
+use jeton_service::node::config::Public;
 
 /// Who can reach a port that a firewall does not open to everyone. The widest access is last.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum PortAccess {
     Nobody,
-    /// Networks of several addresses that may reach every port, which says nothing about the
-    /// purpose of this one.
+    /// Networks that may reach every port, which says nothing about the purpose of this one.
     TrustedNetworks,
     /// Networks for which the administrator has opened this port.
     ChosenNetworks,
 }
 
-/// The networks from which a recipient may come.
+/// Who connects to a port.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum PortClients {
+    /// Anyone who has a link, or the ACME server. A rule that opens all ports to one address, or on
+    /// another interface than the uplink, is not meant for them.
+    Recipients,
+    /// Other nodes or a load balancer, for which such a rule is the usual one.
+    KnownMachines,
+}
+
+impl PortClients {
+    /// Returns who connects to jeton's `public` listener. `is_own` knows this machine's addresses.
+    pub(crate) fn of_listener(public: &Public, is_own: impl Fn(IpAddr) -> bool) -> Self {
+        let is_this_machine = |address: IpAddr| {
+            address.is_loopback() || (!address.is_unspecified() && is_own(address))
+        };
+        let mut proxies = public.trusted_proxies.iter();
+        let has_balancer = proxies.any(|network| !is_this_machine(network.address()));
+        if has_balancer && !public.listen.ip().is_loopback() {
+            Self::KnownMachines
+        } else {
+            Self::Recipients
+        }
+    }
+}
+
+/// The networks from which the clients of a port may come.
 #[derive(Clone, Copy)]
-pub(super) struct RecipientSources<'a> {
+pub(super) struct ClientSources<'a> {
+    pub(super) clients: PortClients,
     pub(super) family: IpFamily,
     /// The first address of each network behind a tunnel.
     pub(super) tunnels: &'a [IpAddr],
 }
 
-impl RecipientSources<'_> {
-    /// Returns `true` if recipients may be in `network`, such as `10.0.0.0/8`. Install scripts trust the
+impl ClientSources<'_> {
+    /// Returns `true` if clients may be in `network`, such as `10.0.0.0/8`. Install scripts trust the
     /// VPN's own network, which nobody can enter without a profile.
     pub(super) fn may_be_in(self, network: &str) -> bool {
         let first = network.split('/').next().and_then(|address| address.parse::<IpAddr>().ok());
@@ -64,6 +91,32 @@ pub(super) fn is_uplink(name: &str, wildcard: char, uplink: Option<&str>) -> boo
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn known_machines_connect_only_through_a_proxy_on_another_machine() {
+        use PortClients::{KnownMachines, Recipients};
+        for (listen, proxies, expected) in [
+            ("0.0.0.0:443", "192.0.2.10", KnownMachines),
+            ("[::]:443", "::1 2001:db8::/64", KnownMachines),
+            ("0.0.0.0:443", "0.0.0.0/0", KnownMachines),
+            ("0.0.0.0:443", "", Recipients),
+            ("0.0.0.0:8080", "127.0.0.0/8 ::1", Recipients),
+            ("0.0.0.0:8080", "192.0.2.1", Recipients),
+            ("127.0.0.1:8080", "192.0.2.10", Recipients),
+        ] {
+            let public = Public {
+                listen: listen.parse().unwrap(),
+                tls_cert: None,
+                tls_key: None,
+                plain_http: false,
+                trusted_proxies: proxies.split_whitespace().map(|it| it.parse().unwrap()).collect(),
+                proxy_protocol: false,
+                port_share_dir: None,
+            };
+            let is_own = |ip: IpAddr| ip.is_unspecified() || ip == IpAddr::from([192, 0, 2, 1]);
+            assert_eq!(PortClients::of_listener(&public, is_own), expected, "{listen} {proxies}");
+        }
+    }
 
     #[test]
     fn knows_one_address_however_it_is_written() {

@@ -4,7 +4,7 @@ use std::str::SplitWhitespace;
 
 use jeton_openvpn::server::IpFamily;
 
-use super::access::{PortAccess, RecipientSources, is_one_address};
+use super::access::{ClientSources, PortAccess, PortClients, is_one_address};
 use super::ports;
 use super::rule::FirewallRule;
 use crate::host::program::output;
@@ -64,9 +64,11 @@ pub(super) fn has_permanent_port(zone: &str, port: u16) -> bool {
 pub(super) fn access(
     rules: &str,
     by_source: &[String],
-    sources: RecipientSources<'_>,
+    sources: ClientSources<'_>,
     port: u16,
 ) -> PortAccess {
+    let are_known = sources.clients == PortClients::KnownMachines;
+    let may_be_clients = |network: &str| are_known || !is_one_address(network);
     let mut access = PortAccess::Nobody;
     for rule in rules.lines().filter(|rule| rule.contains(" source ")) {
         let source =
@@ -74,18 +76,18 @@ pub(super) fn access(
         if source.is_some_and(|network| !sources.may_be_in(network)) {
             continue;
         }
-        if rich_rule_opens_all(rule, sources.family, port) {
-            if !source.is_some_and(is_one_address) {
-                access = PortAccess::TrustedNetworks;
-            }
-        } else if rich_rule_opens(rule, sources.family, port) {
+        let opens_all = rich_rule_opens_all(rule, sources.family, port);
+        if rich_rule_opens(rule, sources.family, port) && (are_known || !opens_all) {
             return PortAccess::ChosenNetworks;
+        }
+        if opens_all && source.is_none_or(may_be_clients) {
+            access = PortAccess::TrustedNetworks;
         }
     }
     for zone in by_source {
         let networks: Vec<_> =
             values(zone, "sources:").filter(|network| sources.may_be_in(network)).collect();
-        if accepts_everything(zone) && !networks.iter().copied().all(is_one_address) {
+        if accepts_everything(zone) && networks.iter().copied().any(may_be_clients) {
             access = PortAccess::TrustedNetworks;
         } else if !networks.is_empty() && lists_port(zone, sources.family, port) {
             return PortAccess::ChosenNetworks;
@@ -176,7 +178,11 @@ mod tests {
     #[test]
     fn a_network_that_recipients_can_be_in_keeps_a_port_from_being_closed() {
         use PortAccess::{ChosenNetworks, Nobody, TrustedNetworks};
-        let sources = RecipientSources { family: IpFamily::V4, tunnels: &[[10, 8, 0, 0].into()] };
+        let sources = ClientSources {
+            clients: PortClients::Recipients,
+            family: IpFamily::V4,
+            tunnels: &[[10, 8, 0, 0].into()],
+        };
         let lan = "rule family=\"ipv4\" source address=\"192.168.1.0/24\"";
         for (rule, expected) in [
             ("accept", TrustedNetworks),
@@ -199,7 +205,8 @@ mod tests {
     #[test]
     fn one_address_counts_only_for_a_port_that_its_rule_names() {
         use PortAccess::{ChosenNetworks, Nobody, TrustedNetworks};
-        let sources = RecipientSources { family: IpFamily::V4, tunnels: &[] };
+        let sources =
+            ClientSources { clients: PortClients::Recipients, family: IpFamily::V4, tunnels: &[] };
         for (rule, expected) in [
             ("address='203.0.113.7' accept", Nobody),
             ("address='203.0.113.7/32' accept", Nobody),

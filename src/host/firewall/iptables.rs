@@ -1,7 +1,7 @@
 //! Follows the first packet of a connection from the internet through the output of `iptables-save`.
 //! Pure.
 
-use super::access::{is_one_address, is_uplink};
+use super::access::{PortClients, is_one_address, is_uplink};
 use super::ports;
 
 /// The most jumps from chain to chain that are followed.
@@ -9,18 +9,24 @@ const JUMPS_MAX: usize = 16;
 
 /// Returns `true` if the table `filter` certainly refuses connections to `port` on the interface
 /// `uplink`.
-pub(super) fn closes(saved: &str, uplink: Option<&str>, port: u16) -> bool {
+pub(super) fn closes(saved: &str, uplink: Option<&str>, port: u16, clients: PortClients) -> bool {
     let table = saved.lines().skip_while(|line| *line != "*filter");
     let table: Vec<_> = table.take_while(|line| *line != "COMMIT").collect();
-    let packet = FirstPacket { uplink, port };
+    let packet = FirstPacket { uplink, port, clients };
     packet
         .is_dropped_by(&table, "INPUT", RuleScope::default(), JUMPS_MAX)
         .unwrap_or_else(|| table.iter().any(|line| line.starts_with(":INPUT DROP")))
 }
 
+/// Returns `true` if iptables can show the `table`. It refuses one with rules that only `nft` knows.
+pub(super) fn has_table(saved: &str, table: &str) -> bool {
+    saved.lines().any(|line| line.strip_prefix('*') == Some(table))
+}
+
 struct FirstPacket<'a> {
     uplink: Option<&'a str>,
     port: u16,
+    clients: PortClients,
 }
 
 /// What a rule is limited to, together with the rules that jump to its chain.
@@ -44,10 +50,13 @@ impl FirstPacket<'_> {
         for rule in table.iter().filter_map(|line| line.strip_prefix(&prefix)) {
             let mut scope = outer;
             let Some((target, is_certain)) = self.target(rule, &mut scope) else { continue };
+            // Recipients do not come from the one address that may reach all ports.
+            let is_for_others = self.clients == PortClients::Recipients
+                && scope.has_one_source
+                && !scope.names_port;
             let is_dropped = match target {
                 "RETURN" if is_certain => return None,
-                // Recipients do not come from the one address that may reach all ports.
-                "ACCEPT" | "RETURN" if scope.has_one_source && !scope.names_port => None,
+                "ACCEPT" | "RETURN" if is_for_others => None,
                 // A program decides about a queued packet. After an uncertain return, either way may lead in.
                 "ACCEPT" | "NFQUEUE" | "QUEUE" | "RETURN" => Some(false),
                 "DROP" | "REJECT" => Some(true),
@@ -145,7 +154,11 @@ mod tests {
         ] {
             let nat = "*nat\n-A INPUT -j ACCEPT\nCOMMIT";
             let saved = format!("{nat}\n*filter\n:INPUT {policy} [0:0]\n{rules}\nCOMMIT\n");
-            assert_eq!(closes(&saved, Some("eth0"), 443), is_closed, "{policy} {rules}");
+            assert_eq!(
+                closes(&saved, Some("eth0"), 443, PortClients::Recipients),
+                is_closed,
+                "{policy} {rules}"
+            );
         }
     }
 }

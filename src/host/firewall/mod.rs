@@ -8,14 +8,17 @@ mod nftables;
 pub(crate) mod opened;
 mod ports;
 mod rule;
+#[cfg(test)]
+mod tests;
 mod ufw;
 
 use std::net::IpAddr;
 
-pub(crate) use access::PortAccess;
-use access::RecipientSources;
+use access::ClientSources;
+pub(crate) use access::{PortAccess, PortClients};
 use jeton_openvpn::server::IpFamily;
 use jeton_service::api::problem_names::LINKS_PORT_CLOSED;
+use nftables::ClosingChain;
 pub(crate) use rule::FirewallRule;
 
 use super::network;
@@ -53,6 +56,10 @@ struct FamilyFirewalls {
     uplink: Option<String>,
     tunnels: Vec<IpAddr>,
     listings: Vec<FirewallListing>,
+    /// The program that manages iptables' tables in nftables, and what it saves.
+    iptables_on_nft: Option<(String, String)>,
+    /// The port to which [`PortClients::KnownMachines`] connect.
+    known_machines_port: Option<u16>,
 }
 
 /// The firewalls between the internet and this machine's listeners.
@@ -66,14 +73,14 @@ struct ClosedPort {
     remedy: String,
 }
 
-/// Returns what to do about each firewall that keeps the internet from `port` of `host`.
-pub(crate) fn remedies(host: &str, port: u16) -> Vec<String> {
-    Firewalls::read(host).remedies(port)
+/// Returns what to do about each firewall that keeps the `clients` from `port` of `host`.
+pub(crate) fn remedies(host: &str, port: u16, clients: PortClients) -> Vec<String> {
+    Firewalls::read(host).expecting(clients, port).remedies(port)
 }
 
 /// Returns the task to open `port` of `host` before a plan is carried out, if a firewall closes it.
-pub(crate) fn preparation(host: &str, port: u16) -> Option<PlanStep> {
-    Some(Firewalls::read(host).task(port)?.due(Due::Before))
+pub(crate) fn preparation(host: &str, port: u16, clients: PortClients) -> Option<PlanStep> {
+    Some(Firewalls::read(host).expecting(clients, port).task(port)?.due(Due::Before))
 }
 
 impl Firewalls {
@@ -89,6 +96,14 @@ impl Firewalls {
             families.push(FamilyFirewalls::read(IpFamily::V6, ipv6));
         }
         Self(families)
+    }
+
+    /// Judges `port` for these `clients`. All other ports are for recipients.
+    pub(crate) fn expecting(mut self, clients: PortClients, port: u16) -> Self {
+        for firewalls in &mut self.0 {
+            firewalls.known_machines_port = (clients == PortClients::KnownMachines).then_some(port);
+        }
+        self
     }
 
     pub(crate) fn remedies(&self, port: u16) -> Vec<String> {
@@ -145,6 +160,7 @@ impl Firewalls {
 impl FamilyFirewalls {
     fn read(family: IpFamily, uplink: Option<String>) -> Self {
         let mut listings = Vec::new();
+        let mut iptables_on_nft = None;
         if let Some(status) = output("ufw", &["status", "verbose"])
             && status.contains("Status: active")
         {
@@ -157,14 +173,26 @@ impl FamilyFirewalls {
         } else {
             // The kernel applies the rules of both, and neither program shows the rules of the other.
             let rules = output("nft", &["--numeric-protocol", "list", "ruleset"]);
-            listings.extend(rules.map(FirewallListing::Nftables));
             let plain = if family == IpFamily::V6 { "ip6tables" } else { "iptables" };
+            if let Some(rules) = rules {
+                listings.push(FirewallListing::Nftables(rules));
+                iptables_on_nft = read_iptables_on_nft(plain);
+            }
             for program in [format!("{plain}-legacy"), plain.to_owned()] {
                 let saved = output(&format!("{program}-save"), &[]);
                 listings.extend(saved.map(|saved| FirewallListing::Iptables { program, saved }));
             }
         }
-        Self { family, uplink, tunnels: network::tunnel_networks(), listings }
+        let tunnels = network::tunnel_networks();
+        Self { family, uplink, tunnels, listings, iptables_on_nft, known_machines_port: None }
+    }
+
+    fn clients(&self, port: u16) -> PortClients {
+        if self.known_machines_port == Some(port) {
+            PortClients::KnownMachines
+        } else {
+            PortClients::Recipients
+        }
     }
 
     fn rule_for(&self, port: u16) -> Option<FirewallRule> {
@@ -180,9 +208,13 @@ impl FamilyFirewalls {
     }
 
     /// Returns who can reach `port` if it is not open to everyone. With nftables and iptables, a port that
-    /// some recipients may reach counts as open.
+    /// some clients may reach counts as open.
     fn access(&self, port: u16) -> PortAccess {
-        let sources = RecipientSources { family: self.family, tunnels: &self.tunnels };
+        let sources = ClientSources {
+            clients: self.clients(port),
+            family: self.family,
+            tunnels: &self.tunnels,
+        };
         match self.listings.first() {
             Some(FirewallListing::Ufw(status)) => {
                 ufw::access(status, sources, self.uplink.as_deref(), port)
@@ -201,26 +233,53 @@ impl FamilyFirewalls {
             return vec![ClosedPort { firewall: rule.firewall(), remedy: rule.opening_command() }];
         }
 
+        let (uplink, clients) = (self.uplink.as_deref(), self.clients(port));
         let mut found = Vec::new();
         for listing in &self.listings {
             if let FirewallListing::Nftables(rules) = listing
                 && let Some(chain) =
-                    nftables::closing_chain(rules, self.family, self.uplink.as_deref(), port)
+                    nftables::closing_chain(rules, self.family, uplink, port, clients)
             {
-                let remedy =
-                    format!("nft insert rule {chain} tcp dport {port} accept\n{NOT_SAVED}");
-                found.push(ClosedPort { firewall: "nftables", remedy });
+                found.push(self.closed_by(&chain, port));
             }
             // The plain name is the legacy program on older systems, and shows the rules of nftables
             // on newer ones, so it may repeat what was already found.
             if let FirewallListing::Iptables { program, saved } = listing
                 && (found.is_empty() || program.ends_with("-legacy"))
-                && iptables::closes(saved, self.uplink.as_deref(), port)
+                && iptables::closes(saved, uplink, port, clients)
             {
-                let command = format!("{program} -I INPUT -p tcp --dport {port} -j ACCEPT");
-                found.push(ClosedPort { firewall: "iptables", remedy: command + "\n" + NOT_SAVED });
+                found.push(ClosedPort::by_iptables(program, "filter", port));
             }
         }
         found
     }
+
+    /// Returns the command for the program that manages `chain`. An `nft` command in one of iptables'
+    /// chains would be dangerous: iptables 1.8.7 saves that rule without its port, as "accept all TCP".
+    fn closed_by(&self, chain: &ClosingChain, port: u16) -> ClosedPort {
+        if let Some(table) = &chain.iptables_table
+            && let Some((program, saved)) = &self.iptables_on_nft
+            && iptables::has_table(saved, table)
+        {
+            return ClosedPort::by_iptables(program, table, port);
+        }
+        let remedy = format!("nft insert rule {} tcp dport {port} accept\n{NOT_SAVED}", chain.path);
+        ClosedPort { firewall: "nftables", remedy }
+    }
+}
+
+impl ClosedPort {
+    fn by_iptables(program: &str, table: &str, port: u16) -> Self {
+        let table = if table == "filter" { String::new() } else { format!(" -t {table}") };
+        let command = format!("{program}{table} -I INPUT -p tcp --dport {port} -j ACCEPT");
+        Self { firewall: "iptables", remedy: format!("{command}\n{NOT_SAVED}") }
+    }
+}
+
+/// Returns the variant of the `plain` program that works on nftables, and the rules that it saves.
+fn read_iptables_on_nft(plain: &str) -> Option<(String, String)> {
+    let is_legacy = output(plain, &["--version"]).is_some_and(|it| it.contains("(legacy)"));
+    let program = if is_legacy { format!("{plain}-nft") } else { plain.to_owned() };
+    let saved = output(&format!("{program}-save"), &[])?;
+    Some((program, saved))
 }

@@ -5,7 +5,7 @@
 
 use jeton_openvpn::server::IpFamily;
 
-use super::access::{is_one_address, is_uplink};
+use super::access::{PortClients, is_one_address, is_uplink};
 use super::ports;
 
 /// The words with which a rule may let a packet in, directly or through other rules.
@@ -25,13 +25,22 @@ const OTHER_TRAFFIC: [&str; 9] = [
     "meta l4proto 58",
 ];
 
-/// Returns the family, table and name of a chain that certainly drops new connections to `port`.
+/// A chain that closes a port.
+pub(super) struct ClosingChain {
+    /// The family, table and name, as `nft` expects them.
+    pub(super) path: String,
+    /// The name of the table, if the chain looks like one that iptables has created.
+    pub(super) iptables_table: Option<String>,
+}
+
+/// Returns a chain that certainly drops new connections to `port`.
 pub(super) fn closing_chain(
     ruleset: &str,
     family: IpFamily,
     uplink: Option<&str>,
     port: u16,
-) -> Option<String> {
+    clients: PortClients,
+) -> Option<ClosingChain> {
     let family = if family == IpFamily::V6 { "ip6 " } else { "ip " };
     for table in format!("\n{ruleset}").split("\ntable ").skip(1) {
         let applies = table.starts_with(family) || table.starts_with("inet ");
@@ -39,9 +48,14 @@ pub(super) fn closing_chain(
             continue;
         }
         if let Some(chain) =
-            table.split("\tchain ").skip(1).find(|chain| closes(chain, uplink, port))
+            table.split("\tchain ").skip(1).find(|chain| closes(chain, uplink, port, clients))
         {
-            return Some(format!("{} {}", heading(table), heading(chain)));
+            // iptables has no tables of the family `inet`.
+            let name = heading(table).strip_prefix(family).filter(|_| may_be_of_iptables(chain));
+            return Some(ClosingChain {
+                path: format!("{} {}", heading(table), heading(chain)),
+                iptables_table: name.map(str::to_owned),
+            });
         }
     }
     None
@@ -51,22 +65,40 @@ fn heading(block: &str) -> &str {
     block.split(" {").next().unwrap_or_default()
 }
 
-fn closes(chain: &str, uplink: Option<&str>, port: u16) -> bool {
-    let mut lines = chain.lines().take_while(|line| *line != "\t}");
+fn lines_of(chain: &str) -> impl Iterator<Item = &str> {
+    chain.lines().take_while(|line| *line != "\t}")
+}
+
+/// Returns `true` if `chain` has iptables' name and counters. iptables gives each of its rules a
+/// counter, but the chain may also have a rule that someone has added with `nft`.
+fn may_be_of_iptables(chain: &str) -> bool {
+    let after_hook = lines_of(chain).skip_while(|line| !line.contains(" hook input ")).skip(1);
+    let rules: Vec<_> = after_hook.collect();
+    heading(chain) == "INPUT"
+        && (rules.is_empty() || rules.iter().any(|rule| rule.contains("counter packets ")))
+}
+
+fn closes(chain: &str, uplink: Option<&str>, port: u16, clients: PortClients) -> bool {
+    let mut lines = lines_of(chain);
     let Some(hook) = lines.find(|line| line.contains(" hook input ")) else { return false };
     for rule in lines {
         if drops_everything(rule) {
             return true;
         }
         let may_admit = rule.split_whitespace().any(|word| ADMITTING.contains(&word));
-        if may_admit && !is_for_something_else(rule, uplink, port) {
+        if may_admit && !is_for_something_else(rule, uplink, port, clients) {
             return false;
         }
     }
     hook.contains("policy drop")
 }
 
-fn is_for_something_else(rule: &str, uplink: Option<&str>, port: u16) -> bool {
+fn is_for_something_else(
+    rule: &str,
+    uplink: Option<&str>,
+    port: u16,
+    clients: PortClients,
+) -> bool {
     // A comment can contain any words.
     let rule = format!(" {} ", rule.split(" comment \"").next().unwrap_or_default().trim());
     let is_for_old_connections =
@@ -77,7 +109,7 @@ fn is_for_something_else(rule: &str, uplink: Option<&str>, port: u16) -> bool {
         && (is_for_old_connections
             || is_for_other_traffic
             || has_only_other_ports(&rule, port)
-            || opens_all_ports_to_others(&rule, uplink))
+            || (clients == PortClients::Recipients && opens_all_ports_to_others(&rule, uplink)))
 }
 
 /// Returns `true` if `rule` opens every port, but only to one address or on another interface than the
@@ -116,19 +148,19 @@ mod tests {
 
     use super::*;
 
-    const UPLINK: Option<&str> = Some("eth0");
     const RULES: &str = "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority \
          filter; policy accept;\n\t\ttcp dport { 22, 80 } accept\n\t\tudp dport 443 accept\n\t\t\
          counter packets 1 bytes 60 reject with icmpx port-unreachable\n\t}\n}\n";
 
+    fn closing(rules: &str, family: IpFamily, port: u16) -> Option<String> {
+        Some(closing_chain(rules, family, Some("eth0"), port, PortClients::Recipients)?.path)
+    }
+
     #[test]
     fn names_the_chain_that_closes_a_port() {
-        assert_eq!(closing_chain(RULES, V4, UPLINK, 443).as_deref(), Some("inet filter input"));
-        assert_eq!(closing_chain(RULES, V4, UPLINK, 80), None);
-        assert_eq!(
-            closing_chain(&RULES.replace("counter", "tcp dport 25 counter"), V4, UPLINK, 443),
-            None
-        );
+        assert_eq!(closing(RULES, V4, 443).as_deref(), Some("inet filter input"));
+        assert_eq!(closing(RULES, V4, 80), None);
+        assert_eq!(closing(&RULES.replace("counter", "tcp dport 25 counter"), V4, 443), None);
     }
 
     #[test]
@@ -170,14 +202,14 @@ mod tests {
             let hook = "type filter hook input priority filter; policy drop;";
             let rules =
                 format!("table inet f {{\n\tchain in {{\n\t\t{hook}\n\t\t{rule}\n\t}}\n}}\n");
-            assert_eq!(closing_chain(&rules, V4, UPLINK, 443).is_some(), is_closed, "{rule}");
+            assert_eq!(closing(&rules, V4, 443).is_some(), is_closed, "{rule}");
         }
     }
 
     #[test]
     fn a_table_closes_only_its_family() {
         let rules = RULES.replace("inet", "ip6");
-        assert_eq!(closing_chain(&rules, V4, UPLINK, 443), None);
-        assert_eq!(closing_chain(&rules, V6, UPLINK, 443).as_deref(), Some("ip6 filter input"));
+        assert_eq!(closing(&rules, V4, 443), None);
+        assert_eq!(closing(&rules, V6, 443).as_deref(), Some("ip6 filter input"));
     }
 }

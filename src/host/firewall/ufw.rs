@@ -2,7 +2,7 @@
 
 use jeton_openvpn::server::IpFamily;
 
-use super::access::{PortAccess, RecipientSources, is_one_address};
+use super::access::{ClientSources, PortAccess, PortClients, is_one_address};
 use super::ports;
 use super::rule::{FirewallRule, UfwPlace};
 
@@ -56,17 +56,19 @@ impl<'a> UfwRule<'a> {
 /// Returns which of the `sources` the rules for certain networks let reach `port`.
 pub(super) fn access(
     status: &str,
-    sources: RecipientSources<'_>,
+    sources: ClientSources<'_>,
     uplink: Option<&str>,
     port: u16,
 ) -> PortAccess {
     let mut access = PortAccess::Nobody;
     for rule in status.lines().filter_map(UfwRule::parse).filter(UfwRule::allows) {
         let Some(source) = rule.source.filter(|source| sources.may_be_in(source)) else { continue };
-        if rule.is_for_all_ports() {
+        if sources.clients == PortClients::Recipients && rule.is_for_all_ports() {
             if rule.applies(uplink, port) && is_network_for_tcp(source) {
                 access = PortAccess::TrustedNetworks;
             }
+        } else if rule.destination == "Anywhere" {
+            access = PortAccess::TrustedNetworks;
         } else if rule.applies(None, port) {
             return PortAccess::ChosenNetworks;
         }
@@ -141,7 +143,11 @@ mod tests {
     #[test]
     fn a_network_that_recipients_can_be_in_keeps_a_port_from_being_closed() {
         use PortAccess::{ChosenNetworks, Nobody, TrustedNetworks};
-        let sources = RecipientSources { family: V4, tunnels: &[[10, 8, 0, 0].into()] };
+        let sources = ClientSources {
+            clients: PortClients::Recipients,
+            family: V4,
+            tunnels: &[[10, 8, 0, 0].into()],
+        };
         for (rules, expected) in [
             ("22/tcp  ALLOW IN  Anywhere", Nobody),
             ("22/tcp  ALLOW IN  192.168.1.0/24", Nobody),

@@ -19,10 +19,10 @@ use self::surroundings::Surroundings;
 use super::ca::former_ca::{self, RetirableCa};
 use super::ca::new_ca;
 use super::changes::real;
-use super::decide::{AcmeUse, HTTP, MachineFacts, PlanChoice, spare_ports};
+use super::decide::{AcmeUse, HTTP, LinkFacts, MachineFacts, PlanChoice, spare_ports};
 use super::request::{SERVERS, SetupRequest, suggest_exports};
 use crate::diagnose::check::is_self_signed;
-use crate::host::firewall::Firewalls;
+use crate::host::firewall::{Firewalls, PortClients};
 use crate::host::key_trust::is_joined;
 use crate::host::public_host::is_public;
 use crate::host::settings_file;
@@ -45,6 +45,8 @@ pub(super) struct MachineState {
     pub(super) servers: Vec<VpnServer>,
     pub(super) address_behind_nat: Option<Ipv4Addr>,
     pub(super) firewalls: Firewalls,
+    /// Who connects to the port of `url` on this machine.
+    pub(super) link_clients: PortClients,
     pub(super) former_cas: Vec<RetirableCa>,
     /// Whether no VPN server accepts jeton's CA.
     pub(super) is_ca_refused: bool,
@@ -77,7 +79,8 @@ pub(super) fn observe(
 
     let address_behind_nat = surroundings.address_behind_nat(&url);
     let links = ports::observe(&url, config, &servers, address_behind_nat.is_some(), surroundings);
-    let firewalls = surroundings.firewalls(&url);
+    let link_clients = link_clients(request, config, &links, surroundings);
+    let firewalls = surroundings.firewalls(&url).expecting(link_clients, url.port());
     let ports = spare_ports().chain([url.port(), HTTP]).chain(links.route.map(LinkRoute::port));
     let acme_offer = acme_offer(request, config, &url)?;
     let mut facts = MachineFacts {
@@ -117,11 +120,30 @@ pub(super) fn observe(
         servers,
         address_behind_nat,
         firewalls,
+        link_clients,
         former_cas,
         is_ca_refused,
         facts,
     };
     Ok((installation, state))
+}
+
+/// Returns who will connect to the port of the public URL on this machine.
+fn link_clients(
+    request: &SetupRequest<'_>,
+    config: Option<&Config>,
+    links: &LinkFacts,
+    surroundings: &dyn Surroundings,
+) -> PortClients {
+    let Some(config) = config else { return PortClients::Recipients };
+    // Recipients connect to a proxy on this machine, even if it has another address, as in a container.
+    let has_local_proxy = links.holders.contains_key(&links.url_port);
+    let gives_up_proxy =
+        request.consents.has_no_proxy && matches!(links.route, Some(LinkRoute::Custom(_)));
+    if has_local_proxy || gives_up_proxy {
+        return PortClients::Recipients;
+    }
+    PortClients::of_listener(&config.public, |address| surroundings.is_own(address))
 }
 
 fn public_url(wanted: Option<&PublicUrl>, config: Option<&Config>) -> Result<PublicUrl, Failure> {

@@ -179,7 +179,10 @@ impl SetupPlan<'_> {
         }
         // The administrator may have opened a port while a question was waiting.
         if self.ports_left_closed().any(|port| self.state.firewalls.task(port).is_some()) {
-            let firewalls = self.surroundings.firewalls(url);
+            let firewalls = self
+                .surroundings
+                .firewalls(url)
+                .expecting(self.state.link_clients, self.state.url.port());
             tasks.extend(self.ports_left_closed().filter_map(|port| firewalls.task(port)));
         }
         tasks

@@ -282,6 +282,8 @@ class Trouble(Installed):
         rich = "firewall-cmd --add-rich-rule"
         for closer, rules in (
             ("nftables", f"nft 'table inet wall {{ {chain}; }}'"),
+            ("iptables", "nft flush ruleset; iptables -A INPUT -i lo -j ACCEPT"
+                         "; iptables -A INPUT -i tun0 -j ACCEPT; iptables -P INPUT DROP"),
             ("iptables", "nft flush ruleset; iptables-legacy -A INPUT -i wan -j DROP"),
             ("ufw", f"iptables-legacy -F; {ufw}; ufw allow in on tun0 to any port 443 proto tcp"),
             ("ufw", "ufw deny 443/tcp"),

@@ -1,5 +1,6 @@
 //! `jeton setup --join` on a VPN host, with real services on threads of the test.
 
+use std::cell::RefCell;
 use std::net::{SocketAddr, TcpListener};
 use std::process::Command;
 use std::sync::mpsc;
@@ -15,6 +16,7 @@ use super::{ModelMachine, changing_nothing, installed, pipe, setup, terminal, vp
 use crate::client::AdminClient;
 use crate::client::health::{self, ProxyHeader};
 use crate::cluster;
+use crate::host::model_programs;
 use crate::host::plan::ChangeKind::*;
 use crate::host::plan::{Due, TaskKind};
 use crate::host::settings_file::SettingsEdit;
@@ -140,4 +142,39 @@ fn a_vpn_host_with_an_old_pki_revokes_a_blocked_user_after_consent_to_that_step(
         run.screen
     );
     assert!(setup(&second, "--yes", pipe()).succeeded().changes().is_empty());
+}
+
+#[test]
+fn a_rule_for_the_other_node_does_not_leave_the_port_of_the_cluster_closed() {
+    let address = free_address();
+    let first =
+        RunningService::prepare(&format!("[cluster]\nlisten = '{address}'\naddress = '{address}'"));
+    let (service, second) = (RunningService::start(&first), vpn_host(true));
+    let copy = [first.machine.path("vpn/pki"), second.machine.path("vpn")];
+    assert!(Command::new("cp").arg("-a").args(copy).status().unwrap().success());
+
+    for (rule, effect) in
+        [("Anywhere  ALLOW IN  192.0.2.7", "allows"), ("22/tcp  ALLOW IN  192.0.2.7", "closes")]
+    {
+        model_programs::set_ufw_rules(rule);
+        let (config, passphrase) = (first.config().unwrap(), PassphraseArgs::default());
+        let (said, own_address) = (RefCell::new(String::new()), address.to_string());
+        let report = |line: &str| said.borrow_mut().push_str(line);
+        let invitation = cluster::invite(
+            &config,
+            &service.client,
+            (Some(&own_address), false),
+            &passphrase,
+            report,
+        )
+        .unwrap();
+        let expected = format!("ufw {effect} TCP port {}", address.port());
+        assert!(said.borrow().contains(&expected), "{said:?}");
+
+        let own = free_address();
+        let line = invitation.line.as_str();
+        let join = format!("--join {line} --address {own} --listen {own} --dry-run");
+        let screen = setup(&second, &join, pipe()).succeeded().screen;
+        assert!(screen.contains(&format!("ufw {effect} TCP port {}", own.port())), "{screen}");
+    }
 }
