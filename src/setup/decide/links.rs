@@ -59,6 +59,13 @@ impl LinkFacts {
         !self.holders.contains_key(&port)
     }
 
+    /// Returns the port at which the configured links arrive; `None` on a first run.
+    pub(super) fn old_incoming_port(&self) -> Option<u16> {
+        let old =
+            LinkTarget { url_port: self.old_url_port?, route: self.route?, is_refused: false };
+        Some(old.incoming_port())
+    }
+
     fn is_port_changed(&self) -> bool {
         self.old_url_port.is_some_and(|old| old != self.url_port)
     }

@@ -30,6 +30,8 @@ pub(super) struct MachineFacts {
     pub(super) acme_offer: Option<PlanChoice>,
     /// The closed ports that jeton could open.
     pub(super) closed_ports: BTreeMap<u16, OpenablePort>,
+    /// Whether `openvpn.ignore` contains `links-port-closed`.
+    pub(super) ignores_closed_port: bool,
     /// Whether no VPN server accepts jeton's CA, and this machine can sign a new one.
     pub(super) needs_new_ca: bool,
     /// The names of jeton's former CAs that the servers still accept, each with whether it is known to
@@ -70,6 +72,8 @@ pub(super) struct SetupDecision {
     pub(super) challenge_port: Option<u16>,
     /// Whether ACME would need port 80, which another program uses.
     pub(super) is_challenge_blocked: bool,
+    /// The port that the links have had so far, if the administrator ignores that it is closed.
+    ignored_port: Option<u16>,
     pub(super) ports_to_open: Vec<u16>,
     pub(super) replaces_ca: bool,
     pub(super) cas_to_retire: Vec<String>,
@@ -81,9 +85,12 @@ pub(super) struct SetupDecision {
 }
 
 impl SetupDecision {
-    /// Returns the ports of this machine that must be reachable from the internet.
+    /// Returns the ports of this machine that must be reachable from the internet, except for an
+    /// ignored one.
     pub(super) fn incoming_ports(&self) -> Vec<u16> {
-        [self.links.incoming_port()].into_iter().chain(self.challenge_port).collect()
+        let links =
+            Some(self.links.incoming_port()).filter(|port| Some(*port) != self.ignored_port);
+        links.into_iter().chain(self.challenge_port).collect()
     }
 }
 
@@ -111,11 +118,14 @@ pub(super) fn decide(facts: &MachineFacts, answers: &SetupAnswers) -> SetupDecis
         AcmeUse::Wanted => (!is_blocked, needs_http && !is_blocked, is_blocked),
     };
 
+    // `openvpn.ignore` says nothing about a port to which this run moves the links.
+    let ignored_port = facts.links.old_incoming_port().filter(|_| facts.ignores_closed_port);
     let mut decision = SetupDecision {
         links,
         uses_acme,
         challenge_port: uses_http.then_some(HTTP),
         is_challenge_blocked,
+        ignored_port,
         ports_to_open: Vec::new(),
         replaces_ca: facts.needs_new_ca && offers.is_accepted(PlanChoice::ReplaceCa),
         cas_to_retire: Vec::new(),
@@ -123,7 +133,12 @@ pub(super) fn decide(facts: &MachineFacts, answers: &SetupAnswers) -> SetupDecis
         vpn_port: None,
         unanswered: Vec::new(),
     };
-    for port in decision.incoming_ports() {
+    let mut ports = decision.incoming_ports();
+    if answers.options.opens_firewall && !ports.contains(&links.incoming_port()) {
+        // The option also opens an ignored port, about which jeton asks no question.
+        ports.insert(0, links.incoming_port());
+    }
+    for port in ports {
         if let Some(&OpenablePort { firewall, access }) = facts.closed_ports.get(&port)
             && offers.is_accepted(PlanChoice::OpenFirewall { firewall, port, access })
         {

@@ -120,6 +120,32 @@ fn orders_a_certificate_only_if_validation_can_work_and_opens_the_ports_for_it()
 }
 
 #[test]
+fn ignoring_a_closed_port_covers_neither_a_new_port_nor_that_of_acme() {
+    let closed = OpenablePort { firewall: "ufw", access: PortAccess::Nobody };
+    for (case, route, url_port, uses_http, judged) in [
+        ("the same port", Some(Direct(443)), 443, false, &[][..]),
+        ("a forwarded port", Some(Forwarded(8443)), 443, false, &[]),
+        ("ACME over HTTP", Some(Direct(443)), 443, true, &[80]),
+        ("a new port", Some(Direct(443)), 8443, false, &[8443, 80]),
+        ("a first run", None, 443, false, &[443]),
+    ] {
+        let mut facts = MachineFacts {
+            acme: AcmeUse::Active { uses_http },
+            closed_ports: [80, 443, 8443].map(|port| (port, closed)).into(),
+            ignores_closed_port: true,
+            ..machine(route, &[])
+        };
+        (facts.links.url_port, facts.links.is_behind_nat) = (url_port, true);
+        let decision = with_enter(&facts);
+        assert_eq!([decision.incoming_ports(), decision.ports_to_open], [judged; 2], "{case}");
+
+        let options = OfferOptionsGiven { opens_firewall: true, ..OfferOptionsGiven::default() };
+        let opening = decide(&facts, &SetupAnswers { options, given: Vec::new() });
+        assert_eq!(opening.ports_to_open[0], opening.links.incoming_port(), "{case}");
+    }
+}
+
+#[test]
 fn yes_alone_accepts_no_offer_and_enter_none_that_could_do_harm() {
     let facts = MachineFacts {
         closed_ports: [(443, OpenablePort { firewall: "ufw", access: PortAccess::ChosenNetworks })]

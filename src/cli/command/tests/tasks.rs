@@ -51,6 +51,59 @@ fn a_firewall_that_admits_some_networks_is_not_called_closed() {
     }
 }
 
+/// Returns a running machine behind ufw with this `rule`, and with these lines in `jeton.toml`.
+fn behind_ufw(rule: &str, public: &str, openvpn: &str) -> ModelMachine {
+    let mut model = vpn_host(true);
+    model_programs::set_ufw_rules(rule);
+    setup(&model, "--yes --restart-openvpn", pipe()).succeeded();
+    model.is_started = true;
+    let settings = model.machine.read("node/jeton.toml");
+    let settings = settings.replace("\n[public]\n", &format!("\n[public]\n{public}\n"));
+    let settings = settings.replace("\n[openvpn]\n", &format!("\n[openvpn]\n{openvpn}\n"));
+    model.machine.write("node/jeton.toml", &settings);
+    model_programs::take_commands();
+    model
+}
+
+#[test]
+fn a_rule_for_the_balancer_leaves_the_port_of_the_links_open() {
+    const FOR_BALANCER: &str = "Anywhere  ALLOW IN  192.0.2.7";
+    const BALANCER: &str = "trusted_proxies = ['192.0.2.7']";
+    for (rule, public, port, has_nginx, options, is_closed) in [
+        (FOR_BALANCER, BALANCER, 443, false, "", false),
+        ("22/tcp  ALLOW IN  192.0.2.7", BALANCER, 443, false, "", true),
+        (FOR_BALANCER, "trusted_proxies = ['127.0.0.1']", 443, false, "", true),
+        (FOR_BALANCER, BALANCER, 8443, false, "", false),
+        (FOR_BALANCER, BALANCER, 8443, true, "", true),
+        (FOR_BALANCER, BALANCER, 8443, false, "--no-proxy", true),
+    ] {
+        let mut model = behind_ufw(rule, public, "");
+        let settings = model.machine.read("node/jeton.toml");
+        model.machine.write("node/jeton.toml", &settings.replace(":443", &format!(":{port}")));
+        model.programs.extend(has_nginx.then_some((443, "nginx")));
+        let run = setup(&model, &format!("--yes {options}"), pipe()).succeeded();
+        let due = if is_closed { Due::Now } else { Due::Later };
+        assert!(run.tasks(due).contains(&OpenFirewall), "{public}: {}", run.screen);
+        assert_eq!(run.screen.contains("ufw closes"), is_closed, "{public}: {}", run.screen);
+    }
+}
+
+#[test]
+fn setup_leaves_an_ignored_port_alone_unless_it_is_told_to_open_it() {
+    let model = behind_ufw("", "", "ignore = ['links-port-closed']");
+    for (options, console) in [("--yes", pipe()), ("", terminal(&[]))] {
+        let run = changing_nothing(&model, || setup(&model, options, console)).succeeded();
+        assert!(run.says_nothing_changes() && !run.screen.contains("ufw"), "{}", run.screen);
+    }
+
+    let moved = format!("--dry-run --public-url https://{ADDRESS}:9443");
+    let run = setup(&model, &moved, pipe()).succeeded();
+    assert!(run.screen.contains("ufw allow 9443/tcp"), "{}", run.screen);
+
+    setup(&model, "--yes --open-firewall", pipe()).succeeded();
+    assert_eq!(model_programs::take_commands(), ["ufw allow 443/tcp"]);
+}
+
 #[test]
 fn a_host_name_is_doubted_if_it_leads_elsewhere_but_not_if_the_hosts_file_hides_it() {
     for (record, is_doubted) in [("198.51.100.9", true), ("127.0.1.1", false), ("::1", false)] {
