@@ -219,3 +219,47 @@ fn a_corrected_table_of_many_users_names_the_earlier_link_of_each() {
         assert_eq!(notes.matches("an earlier link for pc").count(), expected, "{notes}");
     }
 }
+
+#[test]
+fn a_corrected_row_names_the_link_at_its_former_address_and_no_other() {
+    // A refused address makes the second run resume the first one, in the same batch.
+    for other_address in ["bob@example.com", "gone@example.com"] {
+        let server = MailingServer::new();
+        server.write("refuse-gone@example.com", NO_SUCH_USER);
+        let send = |maria: &str, bob: &str| {
+            server.write("staff.csv", &format!("user,email\nmaria,{maria}\nbob,{bob}\n"));
+            let code = i32::from(bob.starts_with("gone"));
+            let (report, notes) = server.run("mint --csv staff.csv --mail", code);
+            let row = report.lines().find(|row| row.starts_with("maria,")).unwrap();
+            (row.split(',').nth(3).unwrap().to_owned(), notes)
+        };
+        let (wrong, _) = send("mario@example.com", other_address);
+        let (right, notes) = send("maria@example.com", "bob@example.com");
+        assert!(notes.contains(&format!("was wrong: jeton revoke {wrong}\n")), "{notes}");
+        assert!(!notes.contains(&right) && !notes.contains("link for bob"), "{notes}");
+        assert!(notes.contains("Renewal emails for bob go to bob@example.com."), "{notes}");
+    }
+}
+
+#[test]
+fn replacing_a_stored_address_counts_the_links_that_still_work() {
+    let server = MailingServer::new();
+    let set = |address: &str| server.run(&format!("user set maria --email {address}"), 0);
+    server.run("mint --user maria", 0);
+    assert!(!set("mario@example.com").1.contains("still work"), "no address was stored");
+    server.run("mint --user maria --mail", 0);
+    assert!(!set("Mario@example.com").1.contains("still work"));
+
+    for (address, former) in [("maria@example.com", "Mario@"), ("none", "maria@")] {
+        let (result, notes) = set(address);
+        assert!(
+            notes.contains("2 links for maria still work") && notes.contains(former),
+            "{notes}"
+        );
+        assert!(!notes.contains("jeton revoke") && result.lines().count() == 1, "{result}{notes}");
+    }
+
+    set("maria@example.com");
+    server.run("revoke --user maria", 0);
+    assert!(!set("holt@example.com").1.contains("still work"));
+}

@@ -4,6 +4,7 @@
 //! `terminal/` for output. A command writes its result to stdout and remarks for people to stderr.
 //! It fails with a [`Failure`](jeton_core::failure::Failure).
 
+mod address_change;
 mod choice;
 mod command;
 mod confirmation;

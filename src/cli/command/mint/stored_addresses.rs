@@ -1,6 +1,6 @@
 //! What `jeton mint --mail` says about the stored addresses of the users whom it has emailed.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap};
 
 use jeton_core::problem::Problem;
 use jeton_core::text::mail_address::MailAddress;
@@ -8,15 +8,12 @@ use jeton_core::text::{counted, shell};
 use jeton_core::token::{Nonce, Token, UserName};
 use jeton_service::api::tokens::RecordedToken;
 
+use crate::cli::address_change::{is_same_address, working_links};
 use crate::cli::terminal::output;
-use crate::client::query::TokenFilter;
-use crate::client::{AdminClient, ClientError};
+use crate::client::AdminClient;
 
 /// The most ids in a command that a hint spells out.
 const IDS_MAX: usize = 5;
-
-/// The most users whose links are requested one by one. Each request reads all links.
-const SINGLE_REQUESTS_MAX: usize = 16;
 
 /// A link that went to another address than its user's stored one.
 struct OtherAddress<'a> {
@@ -39,17 +36,18 @@ pub(super) fn compare(
     let mut others = Vec::new();
     for RecordedToken { id, user, stored_email, .. } in answers {
         let (Some(stored), Some(to)) = (stored_email, mailed_to.get(id)) else { continue };
-        if stored.as_str().to_lowercase() == to.as_str().to_lowercase() {
-            stored_as_mailed.insert(stored.as_str());
+        if is_same_address(stored, to) {
+            stored_as_mailed.insert((user, stored.as_str()));
         } else {
             others.push(OtherAddress { user, stored, to });
         }
     }
 
     let users = others.iter().map(|other| other.user).collect();
-    // A resumed table has links of an earlier run, but they are in the same batch.
-    let batches: HashSet<_> = mailed_to.keys().map(|id| id.batch()).collect();
-    let mut earlier = working_links(&users, node, |id| !batches.contains(&id.batch())).ok();
+    // `tokens` includes the links that an earlier run has sent to the table's present rows. That run's
+    // link for a row which was corrected since is in the same batch, but is not among them.
+    let mut earlier = working_links(&users, node, |id| !mailed_to.contains_key(&id)).ok();
+    let has_other_addresses = !others.is_empty();
     for other in others {
         output::report(&other.warning());
         let ids = earlier.as_mut().map(|earlier| earlier.remove(other.user).unwrap_or_default());
@@ -58,9 +56,12 @@ pub(super) fn compare(
         }
     }
 
+    // The remark follows a sentence about the first row of a table, which may be another user's.
     match Vec::from_iter(stored_as_mailed).as_slice() {
         [] => None,
-        [only] => Some(format!("Renewal emails go to {only}.")),
+        [(_, only)] if tokens.len() == 1 => Some(format!("Renewal emails go to {only}.")),
+        [(user, only)] => Some(format!("Renewal emails for {user} go to {only}.")),
+        _ if has_other_addresses => None,
         _ => Some("Renewal emails go to the same addresses.".to_owned()),
     }
 }
@@ -75,30 +76,6 @@ impl OtherAddress<'_> {
             shell::operand(user.as_str())
         ))
     }
-}
-
-/// Returns the ids of the recorded links of `users` that still work, as far as each `is_wanted`.
-fn working_links(
-    users: &BTreeSet<&UserName>,
-    node: &AdminClient,
-    is_wanted: impl Fn(Nonce) -> bool,
-) -> Result<HashMap<UserName, Vec<Nonce>>, ClientError> {
-    let asked: Vec<_> = if users.len() <= SINGLE_REQUESTS_MAX {
-        users.iter().map(|user| Some((*user).clone())).collect()
-    } else {
-        vec![None]
-    };
-    let mut found = HashMap::<_, Vec<_>>::new();
-    for user in asked {
-        for page in node.tokens(&TokenFilter { user, ..TokenFilter::default() }) {
-            for link in page?.tokens {
-                if users.contains(&link.user) && is_wanted(link.id) {
-                    found.entry(link.user).or_default().push(link.id);
-                }
-            }
-        }
-    }
-    Ok(found)
 }
 
 /// Returns a warning about the earlier links of `user`, which may be in the wrong mailbox. `ids` is
