@@ -2,7 +2,7 @@
 
 use super::error::{MailEffect, MailError};
 use super::known_refusals::{
-    KNOWN_REFUSALS, KnownRefusal, LOGIN_NEEDED, RefusalScope, SENDER_REFUSED,
+    GREYLISTED, KNOWN_REFUSALS, KnownRefusal, LOGIN_NEEDED, RefusalScope, SENDER_REFUSED,
 };
 
 /// Refusals are equal if so many of their first words are. Diagnostic data may follow.
@@ -47,6 +47,9 @@ impl SmtpReply<'_> {
         let mut error = MailError::new(self.effect(scope), what, refusal.hint);
         if scope != RefusalScope::Recipient {
             error.pattern = Some(pattern(self.code, shown));
+        }
+        if refusal == GREYLISTED {
+            error.hint_without_retries = Some("try again in a few minutes");
         }
         error
     }

@@ -22,6 +22,8 @@ pub struct MailError {
     pub(crate) pattern: Option<String>,
     pub what: String,
     pub hint: String,
+    /// What replaces a `hint` that is only of use to a sender that retries.
+    pub(super) hint_without_retries: Option<&'static str>,
 }
 
 /// Which mails an error concerns, and for how long.
@@ -47,11 +49,17 @@ impl MailError {
             pattern: None,
             what: one_line(what.as_ref()),
             hint: hint.into(),
+            hint_without_retries: None,
         }
     }
 
     pub(super) fn fatal(what: impl AsRef<str>, hint: impl Into<String>) -> Self {
         Self::new(MailEffect::Fatal, what, hint)
+    }
+
+    /// Fits the hint to a sender that tries each mail once.
+    pub(super) fn without_retries(self) -> Self {
+        Self { hint: self.hint_without_retries.map_or(self.hint, str::to_owned), ..self }
     }
 
     /// Marks the mail as one that may arrive.

@@ -20,7 +20,7 @@ pub(super) enum RefusalScope {
     Unclear,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Eq, PartialEq)]
 pub(super) struct KnownRefusal {
     /// The reply has one of these texts, in lower case. Blanks around a status code match it whole.
     pub(super) signs: &'static [&'static str],
@@ -41,6 +41,13 @@ pub(super) const LOGIN_NEEDED: KnownRefusal = KnownRefusal {
     scope: RefusalScope::Account,
     cause: "the server needs a login",
     hint: "set `mail.user` and `mail.password_file`",
+};
+
+pub(super) const GREYLISTED: KnownRefusal = KnownRefusal {
+    signs: &["greylist", "graylist", "grey-list", "gray-list", "postgrey"],
+    scope: RefusalScope::Recipient,
+    cause: "the server delays email from new senders (greylisting)",
+    hint: "try again in a few minutes, or raise `mail.retry_time_s`",
 };
 
 /// The first match counts, so the words of one provider come before general words and codes.
@@ -99,12 +106,7 @@ pub(super) const KNOWN_REFUSALS: &[KnownRefusal] = &[
         cause: "the account has logged in too often",
         hint: "wait an hour, and look for other programs that log in with this account",
     },
-    KnownRefusal {
-        signs: &["greylist", "graylist", "grey-list", "gray-list", "postgrey"],
-        scope: RefusalScope::Recipient,
-        cause: "the server delays email from new senders (greylisting)",
-        hint: "try again in a few minutes, or raise `mail.retry_time_s`",
-    },
+    GREYLISTED,
     // The texts of these replies speak of limits or of authentication, but concern one recipient.
     KnownRefusal {
         signs: &[

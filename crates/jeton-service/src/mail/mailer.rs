@@ -85,9 +85,12 @@ impl Mailer {
         self.letterhead.reminder(to, page, now)
     }
 
-    /// Sends one mail, in one attempt.
+    /// Sends one mail, in one attempt, for the API.
     pub fn send(&self, letter: &Letter) -> Result<(), MailError> {
-        Courier::new(self).send(letter)
+        // The caller may have sent other mails before, so one failed connection does not show that
+        // the server is misnamed.
+        let mut courier = Courier { has_connected: true, ..Courier::new(self) };
+        courier.send(letter).map_err(MailError::without_retries)
     }
 
     /// Sends a mail without a link to `to`. Without an address, it only names the sender to the

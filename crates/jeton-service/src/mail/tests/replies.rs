@@ -59,6 +59,13 @@ fn a_problem_of_the_account_is_fatal_and_has_its_hint() {
     }
 }
 
+#[test]
+fn only_a_sender_that_retries_is_told_to_retry_for_longer() {
+    let error = explain(RCPT, "450 4.2.0 Greylisted");
+    assert!(error.hint.contains("`mail.retry_time_s`"));
+    assert!(!error.without_retries().hint.contains("retry_time_s"));
+}
+
 /// Amazon SES, for example, refuses each unverified recipient.
 #[test]
 fn a_problem_of_one_recipient_concerns_no_other_mail() {

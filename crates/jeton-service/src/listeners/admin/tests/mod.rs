@@ -6,6 +6,7 @@ mod document;
 mod downloads;
 mod invalid_requests;
 mod lists;
+mod mailing;
 mod members;
 mod metrics;
 mod minting;
