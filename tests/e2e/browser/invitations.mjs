@@ -68,6 +68,7 @@ await runScenario(async (browser, options) => {
   assert.equal(await hours.inputValue(), '1');
 
   await correctAnAddress(page, options);
+  await editAnAddress(page, options);
   await mistypeAName(page, options);
   assert.deepEqual(errors, []);
 });
@@ -86,7 +87,9 @@ async function correctAnAddress(page, options) {
   await dialog.getByRole('link', { name: 'Change the stored address' }).click();
   await dialog.getByLabel('Email address').fill('maria@example.com');
   await dialog.getByRole('button', { name: 'Save' }).click();
-  await dialog.waitFor({ state: 'hidden' });
+  await dialog.getByText('2 links still work, and may have gone to the former address mario@example.com').waitFor();
+  await auditState(page, options, 'replaced-address');
+  await followToLinks(page);
 
   // No email leaves here, and the page is told that it has failed.
   await page.route('**/api/v1/tokens', async (route) => {
@@ -107,6 +110,40 @@ async function correctAnAddress(page, options) {
   await dialog.getByText('Revoked 3 earlier links').waitFor();
   assert.equal(await dialog.getByRole('alert').count(), 0);
   await close(dialog);
+}
+
+/** Follows the link of a warning on a user's own page. */
+async function followToLinks(page) {
+  await page.setViewportSize({ width: 360, height: 400 });
+  await page.getByRole('dialog').getByRole('link', { name: /the user.s links/ }).click();
+  await page.getByRole('dialog').waitFor({ state: 'hidden' });
+  await page.waitForFunction(() => document.activeElement.id === 'links');
+  const { y } = await page.locator('#links').boundingBox();
+  assert.ok(y > -1 && y < 400, `the list is at ${y}`);
+  await page.setViewportSize({ width: 1280, height: 900 });
+}
+
+/** The settings are saved even if the links cannot be listed, and a change of case is no change. */
+async function editAnAddress(page, options) {
+  const dialog = page.getByRole('dialog');
+  const save = async (address) => {
+    await page.getByRole('button', { name: 'Edit settings' }).click();
+    await dialog.getByLabel('Email address').fill(address);
+    await dialog.getByRole('button', { name: 'Save' }).click();
+  };
+  await page.goto(`${options.adminUrl}/users/carol`);
+  await save('Carol@example.com');
+  await page.locator('#toasts').getByText('Saved the settings').waitFor();
+
+  await page.route('**/api/v1/tokens?*', (route) => route.fulfill({ json: {} }), { times: 1 });
+  await save('c@example.com');
+  await dialog.getByText('Links may still work, and may have gone to the former address Carol@').waitFor();
+  await close(dialog);
+
+  await page.getByRole('button', { name: 'New Token URL' }).click();
+  await dialog.getByLabel(/^email to/i).fill('carol@example.com');
+  await make(dialog);
+  await followToLinks(page);
 }
 
 async function mistypeAName(page, options) {

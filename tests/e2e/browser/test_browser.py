@@ -203,7 +203,7 @@ class Browser(Case):
         operator.mint("maria", email="mario@example.com")
         self.run_scenario("invitations", world)
         recipients = sorted(mail["To"].partition("@")[0] for mail in server.mails())
-        self.assertEqual(recipients, ["carol", "maria", "maria", "mario"])
+        self.assertEqual(recipients, ["carol", "carol", "maria", "maria", "mario"])
         links = operator.must("GET", "users/maria")["links"]
         self.assertEqual(sorted(link["state"] for link in links), ["revoked"] * 3 + ["unused"])
         self.assertEqual(expired(), [])

@@ -171,7 +171,7 @@ function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAuto
 }
 
 /** Returns the IDs of the links of `user` that still work. */
-async function workingLinks(user) {
+export async function workingLinks(user) {
   const { tokens } = await api("GET", `tokens?${new URLSearchParams({ user })}`).catch((error) => {
     // The request that creates the link says what is wrong with the name.
     if (error.code !== "request") throw error;
@@ -239,6 +239,21 @@ let isCopied = false;
 export function closeLinks() {
   if (isCopied) linksDialog.close();
   else $("#leave").showModal();
+}
+
+/** Follows a `link` in a dialog to the list of a user's links, if that list is on this page. */
+export function showUserLinks(event, link) {
+  if (link.pathname !== location.pathname) return;
+  event.preventDefault();
+  const dialog = link.closest("dialog");
+  const reveal = () => {
+    $("#links").focus({ preventScroll: true });
+    $("#links").scrollIntoView();
+  };
+  // Closing returns the focus to the button that has opened the dialog, so this has to come after it.
+  dialog.addEventListener("close", reveal, { once: true });
+  if (dialog === linksDialog) closeLinks();
+  else dialog.close();
 }
 
 /** Shows the links of a new token. They are not shown again. `earlier` has the IDs of its user's other links. */

@@ -1,8 +1,9 @@
 // Changes the settings of a user, and the label of a device.
 import { api, userPath } from "./api.js";
 import { openForm, showOutcome } from "./dialogs.js";
-import { $, deviceName, message, showToast, subject } from "./dom.js";
+import { $, deviceName, message, showToast, subject, withUnit } from "./dom.js";
 import { swap } from "./lists.js";
+import { workingLinks } from "./new_link.js";
 import { formatDate, lastDayBefore, untilFrom } from "./times.js";
 
 export async function permit(button) {
@@ -33,9 +34,11 @@ export function editSettings(button) {
     if (Object.keys(changes).length === 0) return dialog.close();
 
     const saved = await api("POST", userPath(user, "settings"), changes);
+    const isReplaced = email && "email" in changes && email.toLowerCase() !== changes.email?.toLowerCase();
+    const warnings = isReplaced ? await warnOfEarlierLinks(user, email) : [];
     await swap();
     dialog.close();
-    return reportSettings(button, `Saved the settings for ${shown}`, saved, "until" in changes);
+    return reportSettings(button, `Saved the settings for ${shown}`, saved, "until" in changes, warnings);
   });
   form.email.value = email;
   form.until.value = lastDay;
@@ -45,11 +48,28 @@ export function editSettings(button) {
   form.unbind.closest(".field").hidden = bound !== "true";
 }
 
-function reportSettings(opener, title, saved, hasNewLastDay) {
+/** Returns a paragraph about the links of `user` that may have gone to the `former` address, if any. */
+async function warnOfEarlierLinks(user, former) {
+  // The settings are saved, so a failed lookup only makes the warning less precise.
+  const count = (await workingLinks(user).catch(() => undefined))?.length;
+  if (count === 0) return [];
+  const links = count === undefined ? "Links may still work" : `${withUnit(count, "link")} still ${count === 1 ? "works" : "work"}`;
+  const list = Object.assign(message("a", "", "the user's links"), { href: "#links" });
+  list.dataset.toLinks = "";
+  const advice = message("small", "", "If that address was wrong, open ");
+  advice.append(list, ", and revoke those that went there.");
+  const warning = message("p", "remark", "");
+  // `message` would take backticks in the address for code.
+  warning.append(`${links}, and may have gone to the former address ${former}.`, advice);
+  return [warning];
+}
+
+function reportSettings(opener, title, saved, hasNewLastDay, warnings) {
   if (saved.ends_only_links) {
     const end = `The links stop working on ${formatDate(new Date(saved.until))}.`;
     const task = "jeton cannot revoke an exported profile. On that day, revoke it at your VPN server.";
-    if (hasNewLastDay) showOutcome(opener, title, [message("p", "", end), message("p", "remark", task)]);
+    if (hasNewLastDay) showOutcome(opener, title, [message("p", "", end), message("p", "remark", task), ...warnings]);
+    else if (warnings.length) showOutcome(opener, title, warnings);
     else showToast(`${title}.`, end);
     return;
   }
@@ -61,11 +81,12 @@ function reportSettings(opener, title, saved, hasNewLastDay) {
     ["remark", "These devices stop working earlier. Renew those that still work; the others need a new link:", saved.ending_early],
   ].filter(([, , names]) => hasNewLastDay && names.length);
   if (devices.length === 0) {
-    showToast(`${title}.`, end);
+    if (warnings.length) showOutcome(opener, title, hasNewLastDay ? [message("p", "", end), ...warnings] : warnings);
+    else showToast(`${title}.`, end);
     return;
   }
   const paragraphs = devices.map(([className, text, names]) => message("p", className, text, names.join(", ")));
-  showOutcome(opener, title, [message("p", "", end), ...paragraphs]);
+  showOutcome(opener, title, [message("p", "", end), ...paragraphs, ...warnings]);
 }
 
 export function editLabel(button) {
