@@ -8,6 +8,7 @@ import csv
 import json
 import re
 import tempfile
+import time
 from pathlib import Path
 
 import installers
@@ -255,6 +256,37 @@ class Browser(Case):
             world.must("user", "set", user, "--email", f"{user}@example.com")
         self.run_scenario("renewal_refusals", world)
         self.assertEqual(Operator(world).must("GET", "tokens")["tokens"], [])
+
+    def test_closing_the_question_stops_a_renewal(self):
+        users = [f"user{number:02}" for number in range(12)]
+        world, server = self.issuing_world(*users), self.enterContext(ScriptedServer())
+        configure(world, server.port, per_minute=4)
+        world.serve()
+        for user in users:
+            world.must("user", "set", user, "--email", f"{user}@example.com")
+        self.run_scenario("renewal_stop", world)
+        self.assertEqual([mail["To"].partition("@")[0] for mail in server.mails], users[:8])
+
+    @long_story
+    def test_a_renewal_keeps_to_the_rate_and_outlasts_a_failed_connection(self):
+        attempts = []
+
+        def script(command):
+            if command == "STARTTLS":
+                attempts.append(time.monotonic())
+                return "" if len(attempts) == 4 else None
+            return None
+
+        world, server = self.issuing_world(), self.enterContext(ScriptedServer(script))
+        configure(world, server.port, per_minute=30)
+        world.serve()
+        operator = Operator(world)
+        for user in (f"user{number:02}" for number in range(60)):
+            self.assert_profile(world.download(operator.mint(user).token))
+            operator.must("POST", f"users/{user}/settings", {"email": f"{user}@example.com"})
+        self.run_scenario("renewal_pace", world)
+        self.assertEqual((len(attempts), len(server.mails)), (60, 59))
+        self.assertGreaterEqual(min(later - first for first, later in zip(attempts, attempts[30:])), 60)
 
     @long_story
     def test_the_pages_are_accessible_with_no_user_and_with_2_000(self):

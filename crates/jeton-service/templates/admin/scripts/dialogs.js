@@ -1,5 +1,5 @@
 // Opens dialogs, and sends their forms.
-import { $, $$, busy, showError } from "./dom.js";
+import { $, $$, busy, message, showError } from "./dom.js";
 import { finder } from "./lists.js";
 
 /** Opens `dialog`. When it closes, the browser returns the focus to `opener`. If that button was
@@ -45,16 +45,18 @@ export function openForm(dialog, opener, submit) {
 /** Asks a question. If the reader agrees, runs `send`, and then `report` with its result. */
 export function ask(opener, { title, text, details = [], action, isHarmless = false, send, report }) {
   const dialog = $("#question");
-  const button = $("[type=submit]", dialog);
   $("h2", dialog).textContent = title;
   $("[data-text]", dialog).textContent = text;
   $("[data-details]", dialog).replaceChildren(...details);
-  button.textContent = action;
-  button.className = isHarmless ? "button main" : "button danger solid";
+  // Each question has a button of its own, because that of a closed question may still be busy.
+  const button = message("button", isHarmless ? "button main" : "button danger solid", action);
+  button.type = "submit";
+  $("[type=submit]", dialog).replaceWith(button);
 
   openForm(dialog, opener, async () => {
     const result = await send();
-    dialog.close();
+    // The dialog may show another question by now.
+    if (button.isConnected) dialog.close();
     report(result);
   });
   $("[data-task=close]", dialog).focus();

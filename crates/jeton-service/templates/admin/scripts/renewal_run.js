@@ -2,6 +2,7 @@
 // `jeton device renew --mail`, but tries each email only once, because the reader is waiting.
 import { api, ApiError } from "./api.js";
 import { INVITATION_HOURS } from "./new_link.js";
+import { MINUTE_MS } from "./times.js";
 
 /** The errors of the API that concern one user or device. Any other error would recur. */
 const ERRORS_OF_ONE = new Set([
@@ -37,25 +38,52 @@ export async function mailReminder({ device }) {
   return (await api("POST", "renewals/reminders", { device, send: true })).mail;
 }
 
-/** Sends each of `renewals` with `send`. Returns them with a `state`, which is "sent", "needless",
- * "perhaps", "failed" or "untried". After a failure, they also have a `problem` and a `hint`. */
-export async function mailEach(renewals, send) {
-  const results = [];
-  // The equal refusals since the last email that was sent.
-  let streak = { count: 0 };
-  for (const renewal of renewals) {
-    const { stopAfter, pattern, ...result } = await attempt(renewal, send);
-    results.push({ ...renewal, ...result });
-    if (result.state === "sent") streak = { count: 0 };
-    // A problem of one recipient says nothing about the account, so it leaves the streak alone.
-    if (!stopAfter) continue;
-    streak = { pattern, count: pattern === streak.pattern ? streak.count + 1 : 1 };
-    if (streak.count >= stopAfter) break;
+/** One run of emails. It sends at most `perMinute` in any minute, and reports to a `RunProgress`. */
+export class MailRun {
+  #perMinute;
+  #progress;
+  /** When each attempt at the mail server ended. The server has seen that email by then. */
+  #endedAt = [];
+
+  constructor(perMinute, progress) {
+    this.#perMinute = perMinute;
+    this.#progress = progress;
   }
-  const untried = renewals.slice(results.length).map((renewal) => ({ ...renewal, state: "untried" }));
-  return [...results, ...untried];
+
+  /** Sends each of `renewals` with `send`. Returns them with a `state`, which is "sent", "needless",
+   * "perhaps", "failed", "untried", or "stopped" if the reader has stopped the run. After a failure,
+   * they also have a `problem` and a `hint`. */
+  async mailEach(renewals, send) {
+    const results = [];
+    const withRest = (state) => [...results, ...renewals.slice(results.length).map((renewal) => ({ ...renewal, state }))];
+    // The equal refusals since the last email that was sent.
+    let streak = { count: 0 };
+    for (const renewal of renewals) {
+      await this.#keepToRate();
+      if (this.#progress.isStopped) return withRest("stopped");
+
+      const { stopAfter, pattern, isSkipped, ...result } = await attempt(renewal, send);
+      if (!isSkipped) this.#endedAt.push(performance.now());
+      this.#progress.advance();
+      results.push({ ...renewal, ...result });
+      if (result.state === "sent") streak = { count: 0 };
+      // A problem of one recipient says nothing about the account, so it leaves the streak alone.
+      if (!stopAfter) continue;
+      streak = { pattern, count: pattern === streak.pattern ? streak.count + 1 : 1 };
+      if (streak.count >= stopAfter) break;
+    }
+    return withRest("untried");
+  }
+
+  async #keepToRate() {
+    const oldest = this.#endedAt.at(-this.#perMinute);
+    if (oldest === undefined) return;
+    const left = Math.ceil(oldest + MINUTE_MS - performance.now());
+    if (left > 0 && !this.#progress.isStopped) await this.#progress.wait(left, this.#perMinute);
+  }
 }
 
+/** Tries one email. The result `isSkipped` if jeton has certainly not contacted the mail server. */
 async function attempt(renewal, send) {
   try {
     const { sent, problem, hint, failure } = await send(renewal);
@@ -64,8 +92,9 @@ async function attempt(renewal, send) {
     return { state: mayArrive ? "perhaps" : "failed", problem, hint, stopAfter, pattern };
   } catch ({ code, message: problem, hint }) {
     // Another run has renewed this device since the plan was shown.
-    if (code === "needless_renewal") return { state: "needless" };
+    if (code === "needless_renewal") return { state: "needless", isSkipped: true };
+    if (ERRORS_OF_ONE.has(code)) return { state: "failed", problem, hint, isSkipped: true };
     // Without an answer from jeton, nobody knows whether the email has left.
-    return { state: code ? "failed" : "perhaps", problem, hint, stopAfter: ERRORS_OF_ONE.has(code) ? null : 1 };
+    return { state: code ? "failed" : "perhaps", problem, hint, stopAfter: 1 };
   }
 }

@@ -4,7 +4,8 @@ import { ask, showOutcome } from "./dialogs.js";
 import { asSentence, byReason, listed, message, showToast, subject, withUnit } from "./dom.js";
 import { swap } from "./lists.js";
 import { INVITATION_HOURS } from "./new_link.js";
-import { mailEach, mailLink, mailReminder } from "./renewal_run.js";
+import { RunProgress } from "./progress.js";
+import { mailLink, mailReminder, MailRun } from "./renewal_run.js";
 import { formatDate } from "./times.js";
 
 const SKIPPED = {
@@ -36,6 +37,7 @@ const describe = ({ device, email }) => `${device} to ${email}`;
 
 export async function mailRenewals(button) {
   const { select, user } = button.dataset;
+  const perMinute = Number(button.dataset.perMinute);
   const plan = await api("GET", `renewals?${new URLSearchParams(user ? { select, user } : { select })}`);
   const renewals = plan.devices.filter((renewal) => !obstacle(renewal));
   const reminders = (plan.reminders ?? []).filter((renewal) => !obstacle(renewal));
@@ -54,6 +56,7 @@ export async function mailRenewals(button) {
   const sentences = [
     renewals.length && `Each link works once within ${withUnit(INVITATION_HOURS / 24, "day")}.`,
     !canResume && `Do this only once, because ${WHY_NO_REPEAT}.`,
+    count > perMinute && `jeton sends at most ${withUnit(perMinute, "email")} a minute.`,
     "Keep this page open until the emails are sent.",
   ];
   ask(button, {
@@ -66,8 +69,17 @@ export async function mailRenewals(button) {
     ],
     action: "Send",
     isHarmless: true,
-    // A failure of the links does not hold back the reminders.
-    send: async () => [...(await mailEach(renewals, mailLink)), ...(await mailEach(reminders, mailReminder))],
+    send: async () => {
+      const sayStopping = () => showOutcome(button, "Stopping", [message("p", "", "Waiting for the email that is under way.")]);
+      const progress = new RunProgress(count, sayStopping);
+      const run = new MailRun(perMinute, progress);
+      try {
+        // A failure of the links does not hold back the reminders.
+        return [...(await run.mailEach(renewals, mailLink)), ...(await run.mailEach(reminders, mailReminder))];
+      } finally {
+        progress.end();
+      }
+    },
     report: (results) => {
       const sent = results.filter(({ state }) => state === "sent").length;
       showOutcome(button, `Emailed ${sent} of ${mails}`, describeResults(results, skipped, canResume));
@@ -95,19 +107,23 @@ function describeResults(results, skipped, canResume) {
   const withProblem = (result) => `${describe(result)}: ${result.problem}`;
   // If the run cannot be resumed, these need Renew just as the failed ones do.
   const leftOut = canResume ? [] : skipped.filter((renewal) => !hadItsTurn(renewal));
-  const hasMissedSome = having("failed", "untried").length + leftOut.length > 0;
+  const hasFailures = having("failed", "untried").length > 0;
+  const isStopped = having("stopped").length > 0;
+  const hasMissedSome = hasFailures || isStopped || leftOut.length > 0;
   const hasReachedSome = having("sent", "perhaps", "needless").length > 0 || skipped.some(hadItsTurn);
+  const when = isStopped && !hasFailures ? "To email the rest" : "Once you have fixed the cause";
   const advice =
     canResume || !hasReachedSome
-      ? "Once you have fixed the cause, choose Email renewal links again. Nobody gets a second link."
+      ? `${when}, choose Email renewal links again. Nobody gets a second link.`
       : `Do not repeat this, because ${WHY_NO_REPEAT}. Use Renew for each device that was missed.`;
   const hints = new Set(results.map(({ hint }) => hint).filter(Boolean));
   return [
-    ...(hasMissedSome ? [message("p", "", advice)] : []),
+    ...(hasMissedSome ? [message("p", "", isStopped ? `The run was stopped. ${advice}` : advice)] : []),
     ...listed("Not emailed", having("failed").map(withProblem), "problem", "\n\n"),
     ...listed("Perhaps emailed. If the email does not arrive, use Renew", having("perhaps").map(withProblem), "problem", "\n\n"),
     ...[...hints].map((hint) => message("p", "soft", `Hint: ${asSentence(hint)}`)),
     ...listed("Not tried, because these emails would probably have failed too", having("untried").map(describe), "problem", "\n"),
+    ...listed("Not emailed, because the run was stopped", having("stopped").map(describe), "remark", "\n"),
     ...listed("Skipped, because renewed or revoked meanwhile", having("needless").map(({ device }) => device)),
     ...listSkipped(leftOut),
   ];

@@ -1,5 +1,7 @@
 //! What the dialog for a new link offers.
 
+use std::num::NonZeroU32;
+
 use jeton_core::token::{Lifetime, ProfileKind, TrustedKeys as _};
 
 use crate::listeners::admin::AdminListener;
@@ -14,6 +16,8 @@ pub(super) struct LinkForm {
     pub(super) kinds: Vec<(ProfileKind, KindWords)>,
     /// The usual language of mails; `None` if this node sends none.
     pub(super) mail_language: Option<Language>,
+    /// The setting `mail.per_minute`; `None` if this node sends no mail.
+    pub(super) mails_per_minute: Option<NonZeroU32>,
     /// Where users sign in to replace their devices, if they can.
     pub(super) account_page: Option<String>,
 }
@@ -32,13 +36,15 @@ impl LinkForm {
     pub(super) const HOURS_MAX: u32 = Lifetime::MAX.seconds() / 3_600;
 
     pub(super) fn new(listener: &AdminListener) -> Self {
+        let mailer = listener.service.mailer.load_full();
         let passwords = listener.service.redeemer.profiles.passwords();
         let kinds = ProfileKind::ALL.into_iter().filter(|kind| passwords.allow(*kind));
         Self {
             minting: Minting::new(listener),
             serves_any_user: listener.service.redeemer.profiles.serves_any_user(),
             kinds: kinds.map(|kind| (kind, KindWords::new(kind))).collect(),
-            mail_language: listener.service.mailer.load().as_ref().map(|mailer| mailer.language()),
+            mail_language: mailer.as_ref().map(|mailer| mailer.language()),
+            mails_per_minute: mailer.map(|mailer| mailer.config().per_minute),
             account_page: listener.service.account_page(),
         }
     }
