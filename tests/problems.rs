@@ -264,6 +264,21 @@ fn a_healthy_machine_has_no_problem_even_if_it_cannot_reach_its_own_addresses() 
 }
 
 #[test]
+fn the_plan_of_a_first_setup_shows_the_current_directory_as_an_absolute_path() {
+    let machine = Installation::new();
+    let dir = machine.dir.path().canonicalize().unwrap().join("bin");
+    let vpn = machine.path("demo/openvpn");
+    let setup = format!(
+        "{SETUP} --public-url https://127.0.0.1:{} --openvpn {}",
+        free_port(),
+        vpn.display()
+    );
+    let said = jeton(&dir, &Vec::from_iter(setup.split(' '))).output().unwrap();
+    let said = text(&said.stdout) + &text(&said.stderr);
+    assert!(said.contains(&format!("create {}/jeton.toml", dir.display())), "{said}");
+}
+
+#[test]
 fn mint_mentions_an_address_that_has_stopped_answering_until_it_is_ignored() {
     let mut machine = Installation::new();
     lapsed_remote(&mut machine);

@@ -111,7 +111,8 @@ pub(crate) struct SetupArgs {
     #[arg(long, hide = true, conflicts_with_all = ["undo", "dry_run"])]
     only_apparmor: bool,
 
-    /// Directory for jeton's files, as for `jeton init`
+    /// Directory for jeton's files [default: the directories of the service, if jeton was installed
+    /// as a package; else the current directory]
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     dir: Option<PathBuf>,
 

@@ -1,7 +1,7 @@
 //! Compares jeton's own files with the decision, and writes what differs. On a first run, the files
 //! to compare with are those that `jeton init` would create.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
@@ -349,12 +349,15 @@ fn plan_creation(
 
 /// Returns the steps that create the files and the CA for `found`.
 fn creation_steps(request: &SetupRequest<'_>, found: Option<&FoundServer>) -> Vec<PlanStep> {
+    // Without a package or `--dir`, the directory is `.`, which is easy to overlook.
+    let absolute = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let files = format!(
         "create {}, keys, and the ledger {}",
-        request.file().display(),
-        request.layout.path("ledger").display()
+        absolute(&request.file()).display(),
+        absolute(&request.layout.path("ledger")).display()
     );
-    let brief = format!("create jeton's settings and keys in {}", request.layout.dir.display());
+    let brief =
+        format!("create jeton's settings and keys in {}", absolute(&request.layout.dir).display());
     let certificates = found.map(|found| match &found.ca_key {
         Some(_) if found.has_ca_in_place(&request.layout) => {
             format!("use the CA in {} for devices", found.pki.display())
