@@ -174,13 +174,14 @@ impl FamilyFirewalls {
             // The kernel applies the rules of both, and neither program shows the rules of the other.
             let rules = output("nft", &["--numeric-protocol", "list", "ruleset"]);
             let plain = if family == IpFamily::V6 { "ip6tables" } else { "iptables" };
-            if let Some(rules) = rules {
-                listings.push(FirewallListing::Nftables(rules));
-                iptables_on_nft = read_iptables_on_nft(plain);
-            }
+            let has_nftables = rules.is_some();
+            listings.extend(rules.map(FirewallListing::Nftables));
             for program in [format!("{plain}-legacy"), plain.to_owned()] {
                 let saved = output(&format!("{program}-save"), &[]);
                 listings.extend(saved.map(|saved| FirewallListing::Iptables { program, saved }));
+            }
+            if has_nftables {
+                iptables_on_nft = find_iptables_on_nft(plain, &listings);
             }
         }
         let tunnels = network::tunnel_networks();
@@ -277,9 +278,15 @@ impl ClosedPort {
 }
 
 /// Returns the variant of the `plain` program that works on nftables, and the rules that it saves.
-fn read_iptables_on_nft(plain: &str) -> Option<(String, String)> {
-    let is_legacy = output(plain, &["--version"]).is_some_and(|it| it.contains("(legacy)"));
-    let program = if is_legacy { format!("{plain}-nft") } else { plain.to_owned() };
-    let saved = output(&format!("{program}-save"), &[])?;
-    Some((program, saved))
+/// Usually that is `plain` itself, whose rules are among the `listings`.
+fn find_iptables_on_nft(plain: &str, listings: &[FirewallListing]) -> Option<(String, String)> {
+    if output(plain, &["--version"]).is_some_and(|version| version.contains("(legacy)")) {
+        let program = format!("{plain}-nft");
+        let saved = output(&format!("{program}-save"), &[])?;
+        return Some((program, saved));
+    }
+    listings.iter().find_map(|listing| {
+        let FirewallListing::Iptables { program, saved } = listing else { return None };
+        (program == plain).then(|| (program.clone(), saved.clone()))
+    })
 }
