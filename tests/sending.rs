@@ -242,6 +242,23 @@ fn a_corrected_row_names_the_link_at_its_former_address_and_no_other() {
 }
 
 #[test]
+fn the_remark_on_renewal_emails_names_its_user_even_if_a_table_yields_only_one_link() {
+    let server = MailingServer::new();
+    let (_, notes) = server.run("mint --user carl --mail carl@example.com", 0);
+    assert!(notes.contains("Renewal emails go to carl@example.com."), "{notes}");
+
+    // The journal skips maria's row, and her link has expired.
+    server.write("staff.csv", "user,email\nmaria,maria@example.com\n");
+    server.run("mint --csv staff.csv --mail", 0);
+    let journal = server.read("staff.csv.mail-journal");
+    server.write("staff.csv", "user,email\nmaria,maria@example.com\nbob,bob@example.com\n");
+    let (before, after) = journal.split_once("\"issued_at\":\"").unwrap();
+    server.write("staff.csv.mail-journal", &format!("{before}\"issued_at\":\"2020{}", &after[4..]));
+    let (_, notes) = server.run("mint --csv staff.csv --mail", 0);
+    assert!(notes.contains("Renewal emails for bob go to bob@example.com."), "{notes}");
+}
+
+#[test]
 fn replacing_a_stored_address_counts_the_links_that_still_work() {
     let server = MailingServer::new();
     let set = |address: &str| server.run(&format!("user set maria --email {address}"), 0);

@@ -126,7 +126,7 @@ impl MintArgs {
         if orders.rows().flatten().any(|row| self.link.has_default_lifetime(&row.order)) {
             output::remark(SHORT_FOR_EMAIL);
         }
-        let mailed = SentLinks { addresses, ..shown };
+        let mailed = SentLinks { addresses, has_several_orders: orders.count > 1, ..shown };
 
         let recorded = service.map_or(Ok(None), |service| service.record(&mailed));
         result.and(recorded)

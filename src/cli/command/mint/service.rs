@@ -76,6 +76,8 @@ pub(super) struct SentLinks {
     pub(super) notes: Vec<Option<Note>>,
     /// Empty unless the links were mailed.
     pub(super) addresses: Vec<MailAddress>,
+    /// Whether the run is for more links than one, however many of them it has emailed.
+    pub(super) has_several_orders: bool,
 }
 
 /// Returns `true` if `name` has a profile on this machine, or is a user whom the service knows.
@@ -229,7 +231,7 @@ impl MintService {
 
     /// Records the links, and the addresses that they were mailed to. Returns a remark on these.
     pub(super) fn record(&self, links: &SentLinks) -> Result<Option<String>, Failure> {
-        let SentLinks { tokens, notes, addresses } = links;
+        let SentLinks { tokens, notes, addresses, has_several_orders } = links;
         let bar = if tokens.len() > QUICK_RECORDS_MAX {
             output::remark(
                 "Recording the links. If this is interrupted, all links still work, but \
@@ -254,9 +256,13 @@ impl MintService {
         bar.finish_and_clear();
 
         match recorded {
-            Ok(answers) => {
-                Ok(stored_addresses::compare(tokens, addresses, &answers, self.recorder.node()))
-            }
+            Ok(answers) => Ok(stored_addresses::compare(
+                tokens,
+                addresses,
+                *has_several_orders,
+                &answers,
+                self.recorder.node(),
+            )),
             Err(failure) if !self.is_required => {
                 remark_unrecorded(&failure);
                 Ok(None)

@@ -27,6 +27,7 @@ struct OtherAddress<'a> {
 pub(super) fn compare(
     tokens: &[Token],
     addresses: &[MailAddress],
+    has_several_orders: bool,
     answers: &[RecordedToken],
     node: &AdminClient,
 ) -> Option<String> {
@@ -59,7 +60,7 @@ pub(super) fn compare(
     // The remark follows a sentence about the first row of a table, which may be another user's.
     match Vec::from_iter(stored_as_mailed).as_slice() {
         [] => None,
-        [(_, only)] if tokens.len() == 1 => Some(format!("Renewal emails go to {only}.")),
+        [(_, only)] if !has_several_orders => Some(format!("Renewal emails go to {only}.")),
         [(user, only)] => Some(format!("Renewal emails for {user} go to {only}.")),
         _ if has_other_addresses => None,
         _ => Some("Renewal emails go to the same addresses.".to_owned()),
