@@ -356,6 +356,17 @@ fn names_the_list_that_the_server_reads() {
 }
 
 #[test]
+fn prints_the_command_for_a_missing_crl_only_for_the_layout_of_easy_rsa_3() {
+    let machine = Machine::with("crl-verify crl.pem");
+    let ca = root();
+    machine.write("server/ca.crt", &ca).write("server/easy-rsa/pki/ca.crt", &ca);
+    machine.write("server/easy-rsa/pki/private/ca.key", "");
+    assert_has(&machine.failure("server", true), "--days=3650 gen-crl`, and copy pki/crl.pem");
+    fs::remove_dir_all(machine.path("server/easy-rsa/pki/issued")).unwrap();
+    assert_has(&machine.failure("server", true), "default_crl_days");
+}
+
+#[test]
 fn copies_an_inline_key_rather_than_naming_a_file_with_other_secrets() {
     let block = format!("<tls-crypt>\n{STATIC_KEY}</tls-crypt>\n");
     let machine = Machine::with(&block);

@@ -18,7 +18,7 @@ use jeton_service::node::config::{Config, ProfilesConfig};
 use serde::Deserialize;
 
 use super::device_count::DeviceCount;
-use crate::host::wording;
+use super::pki_commands;
 
 /// The most bytes of the audit log that are read: about a million lines.
 const AUDIT_LEN_MAX: u64 = 256 << 20;
@@ -69,10 +69,11 @@ pub(super) fn report(config: &Config, servers: &[VpnServer], valid_can: &str) ->
         return (!devices.is_empty()).then_some(counts);
     }
 
-    let mut commands = PkiCommands::new(match &config.profiles {
+    let pki = match &config.profiles {
         Some(ProfilesConfig::EasyRsa { pki, .. }) => std::path::absolute(pki).ok(),
         _ => servers.iter().find_map(pki::find),
-    });
+    };
+    let mut commands = PkiCommands::new(pki.clone());
     for user in &users {
         commands.revoke(user.as_str());
     }
@@ -81,10 +82,8 @@ pub(super) fn report(config: &Config, servers: &[VpnServer], valid_can: &str) ->
         let count = counted(unknown, "more revocation");
         lines.push(format!("# likewise for the users of {count}, who are in an older audit log"));
     }
-    Some(format!(
-        "{counts} Do that for the users with revoked devices:{}",
-        wording::indented(lines)
-    ))
+    let introduction = format!("{counts} Do that for the users with revoked devices");
+    Some(pki_commands::present(&introduction, lines, pki.as_deref(), config, servers))
 }
 
 fn gate_rules(config: &Config, servers: &[VpnServer]) -> DownloadRules {

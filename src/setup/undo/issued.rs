@@ -14,8 +14,8 @@ use jeton_service::certificates::ca::CertificateChain;
 use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::device_count::DeviceCount;
+use super::pki_commands;
 use crate::host::layout::Layout;
-use crate::host::wording;
 use crate::init::authority::files::{CERTIFICATE, KEY};
 use crate::server_edit::ca_directory::entries;
 use crate::server_edit::server_file::WRITABLE;
@@ -118,9 +118,11 @@ pub(super) fn report(
     count: Option<DeviceCount>,
     valid_can: &str,
     certificates: &[CaCertificate],
+    config: &Config,
     servers: &[VpnServer],
 ) -> String {
-    let mut commands = PkiCommands::new(servers.iter().find_map(pki::find));
+    let pki = servers.iter().find_map(pki::find);
+    let mut commands = PkiCommands::new(pki.clone());
     let (roots, below_pki): (Vec<_>, Vec<_>) =
         certificates.iter().partition(|ca| ca.chain.is_root());
 
@@ -145,8 +147,9 @@ pub(super) fn report(
             "To be sure, install that CRL"
         };
         let own_crls = |file: &Path| usize::from(certificates.iter().any(|ca| ca.has_crl_in(file)));
-        let lines = wording::indented(commands.finish(servers, own_crls));
-        text.push(format!("{purpose}. This also works after a purge:{lines}"));
+        let lines = commands.finish(servers, own_crls);
+        let introduction = format!("{purpose}. This also works after a purge");
+        text.push(pki_commands::present(&introduction, lines, pki.as_deref(), config, servers));
     }
     for root in roots {
         text.push(format!(

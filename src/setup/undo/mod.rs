@@ -1,12 +1,13 @@
 //! `jeton setup --undo`, and what to know before jeton leaves a machine.
 //!
 //! Devices keep connecting without jeton. `issued` reports on the devices with certificates of
-//! jeton's CA, and `gated` on the devices that share their users' certificates. `pki_commands` writes
-//! the commands that revoke either.
+//! jeton's CA, and `gated` on the devices that share their users' certificates. `pki_commands`
+//! presents the commands that revoke either.
 
 mod device_count;
 mod gated;
 mod issued;
+mod pki_commands;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -186,7 +187,8 @@ impl UndoPlan {
         }
         if has_ca {
             let condition = self.condition_to_connect();
-            let report = issued::report(count, &condition, &self.ca_certificates, &self.servers);
+            let Self { ca_certificates, config, servers, .. } = &*self;
+            let report = issued::report(count, &condition, ca_certificates, config, servers);
             self.warnings.push(Problem::warning(report).named(problem_names::ISSUED_DEVICES_STAY));
         }
     }

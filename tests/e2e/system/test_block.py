@@ -645,6 +645,45 @@ class Packaged(Installed):
     def test_the_printed_command_works_in_the_home_of_a_user(self) -> None:
         self.block_with_the_pki_in("/home/admin", "admin")
 
+    def block_with_an_old_copy_in(self, home: str, owner: str) -> tuple[str, dict[str, Path]]:
+        """Revokes paul in the original after the copy was made. Returns the verdict on olga."""
+        self.install(installers.nyr)
+        profiles = {user: self.add_user(user) for user in ("olga", "paul", "rita")}
+        self.must(f"useradd --create-home --home-dir /home/admin admin; chmod 700 {home}")
+        self.must(f"mv /etc/openvpn/server/easy-rsa /srv; cp -a /srv/easy-rsa {home}")
+        self.must(f"chown -R {owner}: {home}/easy-rsa")
+        self.revoke_in_the_original("paul")
+        self.must(f"{self.setup} --pki {home}/easy-rsa/pki --no-revoke-in-pki")
+
+        text = self.machine.run("jeton user block olga --wait 60").stdout
+        self.assertNotIn("gen-crl", text)
+        return text, profiles
+
+    def revoke_in_the_original(self, user: str) -> None:
+        easy_rsa = "/usr/share/easy-rsa/easyrsa --batch"
+        self.must(f"cd /srv/easy-rsa; {easy_rsa} revoke {user}; {easy_rsa} --days=3650 gen-crl")
+        self.must("cp /srv/easy-rsa/pki/crl.pem /etc/openvpn/server/crl.pem")
+
+    def assert_both_leavers_are_out(self, profiles: dict[str, Path]) -> None:
+        self.assertRegex(self.must("jeton user block olga --wait 60 2>&1"), r"\Aolga is out")
+        self.assert_is_refused(profiles["olga"])
+        self.assert_is_refused(profiles["paul"])
+        self.assert_connects(profiles["rita"])
+
+    @long_story
+    def test_the_command_for_an_old_copy_of_root_keeps_an_earlier_revocation(self) -> None:
+        text, profiles = self.block_with_an_old_copy_in("/root", "root")
+        self.must(re.findall("run `([^`]+)`", text)[0])
+        self.assert_both_leavers_are_out(profiles)
+
+    @long_story
+    def test_the_steps_for_an_old_copy_of_a_user_lead_to_the_original(self) -> None:
+        text, profiles = self.block_with_an_old_copy_in("/home/admin", "admin")
+        self.assertIn("A CRL of /home/admin/easy-rsa/pki would let up to 1 revoked certificate back in", text)
+        self.assertIn("into /etc/openvpn/server/crl.pem,", text)
+        self.revoke_in_the_original("olga")
+        self.assert_both_leavers_are_out(profiles)
+
     @long_story
     def test_the_service_sees_a_former_ca_and_a_fingerprint(self) -> None:
         self.install(installers.nyr)

@@ -196,4 +196,14 @@ impl Crl {
     pub fn may_be_signed_by(&self, ca: &Certificate) -> bool {
         self.names_issuer(ca) && self.check_signature(ca) != SignatureCheck::Invalid
     }
+
+    /// Returns `true` if the key of `ca` has signed the CRL, which may name another certificate of
+    /// that key after a renewal. If jeton cannot check the signature, the name decides.
+    pub fn is_from_key_of(&self, ca: &Certificate) -> bool {
+        match self.check_signature(ca) {
+            SignatureCheck::Valid => true,
+            SignatureCheck::Invalid => false,
+            SignatureCheck::Unknown => self.names_issuer(ca),
+        }
+    }
 }

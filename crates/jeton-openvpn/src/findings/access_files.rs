@@ -90,7 +90,7 @@ impl AccessFiles {
 fn read_recipe(server: &VpnServer, pki: &Path) -> Option<EasyRsaRecipe> {
     let commands = PkiCommands::new(Some(pki.to_owned()));
     let crl_file = server.crl_file()?.canonicalize().ok()?;
-    if !commands.has_program() || !pki.join("issued").is_dir() {
+    if !commands.has_program() || !pki::has_easy_rsa_3_layout(pki) {
         return None;
     }
 

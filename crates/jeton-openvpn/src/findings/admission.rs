@@ -12,6 +12,7 @@ use super::access_files::AccessFiles;
 use super::authority::{first_in, is_from_former_ca, replaced_certificates};
 use super::inspection::{FileObstacle, ServerInspection};
 use super::loading::LoadedServers;
+use super::missing_rows::MissingRows;
 use super::pair::Calendar;
 use super::permissions::let_enter;
 use super::published;
@@ -58,6 +59,10 @@ pub struct ServerAdmission {
     pub pki: Option<PathBuf>,
     /// Whether the index of that PKI belongs to another user than root.
     pub has_pki_of_user: bool,
+    /// The revocations that a new CRL of that PKI would undo.
+    pub missing_rows: Option<MissingRows>,
+    /// The names by which `easyrsa revoke` may find the server's own certificate.
+    pub own_names: Vec<String>,
     /// The certificates of that PKI that the server refuses.
     pub revoked: BTreeSet<PkiSerial>,
     /// Where the server looks for revoked certificates.
@@ -182,6 +187,8 @@ fn admission(
         has_gate: server.asks_gate() && server.control_keys.len() == 1,
         pki: inspection.pki.clone(),
         has_pki_of_user: inspection.pki_owner.is_some(),
+        missing_rows: inspection.missing_rows.clone(),
+        own_names: own_names(inspection),
         crl: server.crl.as_ref().map(|line| line.value.clone()),
         crl_prerequisite: crl_prerequisite(inspection),
         former_cas: former_crls
@@ -203,6 +210,14 @@ fn admission(
         }
     }
     admission
+}
+
+/// Returns the name of the server's certificate in the PKI, and its common name, which is the usual
+/// name of that file if the server has a renamed copy.
+fn own_names(inspection: &ServerInspection) -> Vec<String> {
+    let chain = inspection.certificates.as_deref().and_then(Certificate::decode);
+    let common_name = chain.and_then(|chain| chain.first()?.common_name());
+    inspection.name_in_pki.iter().cloned().chain(common_name).collect()
 }
 
 fn serials(crl: &Crl) -> impl Iterator<Item = PkiSerial> {

@@ -31,11 +31,7 @@ pub(super) fn missing(pair: &Pairing<'_>) -> Option<VpnFinding> {
         "`crl-verify` at {} finds no CRL in PEM format, so the server refuses every client",
         line.place
     );
-    Some(VpnFinding::refusal(
-        FindingName::CrlInvalid,
-        cause,
-        format!("run {}", pair.side.new_crl_commands()),
-    ))
+    Some(VpnFinding::refusal(FindingName::CrlInvalid, cause, pair.side.new_crl_remedy()))
 }
 
 /// Reports the revoked certificates of a client's chain, and the invalid CRLs of its CAs.
@@ -90,7 +86,7 @@ fn check_crl(pair: &Pairing<'_>, ca: &Certificate) -> Option<VpnFinding> {
         if is_own_ca {
             "start `jeton enforce`, which renews that CRL".to_owned()
         } else {
-            format!("run {}", pair.side.new_crl_commands())
+            pair.side.new_crl_remedy()
         }
     };
     let refusal = |name, why: &str| {

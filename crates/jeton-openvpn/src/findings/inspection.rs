@@ -14,6 +14,7 @@ use jeton_core::x509::openssl::{certificates_in, crls_in, decimal_serial};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
+use super::missing_rows::MissingRows;
 use super::user_files::{self, UserFiles};
 use super::{task_limit, tmp_dir};
 use crate::findings::AccessFiles;
@@ -112,6 +113,9 @@ pub struct ServerInspection {
     pub pki: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) pki_owner: Option<pki::PkiOwner>,
+    /// Whether the PKI is known to have another layout than that of easy-rsa 3.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_other_pki_layout: bool,
     /// The command that runs easy-rsa there. The service may not be able to see the program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) easy_rsa: Option<String>,
@@ -122,6 +126,11 @@ pub struct ServerInspection {
     pub revoked_users: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) pki_revocations: Option<PkiRevocations>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) missing_rows: Option<MissingRows>,
+    /// Whether this user has found the PKI, but could not read its index.
+    #[serde(skip)]
+    pub(super) is_index_unread: bool,
     /// The certificate of the PKI's CA.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) pki_ca: Option<String>,
@@ -356,7 +365,7 @@ impl ServerInspection {
         }
     }
 
-    fn read_crls(&mut self, server: &VpnServer) {
+    pub(super) fn read_crls(&mut self, server: &VpnServer) {
         match server.crl.as_ref().map(|crl| &crl.value) {
             None => {}
             Some(CrlVerify::Inline(text)) => self.crls = Some(crls_in(text.as_bytes())),

@@ -73,18 +73,23 @@ fn without_zeros(mut serial: &[u8]) -> &[u8] {
 /// Returns how to tell the server about the PKI's revocations.
 fn update_remedy(side: &ServerSide<'_>) -> Option<String> {
     let Some(line) = &side.server.crl else {
+        // Only easy-rsa 3 is known to write its CRL to `crl.pem` in the PKI.
+        let crl = if side.inspection.has_other_pki_layout {
+            "it to crl.pem".to_owned()
+        } else {
+            shell::path(&side.inspection.pki.as_ref()?.join("crl.pem"))
+        };
         return Some(format!(
-            "run {}: copy {} next to {} with mode 644, add `crl-verify crl.pem` there, and \
-             restart the server",
-            side.new_crl_commands(),
-            shell::path(&side.inspection.pki.as_ref()?.join("crl.pem")),
+            "{}: copy {crl} next to {} with mode 644, add `crl-verify crl.pem` there, and restart \
+             the server",
+            side.new_crl_remedy(),
             side.server.file.display(),
         ));
     };
     Some(match &line.value {
-        CrlVerify::File(_) => format!("run {}", side.new_crl_commands()),
+        CrlVerify::File(_) => side.new_crl_remedy(),
         CrlVerify::Inline(_) => {
-            format!("run {} at {}, and restart the server", side.new_crl_commands(), line.place)
+            format!("{} at {}, and restart the server", side.new_crl_remedy(), line.place)
         }
         CrlVerify::Directory(dir) => format!(
             "create a file in {} for each certificate, named by its serial number in decimal",

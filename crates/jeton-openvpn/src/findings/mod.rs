@@ -4,6 +4,7 @@
 //! reading
 //!   inspection         a server's configuration, with the public content of the files that it names
 //!   server_pki         the part of that about the PKI which the server trusts
+//!   missing_rows       the revocations that a new CRL of that PKI would undo
 //!   running, tmp_dir   the server's process, and the room in its temporary directory
 //!   unnamed            the running servers that trust the same CA, and that no setting names
 //!   user_files         what the files of users in `client-config-dir` do
@@ -50,6 +51,7 @@ mod instance;
 mod loading;
 mod login;
 mod lost_revocations;
+mod missing_rows;
 mod negotiation;
 mod pair;
 mod permissions;
@@ -80,10 +82,12 @@ pub use finding::{FindingName, VpnFinding};
 pub use gate::{GATE_RULES, ROOT_RULES, gate_rules};
 pub use inspection::ServerInspection;
 pub use login::UserRules;
+pub use missing_rows::MissingRows;
 pub use pair::some_of;
 pub use published::{PublishedPkis, Publisher, published_path};
 pub use revocation::{RevocationMethod, check_revocation};
 pub use server_names::ServerNames;
+pub use server_pki::read_missing_rows;
 pub(crate) use stops::NameAdmission;
 pub use stops::Stops;
 pub use task_limit::{TASK_LIMIT_MIN, TASK_LIMIT_SETTING, is_task_limit_low};

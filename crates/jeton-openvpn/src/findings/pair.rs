@@ -11,7 +11,7 @@ use jeton_core::x509::{Certificate, Crl};
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use crate::client::{ClientRemote, ProfileEdit, ProfileFix, ProfileRule, remotes};
-use crate::pki::PkiCommands;
+use crate::pki::{PkiCommands, make_crl_by_hand};
 use crate::server::VpnServer;
 
 /// How long before an expiry to warn of it, in seconds.
@@ -115,8 +115,26 @@ impl<'a> ServerSide<'a> {
         Some(commands)
     }
 
-    /// Returns the commands that give the server a new CRL from its PKI.
-    pub(super) fn new_crl_commands(&self) -> String {
+    /// Returns the remedy that gives the server a new CRL from its PKI.
+    pub(super) fn new_crl_remedy(&self) -> String {
+        let inspection = self.inspection;
+        let other_pki = inspection.pki.as_deref().filter(|_| inspection.has_other_pki_layout);
+        let action = match (other_pki, self.server.crl_file()) {
+            (Some(pki), Some(file)) => format!(
+                "{}, and put it into {} with mode 644, keeping any CRLs of other CAs there",
+                make_crl_by_hand(pki),
+                file.display()
+            ),
+            (Some(pki), None) => format!("{}, and give it to the server", make_crl_by_hand(pki)),
+            (None, _) => format!("run {}", self.new_crl_commands()),
+        };
+        match &inspection.missing_rows {
+            Some(missing) => format!("{} Then {action}", missing.warning()),
+            None => action,
+        }
+    }
+
+    fn new_crl_commands(&self) -> String {
         let made =
             self.inspection.pki.as_deref().unwrap_or_else(|| Path::new("pki")).join("crl.pem");
         let make = format!("{} --days=3650 gen-crl", self.easyrsa());

@@ -106,7 +106,7 @@ pub(super) fn unreadable(inspection: &ServerInspection) -> Option<VpnFinding> {
         let cause = format!(
             "{file} does not exist, so the server learns of no revocation, and does not start again"
         );
-        let remedy = format!("run {}", ServerSide::new(inspection).new_crl_commands());
+        let remedy = ServerSide::new(inspection).new_crl_remedy();
         return Some(VpnFinding::fault(FindingName::CrlUnreadable, cause, remedy));
     };
 

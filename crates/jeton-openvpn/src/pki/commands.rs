@@ -48,6 +48,16 @@ pub(crate) fn issued_name(server: &VpnServer, pki: &Path) -> Option<String> {
     file.file_stem()?.to_str().filter(|_| is_same).map(str::to_owned)
 }
 
+/// Returns the advice to make a CRL of a `pki` in which the commands of easy-rsa 3 fail. OpenSSL and
+/// easy-rsa 2 give a CRL 30 days, after which OpenVPN refuses every client.
+pub fn make_crl_by_hand(pki: &Path) -> String {
+    format!(
+        "make a new CRL that is valid for years with the tools of the PKI in {} (set \
+         `default_crl_days = 3650` in its OpenSSL configuration)",
+        pki.display()
+    )
+}
+
 pub struct PkiCommands {
     /// `None` if the PKI is not on this machine.
     pki: Option<PathBuf>,

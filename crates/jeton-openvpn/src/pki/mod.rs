@@ -21,7 +21,7 @@ use jeton_core::os::input;
 use jeton_core::x509::KeySearch;
 
 pub use self::by_user::PkiByUser;
-pub use self::commands::PkiCommands;
+pub use self::commands::{PkiCommands, make_crl_by_hand};
 pub(crate) use self::commands::{PkiOwner, issued_name};
 pub use self::copies::PkiCopies;
 pub use self::index::{PkiClient, PkiIndex};
@@ -100,7 +100,7 @@ impl<'a> PkiSearch<'a> {
 
     /// Returns `true` if `pki` has the layout of easy-rsa 3, from which jeton can render profiles.
     pub fn is_easy_rsa_3(&self, pki: &Path) -> bool {
-        pki.join("issued").is_dir()
+        has_easy_rsa_3_layout(pki)
             && (pki.join("index.txt").is_file() || self.server.trusts_only_fingerprints())
     }
 
@@ -152,6 +152,11 @@ impl<'a> PkiSearch<'a> {
             .flat_map(|dir| usual_places(&dir))
             .find(|pki| ca_key_file(pki).is_some() && self.trusts(pki) == Some(true))
     }
+}
+
+/// Returns `true` if `pki` keeps its certificates where the commands of easy-rsa 3 look for them.
+pub fn has_easy_rsa_3_layout(pki: &Path) -> bool {
+    pki.join("issued").is_dir()
 }
 
 /// Returns the home directories of root and of the other users.

@@ -98,7 +98,7 @@ pub(super) const CASES: &[Case] = &[
 ];
 
 /// Issues a certificate, and marks it as revoked in the index only.
-fn revoke(site: &Site, name: &str) -> TestCert {
+pub(super) fn revoke(site: &Site, name: &str) -> TestCert {
     let certificate = site.ca.client(name);
     let serial = certificate.serial;
     let line = format!("R\t20990101000000Z\t20960101000000Z\t{serial:X}\tunknown\t/CN={name}");

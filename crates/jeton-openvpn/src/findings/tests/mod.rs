@@ -33,6 +33,7 @@ tables! {
     login,
     lost_revocations,
     negotiation,
+    new_crl,
     routes,
     transport,
     trust,

@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 
 use jeton_core::os::account::Account;
+use jeton_core::os::input;
 use jeton_core::profile::{
     IssuedProfiles, Passwords, Profile, ProfileError, ProfileSource, SharedFiles,
 };
@@ -90,6 +91,7 @@ impl Site {
         site.write("crl.pem", &site.ca.crl(&[]));
         site.write("pki/ca.crt", &site.ca.pem);
         site.write("pki/index.txt", "");
+        fs::create_dir(site.path("pki/issued")).unwrap();
         site.server_certificate(&site.ca.server("server"));
         site
     }
@@ -183,6 +185,12 @@ impl Site {
         fs::create_dir_all(self.path("home/admin")).unwrap();
         fs::rename(self.path("pki"), self.path("home/admin/pki")).unwrap();
         self.named_pkis.push(self.path("home/admin/pki"));
+    }
+
+    /// Makes the index unreadable for every user, because permissions do not stop root.
+    pub(super) fn spoil_index(&self) {
+        let index = fs::File::create(self.path("pki/index.txt")).unwrap();
+        index.set_len(input::INDEX_MAX as u64 + 1).unwrap();
     }
 
     /// Pretends that the server's process was found.

@@ -1,6 +1,7 @@
 //! The commands that revoke a certificate of the PKI. They work on this machine as printed. Pure.
 
 use jeton_core::text::shell;
+use jeton_core::token::UserName;
 use jeton_core::x509::openssl::decimal_serial;
 use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::ServerAdmission;
@@ -74,7 +75,8 @@ impl AccessFacts {
     ) -> WayIn {
         let serial = certificate.serial;
         let revoke = self.commands.line("device revoke", &serial.to_string());
-        let easy_rsa = easy_rsa_command(holdings, certificate, admitting);
+        let easy_rsa = easy_rsa_command(holdings, certificate, admitting)
+            .filter(|_| !self.is_easy_rsa_harmful(&holdings.user, certificate, admitting));
         let prerequisite = admitting.iter().find_map(|server| server.crl_prerequisite.as_ref());
 
         let mut closing = false;
@@ -104,7 +106,7 @@ impl AccessFacts {
         let own_command = own_command.filter(|_| !self.is_bound_to_fail(serial, admitting));
         let action = match own_command.or(easy_rsa) {
             Some(command) => format!("as root, run `{command}`"),
-            None => steps_by_hand(certificate, admitting),
+            None => self.remedy_by_hand(certificate, admitting),
         };
 
         let remedy = match prerequisite {
@@ -121,6 +123,49 @@ impl AccessFacts {
     fn is_bound_to_fail(&self, serial: PkiSerial, admitting: &[&ServerAdmission]) -> bool {
         self.refused.contains(&serial)
             || (!admitting.is_empty() && admitting.iter().all(|server| server.has_pki_of_user))
+    }
+
+    /// Returns the steps by hand, with the precautions for the CRL that they make.
+    fn remedy_by_hand(
+        &self,
+        certificate: &HeldCertificate,
+        admitting: &[&ServerAdmission],
+    ) -> String {
+        let steps = steps_by_hand(certificate, admitting);
+        let reads_directory =
+            |server: &&ServerAdmission| matches!(server.crl, Some(CrlVerify::Directory(_)));
+        let makes_crl = admitting.is_empty() || !admitting.iter().all(reads_directory);
+        if !makes_crl {
+            return steps;
+        }
+
+        let steps = format!(
+            "{steps}. Make the CRL valid for years, because OpenVPN refuses everyone once it expires"
+        );
+        let all_missing = self.servers.iter().filter_map(|server| server.missing_rows.as_ref());
+        let in_same_pki = all_missing.filter(|rows| certificate.pki.as_ref() == Some(&rows.pki));
+        match in_same_pki.max_by_key(|rows| rows.count) {
+            Some(missing) => format!("{} Then {steps}", missing.warning()),
+            None => steps,
+        }
+    }
+
+    /// Returns `true` if the command for easy-rsa would undo a revocation, or revoke a server.
+    fn is_easy_rsa_harmful(
+        &self,
+        user: &UserName,
+        certificate: &HeldCertificate,
+        admitting: &[&ServerAdmission],
+    ) -> bool {
+        // A server that refuses this certificate counts too, because it may read the PKI's `crl.pem`.
+        let undoes_revocation = self.servers.iter().any(|server| {
+            server.missing_rows.is_some() && admitting.iter().any(|other| other.pki == server.pki)
+        });
+        // `easyrsa revoke` takes the name of a file, and a client may have it as its common name.
+        let mut server_names = self.servers.iter().flat_map(|server| &server.own_names);
+        let revokes_server =
+            !certificate.is_revoked && server_names.any(|name| name == user.as_str());
+        undoes_revocation || revokes_server
     }
 }
 

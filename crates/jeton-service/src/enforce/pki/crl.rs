@@ -9,7 +9,7 @@ use jeton_core::os::{durable, input};
 use jeton_core::profile::IndexRevocation;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::openssl::decimal_serial;
-use jeton_core::x509::{Certificate, Crl, SignatureCheck, is_jeton_crl, pem};
+use jeton_core::x509::{Certificate, Crl, is_jeton_crl, pem};
 use jeton_ledger::PkiSerial;
 use jeton_openvpn::server::{CrlVerify, VpnServer};
 
@@ -184,19 +184,11 @@ impl<'a> CrlPlaces<'a> {
     }
 }
 
-fn is_signed_by(crl: &Crl, ca: &Certificate) -> bool {
-    match crl.check_signature(ca) {
-        SignatureCheck::Valid => true,
-        SignatureCheck::Invalid => false,
-        SignatureCheck::Unknown => crl.names_issuer(ca),
-    }
-}
-
 /// Returns the latest CRL of `ca` in the file at `path`.
 pub(super) fn read_latest(path: &Path, ca: &Certificate) -> Result<Option<Crl>, Failure> {
     let text = root_files::read(path)?;
     let crls: Vec<_> =
-        Crl::parse_pem(&text).flatten().filter(|crl| is_signed_by(crl, ca)).collect();
+        Crl::parse_pem(&text).flatten().filter(|crl| crl.is_from_key_of(ca)).collect();
     if crls.iter().any(is_jeton_crl) {
         return Err(Failure::say(
             "jeton signs its own CRL with the PKI's key, and OpenVPN uses only one CRL of each CA",
@@ -213,7 +205,7 @@ fn with_crl(text: &[u8], ca: &Certificate, crl: &str) -> Option<Vec<u8>> {
     let mut start = 0;
     for section in pem::sections(text, pem::CRL) {
         let section = section.ok()?;
-        if is_signed_by(&Crl::from_der(&section.der).ok()?, ca) {
+        if Crl::from_der(&section.der).ok()?.is_from_key_of(ca) {
             content.extend_from_slice(text.get(start..section.range.start)?);
             start = text.len() - text.get(section.range.end..)?.trim_ascii_start().len();
         }

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{PkiDevice, PkiSerial};
-use jeton_openvpn::findings::{EasyRsaRecipe, FormerCa, ServerAdmission, UnnamedServer};
+use jeton_openvpn::findings::{
+    EasyRsaRecipe, FormerCa, MissingRows, ServerAdmission, UnnamedServer,
+};
 use jeton_openvpn::pki::UnindexedCertificate;
 use jeton_openvpn::server::{CrlVerify, Restart};
 
@@ -410,19 +412,88 @@ fn offers_easy_rsa_only_if_the_name_stands_for_one_valid_certificate_of_that_pki
     }
 }
 
+/// A server that reads a CRL file, and for whose `pki` easy-rsa can revoke mira. The index of that PKI
+/// is missing `count` of the server's revocations.
+fn with_missing_rows(pki: &str, count: usize) -> ServerAdmission {
+    let mut server = ServerAdmission {
+        crl: Some(CrlVerify::File("/x.pem".into())),
+        missing_rows: (count > 0).then(|| MissingRows { pki: pki.into(), count }),
+        ..server("a", pki, &[])
+    };
+    server.files.easy_rsa = Some(EasyRsaRecipe {
+        enter: format!("cd {pki}"),
+        call: "./easyrsa".to_owned(),
+        finish: vec!["gen-crl".to_owned()],
+        issued: Arc::new(["mira".to_owned()].into()),
+    });
+    server
+}
+
+#[test]
+fn offers_no_easy_rsa_command_that_undoes_a_revocation_or_revokes_a_server() {
+    const OWN: &str = "JETON_OPENVPN_REVOKE_IN_PKI=true jeton device revoke 01";
+    const REVOKE: &str = "cd /a && ./easyrsa revoke mira && gen-crl";
+    let healthy = || with_missing_rows("/a", 0);
+    let refusing =
+        |pki| ServerAdmission { revoked: [serial(1)].into(), ..with_missing_rows(pki, 1) };
+    let named = |name: &str| ServerAdmission { own_names: vec![name.to_owned()], ..healthy() };
+    for (case, servers, is_revoked, command) in [
+        ("healthy", vec![named("gateway")], false, REVOKE),
+        ("missing rows", vec![with_missing_rows("/a", 1)], false, OWN),
+        ("missing rows, and only the CRL is needed", vec![with_missing_rows("/a", 1)], true, OWN),
+        ("missing rows at a server that refuses her", vec![healthy(), refusing("/a")], false, OWN),
+        ("missing rows in another PKI", vec![healthy(), refusing("/b")], false, REVOKE),
+        ("a server has her name", vec![named("gateway"), named("mira")], false, OWN),
+        ("the same, but only the CRL is needed", vec![named("mira")], true, "cd /a && gen-crl"),
+    ] {
+        let ways = facts(servers).judge(&with_certificate(Some("/a"), is_revoked)).open_ways;
+        assert_eq!(ways[0].remedy, format!("as root, run `{command}`"), "{case}");
+    }
+}
+
+#[test]
+fn warns_before_the_steps_by_hand_if_their_crl_undoes_a_revocation() {
+    const WARNING: &str = "A CRL of /a would let up to 2 revoked certificates back in. If /a is a \
+                           copy, revoke and make the CRL in the original. Otherwise, first put the \
+                           revoked rows back into index.txt. Then ";
+    let missing = |count| with_missing_rows("/a", count);
+    let directory =
+        || ServerAdmission { crl: Some(CrlVerify::Directory("/x".into())), ..missing(2) };
+    for (case, servers, pki, warning) in [
+        ("one server", vec![missing(2)], "/a", WARNING),
+        ("several servers", vec![missing(1), missing(2), missing(0)], "/a", WARNING),
+        ("the steps are about the original", vec![missing(2)], "/original", ""),
+        ("the steps make no CRL", vec![directory()], "/a", ""),
+        ("they make one for another server", vec![directory(), missing(2)], "/a", WARNING),
+    ] {
+        let facts = AccessFacts { refused: [serial(1)].into(), ..facts(servers) };
+        let remedy = facts.judge(&with_certificate(Some(pki), false)).open_ways.remove(0).remedy;
+        assert!(
+            remedy.starts_with(&format!("{warning}revoke the certificate")),
+            "{case}: {remedy}"
+        );
+    }
+}
+
 #[test]
 fn the_steps_by_hand_name_the_place_that_each_server_reads() {
     const REVOKE: &str = "revoke the certificate 01 with the tools of the PKI in /a; then ";
     const FILE: &str = "into /x.pem, which is the file that OpenVPN reads, and keep any CRLs of \
                         other CAs there";
+    const YEARS: &str =
+        ". Make the CRL valid for years, because OpenVPN refuses everyone once it expires";
     let file = || Some(CrlVerify::File("/x.pem".into()));
     let directory = Some(CrlVerify::Directory("/revoked".into()));
     for (crls, is_revoked, expected) in [
-        (vec![file(), file()], false, format!("{REVOKE}put a new CRL of that PKI {FILE}")),
-        (vec![file()], true, format!("put a new CRL of the PKI in /a {FILE}")),
+        (vec![file(), file()], false, format!("{REVOKE}put a new CRL of that PKI {FILE}{YEARS}")),
+        (vec![file()], true, format!("put a new CRL of the PKI in /a {FILE}{YEARS}")),
         (vec![directory], false, format!("{REVOKE}create the empty file /revoked/1")),
-        (vec![None], false, format!("{REVOKE}create a new CRL of that PKI; then add a line")),
-        (vec![], false, format!("{REVOKE}give a new CRL of that PKI to the VPN server")),
+        (
+            vec![None],
+            false,
+            format!("{REVOKE}create a new CRL of that PKI{YEARS}; then add a line"),
+        ),
+        (vec![], false, format!("{REVOKE}give a new CRL of that PKI to the VPN server{YEARS}")),
     ] {
         let mut facts = AccessFacts { refused: [serial(1)].into(), ..facts([]) };
         for crl in crls {
