@@ -273,6 +273,7 @@ fn replacing_a_stored_address_counts_the_links_that_still_work() {
             notes.contains("2 links for maria still work") && notes.contains(former),
             "{notes}"
         );
+        assert_eq!(notes.contains("already sent to the new address"), address != "none", "{notes}");
         assert!(!notes.contains("jeton revoke") && result.lines().count() == 1, "{result}{notes}");
     }
 

@@ -88,6 +88,7 @@ async function correctAnAddress(page, options) {
   await dialog.getByLabel('Email address').fill('maria@example.com');
   await dialog.getByRole('button', { name: 'Save' }).click();
   await dialog.getByText('2 links still work, and may have gone to the former address mario@example.com').waitFor();
+  await dialog.getByText('already sent to the new address, so keep that one').waitFor();
   await auditState(page, options, 'replaced-address');
   await followToLinks(page);
 
@@ -144,6 +145,11 @@ async function editAnAddress(page, options) {
   await dialog.getByLabel(/^email to/i).fill('carol@example.com');
   await make(dialog);
   await followToLinks(page);
+
+  await save('');
+  await dialog.getByText('may have gone to the former address c@example.com').waitFor();
+  assert.equal(await dialog.getByText('new address').count(), 0);
+  await close(dialog);
 }
 
 async function mistypeAName(page, options) {

@@ -12,7 +12,7 @@ use jeton_service::mint::access_end::{AccessEnd, AccessEndError};
 use jeton_service::sign_in::AccountCode;
 use jeton_service::texts::humanize::local_time;
 
-use crate::cli::address_change;
+use crate::cli::address_change::FormerAddress;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, question};
 use crate::client::AdminClient;
@@ -101,8 +101,7 @@ pub(super) fn run(args: UserSetArgs, node: &AdminClient) -> Result<(), Failure> 
     }
 
     for user in &args.user {
-        // The lookup serves only a warning, so its failure must not prevent the change.
-        let former_address = new.email.as_ref().and_then(|_| node.user(user).ok()?.email);
+        let former_address = new.email.as_ref().and_then(|_| FormerAddress::look_up(user, node));
         let mut changed = node.set_user(user, &new)?;
         output::show_change(args.format, describe(&new, &changed), &changed)?;
         if args.unbind {
@@ -116,10 +115,7 @@ pub(super) fn run(args: UserSetArgs, node: &AdminClient) -> Result<(), Failure> 
             changed.ends_only_links = false;
         }
         warnings(&changed).iter().for_each(output::report);
-        if let Some(former) = &former_address
-            && let Some(warning) =
-                address_change::check_replaced(user, former, changed.email.as_ref(), node)
-        {
+        if let Some(warning) = former_address.and_then(|it| it.warning(changed.email.as_ref())) {
             output::report(&warning);
         }
     }

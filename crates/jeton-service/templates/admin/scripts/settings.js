@@ -35,7 +35,7 @@ export function editSettings(button) {
 
     const saved = await api("POST", userPath(user, "settings"), changes);
     const isReplaced = email && "email" in changes && email.toLowerCase() !== changes.email?.toLowerCase();
-    const warnings = isReplaced ? await warnOfEarlierLinks(user, email) : [];
+    const warnings = isReplaced ? await warnOfEarlierLinks(user, email, changes.email) : [];
     await swap();
     dialog.close();
     return reportSettings(button, `Saved the settings for ${shown}`, saved, "until" in changes, warnings);
@@ -48,16 +48,20 @@ export function editSettings(button) {
   form.unbind.closest(".field").hidden = bound !== "true";
 }
 
-/** Returns a paragraph about the links of `user` that may have gone to the `former` address, if any. */
-async function warnOfEarlierLinks(user, former) {
+/**
+ * Returns a paragraph about the links of `user` that may have gone to the `former` address, if any.
+ * `present` is the new address, or `null` if the address was removed.
+ */
+async function warnOfEarlierLinks(user, former, present) {
   // The settings are saved, so a failed lookup only makes the warning less precise.
   const count = (await workingLinks(user).catch(() => undefined))?.length;
   if (count === 0) return [];
   const links = count === undefined ? "Links may still work" : `${withUnit(count, "link")} still ${count === 1 ? "works" : "work"}`;
   const list = Object.assign(message("a", "", "the user's links"), { href: "#links" });
   list.dataset.toLinks = "";
-  const advice = message("small", "", "If that address was wrong, open ");
-  advice.append(list, ", and revoke those that went there.");
+  const keep = present ? "This includes any link that was already sent to the new address, so keep that one. " : "";
+  const advice = message("small", "", `${keep}If the former address was wrong, revoke the links that you sent there. See all of `);
+  advice.append(list, ".");
   const warning = message("p", "remark", "");
   // `message` would take backticks in the address for code.
   warning.append(`${links}, and may have gone to the former address ${former}.`, advice);
