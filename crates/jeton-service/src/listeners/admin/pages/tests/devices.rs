@@ -2,7 +2,11 @@
 
 use jeton_ledger::DownloadRule;
 
+use std::path::Path;
+use std::sync::Arc;
+
 use super::*;
+use crate::node::config::{Config, Environment};
 
 /// Returns a world with two devices of alice, of which one expires soon, and a revoked one of bob.
 async fn world_with_devices() -> World {
@@ -60,4 +64,18 @@ async fn a_used_link_leads_to_its_devices() {
     let tokens = world.page("/tokens?user=alice", &cookie).await.body;
     let address = "/downloads?state=all&#38;token=YWFhYQEBAQEBAQEBAQEBAQ";
     assert!(tokens.contains(&format!(r#"<a href="{address}">Devices"#)), "{tokens}");
+}
+
+/// The API has no limit, so the page's script must pace its emails.
+#[tokio::test(flavor = "local")]
+async fn the_button_for_renewal_emails_knows_the_rate() {
+    let text = "[mail]\nfrom = 'a@b'\nsendmail = '/bin/false'\nper_minute = 7";
+    let (config, _) = Config::parse(text, &Environment::default(), Path::new("jeton.toml"));
+    let mailer = config.mailer(&"https://vpn.example.com".parse().unwrap()).unwrap();
+    let world = minting_world();
+    world.listener.service.mailer.store(Some(Arc::new(mailer)));
+    world.issue("alice", 10).await;
+
+    let page = world.page("/downloads", &world.signed_in(AdminRole::Admin).await).await;
+    assert!(page.body.contains(r#"data-per-minute="7">Email renewal links"#), "{}", page.body);
 }
