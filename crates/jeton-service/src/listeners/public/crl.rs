@@ -19,7 +19,7 @@ const LOG_TARGET: &str = "jeton::public::crl";
 const PIECE: usize = 16 * 1024;
 
 pub(super) async fn get(request: &HttpRequest, listener: &PublicListener) -> HttpResponse {
-    // Others than VPN servers may ask, too.
+    // Apply the rate limit, because anyone can request the CRL, not only VPN servers.
     if let Ok(client) = listener.client(request)
         && listener.admit(client).is_err()
     {

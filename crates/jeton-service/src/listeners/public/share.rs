@@ -155,8 +155,8 @@ async fn download(
         let link = token.map_or_else(|_| "/".to_owned(), |token| format!("{SHARE_PATH}/{token}"));
         return response::see_other(&listener.public_path(&link));
     }
-    // A person may paste this address into a chat. An app that has a bot's name in its browser's
-    // comes from our own page.
+    // Show the page to a preview bot, because a person may paste this address into a chat. A request
+    // from our own page is no preview, although the browser in an app may send a bot's name.
     let agent = UserAgent::from_request(request);
     if agent.is_bot() && values(request.headers(), SEC_FETCH_SITE) != [Some("same-origin")] {
         return show(request, listener, id, token).await;
