@@ -79,7 +79,7 @@ impl FormerAddress {
 
         let revoke = format!(
             "the former address was wrong, revoke the links that you sent there. `jeton list {}` \
-             shows all of the user's links",
+             shows all that still work",
             shell::option("--user", user.as_str())
         );
         let remedy = match new {

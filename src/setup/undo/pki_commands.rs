@@ -26,7 +26,7 @@ pub(super) fn present(
 
     let lines = wording::indented(lines);
     match all_missing.iter().max_by_key(|missing| missing.count) {
-        Some(missing) => format!("{introduction}.\n{} Then run:{lines}", missing.warning()),
+        Some(missing) => format!("{introduction}.\n{}:{lines}", missing.warn_before("run")),
         None => format!("{introduction}:{lines}"),
     }
 }

@@ -41,12 +41,14 @@ impl MissingRows {
         Some(Self { pki: pki.canonicalize().ok()?, count: missing.len() })
     }
 
-    /// Returns the sentences that precede any advice to make a CRL of the PKI.
-    pub fn warning(&self) -> String {
+    /// Returns `steps` that make a CRL of the PKI, with a warning before them. They continue its last
+    /// sentence, because they do harm in a copy.
+    pub fn warn_before(&self, steps: &str) -> String {
         let pki = self.pki.display();
         format!(
             "A CRL of {pki} would let up to {} back in. If {pki} is a copy, revoke and make the CRL \
-             in the original. Otherwise, first put the revoked rows back into index.txt.",
+             in the original. Otherwise, first put the revoked rows back into index.txt, and then \
+             {steps}",
             counted(self.count, "revoked certificate")
         )
     }

@@ -129,7 +129,7 @@ impl<'a> ServerSide<'a> {
             (None, _) => format!("run {}", self.new_crl_commands()),
         };
         match &inspection.missing_rows {
-            Some(missing) => format!("{} Then {action}", missing.warning()),
+            Some(missing) => missing.warn_before(&action),
             None => action,
         }
     }

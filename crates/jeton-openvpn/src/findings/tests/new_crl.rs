@@ -14,7 +14,7 @@ use crate::findings::FindingName::{
 };
 use crate::findings::{ServerAdmission, read_admission};
 
-const WARNED: &str = "first put the revoked rows back into index.txt. Then run `cd ";
+const WARNED: &str = "first put the revoked rows back into index.txt, and then run `cd ";
 const NOT_WARNED: &str = "every client: run `cd ";
 const IN_WORDS: &str = "`default_crl_days = 3650` in its OpenSSL configuration), and put it into";
 
@@ -39,7 +39,7 @@ pub(super) const CASES: &[Case] = &[
         lose_row(site, 9);
         flatten(site);
     })
-    .saying("index.txt. Then make a new CRL that is valid for years"),
+    .saying("index.txt, and then make a new CRL that is valid for years"),
     stops(CrlInvalid, "another layout", |site| {
         site.write("crl.pem", "text\n");
         flatten(site);

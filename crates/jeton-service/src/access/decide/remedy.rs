@@ -145,7 +145,7 @@ impl AccessFacts {
         let all_missing = self.servers.iter().filter_map(|server| server.missing_rows.as_ref());
         let in_same_pki = all_missing.filter(|rows| certificate.pki.as_ref() == Some(&rows.pki));
         match in_same_pki.max_by_key(|rows| rows.count) {
-            Some(missing) => format!("{} Then {steps}", missing.warning()),
+            Some(missing) => missing.warn_before(&steps),
             None => steps,
         }
     }
