@@ -5,7 +5,7 @@
 //! write its own CRL without the others.
 
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Certificate, Crl, SignatureCheck, name};
+use jeton_core::x509::{Certificate, Crl, name};
 
 use super::pem_block::CrlBlock;
 use crate::certificates::ca::CertificateChain;
@@ -136,9 +136,5 @@ fn find_signer<'a>(
 ) -> Option<&'a Certificate> {
     let mut namesakes =
         cas.into_iter().filter(|ca| name::is_equivalent(ca.subject(), crl.issuer()));
-    namesakes.find(|ca| match crl.check_signature(ca) {
-        SignatureCheck::Valid => true,
-        SignatureCheck::Invalid => false,
-        SignatureCheck::Unknown => crl.names_issuer(ca),
-    })
+    namesakes.find(|ca| crl.is_from_key_of(ca))
 }
