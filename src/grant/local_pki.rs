@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::clock::SystemClock;
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
 use jeton_openvpn::management::ManagementError;
@@ -52,8 +52,7 @@ impl<'a> LocalPki<'a> {
             let passphrase = passphrase.opening(key)?;
             Ok(passphrase.as_str().map(|text| Zeroizing::new(text.to_owned())))
         };
-        let outcome =
-            revoker.revoke(targets, Authorization::Administrator(&ask), SystemClock.now());
+        let outcome = revoker.revoke(targets, Authorization::Administrator(&ask), &SystemClock);
         if !outcome.revoked.is_empty() {
             publish(self.config);
         }

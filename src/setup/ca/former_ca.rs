@@ -168,7 +168,7 @@ impl RetirableCa {
             Ok(passphrase.opening(key)?.as_str().map(|text| Zeroizing::new(text.to_owned())))
         };
         let revoker = PkiRevoker::lock(std::slice::from_ref(&self.pki), servers);
-        revoker.revoke_ca(&self.certificates, &ask, SystemClock.now())?;
+        revoker.revoke_ca(&self.certificates, &ask, &SystemClock)?;
         for server in servers.iter().flat_map(|file| VpnServer::read(file)) {
             ca_directory::remove(&server, &self.certificates)?;
         }

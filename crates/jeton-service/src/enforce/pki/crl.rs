@@ -77,6 +77,14 @@ impl<'a> CrlPlaces<'a> {
         latest.map_or(now, |date| date.plus(1).min(now))
     }
 
+    /// Reads the files again, and returns the dates of all CRLs of the CA in them. The latest CRL of
+    /// a file may be dated in the future, and an earlier one is then in effect.
+    pub(super) fn read_dates(&self) -> Vec<UnixSeconds> {
+        // `install` reports a file that cannot be read, after it has written the others.
+        let crls = self.files.iter().filter_map(|(path, _)| read_crls(path, self.ca).ok());
+        crls.flatten().map(|crl| crl.this_update()).collect()
+    }
+
     /// Returns `true` if every place has `serial`.
     pub(super) fn have(&self, serial: PkiSerial) -> bool {
         self.files.iter().all(|(_, serials)| serials.contains(&serial))
@@ -184,11 +192,15 @@ impl<'a> CrlPlaces<'a> {
     }
 }
 
+/// Returns the CRLs of `ca` in the file at `path`.
+fn read_crls(path: &Path, ca: &Certificate) -> Result<Vec<Crl>, Failure> {
+    let text = root_files::read(path)?;
+    Ok(Crl::parse_pem(&text).flatten().filter(|crl| crl.is_from_key_of(ca)).collect())
+}
+
 /// Returns the latest CRL of `ca` in the file at `path`.
 pub(super) fn read_latest(path: &Path, ca: &Certificate) -> Result<Option<Crl>, Failure> {
-    let text = root_files::read(path)?;
-    let crls: Vec<_> =
-        Crl::parse_pem(&text).flatten().filter(|crl| crl.is_from_key_of(ca)).collect();
+    let crls = read_crls(path, ca)?;
     if crls.iter().any(is_jeton_crl) {
         return Err(Failure::say(
             "jeton signs its own CRL with the PKI's key, and OpenVPN uses only one CRL of each CA",

@@ -3,10 +3,14 @@
 //! Most versions of easy-rsa take no lock, so an administrator can revoke someone and install a CRL
 //! between jeton's signature and its write. That always changes the index first, whereas the dates of
 //! two CRLs may be equal, or come from a wrong clock.
+//!
+//! OpenVPN 2.6 can keep a replaced CRL in memory, and OpenSSL prefers the new one only if it is later.
+//! So jeton does not sign in a second that another CRL of the CA already has as its date.
 
 use std::collections::BTreeSet;
 
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::Clock;
 use jeton_core::profile::IndexEditor;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::PkiSerial;
@@ -20,7 +24,8 @@ pub(super) struct IndexCrl<'a> {
     places: &'a CrlPlaces<'a>,
     authority: &'a CertificateAuthority,
     index: &'a IndexEditor,
-    now: UnixSeconds,
+    clock: &'a dyn Clock,
+    date: UnixSeconds,
     pem: String,
 }
 
@@ -29,10 +34,11 @@ impl<'a> IndexCrl<'a> {
         places: &'a CrlPlaces<'a>,
         authority: &'a CertificateAuthority,
         index: &'a IndexEditor,
-        now: UnixSeconds,
+        clock: &'a dyn Clock,
     ) -> Result<Self, Failure> {
-        let pem = places.sign(authority, index.revocations(), now, now)?;
-        Ok(Self { places, authority, index, now, pem })
+        let date = wait_for_date(&places.read_dates(), clock);
+        let pem = places.sign(authority, index.revocations(), date, date)?;
+        Ok(Self { places, authority, index, clock, date, pem })
     }
 
     /// Writes the CRL, which has the newly revoked `serials`, to every place. Signs again whenever
@@ -47,7 +53,7 @@ impl<'a> IndexCrl<'a> {
         for _ in 0..ATTEMPTS {
             let present = read_index()?;
             if present.to_text() != signed {
-                self.sign_again(&present)?;
+                self.sign_again(&present, is_installed)?;
                 (signed, is_installed) = (present.to_text(), false);
             } else if is_installed {
                 return Ok(());
@@ -62,12 +68,28 @@ impl<'a> IndexCrl<'a> {
 
     /// Signs the revocations of the `present` index, and also jeton's own, because the other program
     /// may have written over them.
-    fn sign_again(&mut self, present: &IndexEditor) -> Result<(), Failure> {
+    fn sign_again(&mut self, present: &IndexEditor, is_installed: bool) -> Result<(), Failure> {
         let mut revocations = present.revocations();
         let listed: BTreeSet<_> = revocations.iter().map(|entry| entry.serial.clone()).collect();
         let own = self.index.revocations().into_iter();
         revocations.extend(own.filter(|entry| !listed.contains(&entry.serial)));
-        self.pem = self.places.sign(self.authority, revocations, self.now, self.now)?;
+
+        let mut taken = self.places.read_dates();
+        // A server may have loaded jeton's last CRL before the other program replaced it.
+        taken.extend(is_installed.then_some(self.date));
+        self.date = wait_for_date(&taken, self.clock);
+        self.pem = self.places.sign(self.authority, revocations, self.date, self.date)?;
         Ok(())
     }
+}
+
+/// Returns the present second, or waits for the next if the present one is `taken`. It waits only
+/// once, and not for a date in the future, so that no other writer can hold up a revocation.
+fn wait_for_date(taken: &[UnixSeconds], clock: &dyn Clock) -> UnixSeconds {
+    let now = clock.now();
+    if !taken.contains(&now) {
+        return now;
+    }
+    clock.wait_for_next_second();
+    clock.now()
 }

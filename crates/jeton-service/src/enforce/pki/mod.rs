@@ -12,7 +12,7 @@
 //! revoker         all PKIs of this machine: the checks, the daily limit, and the order of the steps
 //! certificate     finding a certificate's files, checking it, and moving the files as easy-rsa does
 //! crl             signing the CRL, and giving it to the servers
-//! index_crl       signing the CRL again if another program changes the index meanwhile
+//! index_crl       dating the CRL, and signing it again if another program changes the index
 //! lost_rows       the revocations whose rows were deleted from the index, and root's checks of them
 //! renewal         signing that CRL again before it expires
 //! saved_requests  root's directory in the PKI: the lock, the journal, and the copies of the index

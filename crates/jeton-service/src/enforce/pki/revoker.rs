@@ -8,6 +8,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::Clock;
 use jeton_core::os::file_access::check_writers;
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::os::{durable, input};
@@ -143,8 +144,9 @@ impl PkiRevoker {
         &self,
         targets: &[PkiTarget],
         by: Authorization<'_>,
-        now: UnixSeconds,
+        clock: &dyn Clock,
     ) -> PkiOutcome {
+        let now = clock.now();
         let mut outcome = PkiOutcome::default();
         for (pki, records) in &self.pkis {
             // The view of the users reports an index that cannot be read.
@@ -158,7 +160,7 @@ impl PkiRevoker {
 
             let cause = match records {
                 Ok(records) => {
-                    let change = PkiChange { revoker: self, pki, records, index, by, now };
+                    let change = PkiChange { revoker: self, pki, records, index, by, clock, now };
                     let Err(failure) = change.carry_out(&listed, &lost, &mut outcome) else {
                         continue;
                     };
@@ -179,12 +181,12 @@ impl PkiRevoker {
         &self,
         certificates: &[Certificate],
         ask: AskPassphrase<'_>,
-        now: UnixSeconds,
+        clock: &dyn Clock,
     ) -> Result<(), Failure> {
         for (pki, records) in &self.pkis {
             let records = records.as_ref().map_err(|why| Failure::say(why.reason(), BY_HAND))?;
             let (index, by) = (read_index(pki)?, Authorization::Administrator(ask));
-            PkiChange { revoker: self, pki, records, index, by, now }
+            PkiChange { revoker: self, pki, records, index, by, clock, now: clock.now() }
                 .revoke_unlisted(certificates)?;
         }
         Ok(())
@@ -234,6 +236,8 @@ struct PkiChange<'a> {
     records: &'a PkiRecords,
     index: IndexEditor,
     by: Authorization<'a>,
+    /// Dates the CRL, which may be signed long after `now` if the key has a passphrase.
+    clock: &'a dyn Clock,
     now: UnixSeconds,
 }
 
@@ -271,7 +275,7 @@ impl PkiChange<'_> {
         for target in &admitted {
             self.index.revoke(target.serial.as_bytes(), self.now);
         }
-        let crl = IndexCrl::sign(&places, &authority, &self.index, self.now)?;
+        let crl = IndexCrl::sign(&places, &authority, &self.index, self.clock)?;
         check_unused(pki, &before)?;
         self.write_index(&before, &serials(&admitted)).map_err(unwritable(pki))?;
 
@@ -314,7 +318,7 @@ impl PkiChange<'_> {
             // Without its file, the new row would look like a user's certificate.
             keep_as_revoked(pki, serial, certificate).map_err(unwritable(pki))?;
         }
-        let crl = IndexCrl::sign(&places, &authority, &self.index, self.now)?;
+        let crl = IndexCrl::sign(&places, &authority, &self.index, self.clock)?;
         self.write_index(&before, &serials).map_err(unwritable(pki))?;
         crl.install(|| read_index(pki), &serials)
     }

@@ -97,6 +97,6 @@ impl PkiService<'_> {
         }
         let revoker = PkiRevoker::lock(&(self.find_pkis)(), self.server_files);
         *crls = revoker.crl_stamps();
-        revoker.revoke(&targets, Authorization::Service, SystemClock.now())
+        revoker.revoke(&targets, Authorization::Service, &SystemClock)
     }
 }

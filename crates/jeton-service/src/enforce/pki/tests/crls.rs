@@ -5,6 +5,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::ManualClock;
 use jeton_core::x509::Crl;
 use jeton_openvpn::pki::read_certificates;
 use jeton_openvpn::server::VpnServer;
@@ -130,7 +131,7 @@ fn starts_again_if_the_service_writes_the_file_first() {
 
 /// Signs and installs the revocation of mira. `interfere` runs before each check of the index, and
 /// gets the number of that check.
-fn install_beside(machine: &Machine, interfere: impl Fn(usize)) -> Result<(), Failure> {
+pub(super) fn install_beside(machine: &Machine, interfere: impl Fn(usize)) -> Result<(), Failure> {
     let pki = &machine.pki;
     pki.mark_revoked(1);
     let (index, authority) = (read_index(&pki.dir)?, pki.authority());
@@ -144,7 +145,7 @@ fn install_beside(machine: &Machine, interfere: impl Fn(usize)) -> Result<(), Fa
         interfere(checks);
         read_index(&pki.dir)
     };
-    IndexCrl::sign(&places, &authority, &index, NOW)?.install(check, &[serial(1)])
+    IndexCrl::sign(&places, &authority, &index, &ManualClock::at(NOW))?.install(check, &[serial(1)])
 }
 
 #[test]

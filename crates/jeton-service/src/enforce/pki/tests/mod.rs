@@ -2,6 +2,7 @@
 
 mod crls;
 mod daily_limit;
+mod dates;
 mod lost_rows;
 mod renewal;
 mod revoking;
@@ -9,6 +10,7 @@ mod service;
 
 use std::path::PathBuf;
 
+use jeton_core::os::clock::ManualClock;
 use jeton_core::token::{UnixSeconds, UserName};
 
 use super::{Authorization, PkiOutcome, PkiRevoker, PkiTarget};
@@ -53,7 +55,7 @@ impl Machine {
         by: Authorization<'_>,
         now: UnixSeconds,
     ) -> PkiOutcome {
-        self.lock().revoke(targets, by, now)
+        self.lock().revoke(targets, by, &ManualClock::at(now))
     }
 
     /// Revokes the certificate of mira on the word of the service.
