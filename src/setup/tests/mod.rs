@@ -8,3 +8,4 @@ mod hints;
 pub(crate) mod model;
 mod node;
 mod undo;
+mod undo_steps;

@@ -1,8 +1,7 @@
 //! What `setup --undo` takes back, and what it says of the devices that stay.
 
 use jeton_core::failure::Failure;
-use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_service::certificates::ca::{CertificateAuthority, CertificateChain, NewAuthority};
+use jeton_service::certificates::ca::{CertificateChain, NewAuthority};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use crate::dialog::ConsentQuestions;
@@ -13,7 +12,7 @@ use crate::server_edit::tests::SERVER;
 use crate::setup::UndoPlan;
 use crate::test_machine::{DAY_S, EASY_RSA, ISSUE, Machine, NOW, OPENVPN, assert_has};
 
-fn plan(machine: &Machine, text: &str) -> UndoPlan {
+pub(super) fn plan(machine: &Machine, text: &str) -> UndoPlan {
     machine.write("node/jeton.toml", text);
     UndoPlan::new(&Layout::in_one(&machine.path("node")), &PassphraseArgs::default())
         .unwrap()
@@ -106,6 +105,7 @@ fn saves_each_certificate_of_its_ca_and_says_how_to_revoke_it() {
     let machine = Machine::new();
     let root = machine.root_ca("vpn/pki", 20_000);
     machine.write("vpn/pki/index.txt", "");
+    machine.create_dir("vpn/pki/issued");
     machine.write("vpn/server.conf", &format!("{SERVER}ca pki/ca.crt\n"));
     let new_ca = || NewAuthority::under(&root, "jeton", NOW, NOW.plus(20_000 * DAY_S)).unwrap();
     machine.write_ca("node/ca", &new_ca());
@@ -129,44 +129,6 @@ fn saves_each_certificate_of_its_ca_and_says_how_to_revoke_it() {
         assert_eq!(warnings.matches(" revoke jeton-ca-").count(), left);
         assert_eq!(warnings.contains("is revoked in the PKI"), left == 0);
     }
-}
-
-#[test]
-fn warns_before_the_lines_whose_crl_would_undo_a_revocation() {
-    const WARNING: &str = "would let up to 1 revoked certificate back in";
-    let machine = Machine::with_server();
-    let [certificate, key] =
-        ["vpn/pki/ca.crt", "vpn/pki/private/ca.key"].map(|it| machine.path(it));
-    let now = SystemClock.now();
-    let root = CertificateAuthority::read(&certificate, &key, None, now).unwrap();
-    let own = NewAuthority::under(&root, "jeton", now, now.plus(DAY_S)).unwrap();
-    machine.write("issuing/ca.crt", &own.certificates);
-    let issued = ISSUE.replace("'ca/", "'@/issuing/") + OPENVPN;
-    let rules = format!("jeton download rules 1\nuser {} bob\nend\n", NOW.get());
-    machine.write("vpn/jeton-gate.rules", &rules);
-    let gated = [EASY_RSA, OPENVPN].concat();
-    let is_warned = |config: &str| {
-        let report = plan(&machine, config).warnings().text();
-        let (before, _) = report.split_once("EASYRSA_BATCH").unwrap();
-        before.contains(WARNING)
-    };
-    assert!(!is_warned(&issued) && !is_warned(&gated));
-
-    machine.write("home/original/ca.crt", &machine.read("vpn/pki/ca.crt"));
-    machine.write("home/original/index.txt", &machine.read("vpn/pki/index.txt"));
-    machine.write("vpn/pki/index.txt", "");
-    assert!(is_warned(&issued) && is_warned(&gated));
-    assert!(
-        !is_warned(&gated.replace("@/vpn/pki", "@/home/original")),
-        "the lines are for the original"
-    );
-
-    // No PKI is near the server now, so the lines name none.
-    machine.remove("vpn/pki/index.txt");
-    let named = format!("{issued}pki = '@/home/original'");
-    assert!(!is_warned(&named));
-    machine.write("home/original/index.txt", "");
-    assert!(is_warned(&named) && !is_warned(&issued));
 }
 
 #[test]

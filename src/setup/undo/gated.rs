@@ -18,7 +18,8 @@ use jeton_service::node::config::{Config, ProfilesConfig};
 use serde::Deserialize;
 
 use super::device_count::DeviceCount;
-use super::pki_commands;
+use super::pki_commands::{self, PkiSteps};
+use crate::host::wording;
 
 /// The most bytes of the audit log that are read: about a million lines.
 const AUDIT_LEN_MAX: u64 = 256 << 20;
@@ -69,21 +70,48 @@ pub(super) fn report(config: &Config, servers: &[VpnServer], valid_can: &str) ->
         return (!devices.is_empty()).then_some(counts);
     }
 
-    let pki = match &config.profiles {
-        Some(ProfilesConfig::EasyRsa { pki, .. }) => std::path::absolute(pki).ok(),
-        _ => servers.iter().find_map(pki::find),
+    let of_profiles = match &config.profiles {
+        Some(ProfilesConfig::EasyRsa { pki, .. }) => Some(pki.as_path()),
+        _ => None,
     };
-    let mut commands = PkiCommands::new(pki.clone());
-    for user in &users {
-        commands.revoke(user.as_str());
-    }
-    let mut lines = commands.finish(servers, |_| 0);
-    if unknown > 0 {
-        let count = counted(unknown, "more revocation");
-        lines.push(format!("# likewise for the users of {count}, who are in an older audit log"));
-    }
+    let pki = pki_commands::candidates(of_profiles, config, servers).into_iter().next();
+    let steps = revoking_steps(&users, unknown, pki.as_deref(), servers);
     let introduction = format!("{counts} Do that for the users with revoked devices");
-    Some(pki_commands::present(&introduction, lines, pki.as_deref(), config, servers))
+    Some(steps.present(&introduction, pki.as_deref(), servers))
+}
+
+/// Returns the steps that revoke the certificates of `users`, and of the users of a number of
+/// `unknown` revocations.
+fn revoking_steps(
+    users: &BTreeSet<UserName>,
+    unknown: usize,
+    pki: Option<&Path>,
+    servers: &[VpnServer],
+) -> PkiSteps {
+    let mut names: Vec<_> = users.iter().map(UserName::as_str).collect();
+    let others = (unknown > 0).then(|| {
+        let count = counted(unknown, "more revocation");
+        format!("the users of {count}, who are in an older audit log")
+    });
+
+    if let Some(pki) = pki.filter(|pki| !pki::has_easy_rsa_3_layout(pki)) {
+        names.extend(others.as_deref());
+        let ca =
+            pki_commands::read_ca(pki).map_or_else(|| "of the PKI".to_owned(), |ca| ca.label());
+        return PkiSteps::Words(format!(
+            "revoke the certificates of {} with the CA {ca}.\nThen {}.",
+            wording::listed(&names),
+            pki_commands::new_crl_in_words(Some(pki), servers)
+        ));
+    }
+
+    let mut commands = PkiCommands::new(pki.map(Path::to_owned));
+    for name in names {
+        commands.revoke(name);
+    }
+    let mut lines = commands.finish(servers);
+    lines.extend(others.map(|others| format!("# likewise for {others}")));
+    PkiSteps::Lines(lines)
 }
 
 fn gate_rules(config: &Config, servers: &[VpnServer]) -> DownloadRules {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_core::token::UnixSeconds;
+use jeton_core::x509::Certificate;
 use jeton_ledger::raft::Identity;
 use jeton_openvpn::pki;
 use jeton_openvpn::pki::PkiCommands;
@@ -14,8 +15,9 @@ use jeton_service::certificates::ca::CertificateChain;
 use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::device_count::DeviceCount;
-use super::pki_commands;
+use super::pki_commands::{self, PkiSteps};
 use crate::host::layout::Layout;
+use crate::host::wording;
 use crate::init::authority::files::{CERTIFICATE, KEY};
 use crate::server_edit::ca_directory::entries;
 use crate::server_edit::server_file::WRITABLE;
@@ -45,6 +47,22 @@ impl CaCertificate {
         let Some(copy) = self.missing_copy() else { return Ok(()) };
         durable::update(&copy, 0o644, self.chain.to_pem()?.as_bytes())
             .map_err(Failure::cannot("write", &copy, WRITABLE))
+    }
+
+    /// Returns whether the CA of `pki` has signed this certificate; `None` if it cannot be read.
+    fn is_from(&self, pki: &Path) -> Option<bool> {
+        Some(pki::may_be_from(self.chain.own(), &pki_commands::read_ca(pki)?))
+    }
+
+    /// Returns `true` if `pki` is known not to have signed this certificate.
+    fn is_foreign_to(&self, pki: Option<&Path>) -> bool {
+        pki.and_then(|pki| self.is_from(pki)) == Some(false)
+    }
+
+    fn may_be_trusted_by(&self, server: &VpnServer) -> bool {
+        let pem = self.chain.to_pem().unwrap_or_default();
+        let chain: Vec<_> = Certificate::parse_pem(pem.as_bytes()).flatten().collect();
+        !new_ca::has_other_root(server, &chain)
     }
 
     pub(super) fn has_crl_in(&self, file: &Path) -> bool {
@@ -121,18 +139,19 @@ pub(super) fn report(
     config: &Config,
     servers: &[VpnServer],
 ) -> String {
-    let pki = servers.iter().find_map(pki::find);
-    let mut commands = PkiCommands::new(pki.clone());
     let (roots, below_pki): (Vec<_>, Vec<_>) =
         certificates.iter().partition(|ca| ca.chain.is_root());
+    // Of the PKIs that have signed equally many of the certificates, this takes the first.
+    let pki = pki_commands::candidates(None, config, servers)
+        .into_iter()
+        .min_by_key(|pki| below_pki.iter().filter(|ca| ca.is_from(pki) != Some(true)).count());
 
-    let mut is_trusted = !roots.is_empty();
-    for ca in &below_pki {
-        if !commands.has_revoked(&ca.chain.serial()) {
-            commands.revoke_file(&ca.copy);
-            is_trusted = true;
-        }
-    }
+    let commands = PkiCommands::new(pki.clone());
+    let mut valid = below_pki.clone();
+    // Another CA may have used the same serial number.
+    valid
+        .retain(|ca| ca.is_foreign_to(pki.as_deref()) || !commands.has_revoked(&ca.chain.serial()));
+    let is_trusted = !roots.is_empty() || !valid.is_empty();
 
     let mut text = vec![if is_trusted {
         describe(count, valid_can)
@@ -146,10 +165,9 @@ pub(super) fn report(
         } else {
             "To be sure, install that CRL"
         };
-        let own_crls = |file: &Path| usize::from(certificates.iter().any(|ca| ca.has_crl_in(file)));
-        let lines = commands.finish(servers, own_crls);
+        let steps = revoking_steps(&valid, commands, pki.as_deref(), servers);
         let introduction = format!("{purpose}. This also works after a purge");
-        text.push(pki_commands::present(&introduction, lines, pki.as_deref(), config, servers));
+        text.push(steps.present(&introduction, pki.as_deref(), servers));
     }
     for root in roots {
         text.push(format!(
@@ -159,6 +177,44 @@ pub(super) fn report(
         ));
     }
     text.join("\n")
+}
+
+/// Returns the steps that revoke the `valid` certificates. `commands` are those for `pki`.
+fn revoking_steps(
+    valid: &[&CaCertificate],
+    mut commands: PkiCommands,
+    pki: Option<&Path>,
+    servers: &[VpnServer],
+) -> PkiSteps {
+    if valid.iter().any(|ca| ca.is_foreign_to(pki)) {
+        // `pki` cannot tell which servers trust the CA that has signed them, but their chains can.
+        let mut trusting = servers.to_vec();
+        trusting.retain(|server| valid.iter().any(|ca| ca.may_be_trusted_by(server)));
+        return in_words(valid, None, &trusting);
+    }
+    if pki.is_some_and(|pki| !pki::has_easy_rsa_3_layout(pki)) {
+        return in_words(valid, pki, servers);
+    }
+    for ca in valid {
+        commands.revoke_file(&ca.copy, &ca.chain.serial());
+    }
+    PkiSteps::Lines(commands.finish(servers))
+}
+
+fn in_words(valid: &[&CaCertificate], pki: Option<&Path>, servers: &[VpnServer]) -> PkiSteps {
+    let new_crl = pki_commands::new_crl_in_words(pki, servers);
+    if valid.is_empty() {
+        return PkiSteps::Words(format!("{new_crl}."));
+    }
+    let mut certificates = Vec::new();
+    for CaCertificate { chain, copy } in valid {
+        certificates.push(format!("{} with the CA {}", copy.display(), chain.own().issuer_label()));
+    }
+    PkiSteps::Words(format!(
+        "revoke {}.\nThen {new_crl}.\nIf that CA is a root that has signed nothing else, you can \
+         remove it from the server's `ca` file instead, and restart the server.",
+        wording::listed(&certificates)
+    ))
 }
 
 fn describe(count: Option<DeviceCount>, valid_can: &str) -> String {

@@ -2,7 +2,7 @@
 //!
 //! Devices keep connecting without jeton. `issued` reports on the devices with certificates of
 //! jeton's CA, and `gated` on the devices that share their users' certificates. `pki_commands`
-//! presents the commands that revoke either.
+//! presents the steps that revoke either.
 
 mod device_count;
 mod gated;

@@ -1,32 +1,80 @@
-//! Presents the commands that revoke in the administrator's PKI, and make a new CRL of it.
+//! Presents the steps that revoke in the administrator's PKI, and make a new CRL of it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use jeton_core::x509::Certificate;
 use jeton_openvpn::findings::read_missing_rows;
+use jeton_openvpn::pki::{self, CrlDestination, make_crl_by_hand};
 use jeton_openvpn::server::VpnServer;
 use jeton_service::node::config::Config;
 
 use crate::host::wording;
 
-/// Returns the `introduction` and the command `lines` for `pki`, with a warning between them if the
-/// new CRL would undo a revocation at one of the `servers`.
-pub(super) fn present(
-    introduction: &str,
-    lines: Vec<String>,
-    pki: Option<&Path>,
+/// How to revoke, and to give the new CRL to the servers.
+pub(super) enum PkiSteps {
+    /// Commands for easy-rsa 3.
+    Lines(Vec<String>),
+    /// Sentences that begin in lower case, for a PKI in which those commands cannot work.
+    Words(String),
+}
+
+impl PkiSteps {
+    /// Returns the `introduction` and these steps, with a warning between them if a new CRL of `pki`
+    /// would undo a revocation at one of the `servers`.
+    pub(super) fn present(
+        self,
+        introduction: &str,
+        pki: Option<&Path>,
+        servers: &[VpnServer],
+    ) -> String {
+        let all_missing = servers.iter().filter_map(|server| read_missing_rows(server, pki?));
+        match (self, all_missing.max_by_key(|missing| missing.count)) {
+            (Self::Lines(lines), None) => format!("{introduction}:{}", wording::indented(lines)),
+            (Self::Lines(lines), Some(missing)) => {
+                let run = missing.warn_before("run");
+                format!("{introduction}.\n{run}:{}", wording::indented(lines))
+            }
+            (Self::Words(words), None) => format!("{introduction}: {words}"),
+            (Self::Words(words), Some(missing)) => {
+                format!("{introduction}.\n{}", missing.warn_before(&words))
+            }
+        }
+    }
+}
+
+/// Returns the PKIs that the steps may be about: `preferred`, those that the settings name, and then
+/// those near the `servers`.
+pub(super) fn candidates(
+    preferred: Option<&Path>,
     config: &Config,
     servers: &[VpnServer],
-) -> String {
-    // Lines that name no PKI leave the choice to the reader, who may take one that a setting names.
-    let pkis = pki.map_or_else(|| config.pki_places().dirs, |pki| vec![pki.to_owned()]);
-    let mut all_missing = Vec::new();
-    for server in servers {
-        all_missing.extend(pkis.iter().filter_map(|pki| read_missing_rows(server, pki)));
-    }
+) -> Vec<PathBuf> {
+    let named = preferred.map(Path::to_owned).into_iter().chain(config.pki_places().dirs);
+    let named = named.flat_map(std::path::absolute);
+    // A setting can outlast its directory.
+    let named = named.filter(|dir| !matches!(dir.try_exists(), Ok(false)));
+    named.chain(servers.iter().filter_map(pki::find)).collect()
+}
 
-    let lines = wording::indented(lines);
-    match all_missing.iter().max_by_key(|missing| missing.count) {
-        Some(missing) => format!("{introduction}.\n{}:{lines}", missing.warn_before("run")),
-        None => format!("{introduction}:{lines}"),
+/// Returns the certificate of the CA of `pki`, if it can be read.
+pub(super) fn read_ca(pki: &Path) -> Option<Certificate> {
+    pki::read_certificates(&pki::ca_certificate_file(pki)).into_iter().next()
+}
+
+/// Returns the words that make a new CRL and give it to the `servers`. `pki` is `None` if jeton does
+/// not know where the CA is.
+pub(super) fn new_crl_in_words(pki: Option<&Path>, servers: &[VpnServer]) -> String {
+    let make = match pki {
+        Some(pki) => make_crl_by_hand(pki),
+        None => "make a new CRL that is valid for years with the tools of that CA".to_owned(),
+    };
+    let mut steps = vec![make];
+    for destination in CrlDestination::find(pki, servers) {
+        steps.push(match destination {
+            CrlDestination::PkiFile(file) => format!("save it as {} with mode 644", file.display()),
+            CrlDestination::OtherFile(file) => format!("append it to {}", file.display()),
+            CrlDestination::Unknown => "give it to the server".to_owned(),
+        });
     }
+    steps.join(", and ")
 }

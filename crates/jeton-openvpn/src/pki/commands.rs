@@ -1,4 +1,6 @@
 //! Writes the shell commands that revoke certificates with easy-rsa and install the new CRL.
+//!
+//! Each command must be harmless if a step fails, and if it is pasted twice.
 
 use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt as _;
@@ -10,6 +12,7 @@ use jeton_core::text::{hex, shell};
 use memchr::memmem;
 use serde::{Deserialize, Serialize};
 
+use super::servers_of;
 use crate::server::VpnServer;
 
 /// Where the packages of Debian and Fedora put the program. Neither place is in `PATH`.
@@ -58,6 +61,45 @@ pub fn make_crl_by_hand(pki: &Path) -> String {
     )
 }
 
+/// Returns the command that adds the CRL `new`, a word for the shell, to the CRLs in `file`. OpenVPN
+/// uses the latest CRL of each CA. The `echo` is for a file that does not end with a line feed.
+pub(crate) fn append_crl(new: &str, file: &Path) -> String {
+    format!("(echo; cat {new}) >> {}", shell::path(file))
+}
+
+/// Returns `true` if the canonical `file` is the one that easy-rsa writes the CRL of `pki` to.
+fn is_crl_of(pki: Option<&Path>, file: &Path) -> bool {
+    pki.and_then(|pki| pki.join("crl.pem").canonicalize().ok()).as_deref() == Some(file)
+}
+
+/// Where a new CRL has to go, so that a server uses it.
+#[derive(Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub enum CrlDestination {
+    /// The PKI's own `crl.pem`.
+    PkiFile(PathBuf),
+    OtherFile(PathBuf),
+    /// The server reads no CRL file, or is not on this machine.
+    Unknown,
+}
+
+impl CrlDestination {
+    /// Returns the destinations for a CRL of `pki`, at those of the `servers` that may trust its CA.
+    pub fn find(pki: Option<&Path>, servers: &[VpnServer]) -> BTreeSet<Self> {
+        if servers.is_empty() {
+            return [Self::Unknown].into();
+        }
+        let trusting = pki.map_or_else(|| servers.iter().collect(), |pki| servers_of(pki, servers));
+        trusting.into_iter().filter_map(|server| Self::at(server, pki)).collect()
+    }
+
+    /// Returns `None` if the server's CRL file is missing.
+    fn at(server: &VpnServer, pki: Option<&Path>) -> Option<Self> {
+        let Some(file) = server.crl_file() else { return Some(Self::Unknown) };
+        let file = file.canonicalize().ok()?;
+        Some(if is_crl_of(pki, &file) { Self::PkiFile(file) } else { Self::OtherFile(file) })
+    }
+}
+
 pub struct PkiCommands {
     /// `None` if the PKI is not on this machine.
     pki: Option<PathBuf>,
@@ -66,7 +108,13 @@ pub struct PkiCommands {
     pki_word: String,
     /// How a call of easy-rsa begins.
     easy_rsa: String,
-    lines: Vec<String>,
+    /// Changes to the directory of easy-rsa. Without a PKI, it is a comment.
+    enter: String,
+    /// The lines that revoke. Each runs even if the one before it has failed, because a second paste
+    /// finds a certificate revoked already, and easy-rsa 3.0.6 exits with 2 after a revocation.
+    revocations: Vec<String>,
+    /// The commands that must succeed before a CRL is made.
+    checks: Vec<String>,
 }
 
 impl PkiCommands {
@@ -76,14 +124,14 @@ impl PkiCommands {
     }
 
     pub(crate) fn with_owner(pki: Option<PathBuf>, owner: Option<PkiOwner>) -> Self {
-        let mut first =
-            "# in easy-rsa's directory, which jeton has not found near the server".to_owned();
+        let mut enter =
+            "# in the directory of easy-rsa, which jeton has not found near the server".to_owned();
         let mut pki_word = "pki".to_owned();
         let mut easy_rsa = "./easyrsa".to_owned();
 
         if let Some(pki) = &pki {
             let dir = durable::parent(pki);
-            first = format!("cd {}", shell::path(dir));
+            enter = format!("cd {}", shell::path(dir));
             if !dir.join("easyrsa").is_file() {
                 let packaged = PACKAGED.into_iter().find(|path| Path::new(path).is_file());
                 packaged.unwrap_or("easyrsa").clone_into(&mut easy_rsa);
@@ -96,7 +144,7 @@ impl PkiCommands {
         }
         // A question would take the next pasted line for its answer.
         let easy_rsa = format!("EASYRSA_BATCH=1 {easy_rsa}");
-        Self { pki, owner, pki_word, easy_rsa, lines: vec![first] }
+        Self { pki, owner, pki_word, easy_rsa, enter, revocations: Vec::new(), checks: Vec::new() }
     }
 
     /// Returns `true` if the PKI has revoked the certificate with the hexadecimal `serial`.
@@ -107,16 +155,19 @@ impl PkiCommands {
     }
 
     pub fn revoke(&mut self, name: &str) {
-        self.lines.push(format!("{} revoke {}", self.easy_rsa, shell::word(name)));
+        self.revocations.push(format!("{} revoke {}", self.easy_rsa, shell::word(name)));
     }
 
-    /// Revokes a certificate of which the PKI has no record.
-    pub fn revoke_file(&mut self, certificate: &Path) {
+    /// Revokes a certificate of which the PKI has no record. No CRL is made unless the index then
+    /// lists its hexadecimal `serial` as revoked.
+    pub fn revoke_file(&mut self, certificate: &Path, serial: &str) {
         let copy = match self.owner {
             Some(PkiOwner { user, group }) => format!("install -m 644 -o {user} -g {group}"),
             None => "cp".to_owned(),
         };
-        self.lines.push(format!("{copy} {} {}/issued/", shell::path(certificate), self.pki_word));
+        let pki = &self.pki_word;
+        self.checks.push(format!("grep -q '^R.*{serial}' {pki}/index.txt"));
+        self.revocations.push(format!("{copy} {} {pki}/issued/", shell::path(certificate)));
         self.revoke(&certificate.file_stem().unwrap_or_default().to_string_lossy());
     }
 
@@ -128,7 +179,7 @@ impl PkiCommands {
 
     /// Returns the command that changes to the directory of easy-rsa.
     pub fn enter(&self) -> String {
-        self.lines.first().cloned().unwrap_or_default()
+        self.enter.clone()
     }
 
     pub fn call(&self) -> &str {
@@ -151,43 +202,58 @@ impl PkiCommands {
         format!("{}/crl.pem", self.pki_word)
     }
 
+    fn make_crl_readable(&self) -> String {
+        format!("chmod 644 {}", self.new_crl())
+    }
+
     /// Returns the command that puts the new CRL into the canonical `file`, which has `own_crls` of
     /// jeton. The CRLs of other CAs stay, and so do the owner and the mode of the file.
     pub(crate) fn install_crl(&self, file: &Path, own_crls: usize) -> String {
         let new = self.new_crl();
-        let in_pki = self.pki.as_ref().and_then(|pki| pki.join("crl.pem").canonicalize().ok());
         let text = input::regular(file, input::LIST_MAX).unwrap_or_default();
         let blocks = memmem::find_iter(&text, "-----BEGIN ").count();
 
-        if in_pki.as_deref() == Some(file) {
-            format!("chmod 644 {new}")
+        if is_crl_of(self.pki.as_deref(), file) {
+            self.make_crl_readable()
         } else if blocks > own_crls + 1 {
-            format!("cat {new} >> {}", shell::path(file))
+            append_crl(&new, file)
         } else {
             format!("cp {new} {}", shell::path(file))
         }
     }
 
-    /// Returns all lines, the last of which give the new CRL to `servers`. `own_crls` counts jeton's
-    /// CRLs in a file.
-    pub fn finish(
-        mut self,
-        servers: &[VpnServer],
-        own_crls: impl Fn(&Path) -> usize,
-    ) -> Vec<String> {
-        self.lines.push(self.make_crl());
-        let files = servers.iter().filter_map(|server| server.crl_file()?.canonicalize().ok());
-        for file in files.collect::<BTreeSet<_>>() {
-            self.lines.push(self.install_crl(&file, own_crls(&file)));
+    /// Returns all lines, the last of which give the new CRL to `servers`. They append to a server's
+    /// file instead of replacing it, because jeton may no longer be there to put its own CRL back.
+    ///
+    /// The shell reads all lines in the braces before it runs one, so that the question for a
+    /// passphrase cannot swallow the next line. An interactive zsh knows no comments, so each
+    /// comment stands outside the braces, and has no apostrophe.
+    pub fn finish(&self, servers: &[VpnServer]) -> Vec<String> {
+        let new = self.new_crl();
+        let mut chain = self.checks.clone();
+        chain.push(self.make_crl());
+        let mut comment = None;
+        for destination in CrlDestination::find(self.pki.as_deref(), servers) {
+            match destination {
+                CrlDestination::PkiFile(_) => chain.push(self.make_crl_readable()),
+                CrlDestination::OtherFile(file) => chain.push(append_crl(&new, &file)),
+                CrlDestination::Unknown => {
+                    comment = Some(format!(
+                        "# then name a copy of {new} in crl-verify of the server, and restart it"
+                    ));
+                }
+            }
         }
 
-        let new = self.new_crl();
-        if servers.is_empty() || servers.iter().any(|server| server.crl_file().is_none()) {
-            self.lines.push(format!(
-                "# then name a copy of {new} in the server's `crl-verify`, and restart it"
-            ));
-        }
-        self.lines
+        let mut lines = match self.pki {
+            Some(_) => vec![format!("{} && {{", self.enter)],
+            None => vec![self.enter(), "{".to_owned()],
+        };
+        lines.extend_from_slice(&self.revocations);
+        lines.extend(chain.join(" &&\n").lines().map(str::to_owned));
+        lines.push("}".to_owned());
+        lines.extend(comment);
+        lines
     }
 }
 
@@ -205,16 +271,12 @@ mod tests {
 
         for (file, crls, expected) in [
             ("crl.pem", 2, "cp pki/crl.pem /"),
-            ("crl.pem", 3, "cat pki/crl.pem >> /"),
+            ("crl.pem", 3, "(echo; cat pki/crl.pem) >> /"),
             ("pki/crl.pem", 2, "chmod 644 pki/crl.pem"),
         ] {
             fs::write(dir.join(file), "-----BEGIN X509 CRL-----\n".repeat(crls)).unwrap();
-            let config = format!("server 10.8.0.0 255.255.255.0\ncrl-verify {file}\n");
-            fs::write(dir.join("server.conf"), config).unwrap();
-            let server = VpnServer::read(&dir.join("server.conf")).unwrap();
-
-            let lines = PkiCommands::new(Some(dir.join("pki"))).finish(&[server], |_| 1);
-            assert!(lines.last().unwrap().starts_with(expected), "{lines:?}");
+            let command = PkiCommands::new(Some(dir.join("pki"))).install_crl(&dir.join(file), 1);
+            assert!(command.starts_with(expected), "{command}");
         }
     }
 
@@ -232,13 +294,14 @@ mod tests {
             ),
         ] {
             let mut commands = PkiCommands::with_owner(Some(temp.path().join("pki")), owner);
-            commands.revoke_file(Path::new("/ca.crt"));
+            commands.revoke_file(Path::new("/ca.crt"), "0A");
             let expected = [
                 format!("{copy} /ca.crt pki/issued/"),
                 format!("EASYRSA_BATCH=1 {call} revoke ca"),
+                "grep -q '^R.*0A' pki/index.txt &&".to_owned(),
                 format!("EASYRSA_BATCH=1 {call} --days=3650 gen-crl"),
             ];
-            assert_eq!(commands.finish(&[], |_| 0)[1..4], expected);
+            assert_eq!(commands.finish(&[])[1..5], expected);
         }
     }
 

@@ -21,8 +21,8 @@ use jeton_core::os::input;
 use jeton_core::x509::KeySearch;
 
 pub use self::by_user::PkiByUser;
-pub use self::commands::{PkiCommands, make_crl_by_hand};
-pub(crate) use self::commands::{PkiOwner, issued_name};
+pub use self::commands::{CrlDestination, PkiCommands, make_crl_by_hand};
+pub(crate) use self::commands::{PkiOwner, append_crl, issued_name};
 pub use self::copies::PkiCopies;
 pub use self::index::{PkiClient, PkiIndex};
 pub use self::renewed_root::RenewedRoot;
@@ -72,6 +72,11 @@ pub(crate) fn find_among(server: &VpnServer, named: &[PathBuf]) -> Option<PathBu
 pub fn find_near(file: &Path) -> Option<PathBuf> {
     let directories = file.ancestors().skip(1).take(2).filter(|dir| !is_world_writable(dir));
     directories.flat_map(usual_places).find(|pki| pki.join("index.txt").is_file())
+}
+
+/// Returns the `servers` that may trust `pki`.
+pub fn servers_of<'a>(pki: &Path, servers: &'a [VpnServer]) -> Vec<&'a VpnServer> {
+    servers.iter().filter(|server| PkiSearch::new(server).trusts(pki) != Some(false)).collect()
 }
 
 /// The search for the PKI of one server.

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Certificate;
-use jeton_openvpn::pki::{ca_certificate_file, read_certificates};
+use jeton_openvpn::pki::{ca_certificate_file, read_certificates, servers_of};
 use jeton_openvpn::server::VpnServer;
 
 use super::crl::{CrlPlaces, read_latest};
 use super::revoker::{
-    Authorization, check_owner, check_unused, open_authority, read_index, servers_of, unwritable,
+    Authorization, check_owner, check_unused, open_authority, read_index, unwritable,
 };
 use super::saved_requests::PkiRecords;
 use crate::enforce::root_files;

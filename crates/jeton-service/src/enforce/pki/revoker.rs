@@ -16,7 +16,7 @@ use jeton_core::profile::IndexEditor;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_core::x509::Certificate;
 use jeton_ledger::{PkiDevice, PkiSerial};
-use jeton_openvpn::pki::{PkiSearch, ca_certificate_file, ca_key_file, read_certificates};
+use jeton_openvpn::pki::{ca_certificate_file, ca_key_file, read_certificates, servers_of};
 use jeton_openvpn::server::{CrlVerify, VpnServer};
 use rustix::process::geteuid;
 use zeroize::Zeroizing;
@@ -396,11 +396,6 @@ pub(super) fn check_unused(pki: &Path, index_before: &str) -> Result<(), Failure
         return Ok(());
     };
     Err(Failure::say(cause, "try again"))
-}
-
-/// Returns the `servers` that may trust `pki`.
-pub(super) fn servers_of<'a>(pki: &Path, servers: &'a [VpnServer]) -> Vec<&'a VpnServer> {
-    servers.iter().filter(|server| PkiSearch::new(server).trusts(pki) != Some(false)).collect()
 }
 
 fn serials(targets: &[&PkiTarget]) -> Vec<PkiSerial> {

@@ -7,13 +7,13 @@ use std::os::unix::fs::symlink;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::ManualClock;
 use jeton_core::x509::Crl;
-use jeton_openvpn::pki::read_certificates;
+use jeton_openvpn::pki::{read_certificates, servers_of};
 use jeton_openvpn::server::VpnServer;
 
 use super::{Machine, assert_refused, assert_revoked};
 use crate::enforce::pki::crl::CrlPlaces;
 use crate::enforce::pki::index_crl::IndexCrl;
-use crate::enforce::pki::revoker::{read_index, servers_of};
+use crate::enforce::pki::revoker::read_index;
 use crate::enforce::tests::site::{NOW, Site, read, revoked_in, serial, write};
 
 #[test]
