@@ -10,6 +10,7 @@ use snapbox::{Assert, Data, Redactions};
 use tempfile::TempDir;
 
 use crate::support::footprint::footprints;
+use crate::support::process::{run, text};
 
 /// A working directory, and the redactions of every snapshot.
 struct Terminal {
@@ -284,6 +285,31 @@ Next:
         .success()
         .stdout_eq("{\"faults\":[],\"file\":\"node/jeton.toml\",\"warnings\":[]}\n");
     assert_eq!(footprints(&terminal.path("node")), before);
+}
+
+#[test]
+fn the_lines_for_a_new_root_append_each_ca_once_and_its_renewal_says_to_replace_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let jeton = |arguments: &[&str]| text(&run(dir.path(), arguments).stderr);
+    let read = |name: &str| fs::read_to_string(dir.path().join(name)).unwrap();
+    jeton(&["ca", "new", "--dir", "server"]);
+    let advice = jeton(&["ca", "new", "--dir", "own root"]);
+    let [server, own] = ["server/ca.crt", "own root/ca.crt"].map(read);
+    // A file that an editor has saved may not end with a line feed.
+    fs::write(dir.path().join("server/ca.crt"), server.trim_end()).unwrap();
+
+    let lines: Vec<_> = advice.lines().filter(|line| line.contains(" >> ")).collect();
+    let script = lines.join("\n").replace("SERVER_CA", "server/ca.crt");
+    for _ in 0..2 {
+        let mut shell = std::process::Command::new("sh");
+        assert!(shell.current_dir(dir.path()).args(["-ec", &script]).status().unwrap().success());
+        assert_eq!(read("server/ca.crt"), format!("{server}{own}"));
+        assert_eq!(read("own root/ca.crt"), format!("{own}\n{}", server.trim_end()));
+    }
+
+    let advice = jeton(&["ca", "renew", "--dir", "own root", "--days", "9000"]);
+    let expected = "replace the old certificate with the first one in own root/ca.crt";
+    assert!(advice.contains(expected), "{advice}");
 }
 
 #[test]

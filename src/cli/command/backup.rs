@@ -16,7 +16,8 @@ const EXAMPLES: &str = "\
 Examples:
   jeton backup vpn.tar.gz
   jeton backup /var/backups                  # picks a new dated name, and prints it
-  (umask 077; ssh root@vpn jeton backup - > vpn.tar.gz)   # from another machine
+  (umask 077; ssh root@vpn jeton backup - > vpn.part && mv vpn.part vpn.tar.gz)
+                                             # from another machine
 
 Exit codes: 0 the backup is complete; 1 there is no backup, or files are missing from it.";
 

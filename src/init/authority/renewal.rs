@@ -93,15 +93,20 @@ pub(crate) fn install(
 
     let kept = files.renew(&old, &old.renewed(&pem, answer)?)?;
     files.remove_request(&old);
-    Ok(next_steps(&old, &kept))
+    Ok(next_steps(files, &old, &kept))
 }
 
 /// Returns what to do after a renewal. The old certificates are in `kept`.
-pub(crate) fn next_steps(old: &CertificateChain, kept: &Path) -> String {
+pub(crate) fn next_steps(files: &AuthorityFiles, old: &CertificateChain, kept: &Path) -> String {
     let server = if old.is_root() {
-        "Also put the new certificate into the VPN server's `ca` file, and restart the server.\n"
+        format!(
+            "In the VPN server's `ca` file, replace the old certificate with the first one in {}, \
+             and restart the server. OpenVPN does not start if that file contains both.\n",
+            files.certificate.display()
+        )
     } else {
         "If the VPN server has jeton's `capath` line, run `jeton setup` to give it the new certificate.\n"
+            .to_owned()
     };
     format!(
         "{server}The old certificate is in {}.\n\

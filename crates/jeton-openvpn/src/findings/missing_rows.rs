@@ -46,9 +46,9 @@ impl MissingRows {
     pub fn warn_before(&self, steps: &str) -> String {
         let pki = self.pki.display();
         format!(
-            "A CRL of {pki} would let up to {} back in. If {pki} is a copy, revoke and make the CRL \
-             in the original. Otherwise, first put the revoked rows back into index.txt, and then \
-             {steps}",
+            "A CRL of {pki} would let up to {} back in. If {pki} is a copy, revoke in the original \
+             and install its CRL. Otherwise, first put the revoked rows back into index.txt, and \
+             then {steps}",
             counted(self.count, "revoked certificate")
         )
     }

@@ -6,12 +6,12 @@ use std::path::Path;
 use jeton_core::profile::ClientOptions;
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Certificate, Crl};
+use jeton_core::x509::{Certificate, Crl, is_jeton_crl, name};
 
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use crate::client::{ClientRemote, ProfileEdit, ProfileFix, ProfileRule, remotes};
-use crate::pki::{PkiCommands, make_crl_by_hand};
+use crate::pki::{PkiCommands, append_crl, make_crl_by_hand};
 use crate::server::VpnServer;
 
 /// How long before an expiry to warn of it, in seconds.
@@ -81,8 +81,20 @@ impl<'a> ServerSide<'a> {
         })
     }
 
+    /// Returns the server's PKI if the commands of easy-rsa 3 are known to fail there.
+    fn pki_with_other_layout(&self) -> Option<&Path> {
+        self.inspection.pki.as_deref().filter(|_| self.inspection.has_other_pki_layout)
+    }
+
     /// Returns the remedy that renews the server's certificate, which is `leaf`.
     pub(super) fn renewal_remedy(&self, leaf: &Certificate) -> String {
+        if let Some(pki) = self.pki_with_other_layout() {
+            return format!(
+                "issue a new server certificate with the same name, using the tools of the PKI in \
+                 {}, give it to the server, and restart the server",
+                pki.display()
+            );
+        }
         let name = self.inspection.name_in_pki.clone().or_else(|| leaf.common_name());
         let name = name.unwrap_or_default();
         let renew = format!("{} renew {} nopass", self.easyrsa(), shell::word(&name));
@@ -117,9 +129,7 @@ impl<'a> ServerSide<'a> {
 
     /// Returns the remedy that gives the server a new CRL from its PKI.
     pub(super) fn new_crl_remedy(&self) -> String {
-        let inspection = self.inspection;
-        let other_pki = inspection.pki.as_deref().filter(|_| inspection.has_other_pki_layout);
-        let action = match (other_pki, self.server.crl_file()) {
+        let action = match (self.pki_with_other_layout(), self.server.crl_file()) {
             (Some(pki), Some(file)) => format!(
                 "{}, and put it into {} with mode 644, keeping any CRLs of other CAs there",
                 make_crl_by_hand(pki),
@@ -128,7 +138,7 @@ impl<'a> ServerSide<'a> {
             (Some(pki), None) => format!("{}, and give it to the server", make_crl_by_hand(pki)),
             (None, _) => format!("run {}", self.new_crl_commands()),
         };
-        match &inspection.missing_rows {
+        match &self.inspection.missing_rows {
             Some(missing) => missing.warn_before(&action),
             None => action,
         }
@@ -143,10 +153,26 @@ impl<'a> ServerSide<'a> {
             Some(file) if is_same_file(file, &made) => {
                 format!("`{make} && chmod 644 {from}`")
             }
+            Some(file) if self.has_crls_of_several_cas() => {
+                format!("`{make} && {}`", append_crl(&from, file))
+            }
             Some(file) => format!("`{make} && install -m 644 {from} {}`", shell::path(file)),
             None => format!("`{make}`, and give the server the new CRL"),
         }
     }
+
+    /// Returns `true` if the server has the CRLs of two or more CAs besides jeton's.
+    fn has_crls_of_several_cas(&self) -> bool {
+        let others: Vec<_> = self.crls.iter().filter(|crl| !is_jeton_crl(crl)).collect();
+        others.iter().any(|crl| others.iter().any(|other| are_from_different_cas(crl, other)))
+    }
+}
+
+/// Many CAs have the name `Easy-RSA CA`, and a CRL of easy-rsa 2 names no key.
+fn are_from_different_cas(left: &Crl, right: &Crl) -> bool {
+    let keys = left.authority_key_id().zip(right.authority_key_id());
+    !name::is_equivalent(left.issuer(), right.issuer())
+        || keys.is_some_and(|(left, right)| left != right)
 }
 
 pub(super) fn is_same_file(left: &Path, right: &Path) -> bool {

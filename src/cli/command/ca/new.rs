@@ -141,12 +141,16 @@ fn after(
 /// Returns how the VPN server and its clients come to trust a root and each other.
 fn for_server(files: &AuthorityFiles) -> String {
     let certificate = shell::path(&files.certificate);
+    // OpenVPN does not start if its file has a certificate twice. The second line of a PEM file
+    // contains the serial number, so `grep` finds what an earlier paste has appended.
     format!(
         "\nThe VPN server must trust this root, and clients must trust the server's CA.\n\
          These commands add each CA to the other's file.\n\
          SERVER_CA is the file that `ca` names in the server's configuration:\n  \
-         cat SERVER_CA >> {certificate}\n  \
-         openssl x509 -in {certificate} >> SERVER_CA\n\
+         grep -qF \"$(sed -n 2p SERVER_CA)\" {certificate} || \
+         (echo; cat SERVER_CA) >> {certificate}\n  \
+         grep -qF \"$(sed -n 2p {certificate})\" SERVER_CA || \
+         (echo; openssl x509 -in {certificate}) >> SERVER_CA\n\
          Then restart the VPN server.\n"
     )
 }

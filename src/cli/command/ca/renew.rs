@@ -72,6 +72,6 @@ pub(super) fn run(
     output::show(&format!("{}\n", files.certificate.display()))?;
     let until = local_time::both(new.validity().1);
     let remark = args.lifetime.remark(&new, now);
-    output::remark(&format!("Valid until {until}{remark}.\n{}", next_steps(&old, &kept)));
+    output::remark(&format!("Valid until {until}{remark}.\n{}", next_steps(&files, &old, &kept)));
     Ok(())
 }

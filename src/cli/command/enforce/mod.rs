@@ -23,7 +23,7 @@ use crate::client::endpoint::NodeUrl;
 const EXAMPLES: &str = "\
 Examples:
   systemctl enable --now jeton-enforce     # for the servers in [openvpn] of jeton.toml
-  jeton enforce add gateway2 > gateway2.credential
+  (umask 077; jeton enforce add gateway2 > gateway2.credential)
                                            # here, for a VPN server on another machine
   jeton enforce --node https://node1.example.com:8444 --token-file gateway2.credential \\
       --ca-cert jeton-ca.crt --openvpn /etc/openvpn/server/server.conf

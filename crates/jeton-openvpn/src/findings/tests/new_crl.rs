@@ -7,18 +7,51 @@ use rcgen::KeyIdMethod;
 use rustix::process::geteuid;
 
 use super::lost_revocations::revoke;
-use super::pki::{NOW, TestCert, day};
+use super::pki::{NOW, TestCert, day, server_params};
 use super::{Case, Site, fault, stops, warning};
 use crate::findings::FindingName::{
-    CrlExpired, CrlExpires, CrlInvalid, CrlUnreadable, PkiRevocationsMissing,
+    CertificateExpires, CrlExpired, CrlExpires, CrlInvalid, CrlUnreadable, PkiRevocationsMissing,
 };
 use crate::findings::{ServerAdmission, read_admission};
 
 const WARNED: &str = "first put the revoked rows back into index.txt, and then run `cd ";
 const NOT_WARNED: &str = "every client: run `cd ";
 const IN_WORDS: &str = "`default_crl_days = 3650` in its OpenSSL configuration), and put it into";
+const REPLACING: &str = "gen-crl && install -m 644 /";
+const APPENDING: &str = "gen-crl && (echo; cat /";
 
 pub(super) const CASES: &[Case] = &[
+    warning(CrlExpires, "the CRL of one CA", |site| add_crl(site, "")).saying(REPLACING),
+    warning(CrlExpires, "two CRLs of one CA", |site| {
+        add_crl(site, &site.ca.crl_during(day(-9)..day(9), &[]));
+    })
+    .saying(REPLACING),
+    warning(CrlExpires, "also jeton's CRL", |site| {
+        add_crl(site, &site.ca.sub_ca("jeton CA").crl(&[]));
+    })
+    .saying(REPLACING),
+    warning(CrlExpires, "also the CRL of another CA", |site| {
+        add_crl(site, &TestCert::root("Former CA").crl(&[]));
+    })
+    .saying(APPENDING),
+    warning(CrlExpires, "also the CRL of a CA with the same name", |site| {
+        add_crl(site, &TestCert::root("Test CA").crl(&[]));
+    })
+    .saying(APPENDING),
+    warning(CrlExpires, "the PKI's own file has the CRLs of two CAs", |site| {
+        add_crl(site, &TestCert::root("Former CA").crl(&[]));
+        site.write("pki/crl.pem", &site.read("crl.pem"));
+        site.server_without("crl-verify");
+        site.server("crl-verify pki/crl.pem");
+    })
+    .saying("gen-crl && chmod 644 /"),
+    warning(CertificateExpires, "the server's, from easy-rsa 3", |site| age_server(site))
+        .saying("renew server nopass"),
+    warning(CertificateExpires, "the server's, from another layout", |site| {
+        age_server(site);
+        flatten(site);
+    })
+    .saying("issue a new server certificate with the same name"),
     warning(CrlExpires, "the index has each row", |site| {
         site.write("crl.pem", &site.ca.crl_during(day(-1)..day(9), &[&revoke(site, "bob")]));
     })
@@ -72,6 +105,16 @@ pub(super) const CASES: &[Case] = &[
 /// Gives the server a CRL that ends on `last_day`, with a certificate that the index does not have.
 fn lose_row(site: &Site, last_day: i64) {
     site.write("crl.pem", &site.ca.crl_during(day(-1)..day(last_day), &[&site.ca.client("bob")]));
+}
+
+/// Gives the server a CRL of its PKI that expires soon, and then the `other` CRL.
+fn add_crl(site: &Site, other: &str) {
+    site.write("crl.pem", &(site.ca.crl_during(day(-1)..day(9), &[]) + other));
+}
+
+/// Gives the server a certificate that expires soon.
+fn age_server(site: &Site) {
+    site.server_certificate(&site.ca.sign(server_params("server", day(-9)..day(9))));
 }
 
 /// Gives the PKI the layout of easy-rsa 2.

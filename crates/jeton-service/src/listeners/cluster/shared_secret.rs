@@ -57,7 +57,8 @@ impl SharedSecrets {
         const SAME_FILE: &str = "give all nodes the same `cluster.secret_file`";
         let text = input::secret(path, FILE_LEN_MAX).map_err(|error| {
             let hint = if error.kind() == io::ErrorKind::NotFound {
-                let create = format!("(umask 077 && {NEW_SECRET} > {})", shell::path(path));
+                let create =
+                    format!("(umask 077 && set -C && {NEW_SECRET} > {})", shell::path(path));
                 format!("{SAME_FILE}. To create the first one: `{create}`")
             } else {
                 format!("{SAME_FILE}, and let jeton's user read it")
@@ -186,19 +187,20 @@ mod tests {
     fn the_hint_creates_a_missing_file_and_never_overwrites_one() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("the secret");
-        follow_hint(&path);
-        assert!(SharedSecrets::read(&path).is_ok());
+        let create = command_in_hint(&path);
+        assert!(succeeds(&create) && SharedSecrets::read(&path).is_ok());
 
         std::fs::write(&path, "short").unwrap();
-        follow_hint(&path);
+        assert!(succeeds(&command_in_hint(&path)) && !succeeds(&create));
         assert_eq!(std::fs::read_to_string(&path).unwrap(), "short");
     }
 
-    fn follow_hint(path: &Path) {
-        let failure = SharedSecrets::read(path).unwrap_err();
-        let command = failure.hint().rsplit('`').nth(1).unwrap();
-        let output = std::process::Command::new("sh").args(["-c", command]).output().unwrap();
-        assert!(output.status.success(), "{command}");
+    fn command_in_hint(path: &Path) -> String {
+        SharedSecrets::read(path).unwrap_err().hint().rsplit('`').nth(1).unwrap().to_owned()
+    }
+
+    fn succeeds(command: &str) -> bool {
+        std::process::Command::new("sh").args(["-c", command]).output().unwrap().status.success()
     }
 
     #[test]

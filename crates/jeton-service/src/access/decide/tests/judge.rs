@@ -454,8 +454,8 @@ fn offers_no_easy_rsa_command_that_undoes_a_revocation_or_revokes_a_server() {
 #[test]
 fn warns_before_the_steps_by_hand_if_their_crl_undoes_a_revocation() {
     const WARNING: &str = "A CRL of /a would let up to 2 revoked certificates back in. If /a is a \
-                           copy, revoke and make the CRL in the original. Otherwise, first put the \
-                           revoked rows back into index.txt, and then ";
+                           copy, revoke in the original and install its CRL. Otherwise, first put \
+                           the revoked rows back into index.txt, and then ";
     let missing = |count| with_missing_rows("/a", count);
     let directory =
         || ServerAdmission { crl: Some(CrlVerify::Directory("/x".into())), ..missing(2) };
