@@ -2,9 +2,10 @@
 
 import os
 import pty
+import re
 import select
 import subprocess
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 
 from processes import TIMEOUT_S
@@ -54,6 +55,38 @@ def press_enter(
     finally:
         process.kill()
         os.close(ours)
+
+
+def paste(
+    in_shell: Callable[[str], Sequence[str]],
+    environment: Mapping[str, str],
+    commands: Sequence[str],
+    answers: Mapping[str, str],
+) -> tuple[int, str]:
+    """Pastes all `commands` at once into an interactive bash, which `in_shell` starts, and answers
+    each question that matches a key of `answers`. Returns the last exit code and the screen."""
+    # Without line editing, bash leaves the later lines on the terminal, where a question reads them.
+    bash = in_shell("PS1='<exit code $?>' exec setsid --ctty --wait bash --norc --noediting -i")
+    ours, theirs = pty.openpty()
+    process = subprocess.Popen(bash, env=environment, stdin=theirs, stdout=theirs, stderr=theirs)
+    screen = ""
+    codes: list[str] = []
+    try:
+        os.write(ours, "".join(f"{command}\n" for command in commands).encode())
+        while len(codes) <= len(commands):
+            assert select.select([ours], [], [], TIMEOUT_S)[0], screen
+            screen += os.read(ours, 4096).decode()
+            codes = re.findall(r"<exit code (\d+)>", screen)
+            for question, answer in answers.items():
+                if re.search(rf"(?:{question})\Z", screen):
+                    os.write(ours, f"{answer}\n".encode())
+        os.write(ours, b"exit\n")
+        process.wait(TIMEOUT_S)
+        return int(codes[-1]), screen
+    finally:
+        process.kill()
+        os.close(ours)
+        os.close(theirs)
 
 
 def rows(screen: str) -> int:

@@ -208,8 +208,10 @@ class OtherServer(InstalledServer):
         self.machine.install_jeton()
         self.must("jeton setup --yes --no-acme --restart-openvpn")
         self.move = console.steps_of_page(section("backup.md", "Move to a new machine"))
-        for step in self.move[:2]:
-            self.must(step.command)
+        stop_jeton, back_up = self.move[:2]
+        self.must(stop_jeton.command)
+        archive = self.must(back_up.command).strip()
+        self.must(f"mv {archive} vpn.tar.gz")
         old, self.layout = self.machine, "angristan"
         self.start_machine()
         for name in "vpn.tar.gz", "olga.ovpn":
@@ -241,6 +243,7 @@ class OtherServer(InstalledServer):
         access = "stat --format '%a %U' / /etc /etc/openvpn/server/{,crl.pem,easy-rsa/pki}"
         before = self.must(access)
         restore, acknowledge = self.move[-2:]
+        self.must(f"mv vpn.tar.gz {restore.command.split()[-1]}")
         self.assertIn("will stop working (ute)", self.must(f"{restore.command} --yes 2>&1"))
         self.assert_connects("olga")
         self.assertIn("the known devices of olga are revoked", self.machine.run("jeton user block olga").stdout)
