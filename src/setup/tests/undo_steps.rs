@@ -2,6 +2,7 @@
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_service::certificates::ca::{CertificateAuthority, CertificateChain, NewAuthority};
+use rustix::process::{getegid, geteuid};
 
 use super::undo::plan;
 use crate::server_edit::tests::SERVER;
@@ -84,7 +85,8 @@ impl Site {
         self.has_second_server = true;
     }
 
-    /// Returns the report without indentation, and with paths that begin at the machine.
+    /// Returns the report as root gets it, without indentation, and with paths that begin at the
+    /// machine.
     fn report(&self, profiles: &str) -> String {
         let mut config = [profiles, OPENVPN, self.settings].concat();
         if self.has_second_server {
@@ -92,6 +94,11 @@ impl Site {
         }
         let text = plan(&self.machine, &config).warnings().text();
         let text = text.replace(self.machine.path("").to_str().unwrap(), "");
+        // The PKI belongs to whoever runs the test, and the lines name any owner but root.
+        let (user, group) = (geteuid().as_raw(), getegid().as_raw());
+        let text = text
+            .replace(&format!("setpriv --reuid={user} --regid={group} --clear-groups "), "")
+            .replace(&format!("install -m 644 -o {user} -g {group}"), "cp");
         text.lines().map(str::trim_start).collect::<Vec<_>>().join("\n")
     }
 
