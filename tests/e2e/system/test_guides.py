@@ -376,7 +376,7 @@ class Commands(Case):
         for page in [ROOT / "README.md", ROOT / "SECURITY.md", *(ROOT / "docs").rglob("*.md")]:
             text = re.sub(r"\$\(.*?\)", "VALUE", page.read_text())
             for step in console.steps_of_page(text):
-                found |= set(re.split(r" 2?[|<>]|; ", step.command))
+                found |= set(re.split(r" 2?[|<>]|; | && ", step.command))
             # This page has texts that begin with the program's name.
             if page.name != "token.md":
                 found |= set(re.findall(r"`(jeton [^`|]+)[`|]", text))
