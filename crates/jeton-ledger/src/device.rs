@@ -86,6 +86,16 @@ pub enum RevocationCause {
     Block,
     /// An administrator revoked this device. The request is final.
     Device,
+    /// The PKI has carried out the request of a block or a last day. The request is final.
+    CarriedOut,
+}
+
+impl PkiRevocation {
+    /// Returns `true` if the request stays when its user has access again.
+    #[must_use]
+    pub const fn is_final(self) -> bool {
+        matches!(self.cause, RevocationCause::Device | RevocationCause::CarriedOut)
+    }
 }
 
 /// The label and history of a device.

@@ -80,7 +80,7 @@ pub use device::{
 pub use download_rules::{DownloadRule, DownloadRules, DownloadRulesError};
 pub use error::{CursorError, LedgerError, OutcomeUnknown, Unavailable};
 pub use grant::Grant;
-pub use jeton_core::x509::{PkiDevice, PkiSerial, PkiSerialError};
+pub use jeton_core::x509::{CertificateKey, PkiDevice, PkiSerial, PkiSerialError};
 pub use machine_credential::MachineCredential;
 pub use member_traits::MemberTraits;
 pub use membership::{
@@ -105,6 +105,7 @@ pub use state::downloads::{
 };
 pub use state::mentions::Mention;
 pub use state::nodes::NodeRecords;
+pub use state::owners::{Assignment, Owners};
 pub use state::registry::Registry;
 pub use state::seen_parts::SeenParts;
 pub use state::standing::Standing;

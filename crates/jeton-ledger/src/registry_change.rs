@@ -7,8 +7,8 @@ use jeton_core::token::{TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AccountHash, DeviceId, DeviceRef, DownloadSerial, MachineCredential, NodeId, Note, PkiDevice,
-    RevocationCause, ServerName, StateVersion, TokenRecord,
+    AccountHash, Assignment, DeviceId, DeviceRef, DownloadSerial, MachineCredential, NodeId, Note,
+    PkiDevice, RevocationCause, ServerName, StateVersion, TokenRecord,
 };
 
 /// One change. A change whose conditions do not hold does nothing.
@@ -130,6 +130,10 @@ pub enum RegistryChange {
     },
     /// Adds a certificate of jeton's CA that a VPN server has seen, and that the ledger has lost.
     RecoverDevice(RecoveredDevice),
+    /// Gives an older certificate to a user, and requests its revocation if that user must be out.
+    SetOwner(Assignment),
+    /// Notes that the PKI has carried out a requested revocation, which makes the request final.
+    RevokedInPki(PkiDevice),
 }
 
 /// A certificate of which only the user and the serial number are known.
@@ -165,6 +169,8 @@ impl RegistryChange {
             | Self::Reminded(_) => StateVersion::REGISTRY,
             Self::InvitationExpired(_) => StateVersion::INVITATIONS,
             Self::RecoverDevice(_) => StateVersion::RECOVERED_DEVICES,
+            Self::SetOwner(_) => StateVersion::OWNERS,
+            Self::RevokedInPki(_) => StateVersion::FINISHED_REVOCATIONS,
             Self::SetHostsVpn { .. } | Self::StartPlainNames(_) | Self::EndPlainNames { .. } => {
                 StateVersion::NODES
             }

@@ -5,6 +5,7 @@
 //! OpenSSL does, so it also accepts a signature whose algorithm jeton does not know.
 
 mod certificate;
+mod certificate_key;
 mod crl;
 mod key;
 pub mod name;
@@ -30,6 +31,7 @@ use x509_cert::der::{self, Decode as _, Tag};
 use x509_cert::time::Time;
 
 pub use self::certificate::Certificate;
+pub use self::certificate_key::{CertificateKey, CertificateKeyError};
 pub use self::crl::{Crl, EXPIRIES, is_jeton_crl};
 pub use self::key::KeyCurve;
 pub(crate) use self::key::KeyKind;

@@ -86,7 +86,21 @@ impl State {
         self.outdate_crls();
     }
 
-    /// Withdraws what a block or a last day has left, if `user` has access again. Otherwise,
+    pub(super) fn finish_pki_revocation(&mut self, certificate: &PkiDevice) {
+        // An unblock may have withdrawn the request since the sender saw it.
+        let requested_at = self.event_time();
+        let done = PkiRevocation { cause: RevocationCause::CarriedOut, requested_at };
+        if let Some(record) = self.parts.registry.pki.get_mut(&certificate.serial)
+            && record.certificate.user == certificate.user
+        {
+            let request = record.revocation.get_or_insert(done);
+            if !request.is_final() {
+                request.cause = done.cause;
+            }
+        }
+    }
+
+    /// Withdraws the pending requests of a block or a last day, if `user` has access again. Otherwise,
     /// turning on `revoke_in_pki` years later would revoke the certificates of current staff.
     pub(super) fn restore_access(&mut self, user: &UserName) {
         if self.is_blocked(user) || self.has_access_ended(user, self.log_time()) {
@@ -103,7 +117,7 @@ impl State {
             .collect();
         for serial in requested {
             if let Some(record) = self.parts.registry.pki.get_mut(&serial) {
-                record.revocation.take_if(|request| request.cause != RevocationCause::Device);
+                record.revocation.take_if(|request| !request.is_final());
             }
             self.outdate_crls();
         }

@@ -95,6 +95,7 @@ impl State {
             .chain(self.access().users.keys())
             .chain(self.downloads.iter().map(|device| &device.user))
             .chain(registry.pki_devices().map(|record| &record.certificate.user))
+            .chain(self.owners().0.iter().map(|(_, owned)| &owned.user))
             .cloned()
             .chain(self.links().map(|link| link.record.user))
     }

@@ -30,8 +30,16 @@ impl State {
     /// reports, probes and CRL dates of the VPN servers. The result is only good for comparing.
     #[cfg(feature = "raft")]
     pub(crate) fn without_routine(mut self) -> Self {
-        let super::Parts { version, revoked, autologin, download_rules, registry, access, .. } =
-            self.parts;
+        let super::Parts {
+            version,
+            revoked,
+            autologin,
+            download_rules,
+            registry,
+            access,
+            owners,
+            ..
+        } = self.parts;
         let access =
             super::AccessState { blocked: access.blocked, loss: access.loss, ..Default::default() };
         self.parts = super::Parts {
@@ -41,6 +49,7 @@ impl State {
             download_rules,
             registry,
             access,
+            owners,
             ..Default::default()
         };
         self
@@ -114,6 +123,8 @@ impl State {
         let is_past = |at: UnixSeconds, kept| is_over(at.plus(kept), horizon.get());
         self.downloads
             .remove_where(|device| device.user.is_doctor() && is_past(device.not_after, 0));
+
+        self.parts.owners.0.remove_where(|_, owned| is_past(owned.not_after, DEVICES_KEPT));
 
         let registry = &mut self.parts.registry;
         registry.devices.remove_where(|id, _| self.downloads.get(*id).is_none());

@@ -8,7 +8,7 @@ use jeton_core::token::{TokenId, UserName};
 
 use super::State;
 use super::seen_parts::SeenParts;
-use crate::PkiSerial;
+use crate::{PkiDevice, PkiSerial};
 
 /// What the state has beside the name of a user.
 #[derive(Clone, Copy, Debug)]
@@ -49,6 +49,13 @@ impl State {
         self.tokens.unseen(seen).for_each(|link| note(link.user(), link.id()));
     }
 
+    /// Returns the older certificates that jeton has delivered and that `seen` lacks, each under the
+    /// name of its recipient.
+    pub fn unseen_deliveries(&self, seen: &mut SeenParts) -> impl Iterator<Item = &PkiDevice> {
+        let records = self.registry().pki.unseen(seen).map(|(_, record)| record);
+        records.filter(|record| record.details.origin.is_some()).map(|record| &record.certificate)
+    }
+
     /// Returns `true` if a user or a device may have changed since the last call with `seen`, which
     /// serves no other function. Links do not count.
     pub fn have_users_changed(&self, seen: &mut SeenParts) -> bool {
@@ -59,6 +66,7 @@ impl State {
             registry.users.is_unseen(seen),
             registry.devices.is_unseen(seen),
             registry.pki.is_unseen(seen),
+            self.owners().has_changed(seen),
             self.downloads.records.is_unseen(seen),
         ];
         changes.contains(&true)

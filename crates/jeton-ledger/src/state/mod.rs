@@ -15,6 +15,7 @@ mod machines;
 mod members;
 pub(super) mod mentions;
 pub(super) mod nodes;
+pub(super) mod owners;
 mod recovery;
 mod registering;
 pub(super) mod registry;
@@ -39,6 +40,7 @@ use serde::{Deserialize, Serialize};
 
 use self::access_state::AccessState;
 use self::nodes::NodeRecords;
+use self::owners::Owners;
 use self::registry::Registry;
 use self::shared_map::SharedMap;
 use self::token_table::TokenTable;
@@ -94,6 +96,9 @@ pub(super) struct Parts {
     /// Has a section of its own in snapshots.
     #[serde(skip)]
     pub(super) nodes: Arc<NodeRecords>,
+    /// Has a section of its own in snapshots.
+    #[serde(skip)]
+    pub(super) owners: Owners,
 }
 
 /// All revocations.

@@ -57,6 +57,8 @@ impl State {
             RegistryChange::UnbindAccount(user) => self.unbind_account(user),
             RegistryChange::AddMachine { name, credential } => self.add_machine(name, *credential),
             RegistryChange::RecoverDevice(device) => self.recover_device(device),
+            RegistryChange::SetOwner(assignment) => self.set_owner(assignment),
+            RegistryChange::RevokedInPki(certificate) => self.finish_pki_revocation(certificate),
             RegistryChange::Reminded(device) => self.record_reminder(device),
             RegistryChange::InvitationExpired(token) => self.record_invitation(*token),
             RegistryChange::SetHostsVpn { node, hosts_vpn } => {

@@ -3,7 +3,7 @@
 use jeton_core::token::UnixSeconds;
 
 use super::State;
-use crate::{DeviceId, DeviceRef, LinkDetails, RevocationCause, TokenRecord, TokenState, TokenUse};
+use crate::{DeviceId, DeviceRef, LinkDetails, PkiRevocation, TokenRecord, TokenState, TokenUse};
 
 impl State {
     /// Returns the unused links that renew `device` and are valid at `now`.
@@ -46,7 +46,7 @@ impl State {
             DeviceId::Jeton(id) => self.downloads.get(id).is_some_and(|it| it.ended_at.is_some()),
             DeviceId::Pki(serial) => {
                 let request = self.registry().pki_device(serial).and_then(|it| it.revocation);
-                request.is_some_and(|request| request.cause == RevocationCause::Device)
+                request.is_some_and(PkiRevocation::is_final)
             }
         };
         is_revoked && self.is_own_device(device, link)

@@ -11,7 +11,7 @@ use super::*;
 use crate::log::Record;
 use crate::{Command, Entry, Membership as _};
 
-/// What the release before this one supports: 0.9.1. A release moves these three forward.
+/// What the release before this one supports. A release moves these three forward.
 const STATE_VERSION_BEFORE: StateVersion = StateVersion::NODES;
 const MESSAGE_FORMAT_BEFORE: u16 = 4;
 /// How the files begin that it reads.

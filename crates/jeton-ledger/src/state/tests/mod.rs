@@ -4,6 +4,7 @@ mod access;
 mod devices;
 mod event_time;
 mod nodes;
+mod owners;
 mod recovery;
 mod sign_in;
 mod versions;
