@@ -3,7 +3,8 @@
 use std::fs;
 
 use jeton_core::failure::Failure;
-use jeton_core::profile::{Clients, Profile, ProfileError};
+use jeton_core::profile::{Clients, ExportedProfile, Profile, ProfileError};
+use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::ProfileKind::{self, Autologin, ServerLocked, UserLocked};
 use jeton_core::token::UserName;
 use jeton_core::x509::params::{certificate_params, generate_key};
@@ -274,6 +275,31 @@ fn takes_over_a_directory_of_the_administrator_only_with_its_files() {
     assert_has(&run.import("old", false).unwrap(), "password prompt");
     run.machine.remove("old");
     assert!(run.delivers("ann", &ann));
+}
+
+#[test]
+fn refuses_an_export_without_a_valid_root_ca() {
+    let ca = |name, end| certificate_params(name, IsCa::NoCa, NOW.minus(DAY_S)..end);
+    let (key, later) = (generate_key().unwrap(), NOW.plus(DAY_S));
+    let root = ca("root", later).self_signed(&key).unwrap().pem();
+    let expired = ca("root", NOW.minus(1)).self_signed(&key).unwrap().pem();
+    let issuer = rcgen::Issuer::new(ca("root", later), key);
+    let below = ca("issuing", later).signed_by(&generate_key().unwrap(), &issuer).unwrap().pem();
+    for (cas, is_accepted) in [
+        (below.clone(), false),
+        (format!("{below}{expired}"), false),
+        (format!("{below}{root}"), true),
+        (format!("{expired}{root}"), true),
+    ] {
+        let text = export(PFSENSE, "ann").replace(&data("pki/ca.crt"), &cas);
+        let file = ExportedProfile::parse(text.as_bytes(), "ann.ovpn".as_ref()).unwrap();
+        match file.check(&UserName::new("ann").unwrap(), NOW) {
+            Ok(_) => assert!(is_accepted, "{cas}"),
+            Err(error) => {
+                assert!(!is_accepted && error_chain(&error).contains("root CA"), "{error}");
+            }
+        }
+    }
 }
 
 #[test]

@@ -17,6 +17,7 @@ use crate::os::copies::locate_entry;
 use crate::os::durable;
 use crate::text::encoding;
 use crate::token::{NewUserName, ProfileKind, UnixSeconds, UserName};
+use crate::x509;
 
 /// The option with which AWS Client VPN signs users in through SAML.
 const AUTH_FEDERATE: &str = "auth-federate";
@@ -150,6 +151,16 @@ impl ExportedProfile {
                 return Err(ProfileError::WrongKey { user, path });
             }
         }
+        if let Some(line) = ca_without_root(&document, now) {
+            let findings =
+                Findings(vec![Finding::new(Some(line), "ca", Rule::NoRootCa, Clients::ALL)]);
+            return Err(ProfileError::rejected(
+                user,
+                ProfileKind::UserLocked,
+                &self.path,
+                findings,
+            ));
+        }
         let not_after = self.certificate.as_ref().map(|certificate| certificate.not_after);
         Ok(Profile { findings, is_export: true, ..Profile::new(self.text.clone(), not_after) })
     }
@@ -190,6 +201,16 @@ impl Profile {
     pub const fn findings(&self) -> &Findings {
         &self.findings
     }
+}
+
+/// Returns the line of `<ca>` if it has no root that is unexpired at `now`. OpenVPN does not trust an
+/// intermediate CA by itself. A certificate that jeton cannot read may be such a root.
+fn ca_without_root(document: &OvpnDocument<'_>, now: UnixSeconds) -> Option<usize> {
+    let (line, _, body) = document.blocks().find(|(_, name, _)| *name == "ca")?;
+    let cas: Result<Vec<_>, _> = x509::Certificate::parse_pem(body.as_bytes()).collect();
+    let cas = cas.ok().filter(|cas| !cas.is_empty() && !has_fingerprint(document))?;
+    let has_root = cas.iter().any(|ca| ca.names_issuer(ca) && now < ca.not_after());
+    (!has_root).then_some(line)
 }
 
 fn has_any(document: &OvpnDocument<'_>, options: &[&str]) -> bool {

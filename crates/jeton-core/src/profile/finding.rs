@@ -203,6 +203,8 @@ pub enum Rule {
     PemWhitespace,
     /// A part of a certificate or key in an exported profile is missing.
     PemIncomplete,
+    /// The `<ca>` of an exported profile has no valid root certificate to verify the server with.
+    NoRootCa,
 }
 
 impl Rule {
@@ -322,6 +324,10 @@ impl Rule {
                 "remove the blank lines and spaces inside this certificate or key"
             }
             Self::PemIncomplete => "a part of this certificate or key is missing: copy it again",
+            Self::NoRootCa => {
+                "clients cannot verify the server, because the root CA is missing or has expired: \
+                 add a valid root certificate to this block"
+            }
             Self::Tap => "phones do not support `dev tap`",
             Self::NetworkManager => {
                 "NetworkManager cannot import a profile with this, so Linux users must run \
