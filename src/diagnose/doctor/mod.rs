@@ -38,6 +38,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
 use jeton_core::profile::{self, Clients, Rule, Subject};
+use jeton_core::text::encoding::{self, EncodingError};
 use jeton_core::token::SigningKey;
 use jeton_openvpn::findings::{self, ServerInspection};
 use jeton_openvpn::server::VpnServer;
@@ -151,6 +152,12 @@ fn examine(
 pub(crate) fn diagnose_profile(path: &Path, config: &Config) -> Result<Vec<DoctorCheck>, Failure> {
     let unreadable = Failure::cannot("read", path, "name a profile, such as alice.ovpn");
     let bytes = input::bytes(path, input::SETTINGS_MAX).map_err(unreadable)?;
+    // OpenVPN accepts other bytes than UTF-8, for example in a comment.
+    if let Err(error @ (EncodingError::Utf16 | EncodingError::RichText)) = encoding::decode(&bytes)
+    {
+        let detail = format!("OpenVPN cannot read {}: {error}", path.display());
+        return Ok(vec![DoctorCheck::new(Fault, "profile", detail).hint(error.remedy())]);
+    }
     let probe = match Probe::from_file(&bytes, path) {
         Ok(probe) => probe,
         Err(failure) => return Ok(vec![DoctorCheck::from_failure(Fault, "profile", &failure)]),

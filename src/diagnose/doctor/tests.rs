@@ -259,3 +259,18 @@ fn a_problem_becomes_one_check() {
         assert_eq!(serde_json::to_string(&DoctorCheck::from(problem)).unwrap(), expected);
     }
 }
+
+#[test]
+fn names_the_encoding_of_a_profile_that_openvpn_cannot_read() {
+    let machine = crate::test_machine::Machine::new();
+    let utf16 = "\u{feff}client\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for (bytes, cause) in [
+        (utf16, "UTF-16"),
+        (b"{\\rtf1 client}".to_vec(), "rich text"),
+        (b"client\n# caf\xe9\n".to_vec(), "no `remote`"),
+    ] {
+        std::fs::write(machine.path("a.ovpn"), bytes).unwrap();
+        let checks = super::diagnose_profile(&machine.path("a.ovpn"), &machine.config("")).unwrap();
+        assert!(checks.len() == 1 && format!("{checks:?}").contains(cause), "{checks:?}");
+    }
+}
