@@ -1,13 +1,10 @@
 //! The response that is a profile: a file to save, or only its headers for `HEAD`.
 
-use std::convert::Infallible;
-
-use actix_web::body::SizedStream;
+use actix_web::body;
 use actix_web::http::Method;
 use actix_web::http::header::{self, HeaderName, HeaderValue};
 use actix_web::web::Bytes;
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
-use futures_util::stream;
 use jeton_core::profile::Profile;
 use jeton_core::text::file_name;
 use jeton_core::token::UserName;
@@ -54,13 +51,13 @@ pub(super) fn respond(
     }
 }
 
-/// Returns the response without the profile, with the uses that are left and the expiry.
+/// Returns the response without the profile, with the uses that are left and the expiry. It states no
+/// length, because a download gets its name, certificate and keys only when it is counted.
 fn head(delivery: &Delivery) -> HttpResponse {
-    let len = delivery.profile.text().len() as u64;
     profile_head(delivery)
         .append_header((USES_LEFT, delivery.uses_left_text()))
         .append_header((EXPIRES, delivery.token.claims().expires_at().to_string()))
-        .body(SizedStream::new(len, stream::empty::<Result<Bytes, Infallible>>()))
+        .body(body::None::new())
 }
 
 fn profile_head(delivery: &Delivery) -> HttpResponseBuilder {
