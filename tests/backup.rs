@@ -171,7 +171,11 @@ fn on_the_wrong_machine_the_plan_names_the_loss_and_the_guide_undoes_it() {
         assert_eq!(machine.files(""), before);
     }
 
-    machine.must("restore saved --yes");
+    assert_has(&said(&machine.run("restore saved --yes"), 1), "add --replace-server");
+    assert_eq!(machine.files(""), before);
+
+    let result = machine.must("restore saved --yes --replace-server --final");
+    assert!(!result.contains("acknowledge-loss") && !result.contains("Repeat any"), "{result}");
     let key = machine.path("vpn/pki/private/server.key");
     assert_ne!(machine.files("vpn").get(&key), before.get(&key));
     let mut node = machine.files("node").into_iter();

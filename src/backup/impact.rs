@@ -9,7 +9,8 @@ use jeton_core::os::address::is_own;
 use jeton_core::os::durable;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
-use jeton_core::token::UnixSeconds;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::PkiSerial;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::pki::reader::PkiPlaces;
 use jeton_openvpn::pki::share_a_key;
@@ -44,6 +45,8 @@ pub(super) struct RestoreImpact {
     pub(super) has_server: bool,
     /// Whether one of those servers gets another CA.
     pub(super) replaces_ca: bool,
+    /// One of those servers that is in use, by its configuration file.
+    pub(super) server_in_use: Option<PathBuf>,
     /// The addresses of the old machine that this machine does not have, as far as they are known.
     pub(super) lost_addresses: BTreeSet<IpAddr>,
     /// The tasks for the restored lines that contain those addresses.
@@ -123,8 +126,13 @@ impl RestoreImpact {
         let later = after.server(&server.file).filter(|_| server.mounted_at.is_none());
         let later = later.as_ref().unwrap_or(server);
         let (old, new) = (before.trust_anchors(server), after.trust_anchors(later));
+        let connected = connected(before, server);
         let what = if !old.is_empty() && !new.is_empty() && !share_a_key(&old, &new) {
             self.replaces_ca = true;
+            let fingerprints = server.peer.fingerprints.as_ref().map_or(0, |it| it.value.len());
+            if has_users(certificates(server, machine.now).len().max(fingerprints), connected) {
+                self.server_in_use = Some(server.file.clone());
+            }
             if server.ca.is_some() { "CA" } else { "certificate" }
         } else if !tls_keys(before, server).is_subset(&tls_keys(after, later)) {
             "TLS key"
@@ -135,7 +143,7 @@ impl RestoreImpact {
             "the restore replaces the {what} of this machine's server {}: {}. {}",
             server.file.display(),
             lost_profiles(server, machine.now),
-            connected_users(connected(before, server))
+            connected_users(connected)
         );
         self.warnings.push(about_server(problem_names::KEYS_REPLACED, &server.file, cause));
     }
@@ -256,10 +264,19 @@ fn connected(files: RestorePreview<'_>, server: &VpnServer) -> Option<usize> {
         .or_else(|| Some(admitted_clients(&files.text(&server.status.as_ref()?.file))?.len()))
 }
 
+/// Returns `true` if a server is in use. An install script creates one profile on a new machine.
+fn has_users(profiles: usize, connected: Option<usize>) -> bool {
+    profiles > 1 || connected.is_some_and(|count| count > 0)
+}
+
+/// Returns the user of each valid client certificate in the PKI of `server`.
+fn certificates(server: &VpnServer, now: UnixSeconds) -> BTreeMap<PkiSerial, UserName> {
+    valid_certificates(&PkiPlaces { dirs: Vec::new(), servers: vec![server.file.clone()] }, now)
+}
+
 /// Says whose profiles depend on `server`.
 fn lost_profiles(server: &VpnServer, now: UnixSeconds) -> String {
-    let places = PkiPlaces { dirs: Vec::new(), servers: vec![server.file.clone()] };
-    let certificates = valid_certificates(&places, now);
+    let certificates = certificates(server, now);
     if certificates.is_empty() {
         return "any profiles for it will stop working".to_owned();
     }
@@ -267,4 +284,18 @@ fn lost_profiles(server: &VpnServer, now: UnixSeconds) -> String {
     let more = if users.len() > NAMES_MAX { " and others" } else { "" };
     let names = Vec::from_iter(users.into_iter().take(NAMES_MAX)).join(", ");
     format!("its {} will stop working ({names}{more})", counted(certificates.len(), "profile"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::has_users;
+
+    #[test]
+    fn a_server_is_in_use_with_a_second_profile_or_a_connected_client() {
+        for (profiles, connected, expected) in
+            [(1, Some(0), false), (1, None, false), (2, Some(0), true), (0, Some(1), true)]
+        {
+            assert_eq!(has_users(profiles, connected), expected, "{profiles} {connected:?}");
+        }
+    }
 }

@@ -46,6 +46,10 @@ use crate::setup::Surroundings;
 pub(crate) struct RestoreOptions {
     pub(crate) others_are_gone: bool,
     pub(crate) trust_clock: bool,
+    /// Nothing has changed on the old machine since the backup.
+    pub(crate) is_final: bool,
+    /// A server that is in use may get another CA.
+    pub(crate) replace_server: bool,
 }
 
 /// The steps from this machine to the one in a backup.
@@ -215,6 +219,11 @@ impl RestorePlan {
         services::are_managed(self.config_file())
     }
 
+    /// Returns a server that is in use and gets another CA, unless the administrator has allowed that.
+    pub(super) fn server_in_use(&self) -> Option<&Path> {
+        self.impact.server_in_use.as_deref().filter(|_| !self.options.replace_server)
+    }
+
     /// Returns the servers of this machine that are in the way of restored ones.
     pub(super) fn conflicts(&self) -> &[ServerConflict] {
         &self.impact.conflicts
@@ -234,8 +243,13 @@ impl RestorePlan {
             steps.push(PlanStep::new(TaskKind::InviteAgain, text).due(Due::Later));
         }
 
-        let mut text = "Repeat any blocks and changes since the backup, and replace older links and admin tokens.".to_owned();
-        if self.state.access().loss().gap.is_some() || self.state.holds_bindings() {
+        let mut text = if self.options.is_final {
+            "Replace older links and admin tokens."
+        } else {
+            "Repeat any blocks and changes since the backup, and replace older links and admin tokens."
+        }
+        .to_owned();
+        if has_loss(&self.state) {
             text += "\nThen run `jeton ledger acknowledge-loss`.";
         }
         steps.push(PlanStep::new(TaskKind::RepeatLaterChanges, text).due(Due::Later));
@@ -275,7 +289,11 @@ impl RestorePlan {
         let mut restored = None;
         if let Some(copy) = self.ledger.take() {
             check_no_other_ledger(Some(&manifest.config), self.options.others_are_gone)?;
-            let new = restore::prepare(&config, copy, self.options.trust_clock, SystemClock.now())?;
+            // A final backup says nothing about what an earlier restore has lost.
+            let is_complete = self.options.is_final && !has_loss(copy.state());
+            let mut new =
+                restore::prepare(&config, copy, self.options.trust_clock, SystemClock.now())?;
+            new.copy.change_access(is_complete.then_some(AccessChange::AcknowledgeLoss));
             let (mark, text) = mark(manifest);
             durable::replace(&mark, 0o600, text.as_bytes())
                 .map_err(Failure::cannot("write", &mark, SUDO))?;
@@ -320,6 +338,11 @@ impl RestorePlan {
             .and_then(|()| durable::sync_name(&mark))
             .map_err(Failure::cannot("remove", &mark, SUDO))
     }
+}
+
+/// Returns `true` if a ledger with this `state` waits for `jeton ledger acknowledge-loss`.
+fn has_loss(state: &State) -> bool {
+    state.access().loss().gap.is_some() || state.holds_bindings()
 }
 
 fn read_archive(path: &Path) -> Result<BackupArchive, Failure> {

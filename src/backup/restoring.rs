@@ -28,6 +28,13 @@ const QUESTION: MainQuestion = MainQuestion {
                        uses of a link",
 };
 
+const TAKEOVER_QUESTION: MainQuestion = MainQuestion {
+    text: "Is the old machine gone for good, and should jeton lock out this machine's own VPN users?",
+    hint_without_terminal: "if this is the right machine, and the old one is gone for good, add --yes \
+                            --replace-server",
+    ..QUESTION
+};
+
 /// Restores the backup at `path`, or on stdin for `-`, and prints the result.
 pub(crate) fn restore(
     path: &Path,
@@ -53,6 +60,17 @@ fn get_consent(
     let (steps, starts_servers) = (plan.run_plan(surroundings), plan.starts_servers());
     dialog.show_plan(&steps)?;
 
+    let mut main = QUESTION;
+    if let Some(server) = plan.server_in_use() {
+        if dialog.assumes_yes() && !dialog.is_dry_run() {
+            return Err(Failure::say(
+                format!("the server {} is in use, so nothing was changed", server.display()),
+                "check that this is the right machine. To lock out its users, add --replace-server",
+            ));
+        }
+        main = TAKEOVER_QUESTION;
+    }
+
     let mut offers = Vec::new();
     for conflict in plan.conflicts() {
         match (conflict.offer(starts_servers), conflict.refusal(starts_servers)) {
@@ -62,7 +80,7 @@ fn get_consent(
             (None, _) => {}
         }
     }
-    dialog.agree(&steps, ConsentQuestions { before: offers, main: QUESTION, after: None })
+    dialog.agree(&steps, ConsentQuestions { before: offers, main, after: None })
 }
 
 fn carry_out(

@@ -81,6 +81,10 @@ impl<'a> Dialog<'a> {
         Self { console, options, shown, accepted: Vec::new(), result }
     }
 
+    pub(crate) const fn assumes_yes(&self) -> bool {
+        self.options.assumes_yes
+    }
+
     pub(crate) const fn is_dry_run(&self) -> bool {
         self.options.is_dry_run
     }

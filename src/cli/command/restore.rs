@@ -14,6 +14,7 @@ use crate::setup::{RealSurroundings, Surroundings};
 const EXAMPLES: &str = "\
 Examples:
   jeton restore vpn.tar.gz             # shows its plan, and asks
+  jeton restore vpn.tar.gz --final     # a move: the old machine was stopped before the backup
   jeton restore vpn.tar.gz --dry-run   # checks the file, and lists every change
 
 Exit codes: 0 the machine is restored, except for any steps that were printed for you; 1 a step
@@ -47,6 +48,15 @@ pub(crate) struct MachineRestoreArgs {
     #[arg(long)]
     dry_run: bool,
 
+    /// Confirm that the old machine was stopped before this backup, so that no device is newer. This
+    /// replaces `jeton ledger acknowledge-loss`
+    #[arg(long = "final")]
+    is_final: bool,
+
+    /// With --yes: replace the CA of a VPN server that is in use here, which locks its users out
+    #[arg(long)]
+    replace_server: bool,
+
     /// Confirm that the other nodes of the cluster will never serve the old ledger again
     #[arg(long)]
     others_are_gone: bool,
@@ -75,8 +85,12 @@ impl MachineRestoreArgs {
         surroundings: &dyn Surroundings,
         dialog: &mut Dialog<'_>,
     ) -> Result<(), Failure> {
-        let options =
-            RestoreOptions { others_are_gone: self.others_are_gone, trust_clock: self.trust_clock };
+        let options = RestoreOptions {
+            others_are_gone: self.others_are_gone,
+            trust_clock: self.trust_clock,
+            is_final: self.is_final,
+            replace_server: self.replace_server,
+        };
         backup::restore(&self.file, options, surroundings, dialog)
     }
 }

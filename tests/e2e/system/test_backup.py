@@ -242,12 +242,11 @@ class OtherServer(InstalledServer):
         self.must("chown nobody /etc/openvpn/server/crl.pem")
         access = "stat --format '%a %U' / /etc /etc/openvpn/server/{,crl.pem,easy-rsa/pki}"
         before = self.must(access)
-        restore, acknowledge = self.move[-2:]
-        self.must(f"mv vpn.tar.gz {restore.command.split()[-1]}")
+        restore = self.move[-1]
+        self.must(f"mv vpn.tar.gz {restore.command.split()[2]}")
         self.assertIn("will stop working (ute)", self.must(f"{restore.command} --yes 2>&1"))
         self.assert_connects("olga")
-        self.assertIn("the known devices of olga are revoked", self.machine.run("jeton user block olga").stdout)
-        self.must(f"{acknowledge.command}; jeton user block olga")
+        self.must("jeton user block olga")
 
         for step in console.steps_of_page(section("backup.md", "Undo a restore on the wrong machine")):
             self.must(step.command.replace("DATE", "*"))

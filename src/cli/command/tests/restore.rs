@@ -1,6 +1,7 @@
 //! `jeton restore` on a new machine.
 
 use jeton_core::problem::Problem;
+use jeton_ledger::raft::LedgerCopy;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use super::super::restore::MachineRestoreArgs;
@@ -12,6 +13,9 @@ use crate::host::plan::TaskKind::*;
 use crate::host::plan::{Due, NoteKind};
 
 const HOST: &str = "vpn.test";
+
+/// The server of the new machine has two profiles, so it counts as being in use.
+const YES: &str = "--yes --replace-server";
 
 /// Backs the machine up, and replaces it by one on which the install script has run.
 fn move_to(model: &mut ModelMachine, address: &str) {
@@ -50,18 +54,32 @@ fn brings_back_the_files_and_switches_nothing_on_that_the_old_machine_had_declin
     assert_eq!(run.tasks(Due::Later), [RepeatLaterChanges]);
     assert!(run.step(NoteKind::Restored).is_some() && !run.says_nothing_changes());
     // A finished restore never replaces its ledger.
-    assert!(changing_nothing(&model, || restore(&model, "--yes", pipe())).failure.is_some());
+    assert!(changing_nothing(&model, || restore(&model, YES, pipe())).failure.is_some());
 }
 
 #[test]
 fn changes_nothing_after_enter_or_without_a_terminal() {
     let mut model = installed("");
     move_to(&mut model, ADDRESS);
-    for (options, console, fails) in
-        [("", terminal(&[]), true), ("", pipe(), true), ("--dry-run --yes", pipe(), false)]
-    {
+    for (options, console, fails) in [
+        ("", terminal(&[]), true),
+        ("", pipe(), true),
+        ("--yes", terminal(&[]), true),
+        ("--dry-run --yes", pipe(), false),
+    ] {
         let run = changing_nothing(&model, || restore(&model, options, console));
         assert_eq!((run.failure.is_some(), run.changes().contains(&RestoreLedger)), (fails, true));
+    }
+}
+
+#[test]
+fn only_a_final_backup_leaves_no_loss_to_acknowledge() {
+    for (option, has_gap) in [("", true), (" --final", false)] {
+        let mut model = installed("");
+        move_to(&mut model, ADDRESS);
+        restore(&model, &format!("{YES}{option}"), pipe()).succeeded();
+        let ledger = LedgerCopy::read(&model.config().unwrap().ledger.dir).unwrap();
+        assert_eq!(ledger.state().access().loss().gap.is_some(), has_gap);
     }
 }
 
@@ -70,10 +88,10 @@ fn can_be_repeated_after_an_error_of_the_checks() {
     let mut model = installed("");
     move_to(&mut model, ADDRESS);
     (model.is_started, model.problems) = (true, vec![Problem::fault("cause").named("x")]);
-    let run = restore(&model, "--yes", pipe());
+    let run = restore(&model, YES, pipe());
     assert!(run.failure.is_some() && run.step(RepeatLaterChanges).is_some());
     model.problems.clear();
-    assert_eq!(restore(&model, "--yes", pipe()).succeeded().changes()[0], FinishRestore);
+    assert_eq!(restore(&model, YES, pipe()).succeeded().changes()[0], FinishRestore);
 }
 
 #[test]
@@ -93,7 +111,7 @@ fn lists_what_still_leads_to_the_old_machine() {
         model.names.insert(HOST, record.parse().unwrap());
         model.hostname = hostname;
         model.router = has_router.then(BTreeMap::new);
-        for options in ["--dry-run", "--yes"] {
+        for options in ["--dry-run", YES] {
             let run = restore(&model, options, pipe()).succeeded();
             assert_eq!(
                 run.step(PointHostHere).and_then(|task| task.when_due()),
@@ -120,6 +138,6 @@ fn names_the_users_whose_unused_links_it_ends() {
     service.client.block(&"mira".parse().unwrap(), true).unwrap();
     drop(service);
     move_to(&mut model, ADDRESS);
-    let run = restore(&model, "--yes", pipe()).succeeded();
+    let run = restore(&model, YES, pipe()).succeeded();
     assert!(run.step(InviteAgain).unwrap().text().ends_with(": noor"), "{}", run.screen);
 }
