@@ -49,7 +49,7 @@ pub(crate) fn run(args: &MachineBackupArgs, global: &Global) -> Result<(), Failu
             backup.save(&file)?;
             output::show(&format!("{}\n", file.display()))?;
         }
-        None => backup.write_to(io::stdout().lock()).map_err(|error| {
+        None => backup.write_to(output::secret().bytes()).map_err(|error| {
             let hint = "the output is incomplete: check the disk, or the program that reads it";
             Failure::say(format!("cannot write the backup: {error}"), hint)
         })?,

@@ -9,7 +9,9 @@ use std::os::fd::AsFd as _;
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_mint::terminal::output;
-pub(crate) use jeton_mint::terminal::output::{for_terminal, show, show_all, show_part};
+pub(crate) use jeton_mint::terminal::output::{
+    for_terminal, secret, secret_remark, show, show_part,
+};
 use jeton_service::node::journal::{Priority, Remark};
 use serde::Serialize;
 
@@ -28,10 +30,19 @@ pub(crate) fn show_change(
     text: impl Display,
     json: &impl Serialize,
 ) -> Result<(), Failure> {
-    show(&match format {
-        ChangeFormat::Text => format!("{text}\n"),
-        ChangeFormat::Json => table::to_json(json)?,
-    })
+    show(&change(format, text, json)?)
+}
+
+/// Returns the result of a change as a line of text or of JSON.
+pub(crate) fn change(
+    format: ChangeFormat,
+    text: impl Display,
+    json: &impl Serialize,
+) -> Result<String, Failure> {
+    match format {
+        ChangeFormat::Text => Ok(format!("{text}\n")),
+        ChangeFormat::Json => table::to_json(json),
+    }
 }
 
 /// Writes a problem and its remedy to stderr.

@@ -75,7 +75,7 @@ pub(super) fn run(args: &OfflineMintArgs) -> Result<(), Failure> {
 
 fn show(args: &OfflineMintArgs, links: &[Minted]) -> Result<(), Failure> {
     let is_brief = args.format == LinksFormat::Text && !args.verbose && io::stdout().is_terminal();
-    output::show(&if is_brief {
+    output::secret().show(&if is_brief {
         links.iter().map(|link| link_text::brief(link, LinkContext::default())).collect()
     } else {
         args.format.render(links)?
@@ -83,7 +83,7 @@ fn show(args: &OfflineMintArgs, links: &[Minted]) -> Result<(), Failure> {
 
     if args.qr {
         for link in links {
-            output::remark(&link_text::qr_code(link)?);
+            output::secret_remark(&link_text::qr_code(link)?);
         }
     }
     if !is_brief && args.format != LinksFormat::Share {

@@ -5,6 +5,7 @@ use std::io::{self, IsTerminal as _, Write};
 use std::ops::ControlFlow;
 
 use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
 use jeton_core::text::plain_text::{steers, visible_json};
 use serde::Serialize;
 
@@ -14,13 +15,69 @@ pub fn show(result: &str) -> Result<(), Failure> {
     show_part(result).map(|_flow| ())
 }
 
-/// Writes a result that cannot be shown again to stdout. A closed pipe is an error.
-pub fn show_all(result: &str) -> Result<(), Failure> {
-    if show_part(result)?.is_continue() {
-        return Ok(());
+/// The writer for links, tokens, credentials and backups on stdout.
+#[derive(Clone, Copy, Debug)]
+pub struct SecretOutput(());
+
+/// Returns the writer for secrets. If stdout is a file that every user can read, as after `> FILE`
+/// with the usual umask, that file first gets the mode 0600.
+pub fn secret() -> SecretOutput {
+    #[cfg(unix)]
+    {
+        static PROTECTED: std::sync::Once = std::sync::Once::new();
+        PROTECTED.call_once(|| protect(io::stdout()));
     }
-    let hint = "check the program that reads the output";
-    Err(Failure::say("cannot write the result: the pipe is closed", hint))
+    SecretOutput(())
+}
+
+impl SecretOutput {
+    /// Does what [`show`] does.
+    pub fn show(self, result: &str) -> Result<(), Failure> {
+        show(result)
+    }
+
+    /// Writes a result that cannot be shown again. A closed pipe is an error.
+    pub fn show_all(self, result: &str) -> Result<(), Failure> {
+        if show_part(result)?.is_continue() {
+            return Ok(());
+        }
+        let hint = "check the program that reads the output";
+        Err(Failure::say("cannot write the result: the pipe is closed", hint))
+    }
+
+    /// Returns stdout, for a secret that is not text.
+    pub fn bytes(self) -> impl Write {
+        io::stdout().lock()
+    }
+}
+
+/// Does what [`remark`] does for a secret, such as a QR code, and protects a file as [`secret`] does.
+pub fn secret_remark(text: &str) {
+    #[cfg(unix)]
+    protect(io::stderr());
+    remark(text);
+}
+
+/// Gives `stream` the mode 0600 if it is a regular file that every user can read. Access for only a
+/// group is taken to be deliberate.
+#[cfg(unix)]
+fn protect(stream: impl std::os::fd::AsFd) {
+    use std::fs::{File, Permissions};
+    use std::os::unix::fs::PermissionsExt as _;
+
+    let protected = stream.as_fd().try_clone_to_owned().map(File::from).and_then(|file| {
+        let data = file.metadata()?;
+        if data.is_file() && data.permissions().mode() & 0o004 != 0 {
+            file.set_permissions(Permissions::from_mode(0o600))?;
+        }
+        Ok(())
+    });
+    if let Err(error) = protected {
+        let cause = format!("every user can read the output file, which contains secrets: {error}");
+        remark(
+            &Problem::warning(cause).with_remedy("run `chmod 600` on it as its owner").to_remark(),
+        );
+    }
 }
 
 /// Writes a part of a result to stdout, and returns `Break` if the pipe is closed, so that the rest
@@ -74,6 +131,19 @@ pub fn for_terminal(text: &str) -> Cow<'_, str> {
 #[cfg(test)]
 mod tests {
     use super::for_terminal;
+
+    #[test]
+    #[cfg(unix)]
+    fn only_a_file_that_every_user_can_read_gets_another_mode() {
+        use std::os::unix::fs::PermissionsExt as _;
+
+        let file = tempfile::tempfile().unwrap();
+        for (before, after) in [(0o644, 0o600), (0o666, 0o600), (0o640, 0o640), (0o400, 0o400)] {
+            file.set_permissions(std::fs::Permissions::from_mode(before)).unwrap();
+            super::protect(&file);
+            assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, after);
+        }
+    }
 
     #[test]
     fn only_layout_and_colors_reach_a_terminal() {

@@ -59,7 +59,7 @@ pub(super) fn run(args: &InviteArgs, global: &Global) -> Result<(), Failure> {
         node.invite()?
     };
     let json = json!({ "line": line.as_str(), "expires_at": expires_at.to_string() });
-    output::show_change(args.format, &*line, &json)?;
+    output::secret().show(&output::change(args.format, &*line, &json)?)?;
     if args.format == ChangeFormat::Text {
         // A script, such as that of the Helm chart, gets the text that it always got.
         let is_guided = args.address.is_some() || args.signer || io::stdout().is_terminal();

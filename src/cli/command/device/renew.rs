@@ -307,7 +307,7 @@ impl RenewArgs {
         let format = self.format.unwrap_or(MintFormat::Csv);
         let text =
             if is_brief { Ok(brief) } else { show::formatted(&part, format, &columns, true) };
-        text.and_then(|text| output::show_all(&text))
+        text.and_then(|text| output::secret().show_all(&text))
             .map_err(|failure| records.withdraw_batch(batch, &failure))?;
         if !is_brief && format != MintFormat::Share {
             minting::remind_of_share_link();

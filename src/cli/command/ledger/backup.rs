@@ -93,7 +93,7 @@ fn explain(error: ClientError) -> Failure {
 fn write_to_stdout(backup: &[u8]) -> Result<LedgerCopy, Failure> {
     let copy = LedgerCopy::from_backup(backup, Path::new("from the service"))
         .map_err(|error| Failure::new(&error, "run the same release of jeton as the service"))?;
-    let mut stdout = io::stdout().lock();
+    let mut stdout = output::secret().bytes();
     stdout.write_all(backup).and_then(|()| stdout.flush()).map_err(|error| {
         let hint = "the output is incomplete: check the disk, or the program that reads it";
         Failure::say(format!("cannot write the backup: {error}"), hint)

@@ -80,13 +80,13 @@ impl MintArgs {
 
         let mut show = |part: MintedPart| -> Result<(), Failure> {
             if self.is_brief() {
-                output::show(&show::brief(&part.links, blocked))?;
+                output::secret().show(&show::brief(&part.links, blocked))?;
             } else if let Some(format) = self.format() {
-                output::show(&show::formatted(&part, format, other_columns, is_first)?)?;
+                output::secret().show(&show::formatted(&part, format, other_columns, is_first)?)?;
             }
             if self.qr {
                 for link in &part.links {
-                    output::remark(&link_text::qr_code(link)?);
+                    output::secret_remark(&link_text::qr_code(link)?);
                 }
             }
             is_first = false;

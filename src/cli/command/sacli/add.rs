@@ -67,7 +67,7 @@ pub(super) fn run(
         Some(node) => node.check_and_record(&minted)?,
         None => None,
     };
-    output::show(&written(&minted.links))?;
+    output::secret().show(&written(&minted.links))?;
     output::remark(&share_advice(&minted, io::stderr().is_terminal()));
     orders.remarks.iter().chain(&remark).for_each(|remark| output::remark(remark));
     if let Some(problem) = node.and_then(|node| notice::urgent_problem(&node.client)) {
