@@ -115,7 +115,7 @@ groups:
       - alert: JetonLedgerSetBack
         expr: jeton_ledger_set_back == 1
         labels: { severity: warn }
-        annotations: { summary: "jeton's data was rolled back: used links may work again" }
+        annotations: { summary: "jeton's data was rolled back: see jeton status" }
       - alert: JetonAuditLinesLost
         expr: increase(jeton_audit_lines_lost_total[10m]) > 0
         labels: { severity: warn }

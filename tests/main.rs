@@ -25,6 +25,8 @@ mod join;
 #[cfg(feature = "server")]
 mod problems;
 #[cfg(feature = "server")]
+mod recovery;
+#[cfg(feature = "server")]
 mod secret_files;
 #[cfg(feature = "server")]
 mod sending;

@@ -14,7 +14,7 @@ use crate::support::footprint::footprints;
 use crate::support::process::{Running, TIMEOUT, fetch, free_port, jeton, mint, run, text};
 
 /// Initializes a node with the demo's PKI in a new directory; returns it and the public port.
-fn init() -> (TempDir, u16) {
+pub(crate) fn init() -> (TempDir, u16) {
     let dir = tempfile::tempdir().unwrap();
     let port = free_port();
     let url = format!("https://127.0.0.1:{port}");

@@ -12,6 +12,7 @@ use jeton_core::profile::server::option_list::OptionList;
 use jeton_ledger::raft::{DailyBackups, encode_backup};
 use jeton_openvpn::pki::is_world_writable;
 use jeton_openvpn::server::VpnServer;
+use jeton_service::activity::audit_files;
 use jeton_service::enforce::kept_path;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig};
@@ -25,7 +26,6 @@ use super::old_address;
 use super::placing::HostFiles;
 use crate::grant;
 use crate::host::server_files;
-use crate::recovery::audit_replay;
 use crate::recovery::damaged_ledger::{SURVIVING_FILES, time_in_name};
 use crate::recovery::reading::read_ledger;
 use crate::recovery::unprivileged::{as_controller_of, first_foreign};
@@ -92,8 +92,7 @@ impl MachineBackup {
         let mut service_files = SURVIVING_FILES.map(|name| manifest.ledger.join(name)).to_vec();
         service_files.extend(config.gate_rules.iter().chain(&config.gate_crl).cloned());
         if let Some(log) = &config.log.audit {
-            service_files
-                .extend(as_controller_of(log, || audit_replay::files(log))?.into_iter().rev());
+            service_files.extend(as_controller_of(log, || audit_files(log))?.into_iter().rev());
         }
         let daily = DailyBackups::beside(&manifest.ledger).dir().to_owned();
         let mut excluded =

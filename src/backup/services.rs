@@ -22,7 +22,7 @@ pub(crate) fn are_managed(config: &Path) -> bool {
 }
 
 /// Stops jeton's services, which would otherwise write to the files that are being restored.
-pub(super) fn stop() -> Result<(), Failure> {
+pub(crate) fn stop() -> Result<(), Failure> {
     systemd::run(&["stop"], &SERVICES)?;
     // A unit that has failed too often would not start. This fails for one that was never loaded.
     let _ = systemd::run(&["reset-failed"], &SERVICES);

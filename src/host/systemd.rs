@@ -47,6 +47,12 @@ pub(crate) fn is_enabled(unit: &str) -> bool {
     property(unit, "UnitFileState") == "enabled"
 }
 
+/// Returns the socket that systemd opens for SSH tunnels to the admin pages, if it has that unit.
+/// The socket itself is missing while the service is stopped.
+pub(crate) fn pages_socket() -> Option<&'static str> {
+    (property("jeton-pages.socket", "LoadState") == "loaded").then_some("/run/jeton-pages.sock")
+}
+
 pub(crate) fn sandbox(unit: &str) -> UnitSandbox {
     UnitSandbox::parse(&output("systemctl", &["show", "--", unit]).unwrap_or_default())
 }

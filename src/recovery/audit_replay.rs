@@ -1,20 +1,23 @@
-//! Repeats the blocks and revocations that the audit log contains and a restored copy is missing.
+//! Repeats the changes of access that the audit log contains and a restored copy is missing.
 //!
 //! Nothing authenticates the log, so it can only take access away: an unblock cancels a block from
-//! the log, but never one that the copy contains.
+//! the log, but never one that the copy contains. Of a setting, the last logged value counts, and
+//! only if it gives less access than the copy.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead as _, BufReader, Read};
-use std::os::unix::fs::MetadataExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use flate2::read::MultiGzDecoder;
-use jeton_core::os::{durable, input};
+use jeton_core::os::input;
+use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::raft::LedgerCopy;
-use jeton_ledger::{AccessChange, DownloadRule, Revocation, RevocationCause};
+use jeton_ledger::{
+    AccessChange, DownloadRule, RegistryChange, Revocation, RevocationCause, ServerName,
+};
 use jeton_openvpn::pki::reader::PkiReader;
-use jeton_service::activity::{AccessEvent, EventLine};
+use jeton_service::activity::{AccessEvent, EventLine, audit_files};
 use jeton_service::node::config::Config;
 
 use super::unprivileged::as_controller_of;
@@ -32,33 +35,38 @@ pub(crate) struct AuditReplay {
     pub(crate) revocations: usize,
     /// The users who are blocked again.
     pub(crate) blocked: BTreeSet<UserName>,
+    /// Descriptions of the settings that were changed again.
+    pub(crate) reductions: Vec<String>,
     /// Why some files could not be read to their end.
     pub(crate) errors: Vec<String>,
 }
 
-/// Returns the audit log at `path` and the files that logrotate has made of it, oldest first.
-pub(crate) fn files(path: &Path) -> Vec<PathBuf> {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let mut found = Vec::new();
-    for entry in durable::parent(path).read_dir().into_iter().flatten().flatten() {
-        if let Some(rest) = entry.file_name().to_string_lossy().strip_prefix(&*name)
-            && rest.trim_end_matches(".gz").chars().all(|c| c.is_ascii_digit() || ".-".contains(c))
-            && let Ok(data) = entry.metadata()
-        {
-            found.push((rest.is_empty(), data.mtime(), entry.path()));
+impl AuditReplay {
+    /// Describes the changes that were repeated, if there are any.
+    pub(crate) fn summary(&self) -> Option<String> {
+        let mut lines = Vec::new();
+        if self.revocations > 0 {
+            let count = self.revocations;
+            lines.push(format!("Blocks and revocations repeated from the audit log: {count}."));
         }
+        if !self.blocked.is_empty() {
+            let users: Vec<_> = self.blocked.iter().map(UserName::as_str).collect();
+            lines.push(one_line(&format!("Blocked again: {}.", users.join(", "))));
+        }
+        for change in &self.reductions {
+            lines.push(one_line(&format!("Repeated from the audit log: {change}.")));
+        }
+        (!lines.is_empty()).then(|| lines.join("\n"))
     }
-    found.sort_unstable();
-    found.into_iter().map(|(.., path)| path).collect()
 }
 
-/// Applies to `copy` the blocks and revocations that were logged in or after its last second.
+/// Applies to `copy` the changes that were logged in or after its last complete second.
 pub(crate) fn replay(config: &Config, copy: &mut LedgerCopy, now: UnixSeconds) -> AuditReplay {
     let Some(path) = &config.log.audit else { return AuditReplay::default() };
     let (mut events, mut errors) = (Vec::new(), Vec::new());
-    let since = copy.log_time();
+    let since = copy.complete_until();
     let read = as_controller_of(path, || {
-        for file in files(path) {
+        for file in audit_files(path) {
             if let Err(error) = read_events(&file, since, &mut events) {
                 errors.push(format!("cannot read {}: {error}", file.display()));
             }
@@ -109,6 +117,7 @@ fn apply(
     now: UnixSeconds,
 ) -> AuditReplay {
     let mut replay = AuditReplay::default();
+    let mut settings = LoggedSettings::default();
     for (at, event) in events {
         let issued_until = at.min(now);
         match event {
@@ -138,12 +147,66 @@ fn apply(
             AccessEvent::RevokeCertificate(certificate) => {
                 copy.revoke_in_pki(&certificate, RevocationCause::Device);
             }
+            AccessEvent::LastDay { user, until } => {
+                settings.last_days.insert(user, until);
+                continue;
+            }
+            AccessEvent::Autologin { user, allowed } => {
+                settings.autologin.insert(user, allowed);
+                continue;
+            }
+            AccessEvent::Credential { ref machine, .. } => {
+                settings.credentials.insert(machine.clone(), event);
+                continue;
+            }
         }
         replay.revocations += 1;
     }
+    replay.reductions = settings.reduce_access(copy);
     replay.blocked.retain(|user| !copy.state().access().blocked().contains(user));
     copy.change_access(
         replay.blocked.iter().map(|user| AccessChange::Block { user: user.clone(), at: now }),
     );
     replay
+}
+
+/// The last logged value of each setting.
+#[derive(Default)]
+struct LoggedSettings {
+    last_days: BTreeMap<UserName, Option<UnixSeconds>>,
+    autologin: BTreeMap<UserName, bool>,
+    credentials: BTreeMap<ServerName, AccessEvent>,
+}
+
+impl LoggedSettings {
+    /// Applies the values that give less access than `copy`, and describes them.
+    fn reduce_access(self, copy: &mut LedgerCopy) -> Vec<String> {
+        let mut done = Vec::new();
+        for (user, until) in self.last_days {
+            if let Some(end) = until
+                && copy.state().registry().access_until(&user).is_none_or(|known| end < known)
+            {
+                done.push(format!("the access of {user} ends at {end}"));
+                copy.register(&RegistryChange::SetLastDay { user, until });
+            }
+        }
+        for (user, is_allowed) in self.autologin {
+            if !is_allowed && copy.state().autologin_users().contains(&user) {
+                done.push(format!("{user} is denied autologin"));
+                copy.deny_autologin(user);
+            }
+        }
+        // The log must not grant access, so the successor of a replaced credential is lost.
+        for (machine, credential) in copy.state().credentials() {
+            let own = AccessEvent::credential(machine.clone(), Some(&credential));
+            if self.credentials.get(&machine).is_some_and(|last| *last != own) {
+                done.push(format!(
+                    "the old credential of {machine} is removed; if that machine is in use, give it \
+                     a new one with `jeton enforce add {machine}`"
+                ));
+                copy.change_access([AccessChange::ForgetServer(machine)]);
+            }
+        }
+        done
+    }
 }

@@ -8,7 +8,9 @@ use std::time::Duration;
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::raft::{DailyBackups, DailyCopy, LedgerCopy, OpenError, check_ledger, salvage};
+use jeton_ledger::raft::{
+    DailyBackups, DailyCopy, LedgerCopy, OpenError, RollbackGuard, check_ledger, salvage,
+};
 use jeton_service::node::config::Config;
 use jeton_service::node::opening::{explain_ledger, explain_ledger_of};
 
@@ -38,7 +40,12 @@ fn when_unlocked<T>(mut read: impl FnMut() -> Result<T, OpenError>) -> Result<T,
     read()
 }
 
-/// Returns why the ledger in `dir` does not open, or `None` if it opens or is being served.
+/// Returns `true` if the service has found that the ledger in `dir` was rolled back.
+pub(crate) fn is_rolled_back(dir: &Path) -> bool {
+    as_controller_of(dir, || RollbackGuard::stored_finding(dir)).is_ok_and(|time| time.is_some())
+}
+
+/// Returns why the ledger in `dir` cannot serve links, or `None` if it can or is being served.
 pub(crate) fn defect(dir: &Path) -> Result<Option<OpenError>, Failure> {
     let checked = as_controller_of(dir, || when_unlocked(|| check_ledger(dir)))?;
     Ok(checked.err().filter(|error| !error.is_locked()))
@@ -46,7 +53,9 @@ pub(crate) fn defect(dir: &Path) -> Result<Option<OpenError>, Failure> {
 
 /// Returns `true` if a restore may replace a ledger with this defect.
 pub(crate) fn is_replaceable(defect: &OpenError) -> bool {
-    defect.is_damage() || defect.is_incomplete() || matches!(defect, OpenError::Copied(_))
+    defect.is_damage()
+        || defect.is_incomplete()
+        || matches!(defect, OpenError::Copied(_) | OpenError::RolledBack(_))
 }
 
 /// Returns the error and its remedy if the ledger is the reason why the service does not run.
@@ -57,6 +66,10 @@ pub(crate) fn diagnose(config: &Config) -> Option<Failure> {
         return None;
     }
     let defect = defect(dir).ok()?.filter(is_replaceable)?;
+    // The service does start on such a ledger.
+    if matches!(defect, OpenError::RolledBack(_)) {
+        return None;
+    }
     Some(explain_ledger_of(config, &defect))
 }
 

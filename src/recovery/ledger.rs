@@ -21,7 +21,9 @@ use rustix::fs::{CWD, Dir, Mode, OFlags, openat};
 use rustix::io::Errno;
 use rustix::process::geteuid;
 
+use super::audit_replay::{self, AuditReplay};
 use super::takeover::with_lost_devices;
+use super::unprivileged::switch_user;
 
 /// Creates a ledger in the new directory `dir`, completely or not at all. The ledger refuses links
 /// minted before `born_at`.
@@ -42,20 +44,23 @@ pub(crate) fn create_from(
 }
 
 /// Creates a ledger in place of the lost ledger of `config`. With `[sign_in]`, it holds new bindings.
-/// Returns `true` if jeton's CA has not been replaced, so that unlisted devices may connect.
-pub(crate) fn replace_lost(config: &Config, born_at: UnixSeconds) -> Result<bool, Failure> {
-    let dir = &config.ledger.dir;
-    let mut copy = with_lost_devices(config, SystemClock.now());
+/// Returns `true` if jeton's CA has not been replaced, so that unlisted devices may connect, and what
+/// the ledger has taken from the audit log.
+pub(crate) fn replace_lost(
+    config: &Config,
+    born_at: UnixSeconds,
+) -> Result<(bool, AuditReplay), Failure> {
+    let (dir, now) = (&config.ledger.dir, SystemClock.now());
+    let copy = with_lost_devices(config, now);
     let has_lost_devices = copy.is_some();
+    let mut copy = copy.unwrap_or_else(LedgerCopy::empty);
+    let audit = audit_replay::replay(config, &mut copy, now);
     become_owner_above(dir)?;
     if config.sign_in.is_some() {
-        copy.get_or_insert_with(LedgerCopy::empty).hold_bindings();
+        copy.hold_bindings();
     }
-    match copy {
-        Some(copy) => create_from(dir, born_at, &copy)?,
-        None => create(dir, born_at)?,
-    }
-    Ok(has_lost_devices)
+    create_from(dir, born_at, &copy)?;
+    Ok((has_lost_devices, audit))
 }
 
 /// Draws the ids of a new ledger and its first node.
@@ -84,19 +89,6 @@ pub(crate) fn become_owner_above(ledger: &Path) -> Result<(), Failure> {
         let what = format!("cannot become the owner of {}: {error}", above.display());
         Failure::say(what, "run this as the user that runs jeton")
     })
-}
-
-#[cfg(target_os = "linux")]
-pub(crate) fn switch_user(owner: &Metadata) -> Result<(), Errno> {
-    use rustix::thread::{Gid, Uid, set_thread_gid, set_thread_groups, set_thread_uid};
-    set_thread_groups(&[])?;
-    set_thread_gid(Gid::from_raw(owner.gid()))?;
-    set_thread_uid(Uid::from_raw(owner.uid()))
-}
-
-#[cfg(not(target_os = "linux"))]
-pub(crate) fn switch_user(_owner: &Metadata) -> Result<(), Errno> {
-    Err(Errno::NOSYS)
 }
 
 /// Gives what root has created in `ledger` to the owner of `dir`.

@@ -56,6 +56,9 @@ impl Restored {
         for (machine, credential) in self.copy.state().credentials() {
             plan.add_problem(restored_credential(machine.as_str(), credential.added_at));
         }
+        plan.extend(
+            self.audit.summary().map(|text| PlanStep::new(NoteKind::RepeatedChanges, text)),
+        );
         if let Some(kept) = &self.kept {
             let text = format!("The old directory is now {}.", kept.display());
             plan.add(PlanStep::new(NoteKind::FormerLedger, text));
@@ -80,7 +83,7 @@ fn restored_credential(machine: &str, added_at: UnixSeconds) -> Problem {
         "the copy brings back the credential of the machine {machine}, created at {added_at}"
     );
     let remedy = format!(
-        "if you removed or replaced that credential after the copy was made, start the service \
+        "if you removed or replaced it later and the audit log does not show that, start the service \
          and run `jeton enforce remove {}`",
         shell::word(machine)
     );
@@ -148,8 +151,12 @@ pub(crate) fn restore_in_place(
     Ok(Restored { damage: Some(damage), kept, ..restored })
 }
 
-/// Returns the refusal to replace the working ledger in `dir`.
+/// Returns the refusal to replace the ledger that works or is being served in `dir`.
 pub(crate) fn still_works(dir: &Path) -> Failure {
+    if damaged_ledger::is_rolled_back(dir) {
+        let what = format!("jeton is using {}, so nothing was changed", dir.display());
+        return Failure::say(what, "stop jeton, and run this again");
+    }
     Failure::say(
         format!("{} is a working ledger, so nothing was changed", dir.display()),
         "keep it, because a restore refuses all links minted so far. To replace it anyway, stop \

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::os::input;
 use jeton_core::text::plain_text::error_chain;
-use jeton_core::token::UnixSeconds;
+use jeton_core::token::{CLOCK_ALLOWANCE, UnixSeconds};
 use jeton_ledger::raft::LedgerCopy;
 use jeton_ledger::{AccessChange, DownloadRules, IndexGap};
 use jeton_openvpn::findings::gate_rules;
@@ -65,7 +65,9 @@ pub(crate) fn take_over(config: &Config, copy: &mut LedgerCopy, now: UnixSeconds
             // The gate needs no index.
             if !(has_tls_keys(control_key) && asks_gate) {
                 let expires_at = now.plus(u64::from(certificate_days.get()) * DAY);
-                let gap = IndexGap { from: copy.state().reached(), until: now, expires_at };
+                let born = copy.state().born_at().minus(CLOCK_ALLOWANCE.into());
+                let gap =
+                    IndexGap { from: copy.complete_until().max(born), until: now, expires_at };
                 copy.change_access([AccessChange::Gap(gap)]);
                 found.gap = Some(gap);
             }

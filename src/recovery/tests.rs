@@ -1,12 +1,17 @@
 //! What a restored ledger takes over from its copy and from the VPN server.
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::token::UnixSeconds;
+use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::raft::{DailyBackups, Identity, LedgerCopy};
-use jeton_ledger::{AccessChange, DownloadSerial, RevokedDates, StateAt};
+use jeton_ledger::{
+    AccessChange, DownloadSerial, MachineCredential, RegistryChange, RevokedDates, ServerName,
+    StateAt,
+};
+use jeton_service::activity::AccessEvent;
 use jeton_service::node::config::Config;
+use serde_json::json;
 
-use super::restore::{check_alone, prepare, restore_at, restore_in_place};
+use super::restore::{Restored, check_alone, prepare, restore_at, restore_in_place};
 use super::takeover::{Takeover, take_over};
 use super::{damaged_ledger, ledger};
 use crate::test_machine::{DAY_S, EASY_RSA, ISSUE, Machine, NOW, OPENVPN, assert_has};
@@ -169,6 +174,80 @@ fn the_audit_log_only_takes_access_away() {
     for user in ["returned", "tom"] {
         assert_has(&state.download_rules().to_string(), &format!("user {} {user}", end.get()));
     }
+}
+
+/// Restores `copy` on a machine whose audit log has these `changes`, each `at` one time.
+fn replay(
+    machine: &Machine,
+    copy: LedgerCopy,
+    at: UnixSeconds,
+    changes: &[AccessEvent],
+) -> Restored {
+    let line = |access| {
+        json!({"at": at, "event": "account", "user": "a", "did": "", "access": access}).to_string()
+    };
+    machine.write("node/audit.jsonl", &Vec::from_iter(changes.iter().map(line)).join("\n"));
+    let now = copy.log_time();
+    prepare(&machine.config(&format!("{ISSUE}[log]\naudit = 'audit.jsonl'")), copy, false, now)
+        .unwrap()
+}
+
+#[test]
+fn the_last_logged_last_day_counts_if_it_is_earlier_than_the_copys() {
+    let (machine, end) = with_copy();
+    let user: UserName = "carol".parse().unwrap();
+    let day = |days: Option<u64>| days.map(|days| end.plus(days * DAY_S));
+    for (stored, logged, expected) in [
+        (None, &[Some(30)][..], Some(30)),
+        (Some(30), &[Some(5)], Some(5)),
+        (Some(5), &[Some(30)], Some(5)),
+        (Some(5), &[None], Some(5)),
+        (None, &[Some(5), Some(30)], Some(30)),
+        (None, &[Some(5), None], None),
+    ] {
+        let mut copy = LedgerCopy::read(&machine.path("copy")).unwrap();
+        copy.register(&RegistryChange::SetLastDay { user: user.clone(), until: day(stored) });
+        let event = |days: &_| AccessEvent::LastDay { user: user.clone(), until: day(*days) };
+        let restored = replay(&machine, copy, end, &Vec::from_iter(logged.iter().map(event)));
+        assert_eq!(
+            restored.copy.state().registry().access_until(&user),
+            day(expected),
+            "{logged:?}"
+        );
+        assert_eq!(restored.audit.reductions.len(), usize::from(stored != expected));
+    }
+}
+
+#[test]
+fn a_credential_stays_only_if_it_is_the_last_one_in_the_log() {
+    let (machine, end) = with_copy();
+    let name: ServerName = "gateway".parse().unwrap();
+    let [own, other] = ["own", "other"].map(|secret| MachineCredential::new(secret, end));
+    for (logged, stays) in [
+        (&[][..], true),
+        (&[Some(other), Some(own)], true),
+        (&[Some(own), None], false),
+        (&[None, Some(other)], false),
+    ] {
+        let mut copy = LedgerCopy::read(&machine.path("copy")).unwrap();
+        copy.register(&RegistryChange::AddMachine { name: name.clone(), credential: own });
+        let events = logged.iter().map(|it| AccessEvent::credential(name.clone(), it.as_ref()));
+        let restored = replay(&machine, copy, end, &Vec::from_iter(events));
+        let credentials = Vec::from_iter(restored.copy.state().credentials().into_values());
+        assert_eq!(credentials, Vec::from_iter(stays.then_some(own)), "{logged:?}");
+    }
+}
+
+#[test]
+fn a_ledger_that_ran_after_a_rollback_gets_the_changes_since_the_rollback() {
+    let (machine, end) = with_copy();
+    let time = end.minus(20);
+    machine.write("copy/rolled-back", &format!("jeton rolled back 1\n{}\n", time.get()));
+    let copy = LedgerCopy::read(&machine.path("copy")).unwrap();
+    let block = AccessEvent::Block { user: "bob".parse().unwrap() };
+    let restored = replay(&machine, copy, end.minus(10), &[block]);
+    assert_eq!(restored.audit.blocked.len(), 1);
+    assert_eq!(restored.takeover.gap.unwrap().from, time);
 }
 
 #[test]

@@ -7,9 +7,8 @@ use std::path::{Path, absolute};
 use std::{panic, thread};
 
 use jeton_core::failure::Failure;
+use rustix::io::Errno;
 use rustix::process::geteuid;
-
-use super::ledger::switch_user;
 
 /// Returns the first directory, link or file on the way to `path` that does not belong to root. Its
 /// owner can choose where the rest of the path leads.
@@ -46,4 +45,17 @@ pub(crate) fn as_controller_of<T: Send>(
         let what = format!("cannot become the owner of {}: {error}", path.display());
         Failure::say(what, "run this as the user that runs jeton")
     })
+}
+
+#[cfg(target_os = "linux")]
+pub(super) fn switch_user(owner: &Metadata) -> Result<(), Errno> {
+    use rustix::thread::{Gid, Uid, set_thread_gid, set_thread_groups, set_thread_uid};
+    set_thread_groups(&[])?;
+    set_thread_gid(Gid::from_raw(owner.gid()))?;
+    set_thread_uid(Uid::from_raw(owner.uid()))
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(super) fn switch_user(_owner: &Metadata) -> Result<(), Errno> {
+    Err(Errno::NOSYS)
 }

@@ -20,6 +20,7 @@ extern crate self as jeton_ledger;
 
 mod access_change;
 pub mod autopilot;
+mod checkpoint;
 mod command;
 mod device;
 mod download_rules;
@@ -70,6 +71,7 @@ pub use access_change::{
     AccessChange, DownloadSerial, IndexGap, REPORT_LEN_MAX, RevocationPosition, SERVERS_MAX,
     ServerName, ServerNameError, ServerReport,
 };
+pub use checkpoint::{Checkpoint, CheckpointError};
 pub use command::{
     Command, DeviceSpend, Entry, Issuance, Outcome, RequestId, Revocation, Spend, SpendRefusal,
 };
@@ -281,6 +283,12 @@ pub struct LedgerStatus {
 }
 
 impl LedgerStatus {
+    /// Returns `true` if the node is ready, or refuses only links.
+    #[must_use]
+    pub const fn can_revoke(&self) -> bool {
+        matches!(self.ready, Ok(()) | Err(Unready::RolledBack))
+    }
+
     /// Checks that this node knows the latest revocations.
     ///
     /// # Errors

@@ -39,6 +39,9 @@ pub enum Unready {
     /// The clock is wrong, so this node may refuse good links.
     #[error("{0}")]
     Clock(ClockFault),
+    /// The ledger has lost entries that it had applied, so it refuses links until it is restored.
+    #[error("the ledger was rolled back to an older copy, so all links are refused")]
+    RolledBack,
 }
 
 impl Unready {
@@ -50,6 +53,7 @@ impl Unready {
             Self::Refused(_) => "the cluster refuses this node".to_owned(),
             Self::Doubtful => "the state of this node differs from that of others".to_owned(),
             Self::Stopped(_) => "the ledger has stopped".to_owned(),
+            Self::RolledBack => "the ledger has to be restored".to_owned(),
             Self::Disk(_) | Self::NoLeader(_) | Self::Stale(_) | Self::Clock(_) => self.to_string(),
         }
     }

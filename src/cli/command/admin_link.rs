@@ -19,6 +19,7 @@ use jeton_service::node::config::Config;
 use jeton_service::texts::humanize::local_time;
 use serde_json::{Value, json};
 
+use crate::backup::services;
 use crate::cli::choice::one_of;
 use crate::cli::global::Global;
 use crate::cli::key_choice::{self, KeyChoice};
@@ -26,6 +27,7 @@ use crate::cli::terminal::format::LinkFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::to_json;
 use crate::client::login_name;
+use crate::host::systemd;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -36,8 +38,8 @@ Examples:
   jeton admin-link --role viewer --expires 5m --format header |
     curl -H @- --unix-socket /run/jeton/admin.sock http://localhost/api/v1/tokens
 
-  # From another machine, through SSH:
-  ssh -L 8444:127.0.0.1:8444 root@vpn.example.com
+  # From another machine, through SSH. Without the package, the tunnel ends at 127.0.0.1:8444.
+  ssh -L 8444:/run/jeton-pages.sock root@vpn.example.com
   jeton admin-link                           # in that SSH session, which must stay open
 
 Anyone who has the link has its role until it expires. To revoke it: `jeton revoke ID`, or
@@ -122,9 +124,11 @@ pub(crate) fn run(args: AdminLinkArgs, global: &Global) -> Result<(), Failure> {
     let token = mint::mint_admin(&key, role, user.clone(), lifetime, now, random::fill)?;
     let expires_at = now.plus(u64::from(lifetime.seconds()));
     let sign_in = SignIn { token, role, user, issued_at: now, expires_at };
-    output::show(&sign_in.formatted(args.format, address.as_ref())?)?;
+    output::secret().show(&sign_in.formatted(args.format, address.as_ref())?)?;
     if let (LinkFormat::Text, Some(address)) = (args.format, address) {
-        output::remark(&sign_in.explanation(address.tunnel_to));
+        let is_managed = global.loaded()?.file.as_deref().is_some_and(services::are_managed);
+        let socket = is_managed.then(systemd::pages_socket).flatten();
+        output::remark(&sign_in.explanation(address.tunnel_to, socket));
         if args.verbose || !io::stdout().is_terminal() {
             let id = sign_in.token.id().nonce;
             output::remark(&format!(
@@ -195,12 +199,18 @@ impl SignIn {
         })
     }
 
-    /// Explains what the link allows, and where it works.
-    fn explanation(&self, tunnel_to: Option<SocketAddr>) -> String {
+    /// Explains what the link allows, and where it works. A tunnel is safer if it ends at `socket`,
+    /// because any user can take the port while the service is down.
+    fn explanation(&self, tunnel_to: Option<SocketAddr>, socket: Option<&str>) -> String {
         let Self { role, user, expires_at, .. } = self;
         let place = tunnel_to.map_or_else(String::new, |at| {
-            let tunnel = format!("ssh -L {}:{at} HOST", at.port());
-            format!("\nOpen it in a browser on this machine. From another machine: {tunnel}")
+            let port = at.port();
+            match socket {
+                Some(socket) => format!("\nOpen it through a tunnel: ssh -L {port}:{socket} HOST"),
+                None => format!(
+                    "\nOpen it in a browser on this machine. From another machine: ssh -L {port}:{at} HOST"
+                ),
+            }
         });
         let until = local_time::both(*expires_at);
         format!("This link signs {user} in as {role} until {until}.{place}")
@@ -253,9 +263,11 @@ mod tests {
 
     #[test]
     fn the_explanation_names_the_tunnel_and_not_the_token() {
-        let text = sign_in().explanation("127.0.0.1:8445".parse().ok());
+        let text = sign_in().explanation("127.0.0.1:8445".parse().ok(), None);
         assert!(text.contains("signs carol in as viewer until 2026-11-23T13:00:00Z"), "{text}");
         assert!(text.contains("ssh -L 8445:127.0.0.1:8445 HOST"), "{text}");
         assert!(!text.contains(sign_in().token.as_str()));
+        let text = sign_in().explanation("127.0.0.1:8445".parse().ok(), Some("/run/a.sock"));
+        assert!(text.ends_with("ssh -L 8445:/run/a.sock HOST"), "{text}");
     }
 }

@@ -207,6 +207,7 @@ pub(crate) enum NoteKind {
     Restored,
     RestoredAddresses,
     FormerLedger,
+    RepeatedChanges,
     NodeStays,
     Leftovers,
 }

@@ -537,6 +537,25 @@ class Impostors(ClusterCase):
         self.assertTrue(any(all(word in alarm for word in words) for alarm in reported), reported)
         self.assertIn("the cluster refuses this node", world.log.read_text())
 
+    def test_a_sole_voter_that_was_rolled_back_counts_no_use_for_a_learner(self):
+        first = self.first()
+        ledger, backup = first.dir / "ledger", first.dir / "backup"
+        token = first.mint().token
+        self.stop(first)
+        copy_directory(ledger, backup)
+        first.serve()
+        self.assert_profile(first.download(token))
+        self.stop(first)
+        shutil.rmtree(ledger)
+        shutil.rmtree(first.dir / "ledger.backups")
+        copy_directory(backup, ledger)
+        first.must("ledger", "moved", "--is-newest")
+        first.start()
+        wait_until("the finding", lambda: "ledger-rolled-back" in first.jeton("status").stdout)
+        # A new learner knows nothing of the lost entries.
+        learner = self.member(first)
+        self.assertEqual([world.download(token).status for world in (first, learner)], [503, 503])
+
     def test_a_stale_disk_is_refused_under_its_node_id(self):
         worlds = self.three_voters()
         old = next(world for world in worlds[1:] if world is not leader(worlds))

@@ -109,10 +109,11 @@ class World:
 
     @property
     def audit(self):
-        """The events of the audit log, without a last line that is incomplete."""
+        """The events of the audit log, without checkpoints, and without a last line that is incomplete."""
         file = self.audit_file
         lines = file.read_text().splitlines(keepends=True) if file.exists() else []
-        return [json.loads(line) for line in lines if line.endswith("\n")]
+        events = [json.loads(line) for line in lines if line.endswith("\n")]
+        return [{key: event[key] for key in event if key != "checkpoint"} for event in events]
 
     def change(self, old, new):
         """Replaces a text in jeton.toml, which must contain it."""

@@ -131,8 +131,8 @@ class Ledgers(Running):
         self.must("ledger", "acknowledge-loss")
         self.must("revoke", "--downloads", "--user", "alice")
 
-    def test_a_disk_that_was_set_back_learns_from_the_server_and_is_an_alarm(self):
-        kept, ended = self.download("alice"), self.download("alice")
+    def test_a_disk_that_was_set_back_learns_from_the_server_and_refuses_links(self):
+        kept, ended, later = self.download("alice"), self.download("alice"), self.download("carol")
         ledger, link = self.world.dir / "ledger", self.mint("bob")["token"]
         self.stop(self.world)
         copy_directory(ledger, self.dir / "old")
@@ -145,16 +145,21 @@ class Ledgers(Running):
         shutil.rmtree(self.world.dir / "ledger.backups", ignore_errors=True)
         copy_directory(self.dir / "old", ledger)
         self.must("ledger", "moved", "--is-newest")
-        self.serve()
+        # The audit log is rolled back too, so only the VPN server has proof.
+        self.world.audit_file.unlink()
+        self.world.start()
 
-        wait_until("the alarm", lambda: self.metric("ledger_set_back"))
-        self.assertIn("the ledger was rolled back", " ".join(cluster.alarms(self.world)))
-        later = self.download("carol")
+        wait_until("the alarm", lambda: "all links are refused" in self.jeton("status").stdout)
+        self.assertEqual(self.metric("ledger_set_back"), 1)
+        self.assertEqual(self.world.download(link).status, 503)
+        wait_until("the adoption", lambda: self.metric("revocations_adopted_total") >= 2)
         self.end(later)
-        self.assertGreaterEqual(self.metric("revocations_adopted_total"), 2)
         self.assert_verdicts(good=[kept], ended=[ended, unlisted, later])
-        self.assertFalse(self.world.download(link).is_profile, "its certificate is revoked")
-        self.must("ledger", "acknowledge-loss")
+
+        self.stop(self.world)
+        self.must("ledger", "restore")
+        self.serve()
+        self.assertEqual(self.world.download(link).status, 410)
         self.assertEqual(self.metric("ledger_set_back"), 0)
 
     def test_a_user_who_leaves_is_blocked_until_an_admin_ends_that(self):

@@ -105,10 +105,32 @@ class Package(Case):
         self.must(f"{ready}; systemctl is-active jeton")
         self.must(f"systemctl restart jeton & for _ in {{1..20}}; do {ready}; done; wait")
 
+    def test_any_login_reaches_the_admin_pages_through_the_socket_but_only_with_a_token(self):
+        self.must(f"{INIT} systemctl start jeton; systemctl restart jeton")
+        self.assertIn("-L 8444:/run/jeton-pages.sock", self.must("jeton admin-link 2>&1"))
+        curl = "runuser -u nobody -- curl -s -o /dev/null -w '%{http_code}' --unix-socket /run/jeton-pages.sock"
+        status = "http://127.0.0.1:8444/api/v1/status"
+        self.assertEqual(self.must(f"jeton admin-link --format header | {curl} -H @- {status}"), "200")
+        self.assertEqual(self.must(f"{curl} {status}"), "401")
+        as_root = "-H 'Authorization: Bearer local' --json null http://localhost/enforce/v1/has-machines"
+        self.assertEqual(self.must(f"{curl} {as_root}"), "401")
+        # A connection must not start a service that was stopped.
+        self.must(f"systemctl stop jeton; ! {curl} {status}; ! systemctl is-active jeton")
+
+    def test_one_command_restores_a_rolled_back_ledger_while_the_service_runs(self):
+        ledger = "/var/lib/jeton/ledger"
+        self.must(f"{INIT} systemctl enable --now jeton; jeton user allow-autologin bob; systemctl stop jeton")
+        self.must(f"cp -a {ledger} old; systemctl start jeton; jeton user deny-autologin bob")
+        self.must(f"systemctl stop jeton; rm -r {ledger} {ledger}.backups; mv old {ledger}")
+        self.must("jeton ledger moved --is-newest; systemctl start jeton")
+        self.assertIn("ledger-rolled-back", self.machine.run("jeton status").stdout)
+        self.assertIn("bob is denied autologin", self.must("jeton ledger restore 2>&1"))
+        self.must("jeton healthcheck")
+
     def test_the_units_are_hardened_and_every_page_is_there(self):
         self.must("systemd-analyze security --offline=true --threshold=15 jeton.service")
         units = "jeton.service jeton-grant.service jeton-enforce.service jeton.socket jeton-crl@etc-crl.pem.service"
-        units += " jeton-renew.service jeton-renew.timer"
+        units += " jeton-pages.socket jeton-renew.service jeton-renew.timer"
         self.assertEqual(self.machine.run("systemctl is-enabled jeton-renew.timer").stdout, "disabled\n")
         self.assertEqual(self.machine.run(f"systemd-analyze verify {units}").stderr, "")
         self.must("man jeton.toml | grep -q public_url; man sacli | grep -q AddProfileToken")

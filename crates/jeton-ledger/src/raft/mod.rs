@@ -59,6 +59,7 @@ pub use peers::{
     Transport, TransportError,
 };
 pub use store::{
-    Identity, IdentityError, OpenError, SnapshotFileError, accept_clone, check_clone_guard,
+    Identity, IdentityError, OpenError, RollbackGuard, SnapshotFileError, accept_clone,
+    check_clone_guard,
 };
 pub use types::Member;

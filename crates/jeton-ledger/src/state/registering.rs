@@ -22,7 +22,7 @@ impl State {
         self.tokens.iter()
     }
 
-    pub(super) fn register(&mut self, change: &RegistryChange) {
+    pub(crate) fn register(&mut self, change: &RegistryChange) {
         let now = self.event_time();
         let registry = &mut self.parts.registry;
         match change {

@@ -66,6 +66,22 @@ fn check_directory(path: &Path) -> Result<(), AuditError> {
     access(dir, Access::WRITE_OK | Access::EXEC_OK).map_err(|error| io_error(dir, error.into()))
 }
 
+/// Returns the audit log at `path` and the files that logrotate has made of it, oldest first.
+pub fn audit_files(path: &Path) -> Vec<PathBuf> {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let mut found = Vec::new();
+    for entry in durable::parent(path).read_dir().into_iter().flatten().flatten() {
+        if let Some(rest) = entry.file_name().to_string_lossy().strip_prefix(&*name)
+            && rest.trim_end_matches(".gz").chars().all(|c| c.is_ascii_digit() || ".-".contains(c))
+            && let Ok(data) = entry.metadata()
+        {
+            found.push((rest.is_empty(), data.mtime(), entry.path()));
+        }
+    }
+    found.sort_unstable();
+    found.into_iter().map(|(.., path)| path).collect()
+}
+
 /// Returns the end of the file at `path`, of which the first line may be cut. A pipe has none.
 #[expect(clippy::disallowed_methods, reason = "jeton's own format")]
 pub(super) fn read_end(path: &Path) -> io::Result<Vec<u8>> {

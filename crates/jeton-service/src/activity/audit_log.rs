@@ -13,6 +13,7 @@ use std::time::Duration;
 use jeton_core::os::disk_fault::DiskFault;
 use jeton_core::text::plain_text::visible_json;
 use jeton_core::token::UnixSeconds;
+use jeton_ledger::raft::RollbackGuard;
 use parking_lot::Mutex;
 
 use super::audit_file::{AuditError, AuditFile, STDOUT};
@@ -68,17 +69,22 @@ enum Queued {
 }
 
 impl AuditLog {
-    /// Opens or creates the file at `path`, and starts the thread.
-    pub(super) fn open(path: &Path) -> Result<Self, AuditError> {
-        Self::start(AuditFile::open(path)?, Some(path.to_owned()))
+    /// Opens or creates the file at `path`, and starts the thread. Each line gets a checkpoint of
+    /// `guard`.
+    pub(super) fn open(path: &Path, guard: Option<Arc<RollbackGuard>>) -> Result<Self, AuditError> {
+        Self::start(AuditFile::open(path)?, Some(path.to_owned()), guard)
     }
 
     /// Starts a thread that writes to standard output.
     pub(super) fn on_stdout() -> Result<Self, AuditError> {
-        Self::start(AuditFile::stdout()?, None)
+        Self::start(AuditFile::stdout()?, None, None)
     }
 
-    fn start(file: AuditFile, path: Option<PathBuf>) -> Result<Self, AuditError> {
+    fn start(
+        file: AuditFile,
+        path: Option<PathBuf>,
+        guard: Option<Arc<RollbackGuard>>,
+    ) -> Result<Self, AuditError> {
         let state = Arc::<AuditState>::default();
         let (queue, queued) = mpsc::sync_channel(QUEUE_MAX);
         let (ending, done) = mpsc::channel();
@@ -86,6 +92,7 @@ impl AuditLog {
         let writer = AuditWriter {
             path,
             file,
+            guard,
             state: shared,
             lines: Vec::new(),
             last_at: UnixSeconds::default(),
@@ -156,6 +163,7 @@ struct AuditWriter {
     /// `None` for standard output.
     path: Option<PathBuf>,
     file: AuditFile,
+    guard: Option<Arc<RollbackGuard>>,
     state: Arc<AuditState>,
     /// The lines for the next write, and the time of the last one's event.
     lines: Vec<u8>,
@@ -200,7 +208,9 @@ impl AuditWriter {
 
     /// Adds the line of `event` to the next write.
     fn add(&mut self, event: &Event) {
-        let Ok(line) = serde_json::to_string(&EventLine::of(event)) else {
+        let mut line = EventLine::of(event);
+        line.checkpoint = self.guard.as_deref().map(RollbackGuard::checkpoint);
+        let Ok(line) = serde_json::to_string(&line) else {
             return self.state.lose(event.at, None);
         };
         let line = visible_json(line);
@@ -288,7 +298,7 @@ mod tests {
     fn open() -> (tempfile::TempDir, PathBuf, AuditLog) {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("audit.jsonl");
-        let log = AuditLog::open(&path).unwrap();
+        let log = AuditLog::open(&path, None).unwrap();
         (dir, path, log)
     }
 
@@ -333,7 +343,7 @@ mod tests {
 
     #[test]
     fn counts_the_lines_that_a_full_disk_loses() {
-        let log = AuditLog::open(Path::new("/dev/full")).unwrap();
+        let log = AuditLog::open(Path::new("/dev/full"), None).unwrap();
         (0..5).for_each(|_| log.record(done("x")));
         assert!(log.close(TIMEOUT));
         let fault = Some(DiskFault::Full);
@@ -348,7 +358,7 @@ mod tests {
         let made = std::process::Command::new("mkfifo").arg(&path).status().unwrap();
         assert!(made.success());
         let reader = fs::OpenOptions::new().read(true).write(true).open(&path).unwrap();
-        let log = AuditLog::open(&path).unwrap();
+        let log = AuditLog::open(&path, None).unwrap();
         (0..2 * QUEUE_MAX).for_each(|_| log.record(done("x")));
         assert!(log.loss().lines > 0);
         assert!(!log.close(Duration::from_millis(1)));

@@ -19,7 +19,7 @@ pub struct Event {
     pub kind: EventKind,
     /// How many events were left out since the one before, because clients repeated themselves.
     pub left_out: u64,
-    /// The block or revocation that this event reports.
+    /// The change of access that this event reports.
     pub access: Option<Box<AccessEvent>>,
 }
 

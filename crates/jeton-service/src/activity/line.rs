@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{AdminRole, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
+use jeton_ledger::Checkpoint;
 use serde::{Deserialize, Deserializer, Serialize};
 use thiserror::Error;
 use utoipa::ToSchema;
@@ -69,7 +70,7 @@ pub struct EventLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     did: Option<String>,
-    /// A block or a revocation in the form in which a restore repeats it.
+    /// A change of access in the form in which a restore repeats it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Object, required = false)]
     access: Option<Box<AccessEvent>>,
@@ -77,6 +78,10 @@ pub struct EventLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = u64, required = false)]
     left_out: Option<u64>,
+    /// How far the ledger had got. Only the audit log has this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(ignore, value_type = String)]
+    pub(super) checkpoint: Option<Checkpoint>,
 }
 
 /// What happened, in one word.
@@ -148,6 +153,7 @@ impl EventLine {
             did: None,
             access: event.access.clone(),
             left_out: (event.left_out > 0).then_some(event.left_out),
+            checkpoint: None,
         };
         match &event.kind {
             EventKind::Viewed { found, .. } => Self { uses_left: found.ok(), ..line },

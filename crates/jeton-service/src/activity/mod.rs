@@ -20,15 +20,17 @@ mod reason;
 
 use std::collections::VecDeque;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_ledger::raft::RollbackGuard;
 use parking_lot::Mutex;
 
 use audit_log::AuditLog;
 use budget::Budget;
 
 pub use access_event::AccessEvent;
-pub use audit_file::{AuditError, check_audit_log};
+pub use audit_file::{AuditError, audit_files, check_audit_log};
 pub use audit_log::AuditLoss;
 pub use event::{Event, EventKind, TokenSeen};
 pub use filter::EventFilter;
@@ -117,19 +119,37 @@ impl Recent {
 
 impl Activity {
     /// Writes all events to the file at `path` as well, which is created if it does not exist, and
-    /// begins with the last ones in it. The default is to keep events in memory only.
+    /// begins with the last ones in it. The default is to keep events in memory only. `guard` examines
+    /// the checkpoints at the end of the log, and makes those of the new lines.
     ///
     /// # Errors
     ///
     /// [`AuditError`] if others can access the file, or if it cannot be written.
-    pub fn with_audit_log(path: &Path) -> Result<Self, AuditError> {
+    pub fn with_audit_log(
+        path: &Path,
+        guard: Option<&Arc<RollbackGuard>>,
+    ) -> Result<Self, AuditError> {
         // If there is something wrong with the file, opening it says so.
         let earlier = audit_file::read_end(path).unwrap_or_default();
-        let audit = Some(AuditLog::open(path)?);
+        let audit = Some(AuditLog::open(path, guard.cloned())?);
         let mut recent = Recent::default();
-        for line in earlier.split(|byte| *byte == b'\n') {
-            let line = serde_json::from_slice::<EventLine>(line).ok();
-            line.and_then(EventLine::into_event).into_iter().for_each(|event| recent.push(event));
+        let mut checkpoints = Vec::new();
+        for line in lines(&earlier) {
+            checkpoints.extend(line.checkpoint);
+            line.into_event().into_iter().for_each(|event| recent.push(event));
+        }
+
+        // Just after a rotation, the last lines are in the file before.
+        if checkpoints.is_empty()
+            && let [.., rotated, _] = audit_files(path).as_slice()
+        {
+            let earlier = audit_file::read_end(rotated).unwrap_or_default();
+            checkpoints.extend(lines(&earlier).filter_map(|line| line.checkpoint));
+        }
+        if let Some(guard) = guard {
+            checkpoints
+                .into_iter()
+                .for_each(|checkpoint| guard.examine(checkpoint, "the audit log"));
         }
         Ok(Self { audit, recent: Mutex::new(recent), ..Self::default() })
     }
@@ -187,6 +207,11 @@ impl Activity {
     }
 }
 
+/// Returns the whole lines in `text`, the end of an audit log.
+fn lines(text: &[u8]) -> impl Iterator<Item = EventLine> {
+    text.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok())
+}
+
 #[cfg(test)]
 mod tests {
     use jeton_core::token::{AdminRole, UnixSeconds, UserName};
@@ -230,13 +255,13 @@ mod tests {
     fn a_restarted_node_remembers_the_events_in_its_audit_log() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("audit.jsonl");
-        let before = Activity::with_audit_log(&path).unwrap();
+        let before = Activity::with_audit_log(&path, None).unwrap();
         (1..=3).for_each(|at| assert!(before.record(done(at)).is_some()));
         assert!(before.close_audit_log(Duration::from_secs(20)));
         let text = std::fs::read_to_string(&path).unwrap();
         std::fs::write(&path, format!("cut short\n{text}{{\"event\":\"of a later version\"}}\n"))
             .unwrap();
-        let after = Activity::with_audit_log(&path).unwrap();
+        let after = Activity::with_audit_log(&path, None).unwrap();
         assert!(after.record(done(4)).is_some());
         let at: Vec<_> = after.recent(9, |_| true).iter().map(|event| event.at.get()).collect();
         assert_eq!(at, [4, 3, 2, 1]);

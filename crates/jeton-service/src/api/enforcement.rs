@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use jeton_core::problem::Problem;
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::RevocationPosition;
+use jeton_ledger::{Checkpoint, RevocationPosition};
 use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 use serde::{Deserialize, Serialize};
 
@@ -32,6 +32,9 @@ pub struct DesiredStateQuery {
     /// The position up to which revoked devices were disconnected.
     #[serde(rename = "cut_until")]
     pub(crate) disconnected_until: RevocationPosition,
+    /// The checkpoint that came with the last revocation at the server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) checkpoint: Option<Checkpoint>,
 }
 
 /// Asks for the next change that may mean work for `jeton enforce`. The answer is a version, which
@@ -60,10 +63,13 @@ pub enum RevokedBy {
 /// What a server has to refuse.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct DesiredState {
-    /// Changes with any other field, except the users.
+    /// Changes with any other field, except the users and the checkpoint.
     pub version: String,
     /// The CRL and the rules have all revocations up to here.
     pub position: RevocationPosition,
+    /// How far the ledger has got. The server keeps this, so that the node can detect a rollback.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checkpoint: Option<Checkpoint>,
     #[serde(rename = "ended_by")]
     pub revoked_by: RevokedBy,
     /// The CRL, in PEM.

@@ -141,10 +141,12 @@ impl ServerConfirmation {
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewServer {
-    /// Its name. It must not look like the id of a node. A machine that has this name loses its
-    /// credential.
+    /// Its name. It must not look like the id of a node.
     #[schema(pattern = "^[a-z0-9][a-z0-9.-]{0,62}$", example = "gateway2")]
     pub name: String,
+    /// Whether to replace the credential of a machine that has this name.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replace: bool,
 }
 
 /// What `jeton enforce` on that machine needs.

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::RevocationPosition;
+use jeton_ledger::{Checkpoint, RevocationPosition};
 use jeton_openvpn::server::{ManagementSettings, ServerFaultKind};
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -101,6 +101,11 @@ pub trait EnforcementTarget: Send {
     /// Returns the position up to which revoked devices were disconnected.
     fn disconnected_until(&self) -> RevocationPosition {
         RevocationPosition::default()
+    }
+
+    /// Returns the checkpoint that came with the last revocation.
+    fn checkpoint(&self) -> Option<Checkpoint> {
+        None
     }
 
     /// Has the next round disconnect the devices that were revoked after `position`.
@@ -233,7 +238,7 @@ impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
         let settings = self.source.settings();
         let mut target = self.target.lock();
         target.configure(&settings);
-        let disconnected_until = target.disconnected_until();
+        let (disconnected_until, checkpoint) = (target.disconnected_until(), target.checkpoint());
         drop(target);
         self.configured.send_replace(0);
 
@@ -243,7 +248,8 @@ impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
         }
         let has = self.desired.as_ref().map(|desired| desired.version.clone());
 
-        match self.source.desired_state(&DesiredStateQuery { has, disconnected_until }) {
+        match self.source.desired_state(&DesiredStateQuery { has, disconnected_until, checkpoint })
+        {
             Ok(Some(desired)) => Ok(desired),
             Ok(None) => self.desired.take().ok_or_else(|| {
                 Failure::say(

@@ -10,7 +10,7 @@ use std::time::Instant;
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::RevocationPosition;
+use jeton_ledger::{Checkpoint, RevocationPosition};
 use jeton_openvpn::findings::{self, GATE_RULES, ROOT_RULES};
 use jeton_openvpn::management::{Management, ManagementError};
 use jeton_openvpn::server::{ServerFault, ServerFaultKind};
@@ -76,6 +76,10 @@ impl EnforcementTarget for Enforcer {
         self.progress.disconnected_until
     }
 
+    fn checkpoint(&self) -> Option<Checkpoint> {
+        self.progress.checkpoint
+    }
+
     fn disconnect_again(&mut self, position: RevocationPosition) {
         self.progress.disconnected_until = self.progress.disconnected_until.min(position);
     }
@@ -109,6 +113,10 @@ impl EnforcementTarget for Enforcer {
             self.follow_configuration();
         }
 
+        // Only a revocation changes the checkpoint, so that a restart rewrites no file.
+        if self.progress.disconnected_until != desired.position {
+            self.progress.checkpoint = desired.checkpoint;
+        }
         let fault = self.enforce(desired, now).err();
         if let Some(file) = &mut self.progress_file {
             file.save(&self.progress);

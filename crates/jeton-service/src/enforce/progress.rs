@@ -2,20 +2,24 @@
 //! repeats nor forgets a disconnection.
 //!
 //! ```text
-//! jeton enforce 1
+//! jeton enforce 2
+//! checkpoint 2a-6b3c8f00-9e3779b97f4a7c15-5851f42d4c957f2d
 //! cut 1790000000000
 //! lines 8f434346648f6b96
 //! ```
+//!
+//! Without a checkpoint, the file has version 1, which lacks that line.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::{durable, input};
-use jeton_ledger::RevocationPosition;
+use jeton_ledger::{Checkpoint, RevocationPosition};
 use rustix::process::geteuid;
 
 pub(super) const FIRST_LINE: &str = "jeton enforce 1\n";
+const START_OF_VERSION_2: &str = "jeton enforce 2\ncheckpoint ";
 
 /// The progress at one server. If it is lost, the users of all revoked devices are disconnected
 /// once more.
@@ -25,6 +29,8 @@ pub(super) struct ServerProgress {
     pub(super) disconnected_until: RevocationPosition,
     /// The digest of the server's process, and of the `crl-verify` and gate lines that it runs with.
     pub(super) lines: String,
+    /// How far the ledger had got at the last revocation.
+    pub(super) checkpoint: Option<Checkpoint>,
 }
 
 impl ServerProgress {
@@ -40,10 +46,21 @@ impl ServerProgress {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let (position, rest) = text.strip_prefix(FIRST_LINE)?.split_once('\n')?;
+        let (checkpoint, rest) = match text.strip_prefix(START_OF_VERSION_2) {
+            Some(rest) => {
+                let (checkpoint, rest) = rest.split_once('\n')?;
+                (Some(checkpoint.parse().ok()?), rest)
+            }
+            None => (None, text.strip_prefix(FIRST_LINE)?),
+        };
+        let (position, rest) = rest.split_once('\n')?;
         let position = position.strip_prefix("cut ")?.parse().ok()?;
         let lines = rest.strip_prefix("lines ")?.strip_suffix('\n')?;
-        Some(Self { disconnected_until: RevocationPosition(position), lines: lines.to_owned() })
+        Some(Self {
+            disconnected_until: RevocationPosition(position),
+            lines: lines.to_owned(),
+            checkpoint,
+        })
     }
 }
 
@@ -84,8 +101,12 @@ impl ProgressFile {
         if self.saved == *progress {
             return;
         }
-        let ServerProgress { disconnected_until, lines } = progress;
-        let text = format!("{FIRST_LINE}cut {}\nlines {lines}\n", disconnected_until.0);
+        let ServerProgress { disconnected_until, lines, checkpoint } = progress;
+        let start = match checkpoint {
+            Some(checkpoint) => format!("{START_OF_VERSION_2}{checkpoint}\n"),
+            None => FIRST_LINE.to_owned(),
+        };
+        let text = format!("{start}cut {}\nlines {lines}\n", disconnected_until.0);
         // A process that may only watch the files keeps its progress in memory.
         let _ = durable::replace(&self.path, 0o644, text.as_bytes());
         self.saved.clone_from(progress);
@@ -110,6 +131,16 @@ mod tests {
         assert_eq!(progress.lines, "8f434346648f6b96");
         assert_eq!(fs::read_to_string(&path).unwrap(), stored);
         assert!(!former.exists());
+    }
+
+    #[test]
+    fn reads_and_writes_version_2() {
+        let stored = include_str!("../../../../tests/data/enforce-progress-2");
+        let progress = ServerProgress::parse(stored).unwrap();
+        assert!(progress.checkpoint.is_some());
+        let dir = tempfile::tempdir().unwrap();
+        ProgressFile::open(dir.path().join("progress"), None).save(&progress);
+        assert_eq!(fs::read_to_string(dir.path().join("progress")).unwrap(), stored);
     }
 
     #[test]

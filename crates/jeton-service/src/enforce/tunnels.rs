@@ -268,6 +268,7 @@ mod tests {
         let desired = DesiredState {
             version: String::new(),
             position: RevocationPosition(7),
+            checkpoint: None,
             revoked_by: RevokedBy::Certificate,
             crl: None,
             crl_error: None,

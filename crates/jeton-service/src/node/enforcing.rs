@@ -38,6 +38,24 @@ impl Runner {
         self.service.coordinator.allow_probes(self.config.openvpn.probe);
     }
 
+    /// Examines the checkpoints at the servers on this machine. A loop would send them only after
+    /// the first link may have been served.
+    pub(super) fn examine_checkpoints(&self) {
+        let files = &self.config.openvpn.config;
+        let settings = EnforcementSettings {
+            ca_cert: self.ca_cert.lock().clone(),
+            node_rules: self.config.gate_rules.clone(),
+            ..EnforcementSettings::default()
+        };
+        for (name, file) in instance_names(files).into_iter().zip(files) {
+            let mut enforcer = Enforcer::new(name, file.clone());
+            enforcer.configure(&settings);
+            if let Some(checkpoint) = enforcer.checkpoint() {
+                self.ledger.rollback_guard().examine(checkpoint, &enforcer.name());
+            }
+        }
+    }
+
     /// Runs a loop for each configured server and file, until the future is dropped.
     pub(super) async fn enforce(&self) {
         let stop = CancellationToken::new();

@@ -6,7 +6,8 @@
 //! node with other nodes. [`config`] reads `jeton.toml`, and
 //! [`vpn_watch`] compares the profiles with the VPN servers.
 //! `enforcing` keeps those current. `minter` mints, [`signals`] stop and reload the node,
-//! `open_files` limits the connections, `public_port` says when users can connect, and
+//! `open_files` limits the connections, `public_port` says when users can connect,
+//! `socket_units` takes the sockets of systemd, and
 //! [`audit_target`] checks the path of the audit log. [`logging`] sets up the
 //! process. `inviting` admits new nodes, `ephemeral` has the extra steps of a download node that keeps
 //! nothing, and [`handle`] lets the caller follow the cluster.
@@ -29,6 +30,7 @@ mod people_watch;
 mod public_port;
 mod reload;
 pub mod signals;
+mod socket_units;
 pub mod startup;
 mod tasks;
 pub mod vpn_watch;
@@ -60,6 +62,7 @@ use self::cluster_link::ClusterLink;
 use self::handle::NodeHandle;
 use self::open_files::Connections;
 use self::public_port::PublicPort;
+use self::socket_units::SocketUnits;
 use self::vpn_watch::VpnWatch;
 use crate::activity::metrics::{Metrics, TimedLedger};
 use crate::certificates::acme::Acme;
@@ -95,6 +98,25 @@ struct AdminSockets {
     /// For the command line.
     socket: Option<UnixListener>,
     metrics: Option<TcpListener>,
+    /// For SSH tunnels.
+    pages: Option<UnixListener>,
+}
+
+impl AdminSockets {
+    /// Binds the addresses. The socket for the command line needs the ledger's lock, and comes later.
+    fn bind(
+        config: &Config,
+        has_operators: bool,
+        pages: Option<UnixListener>,
+    ) -> Result<Self, Failure> {
+        let listen = config.admin.listen.filter(|_| has_operators);
+        let address = listen.map(|address| opening::bind("admin.listen", address)).transpose()?;
+        let metrics =
+            config.metrics.map(|address| opening::bind("metrics.listen", address)).transpose()?;
+        // The socket stands in for a loopback address, so it must offer no more than that address.
+        let pages = pages.filter(|_| address.is_some() && !config.admin.is_exposed());
+        Ok(Self { address, socket: None, metrics, pages })
+    }
 }
 
 /// Runs the service, and reloads it. Each listener owns its socket, so that a stopping node refuses
@@ -127,13 +149,11 @@ impl Node {
         let public_url = config.public_url.clone();
         let public_url = public_url.ok_or_else(|| config.missing("public_url"))?;
         let minter = minter::open(&config, &keys, &public_url)?;
-        let public = PublicPort::bind(&config)?;
+        let units = SocketUnits::take()?;
+        let public = PublicPort::bind(&config, units.public)?;
         // Without a trusted admin key every request would be refused.
         let has_operators = keys.has(KeyPurpose::Admin);
-        let admin = if has_operators { config.admin.listen } else { None };
-        let admin = admin.map(|address| opening::bind("admin.listen", address)).transpose()?;
-        let monitoring =
-            config.metrics.map(|address| opening::bind("metrics.listen", address)).transpose()?;
+        let mut operators = AdminSockets::bind(&config, has_operators, units.pages)?;
         let identity = Identity::read(&config.ledger.dir);
         let identity =
             identity.map_err(|error| opening::explain_ledger_of(&config, &error.into()))?;
@@ -145,7 +165,7 @@ impl Node {
         let acme = certificate::acme(&config, link.as_ref().map(|link| link.acme_nodes(&ledger)))?;
         let certificate = acme.as_deref().map(Acme::served).or(certificate);
         let socket = has_operators.then_some(&config.admin.socket);
-        let socket = socket.map(|path| opening::admin_socket(path)).transpose()?;
+        operators.socket = socket.map(|path| opening::admin_socket(path)).transpose()?;
         let metrics = Arc::new(Metrics::default());
         let timed: Arc<dyn Ledger> =
             Arc::new(TimedLedger::new(ledger.clone(), Arc::clone(&metrics)));
@@ -153,7 +173,7 @@ impl Node {
         let peers = link.as_ref().map(|link| link.issuers(&ledger));
         let redeemer = Arc::new(peers.into_iter().fold(redeemer, Redeemer::with_peers));
         redeemer.issuing.replace_issuer(issuer);
-        let activity = Arc::new(opening::activity(&config)?);
+        let activity = Arc::new(opening::activity(&config, ledger.rollback_guard())?);
         let served = certificate::reported(certificate.as_ref(), acme.as_ref());
         let service =
             Arc::new(Service::new(redeemer, timed, ledger.clone(), activity, metrics, served));
@@ -164,6 +184,7 @@ impl Node {
             service.share_files(config.file_sources());
         }
         service.links.aim_at(public_url.clone(), config.public.listen, identity.ledger_id);
+        service.coordinator.rollback.get_or_init(|| Arc::clone(ledger.rollback_guard()));
         service.mint_with(minter);
         service.mail_with(mailer::open(&config, &public_url));
         service.back_up_to(opening::daily_backups(&config));
@@ -180,7 +201,6 @@ impl Node {
             admin_listener,
             link,
         };
-        let operators = AdminSockets { address: admin, socket, metrics: monitoring };
         Ok(Self { public, operators, cluster, runner })
     }
 
@@ -204,6 +224,7 @@ impl Node {
     ) -> Result<(), Failure> {
         self.runner.vpn_watch.begin(&self.runner.service).await;
         self.runner.expect_enforcement();
+        self.runner.examine_checkpoints();
         self.runner.open_sign_in();
         self.announce();
         let Self { public, operators, cluster, runner } = self;
@@ -309,7 +330,7 @@ impl Runner {
     async fn open_listeners(
         &self,
         public: PublicPort,
-        AdminSockets { address, socket, metrics }: AdminSockets,
+        AdminSockets { address, socket, metrics, pages }: AdminSockets,
         connections: Connections,
         stopped: &CancellationToken,
     ) -> io::Result<()> {
@@ -322,7 +343,8 @@ impl Runner {
         let address = listener(address);
         let socket = listener(socket.map(AdminSocket::Local));
         let metrics = listener(metrics.map(AdminSocket::Metrics));
-        tokio::try_join!(public, address, socket, metrics).map(|_| ())
+        let pages = listener(pages.map(AdminSocket::Tunnels));
+        tokio::try_join!(public, address, socket, metrics, pages).map(|_| ())
     }
 
     /// Returns the certificate of the admin listener, which it needs if other machines reach it.

@@ -10,9 +10,9 @@ use crate::listeners::{admin, cluster};
 const LOG_TARGET: &str = "jeton::node::open_files";
 
 /// Files of neither listener's address: the ledger's, certificates, profiles, pipes, and the
-/// connections of the command line and of monitoring systems.
+/// connections of the command line, of SSH tunnels and of monitoring systems.
 const RESERVED: u64 =
-    256 + admin::SOCKET_CONNECTIONS_MAX as u64 + admin::METRICS_CONNECTIONS_MAX.get() as u64;
+    192 + 2 * admin::SOCKET_CONNECTIONS_MAX as u64 + admin::METRICS_CONNECTIONS_MAX.get() as u64;
 
 /// The most connections that the admin listener needs.
 const ADMIN_MAX: u64 = 1_024;

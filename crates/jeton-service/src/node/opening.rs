@@ -19,7 +19,9 @@ use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::KeyPurpose;
 use jeton_core::token::url::PublicUrl;
 use jeton_ledger::log::{LogError, SegmentLen};
-use jeton_ledger::raft::{DailyBackups, IdentityError, OpenError, SnapshotFileError};
+use jeton_ledger::raft::{
+    DailyBackups, IdentityError, OpenError, RollbackGuard, SnapshotFileError,
+};
 use jeton_ledger::snapshot::SnapshotError;
 
 use super::audit_target;
@@ -141,15 +143,15 @@ pub fn certificate_host(config: &Config) -> Option<&str> {
     config.public_url.as_ref().filter(|_| is_seen).map(PublicUrl::host)
 }
 
-/// Opens the audit log, if there is one.
-pub(super) fn activity(config: &Config) -> Result<Activity, Failure> {
+/// Opens the audit log, if there is one, and lets `guard` examine it.
+pub(super) fn activity(config: &Config, guard: &Arc<RollbackGuard>) -> Result<Activity, Failure> {
     if config.cluster.is_ephemeral && config.log.audit.is_none() {
         return Activity::with_audit_on_stdout().map_err(|error| {
             Failure::new(&error, "keep standard output open, or set `log.audit`")
         });
     }
     let Some(path) = config.log.audit.as_deref() else { return Ok(Activity::default()) };
-    Activity::with_audit_log(path).map_err(|error| audit_target::explain(path, &error))
+    Activity::with_audit_log(path, Some(guard)).map_err(|error| audit_target::explain(path, &error))
 }
 
 /// Returns the place for daily backups. An ephemeral node keeps none.
@@ -300,6 +302,7 @@ pub fn explain_ledger(error: &OpenError) -> Failure {
             source: SnapshotError::Magic | SnapshotError::Damaged { .. },
             ..
         } => DAMAGED,
+        OpenError::RolledBack(_) => "run `jeton ledger restore`, which refuses all older links",
         OpenError::Backup { .. } => "try an older backup",
         OpenError::SnapshotMissing(_) => INCOMPLETE,
         OpenError::Log { source, .. } => explain_log(source),

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_ledger::{Ledger, Unready};
-use listenfd::ListenFd;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -37,11 +36,8 @@ pub(super) struct PublicPort {
 }
 
 impl PublicPort {
-    /// Takes the socket of a socket unit of systemd, or else binds a new one.
-    pub(super) fn bind(config: &Config) -> Result<Self, Failure> {
-        let given = ListenFd::from_env().take_tcp_listener(0).map_err(|error| {
-            Failure::new(&error, "let the socket unit have one ListenStream: the public listener")
-        })?;
+    /// Takes the socket that systemd has `given`, or else binds a new one.
+    pub(super) fn bind(config: &Config, given: Option<TcpListener>) -> Result<Self, Failure> {
         let is_reserved = given.is_none() && config.cluster.listener.is_some();
         let socket = match given {
             Some(socket) => socket,
@@ -127,7 +123,7 @@ mod tests {
         for (cluster, is_alone) in [("", true), ("cluster.listen = '127.0.0.1:7443'", false)] {
             let (mut config, _) = Config::parse(cluster, &Environment::default(), "j".as_ref());
             config.public.listen = "127.0.0.1:0".parse().unwrap();
-            let port = PublicPort::bind(&config).unwrap();
+            let port = PublicPort::bind(&config, None).unwrap();
             let address = port.local_addr().unwrap();
             let connects = || match TcpStream::connect_timeout(&address, Duration::from_secs(5)) {
                 Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => false,

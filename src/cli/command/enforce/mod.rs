@@ -1,5 +1,6 @@
 //! `jeton enforce`: keeps VPN servers current, and says which of them have to confirm.
 
+mod add;
 mod daemon;
 mod pki;
 mod probing;
@@ -10,9 +11,7 @@ use clap::{Args, Subcommand, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
 use jeton_openvpn::server::{ManagementChoice, ManagementSettings};
-use jeton_service::api::servers::{
-    MachineName, NewServer, ServerCredential, ServerRemoval, ServersRemoved,
-};
+use jeton_service::api::servers::{ServerRemoval, ServersRemoved};
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
@@ -23,7 +22,7 @@ use crate::client::endpoint::NodeUrl;
 const EXAMPLES: &str = "\
 Examples:
   systemctl enable --now jeton-enforce     # for the servers in [openvpn] of jeton.toml
-  (umask 077; jeton enforce add gateway2 > gateway2.credential)
+  jeton enforce add gateway2 --output gateway2.credential
                                            # here, for a VPN server on another machine
   jeton enforce --node https://node1.example.com:8444 --token-file gateway2.credential \\
       --ca-cert jeton-ca.crt --openvpn /etc/openvpn/server/server.conf
@@ -36,13 +35,6 @@ socket, it updates the files and disconnects devices by itself.
 On the machine that runs `jeton serve`, this command also confirms each revocation by a
 harmless handshake with each server, unless `openvpn.probe` is false. That needs root and
 the `openvpn` binary.";
-
-const ADD_EXAMPLES: &str = "\
-Examples:
-  (umask 077; jeton enforce add gateway2 > gateway2.credential)
-
-The credential only lets that machine read the revocations and report on its VPN servers. It
-does not expire. If you add the same name again, the new credential replaces the old one.";
 
 const REMOVE_EXAMPLES: &str = "\
 Examples:
@@ -92,19 +84,7 @@ pub(crate) struct EnforceArgs {
 
 #[derive(Subcommand)]
 enum EnforceCommand {
-    /// Add another machine that runs VPN servers, and print its credential
-    #[command(after_help = ADD_EXAMPLES)]
-    Add {
-        /// What to call the machine
-        name: MachineName,
-
-        /// Output format
-        #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
-        format: ChangeFormat,
-
-        #[command(flatten)]
-        node: NodeChoice,
-    },
+    Add(add::AddArgs),
     Approve(pki::ApproveArgs),
     /// Remove a VPN server or a machine, so that revocations no longer wait for it
     #[command(after_help = REMOVE_EXAMPLES)]
@@ -142,17 +122,7 @@ pub(crate) fn run(args: EnforceArgs, global: &Global) -> Result<(), Failure> {
                 )?;
             daemon::elsewhere(&openvpn, ca_cert.as_deref(), &nodes, &file, management)
         }
-        (Some(EnforceCommand::Add { name, format, node }), _) => {
-            let node = node.open(global)?;
-            let new = NewServer { name: name.to_string() };
-            let added: ServerCredential = node.post(AdminRole::Admin, "servers", &new)?;
-            output::show_change(format, &*added.credential, &added)?;
-            output::remark(&format!(
-                "Revocations now wait for {name}. Run `jeton enforce` there, with this credential in \
-                 the file that --token-file names. It is not shown again."
-            ));
-            Ok(())
-        }
+        (Some(EnforceCommand::Add(args)), _) => add::run(&args, global),
         (Some(EnforceCommand::Approve(args)), _) => pki::approve(&args, &global.load()?),
         (Some(EnforceCommand::Remove { name, format, node }), _) => {
             let node = node.open(global)?;

@@ -25,13 +25,13 @@ because it cannot know which of them were used. Mint new links after that time."
 
 /// Create an empty ledger in place of a lost one
 ///
-/// A ledger counts the uses of links. A new one omits earlier uses and revocations, so it refuses
+/// A ledger counts the uses of links. A new one omits earlier uses, so it refuses
 /// every link that was minted before its start time. That is one minute from now, because the clock
 /// of a machine that mints may be that far ahead. An existing ledger is never changed.
 ///
-/// Revoked keys and permissions are lost with the old ledger. Before serving, remove the stolen
-/// keys from `keys.trusted`; then allow autologin again. If jeton recently ran with a clock that
-/// was ahead, replace the profile keys: links from that time could be used again.
+/// Blocks, revocations and last days are repeated from the audit log, if that has survived. Before
+/// serving, remove any stolen keys from `keys.trusted`; then allow autologin again. If jeton recently
+/// ran with a clock that was ahead, replace the profile keys: links from that time could be used again.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct NewArgs {
@@ -66,19 +66,24 @@ pub(super) fn run(args: &NewArgs, global: &Global) -> Result<(), Failure> {
         ));
     }
     let born_at = SystemClock.now().plus(CLOCK_ALLOWANCE.into());
-    let has_lost_devices = replace_lost(&config, born_at)?;
+    let (has_lost_devices, audit) = replace_lost(&config, born_at)?;
     let dir = dir.display();
     let json = json!({ "dir": dir.to_string(), "born_at": born_at.to_string() });
     output::show_change(args.format, dir, &json)?;
+    let revocations = match audit.summary() {
+        Some(summary) => format!("{summary}\nThe ledger has no other revocations"),
+        None => "The ledger has no revocations".to_owned(),
+    };
     output::remark(&format!(
         "Links minted before {born_at} are refused.\n\
          So are older admin tokens: replace those of `jeton gate follow` and of your \
          monitoring.\n\
-         The ledger has no revocations: remove stolen keys from keys.trusted before you serve.\n\
+         {revocations}: remove stolen keys from keys.trusted before you serve.\n\
          The ledger has no permissions: run `jeton user allow-autologin NAME` for each user who \
          needs it.\n\
          Check this machine's clock, and wait until {born_at} before you mint."
     ));
+    audit.errors.iter().for_each(output::warn);
     if has_lost_devices {
         output::warn(
             "the CA was not replaced, so its devices still connect. jeton lists each when it does; \

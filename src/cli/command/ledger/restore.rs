@@ -8,6 +8,7 @@ use jeton_core::text::plain_text::{error_chain, one_line};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::raft::LedgerCopy;
 use jeton_service::api::ways_in::REVOKE_UNLISTED;
+use jeton_service::node::config::Config;
 use jeton_service::people::binding;
 use serde_json::{Value, json};
 
@@ -17,6 +18,7 @@ use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::cluster::automatic::check_no_other_ledger;
 use crate::host::plan;
+use crate::recovery::damaged_ledger;
 use crate::recovery::restore::{Restored, restore, restore_in_place};
 use crate::recovery::takeover::Takeover;
 
@@ -35,17 +37,17 @@ restored node is a single node. The others join it again with new directories: `
 cluster invite`, `jeton setup --join`.";
 use jeton_core::problem::Problem;
 
-/// Repair a damaged ledger, or restore the ledger from a backup
+/// Repair a damaged or rolled-back ledger, or restore the ledger from a backup
 ///
 /// Without COPY, this takes the newest state that it can read from the ledger and its daily backups.
-/// It keeps the damaged directory under another name, and starts the package's service again.
+/// It keeps the old directory under another name, and starts the package's service again.
 ///
 /// The copy is missing all later uses, so the restored ledger refuses every link that was
 /// minted before its start time, which is one minute from now. Mint new links after that, and new
 /// admin tokens. Revocations, blocks, permissions and notes are restored as they were in the copy;
 /// the members of a cluster are not. Devices that were revoked later stay revoked if the CRL or the
-/// gate's rules on this machine list them, and later blocks and revocations are repeated from the
-/// audit log. The copy is only read. A working ledger is never changed.
+/// gate's rules on this machine list them, and later changes that reduce access are repeated from
+/// the audit log. The copy is only read. A working ledger is never changed.
 ///
 /// If jeton recently ran with a clock that was ahead, replace the profile keys: links from that
 /// time have dates after the start time, and could be used again.
@@ -78,7 +80,7 @@ pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
     let config = global.load()?;
     let restored = match &args.dir {
         Some(copy) => restore(&config, copy, args.others_are_gone, args.trust_clock)?,
-        None => restore_in_place(&config, args.others_are_gone, args.trust_clock)?,
+        None => repair(args, &config)?,
     };
     let Restored { copy, born_at, takeover, .. } = &restored;
     let dir = &config.ledger.dir;
@@ -89,6 +91,19 @@ pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Replaces the ledger in place. The service keeps running after a rollback, so it is stopped first.
+fn repair(args: &RestoreArgs, config: &Config) -> Result<Restored, Failure> {
+    let is_managed = config.file.as_deref().is_some_and(services::are_managed);
+    if !is_managed || !damaged_ledger::is_rolled_back(&config.ledger.dir) {
+        return restore_in_place(config, args.others_are_gone, args.trust_clock);
+    }
+    services::stop()?;
+    restore_in_place(config, args.others_are_gone, args.trust_clock).inspect_err(|_| {
+        // Blocks must keep working. The refusal matters more than an error of the start.
+        let _ = services::restart(config);
+    })
+}
+
 /// Says what a restore has recovered, what may be lost, and what to do about it.
 fn report_restored(restored: &Restored) {
     let Restored { copy, born_at, holds_bindings, takeover, .. } = restored;
@@ -97,7 +112,7 @@ fn report_restored(restored: &Restored) {
         output::remark(&one_line(&format!("Recovered from {}.", copy.path().display())));
     }
     output::remark(&summary(copy, *born_at));
-    report_audit_and_keys(restored);
+    report_keys(restored);
     if takeover.applies {
         output::remark(&downloads(copy, takeover));
     }
@@ -110,17 +125,7 @@ fn report_restored(restored: &Restored) {
     exceptions.steps.iter().for_each(|step| output::remark(step.text()));
 }
 
-fn report_audit_and_keys(Restored { audit, trusted_keys, .. }: &Restored) {
-    if audit.revocations > 0 {
-        output::remark(&format!(
-            "Blocks and revocations repeated from the audit log: {}.",
-            audit.revocations
-        ));
-    }
-    if !audit.blocked.is_empty() {
-        let users: Vec<_> = audit.blocked.iter().map(|user| user.as_str()).collect();
-        output::remark(&one_line(&format!("Blocked again: {}.", users.join(", "))));
-    }
+fn report_keys(Restored { trusted_keys, .. }: &Restored) {
     if !trusted_keys.is_empty() {
         let keys: Vec<_> = trusted_keys
             .iter()
@@ -149,9 +154,9 @@ fn for_programs(dir: &Path, copy: &LedgerCopy, born_at: UnixSeconds, takeover: &
     })
 }
 
-/// Returns the time of the last entry of a copy; `None` if it has none.
+/// Returns the time up to which a copy is complete; `None` if it has no entries.
 fn known_until(copy: &LedgerCopy) -> Option<UnixSeconds> {
-    Some(copy.log_time()).filter(|at| *at > UnixSeconds::default())
+    Some(copy.complete_until()).filter(|at| *at > UnixSeconds::default())
 }
 
 /// Describes which downloads stay ended, and which cannot be ended.

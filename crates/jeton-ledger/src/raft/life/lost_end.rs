@@ -10,10 +10,10 @@ use openraft::EntryPayload;
 
 use super::backup::read_backup;
 use super::daily::DailyBackups;
-use crate::NodeId;
 use crate::log::LogState;
-use crate::raft::store::{OpenError, log_store};
+use crate::raft::store::{LogEnd, OpenError, log_store};
 use crate::raft::types::{RaftEntry, SnapshotMeta};
+use crate::{NodeId, State};
 
 /// Fails if `node` is the only voter, and one of its readable `backups` is ahead of both the
 /// `snapshot` and the `log` in `dir`.
@@ -24,8 +24,7 @@ pub(super) fn check(
     log: &LogState,
     backups: &DailyBackups,
 ) -> Result<(), OpenError> {
-    let snapshot_end = snapshot.last_log_id.map(|last| last.index());
-    let end = snapshot_end.max(log.entries().keys().next_back().copied());
+    let end = last_index(snapshot, log);
     let ahead = backups.list().into_iter().find(|backup| {
         backup.node == node && end < Some(backup.index) && read_backup(&backup.path).is_ok()
     });
@@ -37,12 +36,36 @@ pub(super) fn check(
     }
 }
 
+/// Returns where the `log` ends that follows a `snapshot` of `state`, if `node` is the only voter.
+pub(super) fn end_of_sole_voter(
+    node: NodeId,
+    snapshot: &SnapshotMeta,
+    state: &State,
+    log: &LogState,
+) -> Option<LogEnd> {
+    let index = last_index(snapshot, log).filter(|_| voters(snapshot, log) == [node])?;
+    let time = newest_first(snapshot, log).find_map(|entry| match entry.payload {
+        EntryPayload::Normal(entry) => Some(entry.timestamp),
+        EntryPayload::Blank | EntryPayload::Membership(_) => None,
+    });
+    Some(LogEnd { index, time: time.unwrap_or_else(|| state.log_time()) })
+}
+
+fn last_index(snapshot: &SnapshotMeta, log: &LogState) -> Option<u64> {
+    let snapshot_end = snapshot.last_log_id.map(|last| last.index());
+    snapshot_end.max(log.entries().keys().next_back().copied())
+}
+
+/// Returns the entries of `log` that follow the `snapshot`.
+fn newest_first(snapshot: &SnapshotMeta, log: &LogState) -> impl Iterator<Item = RaftEntry> {
+    let next = snapshot.last_log_id.map_or(0, |last| last.index().saturating_add(1));
+    log.entries().range(next..).rev().filter_map(|(_, bytes)| log_store::decode(bytes).ok())
+}
+
 /// Returns the voters of the newest membership.
 fn voters(snapshot: &SnapshotMeta, log: &LogState) -> Vec<NodeId> {
-    let next = snapshot.last_log_id.map_or(0, |last| last.index().saturating_add(1));
-    for (_, bytes) in log.entries().range(next..).rev() {
-        let entry: Option<RaftEntry> = log_store::decode(bytes).ok();
-        if let Some(EntryPayload::Membership(members)) = entry.map(|entry| entry.payload) {
+    for entry in newest_first(snapshot, log) {
+        if let EntryPayload::Membership(members) = entry.payload {
             return members.voter_ids().collect();
         }
     }
@@ -53,10 +76,11 @@ fn voters(snapshot: &SnapshotMeta, log: &LogState) -> Vec<NodeId> {
 mod tests {
     use jeton_core::token::UnixSeconds;
     use openraft::Membership;
+    use openraft::vote::RaftLeaderId as _;
 
     use super::*;
-    use crate::raft::types::StoredMembership;
-    use crate::{State, StateAt};
+    use crate::StateAt;
+    use crate::raft::types::{LogId, StoredMembership, Vote};
 
     #[test]
     fn applies_only_to_a_sole_voter_with_or_without_learners() {
@@ -68,7 +92,12 @@ mod tests {
             let ids = voters.iter().copied().map(NodeId).collect();
             let members = Membership::new_with_defaults(vec![ids], [1, 2, 3].map(NodeId));
             let last_membership = StoredMembership::new(None, members);
-            let snapshot = SnapshotMeta { last_membership, ..SnapshotMeta::default() };
+            let leader = Vote::new(1, NodeId(1)).leader_id.to_committed();
+            let last_log_id = Some(LogId::new(leader, 3));
+            let snapshot = SnapshotMeta { last_membership, last_log_id };
+            let end =
+                end_of_sole_voter(NodeId(1), &snapshot, &State::new(now), &LogState::default());
+            assert_eq!(end.map(|end| end.index), is_damaged.then_some(3), "{voters:?}");
             let checked = check(&dir, NodeId(1), &snapshot, &LogState::default(), &backups);
             assert_eq!(checked.is_err(), is_damaged, "{voters:?}");
         }

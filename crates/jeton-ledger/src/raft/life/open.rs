@@ -26,8 +26,9 @@ use crate::raft::peers::{
 use crate::raft::runtime::Panics;
 use crate::raft::spend::{Batcher, Forwarder};
 use crate::raft::store::{
-    Acknowledged, Applied, ClockWatch, Compactor, Identity, Incarnations, LogStore, OpenError,
-    Raft, SnapshotFiles, StateMachine, check_clone_guard, log_store, write_clone_guard,
+    Acknowledged, Applied, ClockWatch, Compactor, Identity, Incarnations, LogEnd, LogStore,
+    OpenError, Raft, RollbackGuard, SnapshotFiles, StateMachine, check_clone_guard, log_store,
+    write_clone_guard,
 };
 use crate::raft::types::{LogId, Member, SnapshotMeta};
 use crate::snapshot::SnapshotError;
@@ -190,7 +191,7 @@ impl RaftLedger {
         // Nothing is written until every file is known to have a format that this jeton reads.
         check_formats(&home)?;
         let (disks, first) = ((log, snapshots), (opening.first, opening.newest_version));
-        let Recovered { log, log_state, snapshots, applied } =
+        let Recovered { log, log_state, snapshots, applied, end } =
             Recovered::read(&dir, identity, first, disks, opening.segment_len)?;
         let writer = (opening.start_writer)(log, log_state).map_err(OpenError::log(&dir))?;
         let (writer, log_closed) = keep_open(writer);
@@ -227,7 +228,10 @@ impl RaftLedger {
             panics,
             voters: options.voters,
         });
+        let rollback =
+            RollbackGuard::new(&dir, identity, opening.incarnation, applied.clone(), end);
         Ok(Self {
+            rollback: Arc::new(rollback),
             identity,
             raft,
             batcher,
@@ -329,6 +333,8 @@ struct Recovered {
     snapshots: SnapshotFiles,
     /// The state of the newest snapshot; the log after it is not applied yet.
     applied: Applied,
+    /// Where the log ends; `None` unless this node is the only voter.
+    end: Option<LogEnd>,
 }
 
 impl Recovered {
@@ -345,11 +351,12 @@ impl Recovered {
         let snapshots = SnapshotFiles::new(snapshots);
         let (state, meta) = last_state(dir, first, &snapshots, &replay.state, newest_version)?;
         lost_end::check(dir, identity.node_id, &meta, &replay.state, &DailyBackups::beside(dir))?;
+        let end = lost_end::end_of_sole_voter(identity.node_id, &meta, &state, &replay.state);
         let applied = Applied::new(state, meta, newest_version)?;
         let (log, log_state, recovery) =
             Log::continue_from(replay, log, ledger_id, segment_len).map_err(OpenError::log(dir))?;
         report(&recovery);
-        Ok(Self { log, log_state, snapshots, applied })
+        Ok(Self { log, log_state, snapshots, applied, end })
     }
 }
 

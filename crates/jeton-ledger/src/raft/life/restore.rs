@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use jeton_core::text::format_version::NewerFormat;
-use jeton_core::token::{KeyId, UnixSeconds};
+use jeton_core::token::{KeyId, UnixSeconds, UserName};
 use openraft::EntryPayload;
 
 use super::backup::{decode_backup, read_backup};
@@ -18,11 +18,13 @@ use super::daily::DailyBackups;
 use super::lost_end;
 use super::open::{check_permissions, last_state};
 use crate::log::{FileDisk, LedgerId, Log, LogError};
-use crate::raft::store::{Identity, OpenError, SnapshotFiles, check_clone_guard, log_store};
+use crate::raft::store::{
+    Identity, OpenError, RollbackGuard, SnapshotFiles, check_clone_guard, log_store,
+};
 use crate::raft::types::{Member, SnapshotMeta};
 use crate::{
-    AccessChange, Command, DownloadRule, Entry, NodeId, PkiDevice, Revocation, RevocationCause,
-    State, StateVersion,
+    AccessChange, Command, DownloadRule, Entry, NodeId, PkiDevice, RegistryChange, Revocation,
+    RevocationCause, State, StateVersion,
 };
 
 /// An older copy of a ledger. It is locked until this is dropped, so no node can serve it.
@@ -30,6 +32,8 @@ pub struct LedgerCopy {
     dir: PathBuf,
     state: State,
     others: Vec<String>,
+    /// If the ledger was rolled back and has run since, the time that it was rolled back to.
+    pub(super) rolled_back_to: Option<UnixSeconds>,
     /// `None` unless the copy is a directory.
     _locked: Option<FileDisk>,
 }
@@ -53,12 +57,11 @@ impl LedgerCopy {
     /// Returns a copy that knows nothing, for a ledger of which no copy is left.
     #[must_use]
     pub fn empty() -> Self {
-        let state = State::new(UnixSeconds::default());
-        Self { dir: PathBuf::new(), state, others: Vec::new(), _locked: None }
+        Self::of_backup(Path::new(""), (State::new(UnixSeconds::default()), Vec::new()))
     }
 
     fn of_backup(path: &Path, (state, others): (State, Vec<String>)) -> Self {
-        Self { dir: path.to_owned(), state, others, _locked: None }
+        Self { dir: path.to_owned(), state, others, rolled_back_to: None, _locked: None }
     }
 
     /// Decodes the `bytes` of [`encode_backup`](super::encode_backup). Errors call them `path`.
@@ -89,7 +92,7 @@ impl LedgerCopy {
         let own = Some(identity.node_id);
         let (mut copy, next) = Self::from_snapshot(dir, own, state, &meta);
         copy.apply_log(own, log.entries(), next)?;
-        Ok(Self { _locked: Some(disk), ..copy })
+        Ok(Self { rolled_back_to: RollbackGuard::stored_finding(dir), _locked: Some(disk), ..copy })
     }
 
     /// Returns the log of the ledger in `dir`, locked for reading.
@@ -110,7 +113,7 @@ impl LedgerCopy {
         state: State,
         meta: &SnapshotMeta,
     ) -> (Self, u64) {
-        let mut copy = Self { dir: dir.to_owned(), state, others: Vec::new(), _locked: None };
+        let mut copy = Self::of_backup(dir, (state, Vec::new()));
         copy.set_members(own, meta.last_membership.membership().nodes());
         (copy, meta.last_log_id.map_or(0, |last| last.index().saturating_add(1)))
     }
@@ -177,6 +180,17 @@ impl LedgerCopy {
         self.state.request_pki_revocation(certificate, cause);
     }
 
+    /// Carries out a change, after raising the state version to one that has it.
+    pub fn register(&mut self, change: &RegistryChange) {
+        self.apply(Command::Upgrade(change.version()));
+        self.state.register(change);
+    }
+
+    /// Denies `user` profiles of kind `autologin`.
+    pub fn deny_autologin(&mut self, user: UserName) {
+        self.apply(Command::Permit { user, autologin: false });
+    }
+
     fn apply(&mut self, command: Command) {
         let commands = vec![Command::Upgrade(StateVersion::ACCESS_CHANGES), command];
         self.state.apply(&Entry { timestamp: self.log_time(), commands });
@@ -186,6 +200,12 @@ impl LedgerCopy {
     #[must_use]
     pub const fn log_time(&self) -> UnixSeconds {
         self.state.log_time()
+    }
+
+    /// Returns the time after which it may be missing changes.
+    #[must_use]
+    pub fn complete_until(&self) -> UnixSeconds {
+        self.rolled_back_to.unwrap_or_else(|| self.log_time())
     }
 
     /// Sets its time back to `now`, or as far as is safe, if it has followed a clock that was

@@ -10,17 +10,23 @@ use super::daily::{DailyBackup, DailyBackups};
 use super::restore::LedgerCopy;
 use crate::State;
 use crate::log::{FileDisk, readable_entries};
-use crate::raft::store::{Identity, Incarnations, OpenError, SnapshotFiles, check_clone_guard};
+use crate::raft::store::{
+    Identity, Incarnations, OpenError, RollbackGuard, SnapshotFiles, check_clone_guard,
+};
 
 /// Checks all files of a ledger that no node serves, and changes nothing.
 ///
 /// # Errors
 ///
-/// The [`OpenError`] that prevents the node from starting.
+/// The [`OpenError`] that prevents the node from starting, or from serving links.
 pub fn check_ledger(dir: &Path) -> Result<(), OpenError> {
     LedgerCopy::read_directory(dir, &DailyBackups::beside(dir))?;
     Incarnations::check_file(&FileDisk::new(dir))?;
-    check_clone_guard(dir)
+    check_clone_guard(dir)?;
+    match RollbackGuard::stored_finding(dir) {
+        Some(_) => Err(OpenError::RolledBack(dir.to_owned())),
+        None => Ok(()),
+    }
 }
 
 /// A daily backup that has been read.
@@ -71,5 +77,6 @@ pub fn salvage(dir: &Path, daily: &mut Option<DailyCopy>) -> Result<Option<Ledge
         copy = daily.copy;
         copy.apply_log(own, &entries, daily.file.index.saturating_add(1))?;
     }
+    copy.rolled_back_to = RollbackGuard::stored_finding(dir);
     Ok((copy.log_time().get() > 0).then_some(copy))
 }

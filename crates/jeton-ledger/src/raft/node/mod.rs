@@ -28,7 +28,7 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use jeton_core::os::disk_fault::DiskFault;
-use jeton_core::token::{UnixSeconds, UseLimit, UserName, VerifiedToken};
+use jeton_core::token::{Purpose, UnixSeconds, UseLimit, UserName, VerifiedToken};
 use tokio::sync::watch;
 
 use crate::autopilot::VoterCount;
@@ -37,7 +37,7 @@ use crate::raft::members::Changes;
 use crate::raft::peers::{IncomingSnapshot, PeerRefusal, Peers, View};
 use crate::raft::runtime::{sleep, timeout};
 use crate::raft::spend::{Batcher, Forwarder};
-use crate::raft::store::{Applied, Compactor, Identity, LogStore, Raft};
+use crate::raft::store::{Applied, Compactor, Identity, LogStore, Raft, RollbackGuard};
 use crate::{
     AccessChange, ClockFault, Command, DeviceSpend, DownloadId, DownloadPage, DownloadQuery,
     DownloadRecord, DownloadRule, DownloadRules, DownloadSpend, Grant, Issuance, Ledger,
@@ -72,6 +72,7 @@ const SET_BACK_AGAIN: (Duration, u32) = (Duration::from_millis(200), 10);
 /// An open ledger whose log is replicated by Raft.
 pub struct RaftLedger {
     pub(super) identity: Identity,
+    pub(super) rollback: Arc<RollbackGuard>,
     pub(super) raft: Raft,
     pub(super) batcher: Batcher,
     pub(super) applied: Applied,
@@ -149,6 +150,9 @@ impl RaftLedger {
             return Err(LedgerError::Unavailable(Unavailable::Stopped));
         }
         self.vouch()?;
+        if self.refuses_for_rollback(command) {
+            return Err(unready(Unready::RolledBack));
+        }
         self.check_room(command)
     }
 
@@ -421,6 +425,10 @@ impl Ledger for RaftLedger {
         if staleness.is_stale() {
             // Another reason may explain more.
             return Err(unready(self.readiness().err().unwrap_or(Unready::Stale(staleness))));
+        }
+        // Admin tokens keep working, so that users can still be blocked.
+        if self.rollback.is_rolled_back() && matches!(token.claims().purpose, Purpose::Profile(_)) {
+            return Err(unready(Unready::RolledBack));
         }
         self.last_known_standing(token)
     }

@@ -1,5 +1,6 @@
 //! Whether [`RaftLedger`] can grant a use now, who leads, and how old its state is.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jeton_core::os::disk_fault::DiskFault;
@@ -8,7 +9,8 @@ use openraft::ServerState;
 use openraft::type_config::async_runtime::Instant;
 
 use super::RaftLedger;
-use crate::{ClockFault, NodeId, Staleness, State, Unavailable, Unready};
+use crate::raft::store::RollbackGuard;
+use crate::{ClockFault, Command, NodeId, RegistryChange, Staleness, State, Unavailable, Unready};
 
 /// How long a leader may be silent before it no longer counts as one, with equality. It sends
 /// heartbeats at least once a second, and by default six times.
@@ -41,7 +43,30 @@ impl RaftLedger {
         if staleness.is_stale() {
             return Err(Unready::Stale(staleness));
         }
-        self.clock_fault().map_or(Ok(()), |fault| Err(Unready::Clock(fault)))
+        if let Some(fault) = self.clock_fault() {
+            return Err(Unready::Clock(fault));
+        }
+        // This comes last, so that it also says that revocations work.
+        if self.rollback.is_rolled_back() { Err(Unready::RolledBack) } else { Ok(()) }
+    }
+
+    /// Returns what detects a rollback of this node's directory.
+    #[must_use]
+    pub const fn rollback_guard(&self) -> &Arc<RollbackGuard> {
+        &self.rollback
+    }
+
+    /// Returns `true` if the ledger was rolled back, and `command` spends or records a link.
+    pub(super) fn refuses_for_rollback(&self, command: &Command) -> bool {
+        self.rollback.is_rolled_back()
+            && matches!(
+                command,
+                Command::Spend(_)
+                    | Command::Issue(_)
+                    | Command::SpendOnDevice(_)
+                    | Command::Record { .. }
+                    | Command::Register { change: RegistryChange::RecordLink { .. }, .. }
+            )
     }
 
     /// Returns what contradicts the clock, if anything does.

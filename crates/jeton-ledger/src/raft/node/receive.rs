@@ -194,7 +194,11 @@ impl RaftLedger {
         if !self.is_leader() || self.vouch().is_err() {
             return Response::NotLeader;
         }
-        let outcomes = self.batcher.submit_for_peer(commands, since).await;
+        let outcomes = if commands.iter().any(|command| self.refuses_for_rollback(command)) {
+            vec![Err(super::unready(crate::Unready::RolledBack)); commands.len()]
+        } else {
+            self.batcher.submit_for_peer(commands, since).await
+        };
         Response::Forward(outcomes.into_iter().map(|one| one.map_err(Into::into)).collect())
     }
 }

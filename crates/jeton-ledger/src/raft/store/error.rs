@@ -69,6 +69,9 @@ pub enum OpenError {
         /// The daily backup that shows the loss.
         backup: PathBuf,
     },
+    /// The node has found that its directory was rolled back. Such a ledger opens, but refuses links.
+    #[error("the ledger {0} was rolled back to an older copy")]
+    RolledBack(PathBuf),
     /// Other users can read or write the ledger.
     #[error("other users can access {0}")]
     Permissions(PathBuf),

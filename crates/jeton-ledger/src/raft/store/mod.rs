@@ -12,6 +12,7 @@ mod incarnations;
 pub(crate) mod log_store;
 mod machine;
 mod replica_hashes;
+mod rollback;
 mod snapshot_files;
 mod steps;
 
@@ -27,6 +28,8 @@ pub(crate) use incarnations::{History, Incarnations, PeerRecord, Verdict};
 pub(crate) use log_store::LogStore;
 pub(crate) use machine::{Applied, Raft, StateMachine};
 pub(crate) use replica_hashes::ReplicaHash;
+pub(crate) use rollback::LogEnd;
+pub use rollback::RollbackGuard;
 pub use snapshot_files::SnapshotFileError;
 pub(crate) use snapshot_files::{Snapshot, SnapshotFiles, SnapshotSource};
 pub(crate) use steps::{CommandDigest, Step, report};

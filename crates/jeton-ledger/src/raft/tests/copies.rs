@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt as _;
 
 use super::*;
-use crate::{Command, Entry};
+use crate::{Command, Entry, LedgerError, Unavailable, Unready};
 
 /// Copies a directory as a backup does, without its inode numbers.
 fn copy_dir(from: &Path, to: &Path) {
@@ -97,6 +97,37 @@ async fn an_older_log_that_was_written_into_the_same_files_is_refused() {
     }
     let refused = open(&dir).await.unwrap_err();
     assert!(matches!(refused, OpenError::Copied(_)), "{refused:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_ledger_behind_its_own_checkpoint_refuses_links_for_good_but_still_revokes() {
+    let (parent, dir) = created().await;
+    let old = parent.path().join("old");
+    copy_dir(&dir, &old);
+    let ledger = open(&dir).await.unwrap();
+    assert!(ledger.spend(spend(1, 1, 1)).await.unwrap().is_ok());
+    let checkpoint = ledger.rollback_guard().checkpoint();
+    ledger.rollback_guard().examine(checkpoint, "test");
+    assert_eq!(ledger.status().ready, Ok(()));
+    ledger.close().await;
+
+    accept_clone(&old).unwrap();
+    let refusal = LedgerError::Unavailable(Unavailable::Unready(Unready::RolledBack));
+    for is_restarted in [false, true] {
+        let ledger = open(&old).await.unwrap();
+        // The log grows past the checkpoint before that arrives.
+        for number in 0..5 {
+            ledger.revoke(Revocation::Batch(Batch([number + 7; 4]))).await.unwrap();
+        }
+        if !is_restarted {
+            ledger.rollback_guard().examine(checkpoint, "test");
+        }
+        assert_eq!(ledger.spend(spend(1, 1, 2)).await.unwrap_err(), refusal);
+        assert_eq!(ledger.standing(&token_of(&spend(1, 1, 2))).unwrap_err(), refusal);
+        assert!(ledger.status().ready.is_err() && ledger.status().can_revoke());
+        ledger.close().await;
+    }
+    assert!(matches!(check_ledger(&old), Err(OpenError::RolledBack(_))));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -19,6 +19,7 @@ use tokio::time::{Instant, sleep};
 use super::super::life::{KEPT_ENTRIES, Opening, SNAPSHOT_EVERY};
 use super::super::peers::MESSAGE_FORMATS;
 use super::super::runtime::Runtime;
+use super::super::store::RollbackGuard;
 use super::super::types::StoredMembership;
 use super::network::{Network, SimTransport};
 use super::processor::{self, DiskDelays, Processor};
@@ -141,6 +142,10 @@ struct SimMachine {
     /// The highest state version and the message formats that its jeton supports.
     jeton: (StateVersion, RangeInclusive<u16>),
     ledger: Option<Arc<RaftLedger>>,
+    /// The guard of the node's last start, which still knows what that start had applied.
+    last_guard: Option<Arc<RollbackGuard>>,
+    /// Whether a test may have taken synced data from the disks.
+    is_tampered: bool,
     processor: Processor,
 }
 
@@ -252,11 +257,13 @@ impl World {
     pub(super) fn replace_disks(&self, node: u64, disks: [SimDisk; 3]) {
         note!("the disks of node {node} are replaced");
         trace::disk_replaced(node);
+        self.inner().nodes.get_mut(&node).unwrap().is_tampered = true;
         self.inner().nodes.get_mut(&node).unwrap().disks = disks;
     }
 
     /// Returns handles to the disks of a machine: log, snapshots, and the directory itself.
     pub(super) fn disks(&self, node: u64) -> [SimDisk; 3] {
+        self.inner().nodes.get_mut(&node).unwrap().is_tampered = true;
         self.inner().nodes[&node].disks.each_ref().map(SimDisk::handle)
     }
 
@@ -281,7 +288,17 @@ impl World {
         let clock = Arc::new(SimClock { true_time, offset: AtomicI64::new(0) });
         let (jeton, processor) = ((StateVersion::NEWEST, MESSAGE_FORMATS), Processor::new(node));
         let address = format!("node-{node}");
-        let machine = SimMachine { address, disks, clock, run: 0, jeton, ledger: None, processor };
+        let machine = SimMachine {
+            address,
+            disks,
+            clock,
+            run: 0,
+            jeton,
+            ledger: None,
+            last_guard: None,
+            is_tampered: false,
+            processor,
+        };
         inner.nodes.insert(node, machine);
     }
 
@@ -347,7 +364,16 @@ impl World {
         };
         let started = processor.call(Box::pin(RaftLedger::start(opening))).await.unwrap();
         let ledger = Arc::new(started?);
-        self.inner().nodes.get_mut(&node).unwrap().ledger = Some(Arc::clone(&ledger));
+        let mut inner = self.inner();
+        let machine = inner.nodes.get_mut(&node).unwrap();
+        machine.ledger = Some(Arc::clone(&ledger));
+        let guard = ledger.rollback_guard();
+        if let Some(last) = machine.last_guard.replace(Arc::clone(guard))
+            && !machine.is_tampered
+        {
+            guard.examine(last.checkpoint(), "the last start");
+            assert!(!guard.is_rolled_back(), "node {node} takes a fault for a rollback");
+        }
         Ok(ledger)
     }
 

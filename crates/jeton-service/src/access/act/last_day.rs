@@ -38,7 +38,7 @@ impl Access {
             }
 
             drop(state);
-            if self.ledger.status().ready.is_err() {
+            if !self.ledger.status().can_revoke() {
                 sleep(wake::POLL).await;
                 continue;
             }

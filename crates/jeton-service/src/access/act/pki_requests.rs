@@ -28,7 +28,7 @@ impl Access {
         loop {
             if self.nodes.members().is_empty() {
                 wake::next(&mut changes).await;
-            } else if self.ledger.status().ready.is_err() {
+            } else if !self.ledger.status().can_revoke() {
                 sleep(UNREADY_PAUSE).await;
             } else if let Err(error) = self.request_pki_revocations().await {
                 tracing::warn!(

@@ -35,6 +35,10 @@ impl Coordinator {
         query: &DesiredStateQuery,
         scope: StateScope,
     ) -> Result<Option<DesiredState>, EnforcementError> {
+        if let (Some(guard), Some(checkpoint)) = (self.rollback.get(), query.checkpoint) {
+            guard.examine(checkpoint, "a VPN server");
+        }
+
         // The order is freshness, state, CRL: each is then at least as new as the one before.
         if self.ledger.status().staleness.is_stale() {
             return Err(EnforcementError::Issuing(IssuingError::Stale));
@@ -71,6 +75,7 @@ impl Coordinator {
         Ok(Some(DesiredState {
             version,
             position,
+            checkpoint: self.rollback.get().map(|guard| guard.checkpoint()),
             revoked_by,
             crl: crl.as_deref().map(str::to_owned),
             crl_error,

@@ -17,6 +17,8 @@ pub(crate) enum EnforcementError {
     Credential,
     #[error("no VPN server has this name")]
     Unknown,
+    #[error("this machine already has a credential, which may be in use")]
+    Exists,
     #[error("this server is in `openvpn.config` in jeton.toml, so it would report again")]
     Configured,
     #[error("this name is reserved, because it looks like the id of a cluster node")]

@@ -52,12 +52,17 @@ impl Coordinator {
         &self,
         name: &MachineName,
         secret: &[u8; 32],
+        may_replace: bool,
     ) -> Result<(Zeroizing<String>, ServerName, MachineCredential), EnforcementError> {
         let server: ServerName = name.to_string().parse()?;
         if name.is_reserved() {
             return Err(EnforcementError::Reserved);
         }
-        let known = known_names(&self.ledger.copy().state);
+        let state = self.ledger.copy().state;
+        if !may_replace && state.credentials().contains_key(&server) {
+            return Err(EnforcementError::Exists);
+        }
+        let known = known_names(&state);
         if known.len() >= SERVERS_MAX && !known.contains(&server) {
             return Err(EnforcementError::Full);
         }

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use jeton_ledger::raft::RollbackGuard;
 use jeton_ledger::{DownloadRules, Ledger, Membership, RevocationPosition};
 use parking_lot::Mutex;
 use rustix::process::geteuid;
@@ -43,6 +44,8 @@ pub(crate) struct Coordinator {
     pub(super) allows_probes: AtomicBool,
     pub(super) repeated: Mutex<RepeatedReports>,
     pub(crate) work: WorkSignal,
+    /// Makes the checkpoints that the servers keep, and examines those that they send back.
+    pub(crate) rollback: OnceLock<Arc<RollbackGuard>>,
     started_at: OnceLock<Instant>,
 }
 
@@ -78,6 +81,7 @@ impl Coordinator {
             allows_probes: AtomicBool::new(false),
             repeated: Mutex::default(),
             work: WorkSignal::default(),
+            rollback: OnceLock::new(),
             started_at: OnceLock::new(),
         }
     }

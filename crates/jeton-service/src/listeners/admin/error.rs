@@ -292,9 +292,13 @@ const fn enforcement_code_and_hint(error: &EnforcementError) -> (&'static str, &
     match error {
         EnforcementError::Credential => (
             "not_a_server",
-            "`jeton enforce add NAME` prints a new one; an admin token cannot report",
+            "`jeton enforce add NAME --replace` prints a new one; an admin token cannot report",
         ),
         EnforcementError::Unknown => ("no_server", "`jeton status` lists the servers"),
+        EnforcementError::Exists => (
+            "server_exists",
+            "keep it, or replace it with --replace; in the API, that is `replace`",
+        ),
         EnforcementError::Configured => {
             ("server_configured", "remove the server from jeton.toml and restart jeton first")
         }
@@ -313,6 +317,7 @@ const fn enforcement_status(error: &EnforcementError) -> StatusCode {
         EnforcementError::Credential => StatusCode::UNAUTHORIZED,
         EnforcementError::Unknown => StatusCode::NOT_FOUND,
         EnforcementError::Configured
+        | EnforcementError::Exists
         | EnforcementError::Reserved
         | EnforcementError::Name(_)
         | EnforcementError::Full => StatusCode::CONFLICT,
@@ -333,6 +338,9 @@ const fn ledger_code_and_hint(error: &LedgerError) -> (&'static str, &'static st
             "set the clock of jeton's machine, and run NTP; if it is right, see `jeton ledger \
              trust-clock --help`",
         ),
+        LedgerError::Unavailable(Unavailable::Unready(Unready::RolledBack)) => {
+            ("ledger_unavailable", "run `jeton ledger restore` on jeton's machine")
+        }
         LedgerError::Overloaded | LedgerError::Unavailable(_) => (
             "ledger_unavailable",
             "try again in a moment; if it lasts, see `jeton cluster status` and jeton's log",

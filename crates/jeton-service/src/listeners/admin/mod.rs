@@ -46,7 +46,7 @@ use listener::Exposed;
 pub use listener::{AdminListener, Inviter, Operator};
 use session::Sessions;
 
-/// The most connections to the socket that are served at a time; further ones wait. Each holds a
+/// The most connections to each Unix socket that are served at a time; further ones wait. Each holds a
 /// file descriptor, and the ledger needs some, too.
 pub const SOCKET_CONNECTIONS_MAX: usize = 64;
 
@@ -69,6 +69,9 @@ pub enum AdminSocket {
     Metrics(TcpListener),
     /// The socket for the command line.
     Local(UnixListener),
+    /// The socket for SSH tunnels. Every user of the machine can open it, so it is trusted no more
+    /// than a loopback address.
+    Tunnels(UnixListener),
 }
 
 /// Serves the admin listener on `listener` until `shutdown` completes. `names` are its host names
@@ -109,7 +112,9 @@ pub async fn run(
             };
             server(METRICS_CONNECTIONS_MAX, None).run(socket, routes, shutdown).await
         }
-        AdminSocket::Local(socket) => serve_socket(socket, routes, shutdown).await,
+        AdminSocket::Local(socket) | AdminSocket::Tunnels(socket) => {
+            serve_socket(socket, routes, shutdown).await
+        }
     }
 }
 
@@ -130,7 +135,7 @@ fn server(connections: NonZeroUsize, tls: Option<Arc<ServerConfig>>) -> HttpServ
     }
 }
 
-/// Serves the routes that `configure` adds on a socket that only this node's user can connect to.
+/// Serves the routes that `configure` adds on a Unix socket.
 async fn serve_socket(
     socket: UnixListener,
     configure: impl Fn(&mut ServiceConfig) + Clone + Send + 'static,

@@ -32,7 +32,7 @@ mod test_device;
 pub(crate) mod tests;
 
 use jeton_core::problem::{Problem, Topic};
-use jeton_ledger::MemberList;
+use jeton_ledger::{MemberList, Unready};
 use jeton_openvpn::findings::{FindingName, VpnFinding};
 
 pub use self::certificate::CertificateState;
@@ -57,7 +57,10 @@ impl Service {
         let state = self.ledger.copy().state;
         let mut problems = node::ledger_problems(&status, members, self.cluster.wanted_voters());
         problems.extend(self.stall_problems(members));
-        problems.extend(node::set_back(state.access().loss()));
+        // Proof of a rollback has its own problem, with another remedy.
+        if status.ready != Err(Unready::RolledBack) {
+            problems.extend(node::set_back(state.access().loss()));
+        }
         problems.extend(node::unlisted_devices(state.access().loss(), self.now()));
         problems.extend(self.cluster.peer_errors());
         problems.extend(differences::problems(&self.comparisons.known.lock(), members));

@@ -24,6 +24,8 @@ const AUDIT_LOSS_SHOWN: u64 = 3_600;
 const NO_MAJORITY: &str = "no-majority";
 const CLOCK_WRONG: &str = "clock-wrong";
 
+const RESTORE_LEDGER: &str =
+    "run `jeton ledger restore`, and then send new links. Until then, blocks and revocations work";
 const START_VOTERS: &str = "start the voters that are down, and check the network between them";
 
 fn fault(name: &'static str, cause: impl Into<String>, remedy: impl Into<String>) -> Problem {
@@ -69,6 +71,7 @@ fn readiness(status: &LedgerStatus) -> Option<Problem> {
             ("node-refused", "`jeton cluster status` on another node shows the others")
         }
         Unready::NoLeader(_) | Unready::Stale(_) => (NO_MAJORITY, START_VOTERS),
+        Unready::RolledBack => ("ledger-rolled-back", RESTORE_LEDGER),
         Unready::Clock(wrong) => return Some(clock(*wrong)),
     };
     Some(fault(name, why.to_string(), remedy))
@@ -346,6 +349,7 @@ mod tests {
             (Ok(()), Some(full), None, DISK_FAULT, full.remedy()),
             (Err(Unready::Disk(full)), Some(full), None, DISK_FAULT, full.remedy()),
             (Err(Unready::Disk(full)), None, None, DISK_FAULT, full.remedy()),
+            (Err(Unready::RolledBack), None, None, "ledger-rolled-back", RESTORE_LEDGER),
             (Err(Unready::Doubtful), None, None, "node-refused", "on another node"),
             (Err(Unready::Clock(clock)), None, Some(clock), CLOCK_WRONG, "trust-clock"),
             (status(11, None).ready, None, None, NO_MAJORITY, START_VOTERS),

@@ -72,7 +72,7 @@ errors! {
     /// The failures of a change of the VPN servers.
     ServerErrors = BODY,
         ("404", "No VPN server has this name"),
-        ("409", "The name is reserved, the server is configured, or there are too many");
+        ("409", "The name is reserved or has a credential, the server is configured, or there are too many");
     /// The failures of a request about the ways in.
     AccessErrors = BODY,
         PROFILES,

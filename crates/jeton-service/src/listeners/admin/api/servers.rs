@@ -13,6 +13,7 @@ use zeroize::Zeroizing;
 use super::body::RequestBody;
 use super::error_responses::{ReadErrors, ServerErrors};
 use super::fields::Fields;
+use crate::activity::AccessEvent;
 use crate::api::servers::{
     NewServer, ServerConfirmation, ServerCredential, ServerRemoval, ServersRemoved, WAIT_MAX_S,
 };
@@ -74,10 +75,12 @@ pub(super) async fn add(
     body: RequestBody,
 ) -> Result<Json<ServerCredential>, AdminError> {
     let operator = listener.enter_with_token(&request, AdminRole::Admin)?;
-    let name = Fields::from_body(&request, &body)?.read(|fields| fields.required("name"))?;
+    let (name, replace) = Fields::from_body(&request, &body)?
+        .read(|fields| Ok((fields.required("name")?, fields.switch("replace")?)))?;
     let secret = Zeroizing::new(random::bytes().map_err(MintError::from)?);
     let (credential, server, stored) =
-        listener.service.coordinator.new_credential(&name, &secret)?;
+        listener.service.coordinator.new_credential(&name, &secret, replace)?;
+    let operator = operator.changing(AccessEvent::credential(server.clone(), Some(&stored)));
 
     let add = |node: Changeable| async move {
         if node.ledger.copy().state.version() < StateVersion::REGISTRY {
@@ -114,6 +117,11 @@ pub(super) async fn remove(
         Fields::from_body(&request, &body)?.read(|fields| fields.required("name"))?;
     let servers = listener.service.coordinator.servers_to_remove(&name)?;
     let removed: Vec<_> = servers.iter().map(ToString::to_string).collect();
+    let credentials = listener.service.ledger.copy().state.credentials();
+    let operator = match servers.iter().find(|server| credentials.contains_key(*server)) {
+        Some(machine) => operator.changing(AccessEvent::credential(machine.clone(), None)),
+        None => operator,
+    };
 
     let remove = |node: Changeable| async move {
         for server in servers {

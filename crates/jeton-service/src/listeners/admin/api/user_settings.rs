@@ -13,6 +13,7 @@ use super::body::RequestBody;
 use super::error_responses::{LastDayErrors, SettingErrors};
 use super::fields::Fields;
 use super::users::user_in_path;
+use crate::activity::AccessEvent;
 use crate::api::people::{
     ChangedUserSettings, ChangedUsers, DeviceSource, LAST_DAYS_MAX, NewLastDay, NewLastDays,
     NewUserSettings,
@@ -129,6 +130,10 @@ async fn store(
     user: &UserName,
     new: NewUserSettings,
 ) -> Result<(), AdminError> {
+    let operator = match new.until {
+        Some(until) => operator.changing(AccessEvent::LastDay { user: user.clone(), until }),
+        None => operator,
+    };
     let (changes, descriptions): (Vec<_>, Vec<_>) = changes(user, new).into_iter().unzip();
     if changes.is_empty() {
         return Ok(());

@@ -8,6 +8,7 @@ use jeton_core::token::{AdminRole, NewUserName, UserName};
 use super::body::RequestBody;
 use super::error_responses::{OneUserErrors, PermitErrors, UserErrors};
 use super::fields::Fields;
+use crate::activity::AccessEvent;
 use crate::api::tokens::TokenInfo;
 use crate::api::users::{Permission, Permitted, UserDetails, UserLinkInfo, UserList};
 use crate::listeners::admin::error::AdminError;
@@ -162,7 +163,8 @@ pub(super) async fn permit(
     let what = format!("{} autologin for {user}", if autologin { "allowed" } else { "denied" });
     let permitted = user.clone();
     let permit = |node: Changeable| async move { node.ledger.permit(permitted, autologin).await };
-    listener.change(operator.about(&user), what, permit).await?;
+    let event = AccessEvent::Autologin { user: user.clone(), allowed: autologin };
+    listener.change(operator.about(&user).changing(event), what, permit).await?;
     Ok(Json(Permitted { user, autologin }))
 }
 

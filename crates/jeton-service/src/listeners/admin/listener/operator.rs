@@ -23,7 +23,7 @@ pub struct Operator {
     pub(super) activity: Arc<Activity>,
     /// The user whom the operator's actions are about.
     pub(super) user: Option<UserName>,
-    /// The block or revocation that the operator is making.
+    /// The change of access that the operator is making.
     pub(super) access: Option<Box<AccessEvent>>,
 }
 

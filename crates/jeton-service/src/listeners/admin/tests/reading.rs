@@ -80,13 +80,15 @@ async fn viewers_see_changes_newest_first() {
     }
     let viewer = admin(AdminRole::Viewer);
     let (_, all) = world.get("/api/v1/activity", &viewer).await;
-    let event = |did: &str| {
+    let event = |did: &str, allowed: bool| {
         json!({
             "at": "2026-09-21T14:13:20Z", "event": "operation", "client": "127.0.0.1",
             "operator": "root", "role": "admin", "user": "alice", "did": did,
+            "access": { "action": "autologin", "user": "alice", "allowed": allowed },
         })
     };
-    let (first, last) = (event("denied autologin for alice"), event("allowed autologin for alice"));
+    let (first, last) =
+        (event("denied autologin for alice", false), event("allowed autologin for alice", true));
     assert_eq!(all, json!({ "events": [first, last] }));
     let (_, one) = world.get("/api/v1/activity?limit=1&user=root&event=operation", &viewer).await;
     assert_eq!(one, json!({ "events": [first] }));
