@@ -203,8 +203,9 @@ class Credentials(ClusterCase):
         self.stop(world)
         shutil.rmtree(world.dir / "ledger")
         restored = world.jeton("ledger", "restore", backup, "--format", "json")
-        self.assertEqual(json.loads(restored.stdout)["credentials"], ["new", "old"])
-        self.assertIn("`jeton enforce remove old`", restored.stderr)
+        self.assertEqual(json.loads(restored.stdout)["credentials"], ["new"])
+        self.assertIn("the old credential of old is removed", restored.stderr)
+        self.assertIn("`jeton enforce remove new`", restored.stderr)
 
 
 class NewerFiles(ClusterCase):
