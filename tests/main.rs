@@ -23,6 +23,8 @@ mod guests;
 #[cfg(feature = "server")]
 mod join;
 #[cfg(feature = "server")]
+mod owners;
+#[cfg(feature = "server")]
 mod problems;
 #[cfg(feature = "server")]
 mod recovery;

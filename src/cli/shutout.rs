@@ -50,6 +50,10 @@ impl<'a> Shutout<'a> {
     /// Revokes in the PKI what root may revoke, and waits once for all verdicts.
     pub(super) fn finish(self, recorded: RecordedChanges) -> Result<ShutoutResult, Failure> {
         let outcome = self.pki.revoke(&recorded.targets, &Passphrase::none());
+        // Only the service says whose these are, so the administrator must see what root has done.
+        for PkiTarget { serial, name, .. } in outcome.revoked.iter().filter(|it| !it.is_named) {
+            output::remark(&format!("revoked the assigned certificate {name} ({serial})"));
+        }
         let mut result = recorded.judge(self.node, self.wait)?;
         result.warnings = obstacle_warnings(&outcome);
 
@@ -88,14 +92,13 @@ impl RecordedChanges {
     }
 }
 
-/// Returns the certificates among the `open_ways`. Root revokes them only if they are those of `user`.
+/// Returns the certificates among the `open_ways` of `user`.
 pub(super) fn pki_targets(user: &UserName, open_ways: &[WayIn]) -> Vec<PkiTarget> {
-    let serials: BTreeSet<_> = open_ways.iter().filter_map(|way| way.serial).collect();
-    serials.into_iter().map(|serial| PkiTarget { serial, user: user.clone() }).collect()
+    open_ways.iter().filter_map(|way| PkiTarget::of_way(user, way)).collect()
 }
 
 pub(super) fn revoked_users(outcome: &PkiOutcome) -> BTreeSet<UserName> {
-    outcome.revoked.iter().map(|target| target.user.clone()).collect()
+    outcome.revoked.iter().map(|target| target.name.clone()).collect()
 }
 
 pub(super) fn obstacle_warnings(outcome: &PkiOutcome) -> Vec<Problem> {

@@ -2,6 +2,7 @@
 
 use jeton_core::text::percent;
 use jeton_core::token::{AdminRole, UserName};
+use jeton_service::api::owners::{AssignedDevices, NewOwners};
 use jeton_service::api::people::{
     ChangedUserSettings, ChangedUsers, DeviceInfo, DeviceList, NewLabel, NewLastDay, NewLastDays,
     NewUserSettings,
@@ -56,6 +57,10 @@ impl AdminClient {
         let new = NewReminder { device: device.to_owned(), send: false };
         let IgnoredAny = self.post(AdminRole::Operator, "renewals/reminders", &new)?;
         Ok(())
+    }
+
+    pub(crate) fn assign_devices(&self, new: &NewOwners) -> Result<AssignedDevices, ClientError> {
+        self.post(AdminRole::Admin, "devices/owners", new)
     }
 
     pub(crate) fn label_device(&self, new: &NewLabel) -> Result<DeviceInfo, ClientError> {

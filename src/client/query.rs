@@ -41,14 +41,17 @@ pub(crate) struct DeviceFilter {
     pub all: bool,
     /// Only devices that are due for renewal.
     pub due: bool,
+    /// Only the older certificates that work and have no owner.
+    pub unassigned: bool,
 }
 
 impl DeviceFilter {
     /// Returns the filter as a URL's query.
     pub(crate) fn to_text(&self) -> String {
-        let Self { user, all, due } = self;
+        let Self { user, all, due, unassigned } = self;
         let user = join([("user", user.as_ref().map(|user| percent::encode(user.as_str())))]);
-        format!("all={all}&due={due}{user}")
+        let unassigned = join([("unassigned", unassigned.then(|| "true".to_owned()))]);
+        format!("all={all}&due={due}{user}{unassigned}")
     }
 }
 

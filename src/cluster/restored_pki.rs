@@ -1,17 +1,17 @@
 //! Applies the cluster's blocks to the PKI of a machine that has just joined. That PKI may come from
 //! a backup, in which the certificates of users who were blocked later are still valid.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::PkiDevice;
+use jeton_ledger::CertificateKey;
 use jeton_openvpn::pki::PkiClient;
 use jeton_openvpn::pki::reader::PkiReader;
-use jeton_service::api::ways_in::PkiQuery;
+use jeton_service::api::ways_in::{PkiQuery, PkiRequest};
 use jeton_service::enforce::EnforcementSettings;
 use jeton_service::enforce::pki::PkiTarget;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
@@ -19,6 +19,7 @@ use jeton_service::node::config::Config;
 
 use crate::client::AdminClient;
 use crate::client::enforcement::EnforcementClient;
+use crate::client::query::DeviceFilter;
 use crate::grant::local_pki::{self, LocalPki};
 use crate::host::plan::{ChangeKind, PlanStep, RunPlan, TaskKind, problem_names};
 use crate::host::wording;
@@ -44,7 +45,10 @@ impl<'a> RestoredPki<'a> {
             return Ok(None);
         }
 
-        let users = AdminClient::open(config, None, passphrase)?.users()?.users;
+        let admin = AdminClient::open(config, None, passphrase)?;
+        let devices = admin.devices(&DeviceFilter::default())?.devices.into_iter();
+        let owners = devices.filter_map(|it| Some((it.certificate_id?, it.user))).collect();
+        let users = admin.users()?.users;
         let blocked = users.into_iter().filter(|user| user.blocked).map(|user| user.user).collect();
         let node = EnforcementClient::local(config, EnforcementSettings::default());
         let recorded = node.pki_requests(&PkiQuery::default())?;
@@ -52,7 +56,7 @@ impl<'a> RestoredPki<'a> {
 
         let clients = indexes.iter().flat_map(|index| &index.clients);
         let dirs: Vec<_> = indexes.iter().map(|index| index.dir.clone()).collect();
-        let targets = to_revoke(clients, &blocked, &recorded, SystemClock.now());
+        let targets = to_revoke(clients, &owners, &blocked, &recorded, SystemClock.now());
         Ok(Some(Self { config, name: wording::paths(&dirs), targets, is_root }))
     }
 
@@ -62,7 +66,7 @@ impl<'a> RestoredPki<'a> {
             return RunPlan::default();
         }
         let lines =
-            self.targets.iter().map(|PkiTarget { serial, user }| format!("{user} ({serial})"));
+            self.targets.iter().map(|PkiTarget { serial, name, .. }| format!("{name} ({serial})"));
         let lines = wording::indented(lines);
         let text =
             format!("revoke in {} what the cluster has blocked or revoked:{lines}", self.name);
@@ -92,6 +96,7 @@ impl<'a> RestoredPki<'a> {
         local_pki::disconnect(self.config, &users_of(&outcome.revoked));
 
         let left = lock().still_valid(&self.targets);
+        let left: Option<Vec<_>> = left.map(|all| all.into_iter().map(|(it, _)| it).collect());
         let left = users_of(left.as_deref().unwrap_or(&self.targets));
         let why = match outcome.obstacles.first() {
             Some(obstacle) => obstacle.cause.as_str(),
@@ -114,27 +119,35 @@ impl<'a> RestoredPki<'a> {
 }
 
 fn users_of(targets: &[PkiTarget]) -> BTreeSet<UserName> {
-    targets.iter().map(|target| target.user.clone()).collect()
+    targets.iter().map(|target| target.name.clone()).collect()
 }
 
 /// Returns the valid certificates of `blocked` users, and those whose revocation is `recorded`.
 fn to_revoke<'a>(
     clients: impl Iterator<Item = &'a PkiClient>,
+    owners: &BTreeMap<CertificateKey, UserName>,
     blocked: &BTreeSet<UserName>,
-    recorded: &[PkiDevice],
+    recorded: &[PkiRequest],
     now: UnixSeconds,
 ) -> Vec<PkiTarget> {
-    let recorded: BTreeSet<_> = recorded.iter().map(|one| (one.serial, &one.user)).collect();
+    let recorded: BTreeSet<_> =
+        recorded.iter().map(|it| (it.certificate.serial, &it.certificate.user, it.key)).collect();
     let valid = clients.filter(|one| one.revoked_at.is_none() && now < one.certificate.not_after);
-    valid
-        .map(|client| &client.certificate)
-        .filter(|one| blocked.contains(&one.user) || recorded.contains(&(one.serial, &one.user)))
-        .map(|one| one.clone().into())
-        .collect()
+    let mut targets = Vec::new();
+    for PkiClient { certificate, older, .. } in valid {
+        let owner = older.key.and_then(|key| owners.get(&key)).unwrap_or(&certificate.user);
+        let is_recorded = |key| recorded.contains(&(certificate.serial, &certificate.user, key));
+        if blocked.contains(owner) || is_recorded(older.key) || is_recorded(None) {
+            targets.push(PkiRequest { certificate: certificate.clone(), key: older.key }.into());
+        }
+    }
+    targets
 }
 
 #[cfg(test)]
 mod tests {
+    use jeton_ledger::PkiDevice;
+
     use super::*;
     use crate::test_machine::Machine;
 
@@ -147,7 +160,10 @@ mod tests {
     fn revokes_the_valid_certificates_of_blocked_users_and_the_revoked_devices_of_others() {
         let now = UnixSeconds::new(100);
         let blocked = BTreeSet::from(["mira".parse().unwrap()]);
-        let recorded = [certificate("noor", "0A", 200)];
+        let recorded = [certificate("noor", "0A", 200).into()];
+        let key = |serial| CertificateKey { serial, digest: [0; 32] };
+        let owners = [("0C", "mira"), ("0D", "noor")]
+            .map(|(serial, user)| (key(serial.parse().unwrap()), user.parse().unwrap()));
         for (certificate, revoked_at, expected) in [
             (certificate("mira", "01", 101), None, 1),
             (certificate("mira", "01", 100), None, 0),
@@ -156,9 +172,13 @@ mod tests {
             (certificate("noor", "0A", 200), None, 1),
             (certificate("noor", "0B", 200), None, 0),
             (certificate("wes", "0A", 200), None, 0),
+            (certificate("client1", "0C", 200), None, 1),
+            (certificate("mira", "0D", 200), None, 0),
         ] {
-            let client = PkiClient { certificate, revoked_at, not_before: None };
-            let found = to_revoke([&client].into_iter(), &blocked, &recorded, now);
+            let mut client = PkiClient { revoked_at, ..PkiClient::new(certificate) };
+            client.older.key = Some(key(client.certificate.serial));
+            let found =
+                to_revoke([&client].into_iter(), &owners.clone().into(), &blocked, &recorded, now);
             assert_eq!(found.len(), expected, "{client:?}");
         }
     }
@@ -176,7 +196,7 @@ mod tests {
         ] {
             let mut config = machine.config("");
             config.openvpn.revoke_in_pki = revoke_in_pki;
-            let targets = vec![certificate("mira", "01", 200).into(); count];
+            let targets = vec![PkiRequest::from(certificate("mira", "01", 200)).into(); count];
             let name = "/old/pki".to_owned();
             let pki = RestoredPki { config: &config, name, targets, is_root };
             let named: Vec<_> =

@@ -39,8 +39,9 @@ impl<'a> LocalPki<'a> {
         Self { config, revoker: may_revoke(config, is_root).then(lock) }
     }
 
-    /// Returns the `targets` that are still valid; `None` if this command may not revoke.
-    pub(crate) fn still_valid(&self, targets: &[PkiTarget]) -> Option<Vec<PkiTarget>> {
+    /// Returns the `targets` that are still valid, with their common names; `None` if this command may
+    /// not revoke.
+    pub(crate) fn still_valid(&self, targets: &[PkiTarget]) -> Option<Vec<(PkiTarget, String)>> {
         Some(self.revoker.as_ref()?.still_valid(targets))
     }
 

@@ -2,7 +2,7 @@
 //!
 //! Nothing authenticates the log, so it can only take access away: an unblock cancels a block from
 //! the log, but never one that the copy contains. Of a setting, the last logged value counts, and
-//! only if it gives less access than the copy.
+//! only if it gives less access than the copy. Owners give no access, and blocks need them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead as _, BufReader, Read};
@@ -14,11 +14,13 @@ use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::raft::LedgerCopy;
 use jeton_ledger::{
-    AccessChange, DownloadRule, RegistryChange, Revocation, RevocationCause, ServerName,
+    AccessChange, Assignment, CertificateKey, DownloadRule, RegistryChange, Revocation,
+    RevocationCause, ServerName,
 };
 use jeton_openvpn::pki::reader::PkiReader;
 use jeton_service::activity::{AccessEvent, EventLine, audit_files};
 use jeton_service::node::config::Config;
+use jeton_service::people::with_owners;
 
 use super::unprivileged::as_controller_of;
 
@@ -76,7 +78,7 @@ pub(crate) fn replay(config: &Config, copy: &mut LedgerCopy, now: UnixSeconds) -
 
     let replay = AuditReplay { errors, ..apply(copy, events, now) };
     if !replay.blocked.is_empty() {
-        let indexes = PkiReader::default().read(&config.pki_places());
+        let indexes = with_owners(&PkiReader::default().read(&config.pki_places()), copy.state());
         for client in indexes.iter().flat_map(|index| &index.clients) {
             if client.revoked_at.is_none() && replay.blocked.contains(&client.certificate.user) {
                 copy.revoke_in_pki(&client.certificate, RevocationCause::Block);
@@ -147,6 +149,10 @@ fn apply(
             AccessEvent::RevokeCertificate(certificate) => {
                 copy.revoke_in_pki(&certificate, RevocationCause::Device);
             }
+            AccessEvent::Owner(assignment) => {
+                settings.add_owner(assignment);
+                continue;
+            }
             AccessEvent::LastDay { user, until } => {
                 settings.last_days.insert(user, until);
                 continue;
@@ -173,15 +179,30 @@ fn apply(
 /// The last logged value of each setting.
 #[derive(Default)]
 struct LoggedSettings {
+    owners: BTreeMap<CertificateKey, Assignment>,
     last_days: BTreeMap<UserName, Option<UnixSeconds>>,
     autologin: BTreeMap<UserName, bool>,
     credentials: BTreeMap<ServerName, AccessEvent>,
 }
 
 impl LoggedSettings {
+    fn add_owner(&mut self, assignment: Assignment) {
+        // The copy knows the certificate under the name before the first assignment.
+        let user = assignment.user.clone();
+        self.owners.entry(assignment.key).or_insert(assignment).user = user;
+    }
+
     /// Applies the values that give less access than `copy`, and describes them.
     fn reduce_access(self, copy: &mut LedgerCopy) -> Vec<String> {
         let mut done = Vec::new();
+        let mut owners = self.owners;
+        owners.retain(|key, logged| copy.state().owners().get(key) != Some(&logged.user));
+        if !owners.is_empty() {
+            done.push(format!("certificates with a new owner: {}", owners.len()));
+        }
+        for assignment in owners.into_values() {
+            copy.register(&RegistryChange::SetOwner(assignment));
+        }
         for (user, until) in self.last_days {
             if let Some(end) = until
                 && copy.state().registry().access_until(&user).is_none_or(|known| end < known)

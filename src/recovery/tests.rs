@@ -4,8 +4,8 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::raft::{DailyBackups, Identity, LedgerCopy};
 use jeton_ledger::{
-    AccessChange, DownloadSerial, MachineCredential, RegistryChange, RevokedDates, ServerName,
-    StateAt,
+    AccessChange, Assignment, CertificateKey, DownloadSerial, MachineCredential, RegistryChange,
+    RevokedDates, ServerName, StateAt,
 };
 use jeton_service::activity::AccessEvent;
 use jeton_service::node::config::Config;
@@ -215,6 +215,28 @@ fn the_last_logged_last_day_counts_if_it_is_earlier_than_the_copys() {
             "{logged:?}"
         );
         assert_eq!(restored.audit.reductions.len(), usize::from(stored != expected));
+    }
+}
+
+#[test]
+fn the_last_logged_owner_counts() {
+    let (machine, end) = with_copy();
+    let key = CertificateKey { serial: "0A".parse().unwrap(), digest: [7; 32] };
+    let to = |user: &str| Assignment {
+        key,
+        not_after: end.plus(DAY_S),
+        from: "client1".parse().unwrap(),
+        user: user.parse().unwrap(),
+    };
+    for (logged, owner, reductions) in
+        [(&[][..], "anna", 0), (&["bob"], "bob", 1), (&["bob", "anna"], "anna", 0)]
+    {
+        let mut copy = LedgerCopy::read(&machine.path("copy")).unwrap();
+        copy.register(&RegistryChange::SetOwner(to("anna")));
+        let events = Vec::from_iter(logged.iter().map(|user| AccessEvent::Owner(to(user))));
+        let restored = replay(&machine, copy, end, &events);
+        assert_eq!(restored.copy.state().owners().get(&key).unwrap().as_str(), owner);
+        assert_eq!(restored.audit.reductions.len(), reductions, "{logged:?}");
     }
 }
 

@@ -9,6 +9,7 @@
 //! server   sets up jeton and the VPN servers, and checks them; `questions` come first
 //! ```
 
+mod owners;
 mod questions;
 mod undo;
 
@@ -141,6 +142,11 @@ impl<'a> SetupRun<'a> {
         let questions = ConsentQuestions { before: Vec::new(), main, after: restart };
         if let Some(consent) = dialog.agree(&steps, questions)? {
             plan.carry_out(&consent, dialog)?;
+        }
+        if !dialog.is_dry_run()
+            && let Ok(Some(config)) = self.request.existing()
+        {
+            dialog.result.extend(owners::note(&config, self.request.passphrase));
         }
         dialog.record_no_changes(|| plan.obstacles());
         Ok(())

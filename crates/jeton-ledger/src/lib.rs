@@ -96,7 +96,7 @@ pub use query::{
     Cursor, ListedToken, StateFilter, StateFilterError, TokenPage, TokenQuery, TokenState,
 };
 pub use readiness::{Staleness, Unready};
-pub use registry_change::{LinkDetails, RecoveredDevice, RegistryChange, SignInLimits};
+pub use registry_change::{Assignment, LinkDetails, RecoveredDevice, RegistryChange, SignInLimits};
 pub use requester::{DownloadSpend, Requester};
 pub use state::State;
 pub use state::access_state::{AccessState, CrlDate, Loss, RevokedDates};
@@ -107,7 +107,7 @@ pub use state::downloads::{
 };
 pub use state::mentions::Mention;
 pub use state::nodes::NodeRecords;
-pub use state::owners::{Assignment, Owners};
+pub use state::owners::Owners;
 pub use state::registry::Registry;
 pub use state::seen_parts::SeenParts;
 pub use state::standing::Standing;

@@ -7,8 +7,8 @@ use jeton_core::token::{TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AccountHash, Assignment, DeviceId, DeviceRef, DownloadSerial, MachineCredential, NodeId, Note,
-    PkiDevice, RevocationCause, ServerName, StateVersion, TokenRecord,
+    AccountHash, CertificateKey, DeviceId, DeviceRef, DownloadSerial, MachineCredential, NodeId,
+    Note, PkiDevice, RevocationCause, ServerName, StateVersion, TokenRecord,
 };
 
 /// One change. A change whose conditions do not hold does nothing.
@@ -204,4 +204,17 @@ impl SignInLimits {
     pub fn certificate_end(self, made_at: UnixSeconds) -> UnixSeconds {
         made_at.plus(u64::from(self.certificate_days.get()) * 24 * 60 * 60)
     }
+}
+
+/// Gives a certificate that jeton did not issue to a user.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Assignment {
+    /// The certificate.
+    pub key: CertificateKey,
+    /// The first second at which the certificate is no longer valid.
+    pub not_after: UnixSeconds,
+    /// The name under which it was listed so far: its former owner, or its own name.
+    pub from: UserName,
+    /// The new owner.
+    pub user: UserName,
 }

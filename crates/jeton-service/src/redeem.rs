@@ -279,6 +279,7 @@ impl Redeemer {
         };
         let profiles = self.profiles.rendered.load_full();
         let rendered = profiles.load(user, kind, now, since)?;
+        self.profiles.check_owner(&profiles, &rendered, user)?;
         check_stops(&self.profiles.stops.load(), user, kind)?;
 
         let key_dates = if rendered.profile.has_download_keys() {

@@ -176,6 +176,7 @@ pub(crate) enum NoteKind {
     PkiCertificates,
     VerifyingScript,
     NoRevokingInPki,
+    UnassignedCertificates,
     DevicesAtOnce,
     Passwords,
 

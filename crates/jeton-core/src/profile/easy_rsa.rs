@@ -325,6 +325,10 @@ impl EasyRsa {
 }
 
 impl ProfileSource for EasyRsa {
+    fn delivers_from_pki(&self) -> bool {
+        true
+    }
+
     /// Returns the users with a client certificate that is listed as valid.
     fn users(&self) -> Result<Vec<UserName>, ProfileError> {
         let clients = self.clients()?;

@@ -26,6 +26,14 @@ pub enum ProfileError {
         /// The requested user.
         user: UserName,
     },
+    /// The certificate with the user's name is assigned to another user.
+    #[error("the certificate named {user} belongs to {owner}")]
+    CertificateAssigned {
+        /// The requested user.
+        user: UserName,
+        /// The owner.
+        owner: UserName,
+    },
     /// The certificate has expired.
     #[error("the certificate of {user} expired at {at}")]
     CertificateExpired {
@@ -279,6 +287,7 @@ impl ProfileError {
             self,
             Self::NotFound { .. }
                 | Self::CertificateRevoked { .. }
+                | Self::CertificateAssigned { .. }
                 | Self::CertificateExpired { .. }
                 | Self::CertificateNotYetValid { .. }
                 | Self::CertificateUnlisted { .. }

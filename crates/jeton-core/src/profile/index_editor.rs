@@ -7,6 +7,7 @@ use super::index_queries::{common_name, parse_time};
 use super::serial::Serial;
 use crate::text::hex;
 use crate::token::{UnixSeconds, UserName};
+use crate::x509::PkiSerial;
 
 /// A whole index. Its rows stay as they are, except for the status and the time of a revocation.
 #[derive(Debug)]
@@ -41,12 +42,22 @@ impl IndexEditor {
         Ok(Self { lines, line_by_serial })
     }
 
-    /// Returns whether a certificate is revoked; `None` unless it is listed under the name of `user`.
+    /// Returns whether a certificate is revoked; `None` unless `name` is its listed name.
     #[doc(hidden)]
-    pub fn is_revoked(&self, serial: &[u8], user: &UserName) -> Option<bool> {
-        let at = self.line_by_serial.get(&Serial::from_bytes(serial))?;
-        let entry = entry(self.lines.get(*at)?)?;
-        (common_name(&entry) == user.as_str()).then_some(entry.status == CertificateStatus::Revoked)
+    pub fn is_revoked(&self, serial: &[u8], name: &UserName) -> Option<bool> {
+        let entry = self.row(serial)?;
+        let listed = PkiSerial::from_bytes(serial)?.listed_name(&common_name(&entry));
+        (listed == *name).then_some(entry.status == CertificateStatus::Revoked)
+    }
+
+    /// Returns the common name of a certificate.
+    #[doc(hidden)]
+    pub fn common_name(&self, serial: &[u8]) -> Option<String> {
+        self.row(serial).as_ref().map(common_name)
+    }
+
+    fn row(&self, serial: &[u8]) -> Option<IndexEntry<'_>> {
+        entry(self.lines.get(*self.line_by_serial.get(&Serial::from_bytes(serial))?)?)
     }
 
     /// Appends a valid certificate, unless the index lists its serial number.

@@ -192,6 +192,12 @@ pub trait ProfileSource: fmt::Debug + Send + Sync {
         false
     }
 
+    /// Returns `true` if each user's profile has the PKI's certificate of that name.
+    #[doc(hidden)]
+    fn delivers_from_pki(&self) -> bool {
+        false
+    }
+
     /// Returns `true` if each download has a certificate or a TLS key of its own, so that a
     /// single device can be revoked.
     fn has_download_keys(&self) -> bool {

@@ -142,5 +142,10 @@ pub const EXPIRIES: ObjectIdentifier = ObjectIdentifier::new_unwrap(
 /// Returns `true` if a CA of jeton has made `crl`. For jeton 0.1.0, only the name shows that.
 pub fn is_jeton_crl(crl: &Crl) -> bool {
     crl.extension(EXPIRIES).is_some()
-        || crl.issuer_common_name().is_some_and(|name| name.starts_with("jeton CA"))
+        || crl.issuer_common_name().is_some_and(|name| is_jeton_ca_name(&name))
+}
+
+/// Returns `true` if jeton gives its CAs such a common name.
+pub fn is_jeton_ca_name(name: &str) -> bool {
+    name.starts_with("jeton CA")
 }

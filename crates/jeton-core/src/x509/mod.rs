@@ -32,7 +32,7 @@ use x509_cert::time::Time;
 
 pub use self::certificate::Certificate;
 pub use self::certificate_key::{CertificateKey, CertificateKeyError};
-pub use self::crl::{Crl, EXPIRIES, is_jeton_crl};
+pub use self::crl::{Crl, EXPIRIES, is_jeton_ca_name, is_jeton_crl};
 pub use self::key::KeyCurve;
 pub(crate) use self::key::KeyKind;
 #[cfg(feature = "program")]

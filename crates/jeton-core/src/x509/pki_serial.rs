@@ -31,6 +31,17 @@ impl PkiSerial {
         Some(Self(padded))
     }
 
+    /// Returns the name under which the certificate with this number and `common_name` is listed until
+    /// it has an owner: the common name or, if that is no user name, `pki-SERIAL`.
+    #[must_use]
+    pub fn listed_name(&self, common_name: &str) -> UserName {
+        UserName::new(common_name).unwrap_or_else(|_| {
+            let name = format!("pki-{}", hex::lower(self.as_bytes()));
+            #[expect(clippy::expect_used, reason = "it has at most 44 letters, digits and hyphens")]
+            UserName::new(name).expect("a valid name")
+        })
+    }
+
     /// Returns the number in big-endian order, without leading zeros. Zero has one byte.
     #[must_use]
     pub const fn as_bytes(&self) -> &[u8] {
@@ -88,7 +99,7 @@ impl<'de> Deserialize<'de> for PkiSerial {
 pub struct PkiDevice {
     /// The serial number.
     pub serial: PkiSerial,
-    /// The user.
+    /// The owner or, without one, its [listed name](PkiSerial::listed_name).
     pub user: UserName,
     /// The first second at which the certificate is no longer valid.
     pub not_after: UnixSeconds,

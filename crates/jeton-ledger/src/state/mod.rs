@@ -7,6 +7,7 @@
 mod access;
 pub(super) mod access_state;
 pub(super) mod accounts;
+mod assigning;
 mod devices;
 pub(super) mod downloads;
 mod event_time;

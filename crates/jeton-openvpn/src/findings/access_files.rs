@@ -9,7 +9,7 @@ use jeton_core::os::input;
 use jeton_core::x509::{Crl, is_jeton_crl};
 use serde::{Deserialize, Serialize};
 
-use crate::pki::{self, PkiCommands};
+use crate::pki::{self, FingerprintNames, PkiCommands};
 use crate::server::VpnServer;
 
 /// The facts about a server that only root can read. Root publishes them for the service.
@@ -44,45 +44,15 @@ impl AccessFiles {
     pub fn read(server: &VpnServer, pki: Option<&Path>) -> Self {
         let easy_rsa = pki.and_then(|pki| read_recipe(server, pki));
         let mut files = Self { easy_rsa, ..Self::default() };
-        if server.trusts_only_fingerprints()
-            && let Some(listed) = &server.peer.fingerprints
-        {
-            let mut listed: BTreeSet<_> = listed.value.iter().cloned().collect();
-            listed.remove(&blank_fingerprint());
-            files.read_comments(server, &listed);
-            files.read_certificates(server, listed);
+        for (fingerprint, names) in FingerprintNames::read(server) {
+            files.unverified_fingerprints += usize::from(names.certificate.is_none());
+            let common_name = names.certificate.and_then(|it| it.common_name());
+            let owners: BTreeSet<_> = names.comment.into_iter().chain(common_name).collect();
+            if !owners.is_empty() {
+                files.fingerprint_owners.insert(fingerprint, owners);
+            }
         }
         files
-    }
-
-    /// Installers write `# NAME` above each fingerprint.
-    fn read_comments(&mut self, server: &VpnServer, listed: &BTreeSet<String>) {
-        for file in &server.files {
-            let Ok(text) = input::secret(file, input::LIST_MAX) else { continue };
-            for (above, line) in text.lines().zip(text.lines().skip(1)) {
-                let last_word = line.split_whitespace().last().unwrap_or_default();
-                if let Some(fingerprint) = listed.get(&last_word.to_ascii_uppercase())
-                    && let Some(name) = above.trim().strip_prefix('#')
-                {
-                    let owners = self.fingerprint_owners.entry(fingerprint.clone()).or_default();
-                    owners.insert(name.trim().to_owned());
-                }
-            }
-        }
-    }
-
-    fn read_certificates(&mut self, server: &VpnServer, mut unverified: BTreeSet<String>) {
-        let directories = pki::server_directories(server);
-        let places = directories.iter().flat_map(|dir| pki::usual_places(dir));
-        for file in places.flat_map(|place| pki::issued_files(&place)) {
-            for certificate in pki::read_certificates(&file) {
-                if let Some(fingerprint) = unverified.take(&certificate.fingerprint()) {
-                    let owners = self.fingerprint_owners.entry(fingerprint).or_default();
-                    owners.extend(certificate.common_name());
-                }
-            }
-        }
-        self.unverified_fingerprints = unverified.len();
     }
 }
 
@@ -113,10 +83,4 @@ fn issued_names(pki: &Path) -> Arc<BTreeSet<String>> {
         (!names.is_empty()).then_some(names)
     };
     LAST.get(&pki.join("issued"), read).unwrap_or_default()
-}
-
-/// Returns what replaces a user's fingerprint. The line has to stay: OpenVPN does not start without
-/// any fingerprint, and an installer deletes whichever line follows the user's name.
-pub fn blank_fingerprint() -> String {
-    ["00"; 32].join(":")
 }

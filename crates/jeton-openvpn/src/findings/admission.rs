@@ -171,8 +171,8 @@ fn admission(
     let revoked = refused_serials(inspection, &crls, pki_ca.as_ref(), now);
     let former_crls = crls.iter().filter(|crl| is_from_former_ca(crl, own_ca));
     let login = &server.login;
-    let sharing = server.duplicate_cn.as_ref().or(login.username_as_common_name.as_ref());
-    let sharing = sharing.filter(|_| server.passwords() == Passwords::AskedWithCertificate);
+    let sharing =
+        server.sharing_line().filter(|_| server.passwords() == Passwords::AskedWithCertificate);
     let tokens = login.certificate_optional.as_ref().and(login.generates_tokens.as_ref());
 
     let mut admission = ServerAdmission {

@@ -73,7 +73,7 @@ mod user_files;
 mod users;
 
 pub(crate) use access_files::AccessFiles;
-pub use access_files::{EasyRsaRecipe, blank_fingerprint};
+pub use access_files::EasyRsaRecipe;
 pub use addresses::fixed_addresses_in_pool;
 pub use admission::{Admissions, FormerCa, ServerAdmission, TrustedRoots, read_admission};
 pub use comparison::check_profile;

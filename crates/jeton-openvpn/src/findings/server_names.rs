@@ -43,8 +43,7 @@ impl ServerNames {
 
         for pki in pkis {
             names.is_complete &= pki.doubt.is_none();
-            names.users.extend(pki.clients.iter().map(|client| client.certificate.user.clone()));
-            names.users.extend(pki.unindexed.iter().map(|file| file.certificate.user.clone()));
+            names.users.extend(pki.certificates().map(|(certificate, _)| certificate.user.clone()));
             names.reserved.extend(pki.other_names.iter().flat_map(UserName::new));
         }
         names

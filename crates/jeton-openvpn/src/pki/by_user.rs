@@ -13,7 +13,9 @@ pub struct PkiByUser(PkiIndex);
 
 impl PkiByUser {
     pub fn new(mut index: PkiIndex) -> Self {
-        index.clients.sort_by(|left, right| left.certificate.user.cmp(&right.certificate.user));
+        for list in [&mut index.clients, &mut index.fingerprints] {
+            list.sort_by(|left, right| left.certificate.user.cmp(&right.certificate.user));
+        }
         if let Some(root) = &mut index.renewed_root {
             root.older_clients.sort_by_key(|(serial, _)| *serial);
         }
@@ -23,13 +25,15 @@ impl PkiByUser {
     /// Returns the index without the clients of other users than `users`.
     pub fn narrowed_to(&self, users: &BTreeSet<UserName>) -> PkiIndex {
         let all = &self.0;
-        let clients: Vec<_> = users.iter().flat_map(|user| self.clients(user)).cloned().collect();
+        let clients = of_users(&all.clients, users);
         let unindexed = all.unindexed.iter().filter(|it| users.contains(&it.certificate.user));
         PkiIndex {
             dir: all.dir.clone(),
             others: all.others.clone(),
             other_names: all.other_names.clone(),
-            odd_names: all.odd_names.clone(),
+            fingerprints: of_users(&all.fingerprints, users),
+            is_of_fingerprints: all.is_of_fingerprints,
+            allows_sharing: all.allows_sharing,
             renewed_root: all.renewed_root.as_ref().map(|root| narrowed_root(root, &clients)),
             unindexed: unindexed.cloned().collect(),
             bypassed_by: all.bypassed_by.clone(),
@@ -37,13 +41,15 @@ impl PkiByUser {
             clients,
         }
     }
+}
 
-    fn clients(&self, user: &UserName) -> &[PkiClient] {
-        let all = &self.0.clients;
-        let start = all.partition_point(|client| client.certificate.user < *user);
-        let end = all.partition_point(|client| client.certificate.user <= *user);
-        all.get(start..end).unwrap_or_default()
-    }
+fn of_users(sorted: &[PkiClient], users: &BTreeSet<UserName>) -> Vec<PkiClient> {
+    let of_user = |user: &UserName| {
+        let start = sorted.partition_point(|client| client.certificate.user < *user);
+        let end = sorted.partition_point(|client| client.certificate.user <= *user);
+        sorted.get(start..end).unwrap_or_default()
+    };
+    users.iter().flat_map(of_user).cloned().collect()
 }
 
 fn narrowed_root(root: &RenewedRoot, clients: &[PkiClient]) -> RenewedRoot {

@@ -5,7 +5,9 @@
 mod by_user;
 mod commands;
 mod copies;
+mod fingerprints;
 mod index;
+mod older;
 pub mod reader;
 mod renewed_root;
 #[cfg(test)]
@@ -24,7 +26,9 @@ pub use self::by_user::PkiByUser;
 pub use self::commands::{CrlDestination, PkiCommands, make_crl_by_hand};
 pub(crate) use self::commands::{PkiOwner, append_crl, issued_name};
 pub use self::copies::PkiCopies;
+pub use self::fingerprints::{FingerprintNames, blank_fingerprint};
 pub use self::index::{PkiClient, PkiIndex};
+pub use self::older::OlderDetails;
 pub use self::renewed_root::RenewedRoot;
 use self::trusted::TrustedCas;
 pub use self::trusted::{

@@ -14,15 +14,14 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_core::os::{durable, input};
 use jeton_core::profile::{IndexedCertificate, indexed_certificates};
-use jeton_core::token::{UnixSeconds, UserName};
-use jeton_core::x509::{CLIENT_AUTH, Certificate, PkiDevice, PkiSerial};
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::{Certificate, CertificateKey, PkiDevice, PkiSerial, is_jeton_ca_name};
 
 use super::copies::have_same_ca;
-use super::find_copies;
 use super::renewed_root::RenewedRoot;
 use super::trusted::{ca_certificate_file, certificates_at, read_certificates};
-use super::unindexed::{CertificateFiles, DIRECTORIES};
-use crate::pki::{PkiClient, PkiIndex};
+use super::unindexed::{CertificateFiles, DIRECTORIES, FileSurvey, may_be_client};
+use super::{OlderDetails, PkiClient, PkiIndex, find_copies, fingerprints};
 use crate::server::VpnServer;
 
 /// After what time the PKIs are searched again although no file seems to have changed.
@@ -59,6 +58,9 @@ struct FoundPkis {
     server_certificates: Vec<Certificate>,
     /// Where administrators also keep the files of clients.
     server_dirs: Vec<PathBuf>,
+    /// The entries of each server that lists its clients by their fingerprints.
+    fingerprints: Vec<PkiIndex>,
+    allows_sharing: bool,
     stamps: Vec<FileStamp>,
 }
 
@@ -73,6 +75,11 @@ impl FoundPkis {
             // The administrator may go on with another copy.
             let unused = copies.unused.iter().map(|dir| FileStamp::new(&dir.join("index.txt")));
             found.stamps.extend(unused);
+            if let Some(index) = fingerprints::as_index(&server) {
+                found.stamps.extend(server.files.iter().map(|file| FileStamp::new(file)));
+                found.fingerprints.push(index);
+            }
+            found.allows_sharing |= server.sharing_line().is_some();
             found.server_certificates.extend(certificates_at(server.cert.as_ref()));
             let home = durable::parent(&server.file);
             found.server_dirs.extend(home.canonicalize());
@@ -99,9 +106,7 @@ impl FoundPkis {
 /// Returns how long `indexes` hold while their PKIs seem unchanged.
 fn lifetime(indexes: &[PkiIndex]) -> Duration {
     // An expiry can end each of these, and so can a remedy that changes no watched file.
-    let has_problem = |index: &PkiIndex| {
-        index.doubt.is_some() || !index.unindexed.is_empty() || !index.odd_names.is_empty()
-    };
+    let has_problem = |index: &PkiIndex| index.doubt.is_some() || !index.unindexed.is_empty();
     if indexes.iter().any(has_problem) {
         return Duration::ZERO;
     }
@@ -113,14 +118,15 @@ fn lifetime(indexes: &[PkiIndex]) -> Duration {
 #[derive(Clone, Copy, Debug)]
 struct OpenedCertificate {
     is_of_client: bool,
+    is_ca: bool,
     not_before: UnixSeconds,
 }
 
 impl OpenedCertificate {
     fn new(certificate: &Certificate) -> Self {
-        let may_be_client = certificate.has_purpose(CLIENT_AUTH) != Some(false);
         Self {
-            is_of_client: may_be_client && !certificate.is_ca(),
+            is_of_client: may_be_client(certificate),
+            is_ca: certificate.is_ca(),
             not_before: certificate.not_before(),
         }
     }
@@ -165,6 +171,8 @@ impl PkiReader {
         for index in &mut indexes {
             index.bypassed_by = find_bypass(index, &found.server_certificates);
         }
+        indexes.extend(found.fingerprints.iter().cloned());
+        indexes.iter_mut().for_each(|index| index.allows_sharing = found.allows_sharing);
 
         // The first read after a change may have seen only half of it.
         self.valid_until = is_unchanged.then(|| Instant::now() + lifetime(&indexes));
@@ -185,17 +193,21 @@ impl PkiReader {
             Vec::new()
         });
 
-        let now = SystemClock.now();
+        let mut survey = FileSurvey::default();
         if index.doubt.is_none() {
             let indexed = entries.iter().filter_map(|entry| PkiSerial::from_bytes(&entry.serial));
             let files = self.files.entry(dir.to_owned()).or_default();
-            index.unindexed = files.unindexed(dir, server_dirs, &indexed.collect());
-            index.unindexed.retain(|file| {
-                let PkiDevice { serial, user, not_after } = &file.certificate;
-                now < *not_after && !is_among(server_certificates, *serial, user.as_str())
-            });
+            survey = files.survey(dir, server_dirs, &indexed.collect());
         }
+        let now = SystemClock.now();
+        index.unindexed = survey.unindexed;
+        index.unindexed.retain(|file| {
+            let PkiDevice { serial, user, not_after } = &file.certificate;
+            now < *not_after
+                && !is_among(server_certificates, *serial, file.older.common_name(user))
+        });
 
+        let ca = read_certificates(&ca_certificate_file(dir)).into_iter().next();
         let all_opened = self.opened.entry(dir.to_owned()).or_default();
         for IndexedCertificate { serial, name, not_after, revoked_at } in entries {
             let Some(serial) = PkiSerial::from_bytes(&serial) else {
@@ -208,16 +220,22 @@ impl PkiReader {
                     .map(|certificate| *place.insert(OpenedCertificate::new(&certificate))),
             };
             let is_server = is_among(server_certificates, serial, &name);
-            if is_server || opened.is_some_and(|opened| !opened.is_of_client) {
+            let is_of_client =
+                opened.map_or_else(|| !is_jeton_ca_name(&name), |it| it.is_of_client);
+            if is_server || !is_of_client {
                 index.others.push(serial);
                 index.other_names.push(name);
-            } else if let Ok(user) = UserName::new(name.as_str()) {
-                let certificate = PkiDevice { serial, user, not_after };
-                let not_before = opened.map(|opened| opened.not_before);
-                index.clients.push(PkiClient { certificate, revoked_at, not_before });
-            } else if revoked_at.is_none() && now < not_after {
-                index.odd_names.push(name);
+                continue;
             }
+            let key = ca.as_ref().map(|ca| CertificateKey::issued_by(ca, serial));
+            let older = OlderDetails {
+                file_name: survey.file_names.remove(&serial).filter(|file| *file != name),
+                is_ca: opened.is_some_and(|opened| opened.is_ca),
+                ..OlderDetails::new(key, &name)
+            };
+            let certificate = PkiDevice { serial, user: serial.listed_name(&name), not_after };
+            let not_before = opened.map(|opened| opened.not_before);
+            index.clients.push(PkiClient { certificate, revoked_at, not_before, older });
         }
 
         let dated =
@@ -348,7 +366,6 @@ mod tests {
             (with(2_000), 1_000),
             (with(20_000), 3_600),
             (PkiIndex { doubt: Some(String::new()), ..with(2_000) }, 0),
-            (PkiIndex { odd_names: vec![String::new()], ..with(2_000) }, 0),
         ] {
             assert_eq!(lifetime(&[index]).as_secs(), seconds);
         }

@@ -10,11 +10,14 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::os::durable;
 use jeton_core::os::file_version::FileStamp;
-use jeton_core::token::UserName;
-use jeton_core::x509::{CLIENT_AUTH, Certificate, PkiDevice, PkiSerial, SignatureCheck};
+use jeton_core::x509::{
+    CLIENT_AUTH, Certificate, CertificateKey, PkiDevice, PkiSerial, SignatureCheck,
+    is_jeton_ca_name,
+};
 use serde::{Deserialize, Serialize};
 
 use super::is_world_writable;
+use super::older::OlderDetails;
 use super::trusted::{ca_certificate_file, read_certificates};
 
 /// Where easy-rsa 3 and jeton keep the certificates that they have revoked.
@@ -51,6 +54,8 @@ pub struct UnindexedCertificate {
     /// The directory of the PKI.
     pub pki: PathBuf,
     pub file: PathBuf,
+    #[serde(default)]
+    pub older: OlderDetails,
 }
 
 /// Returns the file in which `pki` keeps the certificate `serial` once that is revoked.
@@ -76,20 +81,27 @@ impl UnindexedCertificate {
 #[derive(Debug, Default)]
 pub(super) struct CertificateFiles {
     ca: Option<Certificate>,
-    clients: HashMap<PathBuf, (FileStamp, Option<PkiDevice>)>,
+    clients: HashMap<PathBuf, (FileStamp, Option<(PkiDevice, OlderDetails)>)>,
+}
+
+/// What the certificate files of a PKI add to its index.
+#[derive(Debug, Default)]
+pub(super) struct FileSurvey {
+    pub(super) unindexed: Vec<UnindexedCertificate>,
+    /// The names of the files in which easy-rsa keeps the indexed certificates, without the extension.
+    pub(super) file_names: HashMap<PkiSerial, String>,
 }
 
 impl CertificateFiles {
-    /// Returns the client certificates of the CA in `pki` whose serial numbers are not `indexed`.
-    /// Searches below `pki` and below `server_dirs`.
-    pub(super) fn unindexed(
+    /// Searches below `pki` and below `server_dirs` for the client certificates of the CA in `pki`.
+    pub(super) fn survey(
         &mut self,
         pki: &Path,
         server_dirs: &[PathBuf],
         indexed: &HashSet<PkiSerial>,
-    ) -> Vec<UnindexedCertificate> {
+    ) -> FileSurvey {
         let Some(ca) = read_certificates(&ca_certificate_file(pki)).into_iter().next() else {
-            return Vec::new();
+            return FileSurvey::default();
         };
         if self.ca.as_ref() != Some(&ca) {
             *self = Self { ca: Some(ca.clone()), ..Self::default() };
@@ -101,22 +113,32 @@ impl CertificateFiles {
                 && stem.is_some_and(|serial| indexed.contains(&serial))
         };
 
-        let mut found = Vec::new();
+        let mut found = FileSurvey::default();
         let mut seen = HashSet::new();
         for file in certificate_files(pki, server_dirs).filter(|file| !is_named_after_entry(file)) {
-            if let Some(certificate) = self.client_in(&file, &ca)
-                && !indexed.contains(&certificate.serial)
-                && read_certificates(&file).iter().any(|one| !one.is_ca() && may_be_from(one, &ca))
+            let Some((certificate, mut older)) = self.client_in(&file, &ca) else { continue };
+            let name = chosen_name(&file, certificate.serial);
+            if indexed.contains(&certificate.serial) {
+                // Elsewhere, a file may be any copy.
+                let dir = durable::parent(&file);
+                if let Some(name) = name.filter(|_| dir == pki || dir.ends_with("issued")) {
+                    found.file_names.entry(certificate.serial).or_insert(name);
+                }
+            } else if read_certificates(&file)
+                .iter()
+                .any(|it| may_be_client(it) && may_be_from(it, &ca))
                 && seen.insert(certificate.serial)
             {
-                found.push(UnindexedCertificate { certificate, pki: pki.to_owned(), file });
+                older.file_name = name.filter(|name| name != older.common_name(&certificate.user));
+                let pki = pki.to_owned();
+                found.unindexed.push(UnindexedCertificate { certificate, pki, file, older });
             }
         }
-        found.sort_by_key(|unindexed| unindexed.certificate.serial);
+        found.unindexed.sort_by_key(|unindexed| unindexed.certificate.serial);
         found
     }
 
-    fn client_in(&mut self, file: &Path, ca: &Certificate) -> Option<PkiDevice> {
+    fn client_in(&mut self, file: &Path, ca: &Certificate) -> Option<(PkiDevice, OlderDetails)> {
         if let Some((stamp, client)) = self.clients.get(file)
             && stamp.is_current()
         {
@@ -170,16 +192,38 @@ fn entries(dir: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
     fs::read_dir(dir).into_iter().flatten().flatten().take(FILES_MAX)
 }
 
-fn as_client(certificate: &Certificate, ca: &Certificate) -> Option<PkiDevice> {
-    if certificate.is_ca()
-        || certificate.has_purpose(CLIENT_AUTH) == Some(false)
-        || !certificate.names_issuer(ca)
-    {
+/// Returns the name of `file` without the extension, unless that is the `serial` number.
+fn chosen_name(file: &Path, serial: PkiSerial) -> Option<String> {
+    let stem = file.file_stem()?.to_string_lossy();
+    (stem.parse() != Ok(serial)).then(|| stem.into_owned())
+}
+
+/// Returns `true` if a server may accept `certificate` from a client. That includes one which is marked
+/// as a CA, unless its key usage is only that of a CA.
+///
+/// Source: OpenSSL 3.0, `check_purpose_ssl_client` in `crypto/x509/v3_purp.c`.
+pub(super) fn may_be_client(certificate: &Certificate) -> bool {
+    if certificate.has_purpose(CLIENT_AUTH) == Some(false) {
+        return false;
+    }
+    !certificate.is_ca()
+        || (!certificate.is_self_issued()
+            && !certificate.common_name().is_some_and(|name| is_jeton_ca_name(&name))
+            && certificate
+                .key_usage()
+                .is_none_or(|it| it.digital_signature() || it.key_agreement()))
+}
+
+fn as_client(certificate: &Certificate, ca: &Certificate) -> Option<(PkiDevice, OlderDetails)> {
+    if !may_be_client(certificate) || !certificate.names_issuer(ca) {
         return None;
     }
-    Some(PkiDevice {
-        serial: PkiSerial::from_bytes(certificate.serial())?,
-        user: UserName::new(certificate.common_name()?.as_str()).ok()?,
-        not_after: certificate.not_after().plus(1),
-    })
+    let serial = PkiSerial::from_bytes(certificate.serial())?;
+    let name = certificate.common_name().unwrap_or_default();
+    let (user, not_after) = (serial.listed_name(&name), certificate.not_after().plus(1));
+    let older = OlderDetails::new(Some(CertificateKey::issued_by(ca, serial)), &name);
+    Some((
+        PkiDevice { serial, user, not_after },
+        OlderDetails { is_ca: certificate.is_ca(), ..older },
+    ))
 }

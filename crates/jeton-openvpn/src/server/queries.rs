@@ -34,6 +34,11 @@ impl VpnServer {
         self.ca.is_none() && self.ca_directory.is_none() && self.peer.fingerprints.is_some()
     }
 
+    /// Returns the line that lets several people connect with one certificate.
+    pub fn sharing_line(&self) -> Option<&ConfigLine> {
+        self.duplicate_cn.as_ref().or(self.login.username_as_common_name.as_ref())
+    }
+
     /// Returns the line by which the server may refuse a certificate for its name alone.
     pub fn name_check(&self) -> Option<&ConfigLine> {
         let name = self.peer.x509_name.as_ref().map(|name| &name.place);

@@ -7,13 +7,15 @@ use jeton_core::token::UserName;
 use jeton_ledger::NodeId;
 
 use super::decide::cases::AccessEvidence;
-use super::decide::due::due_last_days;
+use super::decide::doubt::Limitation;
+use super::decide::due::{due_last_days, shut_out_users};
+use super::decide::files::is_recently_revoked;
 use super::decide::problems::{self, NodeProblem, UserProblem, may_have_problems};
 use super::decide::survey::TunnelSurvey;
 use super::state::Access;
 use crate::error::ServiceError;
 use crate::peers::calls::NodeTopic;
-use crate::people::{People, Person, ViewOf, ViewScope};
+use crate::people::{Device, People, Person, ViewOf, ViewScope};
 
 /// How long to wait for the problems of another node.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
@@ -56,6 +58,31 @@ impl Access {
         let overdue = due_last_days(&self.state(), self.ledger.now());
         users.extend(overdue.into_iter().map(|(user, _)| user));
         self.view(ViewScope::Devices, ViewOf::users(&users)).await
+    }
+
+    /// Returns the older certificates among `people` that a server accepts, and that have no owner.
+    pub(crate) async fn unassigned<'a>(
+        &self,
+        people: &'a People,
+    ) -> Result<Vec<&'a Device>, ServiceError> {
+        if people.older.unassigned().next().is_none() {
+            return Ok(Vec::new());
+        }
+        Ok(self.machine_facts().await?.unassigned_devices(people))
+    }
+
+    /// Returns how many of [`Self::unassigned`] are a task, which they are not if they are ignored.
+    pub(crate) async fn unassigned_task(&self, people: &People) -> Result<usize, ServiceError> {
+        let is_ignored = Limitation::Unassigned.is_among(&self.people.settings.load().ignore);
+        Ok(if is_ignored { 0 } else { self.unassigned(people).await?.len() })
+    }
+
+    /// Returns the users who were blocked within the last day, or whose last day has taken effect then.
+    pub(crate) fn recently_shut_out(&self) -> impl Iterator<Item = UserName> + use<> {
+        let (state, now) = (self.state(), self.ledger.now());
+        shut_out_users(&state)
+            .into_iter()
+            .filter(move |user| is_recently_revoked(&state, user, now))
     }
 
     /// Returns the problems without asking another node. The nodes with VPN servers have the rest in

@@ -183,6 +183,8 @@ impl Access {
                 continue;
             }
 
+            // An unblock may follow this verdict at once, and must find the revocations final.
+            self.record_finished_revocations(&people).await;
             let confirmation = self.confirmation(inquiry).await;
             self.complete_cases(&mut cases, &files, &confirmation, inquiry).await;
             let is_recovering = cases.iter().any(Case::awaits_lost_device);

@@ -2,7 +2,7 @@
 
 use jeton_core::text::hex;
 use jeton_core::token::{Batch, KeyId, Nonce, UnixSeconds, UserName};
-use jeton_ledger::{DeviceRef, MachineCredential, PkiDevice, ServerName};
+use jeton_ledger::{Assignment, DeviceRef, MachineCredential, PkiDevice, ServerName};
 use serde::{Deserialize, Serialize};
 
 /// A change of access. `devices` says whether the devices that came from the links are revoked, too.
@@ -36,6 +36,7 @@ pub enum AccessEvent {
         number: u32,
     },
     RevokeCertificate(PkiDevice),
+    Owner(Assignment),
     /// `until` is the first second without access.
     LastDay {
         user: UserName,

@@ -14,6 +14,7 @@ pub mod inspection;
 pub mod links;
 pub mod node;
 pub mod notice;
+pub mod owners;
 pub mod people;
 pub mod probe;
 pub mod problem_names;

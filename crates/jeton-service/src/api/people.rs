@@ -5,7 +5,7 @@ use jeton_core::profile::DownloadName;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
-use jeton_ledger::Note;
+use jeton_ledger::{CertificateKey, Note};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -61,6 +61,49 @@ pub struct DeviceInfo {
     pub(crate) created_at: Option<UnixSeconds>,
     /// `null` unless the certificate is revoked.
     pub revoked_at: Option<UnixSeconds>,
+    /// The common name of a certificate that jeton did not issue.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub common_name: Option<String>,
+    /// The name of that certificate's file without the extension, if it is not the common name.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub file_name: Option<String>,
+    /// Identifies that certificate among those of all PKIs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub certificate_id: Option<CertificateKey>,
+    /// Whether that certificate has no owner, so that `user` is only its own name.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unassigned: bool,
+    /// In a list of the unassigned certificates: why it should not simply go to `user`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = NotAsNamed, required = false)]
+    pub not_as_named: Option<NotAsNamed>,
+}
+
+/// Why a certificate does not go to the user of its own name without a closer look. `odd_name`: its
+/// common name is no user name. `blocked`: that user must be out. `shared_name`: several certificates
+/// have that name. `other_file_name`: its file has another name. `ca`: it is marked as a CA.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum NotAsNamed {
+    OddName,
+    Blocked,
+    SharedName,
+    OtherFileName,
+    Ca,
+}
+
+impl NotAsNamed {
+    /// Returns the reason for people.
+    pub const fn text(self) -> &'static str {
+        match self {
+            Self::OddName => "its common name is not a valid user name",
+            Self::Blocked => "the user of that name is blocked or past the last day",
+            Self::SharedName => "several certificates have that common name",
+            Self::OtherFileName => "its file has another name",
+            Self::Ca => "it is marked as a CA",
+        }
+    }
 }
 
 /// Which CA issued the certificate: jeton's own, or the CA of your PKI.

@@ -103,6 +103,8 @@ pub enum RenewalObstacle {
     AutologinDenied,
     /// jeton has no profile to deliver to the user.
     NoProfile,
+    /// Profiles come from the PKI, which has no certificate with the name of the device's owner.
+    Assigned,
     /// A new profile would expire no later than the device does.
     NoLaterExpiry,
     /// A new profile would have a certificate of the PKI again.

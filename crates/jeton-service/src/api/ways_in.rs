@@ -2,7 +2,8 @@
 
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::UserName;
-use jeton_ledger::{IndexGap, PkiDevice, PkiSerial, RevocationPosition};
+use jeton_ledger::{CertificateKey, IndexGap, PkiDevice, PkiSerial, RevocationPosition};
+use jeton_openvpn::pki::OlderDetails;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -48,6 +49,14 @@ pub struct WayIn {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     pub serial: Option<PkiSerial>,
+    /// With `serial`: the certificate's own name, if it is assigned to a user of another name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = UserName, required = false)]
+    pub certificate_name: Option<UserName>,
+    /// With `serial`: identifies the certificate among those of all PKIs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub certificate_id: Option<CertificateKey>,
     /// Whether jeton is about to close it.
     pub closing: bool,
 }
@@ -75,7 +84,26 @@ pub enum WayInKind {
 
 impl WayIn {
     pub fn new(kind: WayInKind, cause: impl Into<String>, remedy: impl Into<String>) -> Self {
-        Self { kind, cause: cause.into(), remedy: remedy.into(), serial: None, closing: false }
+        Self {
+            kind,
+            cause: cause.into(),
+            remedy: remedy.into(),
+            serial: None,
+            certificate_name: None,
+            certificate_id: None,
+            closing: false,
+        }
+    }
+
+    /// Names the certificate of the PKI that is this way in for `user`.
+    pub(crate) fn of_certificate(
+        self,
+        serial: PkiSerial,
+        user: &UserName,
+        older: &OlderDetails,
+    ) -> Self {
+        let certificate_name = older.own_name.clone().filter(|name| name != user);
+        Self { serial: Some(serial), certificate_name, certificate_id: older.key, ..self }
     }
 
     /// Returns the way in by devices that a restore has lost, which `cause` describes.
@@ -229,7 +257,24 @@ pub struct PkiQuery {
 #[derive(Debug, Deserialize, Serialize)]
 pub struct PkiRequests {
     pub position: RevocationPosition,
-    pub certificates: Vec<PkiDevice>,
+    pub certificates: Vec<PkiRequest>,
+}
+
+/// A certificate to revoke.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct PkiRequest {
+    /// Under its own name, because root knows no owners.
+    #[serde(flatten)]
+    pub certificate: PkiDevice,
+    /// `None` if the node does not find the certificate in a PKI.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<CertificateKey>,
+}
+
+impl From<PkiDevice> for PkiRequest {
+    fn from(certificate: PkiDevice) -> Self {
+        Self { certificate, key: None }
+    }
 }
 
 /// Why root has not revoked some certificates.

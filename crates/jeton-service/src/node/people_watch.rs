@@ -149,11 +149,11 @@ impl Runner {
     }
 }
 
-/// Updates the summary, and returns the connections that the ledger lacks.
+/// Updates the summary, and returns the connections and finished revocations that the ledger lacks.
 fn look(sources: &PeopleSources, ledger: &dyn Ledger) -> Vec<RegistryChange> {
     let Ok(people) = sources.view(ViewScope::Devices, &ViewOf::All) else { return Vec::new() };
     let count = |state| people.devices().filter(|device| device.state == state).count();
-    let with_faults = people.users().filter(|person| person.may_have_faults());
+    let with_faults = people.holders().filter(|person| person.may_have_faults());
     sources.summary.store(Arc::new(PeopleSummary {
         findings: check_people(&people, &sources.settings.load()),
         devices: DeviceState::ALL.map(|state| (state.as_str(), count(state))).into(),
@@ -165,5 +165,5 @@ fn look(sources: &PeopleSources, ledger: &dyn Ledger) -> Vec<RegistryChange> {
     if state.version() < StateVersion::REGISTRY {
         return Vec::new();
     }
-    people.unrecorded_sightings(&state)
+    [people.unrecorded_sightings(&state), people.finished_revocations(&state)].concat()
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use jeton_core::token::UserName;
 use jeton_ledger::{DeviceId, PkiDevice, State, TokenRecord, TokenUse, UserSettings};
-use jeton_openvpn::pki::PkiClient;
+use jeton_openvpn::pki::{OlderDetails, PkiClient};
 
 use super::device::{DAY_S, Device};
 use super::evidence::{Evidence, ViewScope};
@@ -31,7 +31,7 @@ impl People {
         let watched_since = sightings::watched_since(evidence);
         let mut persons: Vec<_> = by_name.0.into_values().collect();
         persons.sort_unstable_by(|left, right| left.name.cmp(&right.name));
-        let other_logins = sightings::other_logins(&persons, evidence.listed_names());
+        let other_logins = sightings::other_logins(&persons, evidence);
         for person in &mut persons {
             person.has_profile |= evidence.serves_any_user && !person.is_former();
             judge_devices(person, evidence);
@@ -40,7 +40,7 @@ impl People {
         }
 
         let pkis = evidence.pkis;
-        let read = pkis.iter().filter(|pki| pki.doubt.is_none());
+        let read = pkis.iter().filter(|pki| pki.doubt.is_none() && !pki.is_of_fingerprints);
         Self {
             now: evidence.now,
             scope: evidence.scope,
@@ -52,7 +52,7 @@ impl People {
             has_renewed_root: pkis.iter().any(|pki| pki.renewed_root.is_some()),
             index_bypasses: pkis.iter().filter_map(|pki| pki.bypassed_by.clone()).collect(),
             server_node: None,
-            odd_names: pkis.iter().flat_map(|pki| pki.odd_names.clone()).collect(),
+            older: Arc::clone(&evidence.older),
             unindexed: pkis.iter().flat_map(|pki| pki.unindexed.clone()).collect(),
             serves_any_user: evidence.serves_any_user,
             delivers_exports: evidence.delivers_exports,
@@ -166,7 +166,7 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
                     revoked_at: client.revoked_at,
                     pki_dir: Some(Arc::clone(&dir)),
                     is_temporary: is_temporary(client, evidence),
-                    ..pki_device(&client.certificate, evidence.state)
+                    ..pki_device(&client.certificate, client.older.clone(), evidence.state)
                 });
             }
         }
@@ -174,9 +174,15 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
         old_root::mark(&mut devices, pki, evidence.now);
     }
 
+    for entry in evidence.pkis.iter().flat_map(|pki| &pki.fingerprints) {
+        if known.insert((entry.certificate.serial, &entry.certificate.user)) {
+            let device = pki_device(&entry.certificate, entry.older.clone(), evidence.state);
+            devices.push(Device { is_fingerprint: true, ..device });
+        }
+    }
     for file in evidence.pkis.iter().flat_map(|pki| &pki.unindexed) {
         if known.insert((file.certificate.serial, &file.certificate.user)) {
-            let device = pki_device(&file.certificate, evidence.state);
+            let device = pki_device(&file.certificate, file.older.clone(), evidence.state);
             // The ledger's revocation outlives the row that jeton had written for it.
             let request = device.revocation_request.filter(|_| file.was_revoked());
             let revoked_at = request.map(|request| request.requested_at);
@@ -185,7 +191,7 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
     }
     for record in evidence.pki_records() {
         if !known.contains(&(record.certificate.serial, &record.certificate.user)) {
-            devices.push(pki_device(&record.certificate, evidence.state));
+            devices.push(pki_device(&record.certificate, OlderDetails::default(), evidence.state));
         }
     }
     devices
@@ -198,9 +204,10 @@ fn is_temporary(client: &PkiClient, evidence: &Evidence<'_>) -> bool {
     is_short && evidence.serves_any_user && evidence.state.registry().access_until(user).is_none()
 }
 
-fn pki_device(certificate: &PkiDevice, state: &State) -> Device {
+fn pki_device(certificate: &PkiDevice, older: OlderDetails, state: &State) -> Device {
     let id = DeviceId::Pki(certificate.serial);
-    let mut device = Device::new(id, certificate.user.clone(), certificate.not_after);
+    let mut device =
+        Device { older, ..Device::new(id, certificate.user.clone(), certificate.not_after) };
     // Two PKIs that count their serial numbers use the same numbers.
     if let Some(record) = state.registry().pki_device(certificate.serial)
         && record.certificate.user == certificate.user
@@ -228,6 +235,7 @@ fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
         device.is_due = device.is_near_expiry(now)
             && !device.is_retired()
             && !device.is_unindexed
+            && !device.is_nameless()
             && person.has_access(now.max(device.expires_at));
     }
     devices.sort_unstable_by_key(|device| (Reverse(device.expires_at), device.id));

@@ -16,8 +16,6 @@ impl Person {
             return connections;
         }
         let devices: Vec<_> = self.devices.iter().map(Device::name).collect();
-        let mut connected = self.devices.iter().filter(|device| device.is_connected);
-        let from_pki = connected.find(|device| device.source() == DeviceSource::Pki);
         for list in lists {
             let tunnels = list.tunnels.as_deref().unwrap_or_default();
             for tunnel in tunnels.iter().filter(|tunnel| !tunnel.is_closed) {
@@ -26,7 +24,7 @@ impl Person {
                 if device.is_some() || self.connected_as.contains(name) {
                     connections.push(UserConnection {
                         server: list.server.clone(),
-                        device: device.or_else(|| from_pki.map(Device::name)),
+                        device: device.or_else(|| self.older_device_as(name).map(Device::name)),
                         source_address: tunnel.details.source,
                         vpn_address: tunnel.details.vpn_address,
                         connected_at: tunnel.since.map(UnixSeconds::new),
@@ -38,6 +36,13 @@ impl Person {
         }
         connections.sort_by_key(|connection| connection.connected_at);
         connections
+    }
+
+    /// Returns the connected older certificate that a server lists under `name`, which may be a login.
+    fn older_device_as(&self, name: &str) -> Option<&Device> {
+        let connected = self.devices.iter().filter(|device| device.is_connected);
+        let older = connected.filter(|device| device.source() == DeviceSource::Pki);
+        older.max_by_key(|it| (it.older_common_name() == Some(name), !it.has_other_name()))
     }
 }
 

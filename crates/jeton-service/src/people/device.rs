@@ -10,7 +10,9 @@ use jeton_ledger::{
     DeviceDetails, DeviceId, DeviceRef, DownloadRecord, PkiDevice, PkiRevocation, ProfileChange,
     State,
 };
+use jeton_openvpn::pki::OlderDetails;
 
+use super::older;
 use crate::api::people::{DeviceSource, DeviceState};
 
 pub(super) const DAY_S: u64 = 86_400;
@@ -48,6 +50,10 @@ pub struct Device {
     pub(crate) pki_dir: Option<Arc<Path>>,
     /// Whether a PKI has the certificate only as a file.
     pub(crate) is_unindexed: bool,
+    /// Whether a server lists the certificate by its fingerprint.
+    pub(crate) is_fingerprint: bool,
+    /// Empty for a certificate from jeton, and for one that only the ledger shows.
+    pub(crate) older: OlderDetails,
     /// A command's request to revoke the certificate in the PKI.
     pub(crate) revocation_request: Option<PkiRevocation>,
 }
@@ -89,6 +95,8 @@ impl Device {
             last_seen: Sighting::Unknown,
             pki_dir: None,
             is_unindexed: false,
+            is_fingerprint: false,
+            older: OlderDetails::default(),
             revocation_request: None,
         }
     }
@@ -107,7 +115,25 @@ impl Device {
 
     /// Returns the name in lists: `alice.4f3c2a10`, or `mira.pki-1a2b3c4d`.
     pub fn name(&self) -> String {
-        self.id.name(&self.user)
+        match self.id {
+            DeviceId::Jeton(_) => self.id.name(&self.user),
+            DeviceId::Pki(serial) => older::device_name(serial, &self.user, &self.older),
+        }
+    }
+
+    /// Returns the common name of a certificate that jeton did not issue.
+    pub(crate) fn older_common_name(&self) -> Option<&str> {
+        matches!(self.id, DeviceId::Pki(_)).then(|| self.older.common_name(&self.user))
+    }
+
+    /// Returns `true` if it is an older certificate whose common name is not the name of its user.
+    pub(crate) fn has_other_name(&self) -> bool {
+        self.older_common_name().is_some_and(|name| name != self.user.as_str())
+    }
+
+    /// Returns `true` if it has no owner, and a common name that is no user name.
+    pub(crate) const fn is_nameless(&self) -> bool {
+        self.older.odd_name.is_some() && !self.older.has_owner()
     }
 
     /// Returns the serial number as `openssl x509 -serial` prints it.

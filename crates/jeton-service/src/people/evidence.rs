@@ -6,11 +6,12 @@ use std::sync::Arc;
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{TokenId, UnixSeconds, UserName};
 use jeton_ledger::{
-    DeviceOrigin, DownloadRecord, PkiRecord, PkiSerial, ProfileChange, State, TokenUse,
-    UserSettings,
+    CertificateKey, DeviceOrigin, DownloadRecord, PkiRecord, PkiSerial, ProfileChange, State,
+    TokenUse, UserSettings,
 };
 use jeton_openvpn::pki::PkiIndex;
 
+use super::older::OlderCertificates;
 use crate::names::NamesByWords;
 
 /// Everything that jeton knows about users at one moment.
@@ -24,6 +25,7 @@ pub struct Evidence<'a> {
     pub(crate) pkis: &'a [PkiIndex],
     /// The names that have had a certificate of a PKI, whether or not the view covers them.
     pub(crate) names_in_pki: Arc<NamesByWords>,
+    pub(crate) older: Arc<OlderCertificates>,
     pub clients: &'a ClientNames,
     /// The users that the source of profiles lists.
     pub(crate) profile_users: &'a [UserName],
@@ -68,13 +70,19 @@ impl ViewOf {
         Self::NamesAndOlder(users.iter().map(|user| user.as_str().to_owned()).collect())
     }
 
-    /// Covers the devices that `text` may name. A serial number or a download shows no user.
+    /// Covers the devices that `text` may name. A serial number, an ID or a download shows no user.
     pub(crate) fn device(text: &str) -> Self {
-        if text.parse::<PkiSerial>().is_ok() || text.parse::<DownloadName>().is_ok() {
+        let is_number = serial_in(text).is_some() || text.parse::<CertificateKey>().is_ok();
+        if is_number || text.parse::<DownloadName>().is_ok() {
             return Self::All;
         }
         Self::Names(vec![text.to_owned()])
     }
+}
+
+/// Returns the serial number that `text` is, alone or as `pki-SERIAL`.
+pub(super) fn serial_in(text: &str) -> Option<PkiSerial> {
+    text.strip_prefix("pki-").unwrap_or(text).parse().ok()
 }
 
 /// Some users, with all that the sources do not find by a user's name. It may have more: what is

@@ -16,6 +16,7 @@ use jeton_openvpn::pki::{PkiByUser, PkiIndex};
 
 use super::device::DAY_S;
 use super::evidence::{ClientNames, SelectedUsers, ViewOf, ViewScope};
+use super::older::OlderCertificates;
 use crate::names::{NameCandidates, NamesByWords};
 
 const FIRST_TOKEN: TokenId = TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) };
@@ -30,6 +31,9 @@ pub(super) struct IndexedSources<'a> {
     pub(super) clients: &'a Arc<ClientNames>,
 }
 
+/// The users whom a view covers, and their certificates in each PKI.
+pub(super) type ViewSelection = (SelectedUsers, Vec<PkiIndex>);
+
 /// Where the sources have each user, and which names are related.
 #[derive(Debug, Default)]
 pub(super) struct UserIndex {
@@ -39,6 +43,7 @@ pub(super) struct UserIndex {
     /// By the numbers of their users.
     links: BTreeSet<(usize, TokenId)>,
     pkis_by_user: Vec<PkiByUser>,
+    older: Arc<OlderCertificates>,
     listed: HashSet<String>,
     logins: NameCandidates<String>,
 
@@ -86,13 +91,10 @@ impl UserIndex {
         }
 
         if !Arc::ptr_eq(&self.seen_pkis, pkis) {
-            for pki in pkis.iter() {
-                let clients = pki.clients.iter().map(|client| &client.certificate);
-                let files = pki.unindexed.iter().map(|file| &file.certificate);
-                for certificate in clients.chain(files) {
-                    self.users.add_in_pki(&certificate.user);
-                }
+            for (certificate, _) in pkis.iter().flat_map(PkiIndex::certificates) {
+                self.users.add_in_pki(&certificate.user);
             }
+            self.older = Arc::new(OlderCertificates::new(pkis));
             self.pkis_by_user = pkis.iter().cloned().map(PkiByUser::new).collect();
             self.seen_pkis = Arc::clone(pkis);
         }
@@ -116,19 +118,18 @@ impl UserIndex {
         Arc::clone(&self.users.in_pki)
     }
 
+    pub(super) fn older(&self) -> Arc<OlderCertificates> {
+        Arc::clone(&self.older)
+    }
+
     pub(super) fn add_users<'a>(&mut self, users: impl IntoIterator<Item = &'a UserName>) {
         for user in users {
             self.users.add(user.as_str());
         }
     }
 
-    /// Returns the users whom a view covers, and their certificates in each PKI; `None` for all
-    /// users. `sources` are those that were just followed.
-    pub(super) fn select(
-        &self,
-        of: &ViewOf,
-        sources: IndexedSources<'_>,
-    ) -> Option<(SelectedUsers, Vec<PkiIndex>)> {
+    /// Returns what a view covers; `None` for all users. `sources` are those that were just followed.
+    pub(super) fn select(&self, of: &ViewOf, sources: IndexedSources<'_>) -> Option<ViewSelection> {
         let mut selected = SelectedUsers::default();
         let names = match of {
             ViewOf::All => return None,
@@ -141,6 +142,7 @@ impl UserIndex {
         };
         for name in names {
             selected.users.extend(self.users.around(name));
+            selected.users.extend(self.owners_around(name));
             selected.logins.extend(self.logins.find(name));
             for user in named_users(name) {
                 selected.logins.extend(self.logins.find(user.as_str()));
@@ -167,6 +169,14 @@ impl UserIndex {
         }
         let pkis = self.pkis_by_user.iter().map(|pki| pki.narrowed_to(&selected.users)).collect();
         Some((selected, pkis))
+    }
+
+    /// Returns the users who have a certificate with `name` as its common name, or as its name in lists
+    /// before it was assigned.
+    fn owners_around(&self, name: &str) -> Vec<UserName> {
+        let names = name.rsplit_once('.').map(|(start, _)| start).into_iter().chain([name]);
+        let certificates = names.flat_map(|name| self.older.called(name));
+        certificates.map(|one| one.certificate.user.clone()).collect()
     }
 }
 

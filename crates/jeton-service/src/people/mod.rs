@@ -9,6 +9,7 @@
 //! connections      who is connected to the VPN servers
 //! evidence         what the view is built from
 //! index            finds the evidence about a few users, for a view of only them
+//! older            the certificates that jeton did not issue, and their owners
 //! build            builds the view
 //! sightings        when a user or a device was last connected
 //! connected        the addresses and the traffic of a user's connections
@@ -17,10 +18,12 @@
 //! view             the view, and the search for a user or a device
 //! to_api           the rows as JSON
 //! findings         devices that expire or are outdated, and users who are revoked only in the PKI
+//! assignment       the plan of `jeton device assign`
 //! binding          why an account at the sign-in provider cannot have a name
 //! renewal, staff   the plans of `jeton device renew` and `jeton user sync`
 //! ```
 
+pub(crate) mod assignment;
 pub mod binding;
 mod build;
 mod connected;
@@ -31,6 +34,7 @@ pub(crate) mod findings;
 mod index;
 pub(crate) mod invitation;
 mod old_root;
+mod older;
 mod person;
 pub(crate) mod renewal;
 mod sightings;
@@ -43,6 +47,8 @@ mod view;
 
 pub(crate) use device::{Device, Sighting};
 pub(crate) use evidence::{ClientNames, Evidence, ViewOf, ViewScope};
+pub(crate) use older::{OlderCertificate, OlderCertificates, OlderPlace};
+pub use older::{count_unassigned, with_owners};
 pub(crate) use person::{Person, UserLink, must_be_out};
 pub(crate) use sightings::download_last_seen;
 pub(crate) use view::{People, PeopleError};

@@ -48,7 +48,7 @@ impl UserLink {
 
 /// Returns `true` if `user` is blocked, or if the user's last day has taken effect.
 pub(crate) fn must_be_out(state: &State, user: &UserName) -> bool {
-    state.access().blocked().contains(user) || state.registry().user(user).is_some_and(has_ended)
+    state.shut_out_by(user).is_some()
 }
 
 /// Returns `true` if any link that `user` got at `issued_at` is revoked, as after a block.
@@ -169,6 +169,11 @@ impl Person {
             && self.missed_link.is_none()
             && self.settings.email.is_none()
             && !self.is_bound()
+    }
+
+    /// Returns `true` if the name stands only for a certificate whose common name is no user name.
+    pub(crate) fn is_placeholder(&self) -> bool {
+        self.devices.iter().any(Device::is_nameless)
     }
 
     /// Returns `true` if nothing is left of the user but revoked certificates of the PKI.

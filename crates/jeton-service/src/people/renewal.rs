@@ -212,7 +212,14 @@ fn profile_obstacle(
     next: Option<NextProfile>,
     now: UnixSeconds,
 ) -> Option<RenewalObstacle> {
-    let Some(next) = next else { return Some(RenewalObstacle::NoProfile) };
+    let Some(next) = next else {
+        let is_assigned = device.has_other_name() && device.older.has_owner();
+        return Some(if is_assigned {
+            RenewalObstacle::Assigned
+        } else {
+            RenewalObstacle::NoProfile
+        });
+    };
     // Two certificates of the same second expire together, even if no CA limits them.
     let is_capped =
         device.created_at != Some(now) && next.expires_at.is_some_and(|at| at <= device.expires_at);

@@ -32,11 +32,11 @@ pub(super) fn watched_since(evidence: &Evidence<'_>) -> Option<UnixSeconds> {
     is_watching.then_some(since)
 }
 
-/// Returns the `listed` names that name no user and no device, under the only user whom each fits.
+/// Returns the listed names that name no user and no device, under the only user whom each fits.
 /// `persons` are sorted by name.
 pub(super) fn other_logins<'a>(
     persons: &[Person],
-    listed: impl Iterator<Item = &'a str>,
+    evidence: &Evidence<'a>,
 ) -> HashMap<UserName, Vec<&'a str>> {
     let find = |name: &str| {
         persons.get(persons.binary_search_by(|person| person.name.as_str().cmp(name)).ok()?)
@@ -44,9 +44,10 @@ pub(super) fn other_logins<'a>(
     let is_known = |name: &str| {
         let owner = name.rsplit_once('.').and_then(|(user, _)| find(user));
         find(name).is_some()
+            || evidence.older.called(name).next().is_some()
             || owner.is_some_and(|owner| owner.devices.iter().any(|device| device.name() == name))
     };
-    let unknown: HashSet<_> = listed.filter(|name| !is_known(name)).collect();
+    let unknown: HashSet<_> = evidence.listed_names().filter(|name| !is_known(name)).collect();
 
     let mut logins = HashMap::<_, Vec<_>>::new();
     if unknown.is_empty() {
@@ -72,7 +73,8 @@ pub(super) fn add(
     let clients = evidence.clients;
     let is_connected =
         |name: &str| clients.connected.as_ref().is_some_and(|all| all.contains(name));
-    let logins = || other_logins.iter().copied().chain([person.name.as_str()]);
+    let own_name = Some(person.name.as_str()).filter(|_| has_own_name(person, evidence));
+    let logins = || other_logins.iter().copied().chain(own_name);
     let listed_at = logins().filter_map(|login| clients.last_listed.get(login).copied()).max();
     person.connected_as = logins().filter(|it| is_connected(it)).map(str::to_owned).collect();
     person.is_connected = !person.connected_as.is_empty();
@@ -82,7 +84,19 @@ pub(super) fn add(
     let has_one_name = clients.has_other_names || other_logins.is_empty();
     let only_fit = listed_at.filter(|_| has_one_name).and_then(|at| only_fit(person, at, evidence));
     let of_only_device = person.settings.last_seen.filter(|_| person.devices.len() == 1);
+    let mut assigned_names = Vec::new();
     for device in &mut person.devices {
+        if device.has_other_name() && !clients.has_other_names {
+            let name = device.older_common_name().filter(|it| is_only_holder(device, it, evidence));
+            let time = name.and_then(|name| clients.last_listed.get(name).copied());
+            let connected_as = name.filter(|name| is_connected(name)).map(str::to_owned);
+            device.last_seen = time.max(of_only_device).map_or(Sighting::Unknown, Sighting::At);
+            device.is_connected = connected_as.is_some();
+            person.is_connected |= device.is_connected;
+            assigned_names.extend(connected_as);
+            user_time = user_time.max(time);
+            continue;
+        }
         if let DeviceId::Pki(_) = device.id {
             let is_listed = only_fit == Some(device.id);
             let time = listed_at.filter(|_| is_listed).max(of_only_device);
@@ -102,19 +116,38 @@ pub(super) fn add(
         user_time = user_time.max(time).max(saved);
     }
 
+    person.connected_as.append(&mut assigned_names);
     person.last_seen = user_time.map_or(Sighting::Unknown, Sighting::At);
     if let Some(watched_since) = watched_since {
         mark_never_seen(person, watched_since, evidence.has_plain_names);
     }
 }
 
+/// Returns `false` if a server lists the name of `person` only for a certificate of another owner.
+fn has_own_name(person: &Person, evidence: &Evidence<'_>) -> bool {
+    let mut holders = evidence.older.called(person.name.as_str()).peekable();
+    evidence.has_plain_names
+        || evidence.clients.has_other_names
+        || holders.peek().is_none()
+        || holders.any(|one| one.certificate.user == person.name)
+}
+
+/// Returns `true` if no other valid certificate has the common `name` of `device`.
+fn is_only_holder(device: &Device, name: &str, evidence: &Evidence<'_>) -> bool {
+    let mut valid = evidence.older.called(name).filter(|one| one.is_valid(evidence.now));
+    valid.all(|one| DeviceId::Pki(one.certificate.serial) == device.id)
+}
+
 /// Returns the only device that a server can have listed under the user's name at `listed_at`.
 fn only_fit(person: &Person, listed_at: UnixSeconds, evidence: &Evidence<'_>) -> Option<DeviceId> {
-    let are_all_plain = evidence.has_plain_names || evidence.clients.has_other_names;
     let mut fitting = person.devices.iter().filter(|device| {
+        let has_user_name = match device.id {
+            DeviceId::Jeton(_) => evidence.has_plain_names,
+            DeviceId::Pki(_) => !device.has_other_name(),
+        };
         // A tunnel outlasts its certificate until the next renegotiation.
         listed_at < device.ends_at().plus(DAY_S)
-            && (are_all_plain || matches!(device.id, DeviceId::Pki(_)))
+            && (has_user_name || evidence.clients.has_other_names)
     });
     let first = fitting.next()?;
     fitting.next().is_none().then_some(first.id)

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use jeton_core::profile::{Fingerprint, ProfileError};
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
-use jeton_ledger::{DeviceOrigin, Ledger, ProfileChange, SeenParts, StateVersion};
+use jeton_ledger::{DeviceOrigin, Ledger, ProfileChange, SeenParts, State, StateVersion};
 use jeton_openvpn::findings::{PublishedPkis, ServerNames, UserRules, VpnFinding};
 use jeton_openvpn::pki::reader::{PkiPlaces, PkiReader};
 use jeton_openvpn::pki::{PkiClient, PkiIndex};
@@ -16,7 +16,8 @@ use parking_lot::Mutex;
 
 use super::connections::ConnectionTable;
 use super::evidence::SelectedUsers;
-use super::index::{IndexedSources, UserIndex};
+use super::index::{IndexedSources, UserIndex, ViewSelection};
+use super::older::{OlderCertificates, OwnedPkis};
 use crate::activity::Activity;
 use crate::people::{ClientNames, Evidence, People, ViewOf, ViewScope};
 use crate::redeem::ProfileStore;
@@ -47,6 +48,7 @@ struct PkiReaders {
     published: PublishedPkis,
     merged: Arc<[PkiIndex]>,
     merged_from: [Arc<[PkiIndex]>; 2],
+    owned: OwnedPkis,
 }
 
 /// The sources as [`PeopleSources::has_changed`] last saw them. The default has seen none.
@@ -119,14 +121,15 @@ impl PeopleSources {
     /// Only [`ViewScope::Everything`] looks into the source of profiles, and so can fail.
     pub(crate) fn view(&self, scope: ViewScope, of: &ViewOf) -> Result<People, ProfileError> {
         let settings = self.settings.load_full();
+        let (pkis, state) = self.owned_pkis(&settings);
         let sources = IndexedSources {
-            pkis: &self.pkis(&settings),
+            pkis: &pkis,
             now: self.ledger.now(),
             scope,
-            state: &self.ledger.copy().state,
+            state: &state,
             clients: &self.connections.names(),
         };
-        let selected = self.select(of, sources)?;
+        let (selected, older) = self.select(of, sources)?;
         let (selection, pkis) = match &selected {
             Some((selection, pkis)) => (Some(selection), pkis.as_slice()),
             None => (None, &**sources.pkis),
@@ -158,6 +161,7 @@ impl PeopleSources {
             state: sources.state,
             pkis,
             names_in_pki: self.index.lock().names_in_pki(),
+            older,
             clients: sources.clients,
             profile_users: &profile_users,
             serves_any_user: self.profiles.serves_any_user(),
@@ -174,7 +178,7 @@ impl PeopleSources {
         &self,
         of: &ViewOf,
         sources: IndexedSources<'_>,
-    ) -> Result<Option<(SelectedUsers, Vec<PkiIndex>)>, ProfileError> {
+    ) -> Result<(Option<ViewSelection>, Arc<OlderCertificates>), ProfileError> {
         let mut index = self.index.lock();
         index.follow(sources);
         if sources.scope == ViewScope::Everything {
@@ -182,7 +186,7 @@ impl PeopleSources {
             let users = self.profiles.with_source(|source| source.possible_users(seen))?;
             index.add_users(&users);
         }
-        Ok(index.select(of, sources))
+        Ok((index.select(of, sources), index.older()))
     }
 
     fn profile_users(&self, some: Option<&SelectedUsers>) -> Result<Vec<UserName>, ProfileError> {
@@ -228,6 +232,15 @@ impl PeopleSources {
         ServerNames::read(&settings.pki_places.servers, published, &self.pkis(&settings), now)
     }
 
+    /// Returns the PKIs with the owners of their certificates, and the state that has these owners.
+    fn owned_pkis(&self, settings: &PeopleSettings) -> (Arc<[PkiIndex]>, State) {
+        let pkis = self.pkis(settings);
+        // Under the lock, so that `owned` never goes back to an earlier state.
+        let mut readers = self.pki_readers.lock();
+        let state = self.ledger.copy().state;
+        (readers.owned.get(pkis, &state), state)
+    }
+
     /// Returns the same `Arc` while the PKIs are unchanged.
     fn pkis(&self, settings: &PeopleSettings) -> Arc<[PkiIndex]> {
         let mut readers = self.pki_readers.lock();
@@ -248,7 +261,7 @@ impl PeopleSources {
 }
 
 /// Prefers the indexes that the node has read itself, which are never behind. Root knows better
-/// which certificates are not a client's, and when each begins, because the node may not open them.
+/// which certificates are not a client's, and what their files show, because the node may not open them.
 fn merge(own: &[PkiIndex], published: Vec<PkiIndex>) -> Vec<PkiIndex> {
     let mut merged = published;
     for index in own {
@@ -259,7 +272,8 @@ fn merge(own: &[PkiIndex], published: Vec<PkiIndex>) -> Vec<PkiIndex> {
                 let mut index = index.clone();
                 let others: HashSet<_> = from_root.others.iter().collect();
                 index.clients.retain(|client| !others.contains(&client.certificate.serial));
-                add_start_dates(&mut index.clients, &from_root.clients);
+                add_file_details(&mut index.clients, &from_root.clients);
+                index.allows_sharing |= from_root.allows_sharing;
                 index.unindexed = std::mem::take(&mut from_root.unindexed);
                 index.bypassed_by = from_root.bypassed_by.take();
                 index.other_names.append(&mut from_root.other_names);
@@ -271,12 +285,16 @@ fn merge(own: &[PkiIndex], published: Vec<PkiIndex>) -> Vec<PkiIndex> {
     merged
 }
 
-fn add_start_dates(clients: &mut [PkiClient], from_root: &[PkiClient]) {
+fn add_file_details(clients: &mut [PkiClient], from_root: &[PkiClient]) {
     let key = |client: &PkiClient| (client.certificate.serial, client.certificate.not_after);
-    let starts: HashMap<_, _> =
-        from_root.iter().filter_map(|client| Some((key(client), client.not_before?))).collect();
-    for client in clients.iter_mut().filter(|client| client.not_before.is_none()) {
-        client.not_before = starts.get(&key(client)).copied();
+    let known: HashMap<_, _> = from_root.iter().map(|client| (key(client), client)).collect();
+    for client in clients {
+        if let Some(known) = known.get(&key(client)) {
+            client.not_before = client.not_before.or(known.not_before);
+            if known.older.key.is_some() {
+                client.older.clone_from(&known.older);
+            }
+        }
     }
 }
 

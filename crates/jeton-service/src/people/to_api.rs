@@ -1,27 +1,10 @@
 //! The rows of the view as JSON.
 
-use jeton_core::text::counted;
-
 use super::device::{Device, Sighting};
 use super::person::Person;
 use super::view::People;
 use crate::api::people::DeviceInfo;
 use crate::api::users::UserInfo;
-
-impl People {
-    /// Returns what a list of users or devices may lack.
-    pub fn warnings(&self) -> Vec<String> {
-        let mut warnings = self.doubts();
-        if let Some(example) = self.odd_names.first() {
-            warnings.push(format!(
-                "the lists leave out {} of the PKI whose common name is not a possible user name, \
-                 such as {example:?}",
-                counted(self.odd_names.len(), "valid certificate")
-            ));
-        }
-        warnings
-    }
-}
 
 impl Person {
     pub(crate) fn to_api(&self, people: &People, shows_email: bool) -> UserInfo {
@@ -63,6 +46,11 @@ impl Device {
             profile_type: self.kind,
             created_at: self.created_at,
             revoked_at: self.revoked_at,
+            common_name: self.older_common_name().map(str::to_owned),
+            file_name: self.older.file_name.clone(),
+            certificate_id: self.older.key,
+            unassigned: self.older.key.is_some() && !self.older.has_owner(),
+            not_as_named: None,
         }
     }
 }

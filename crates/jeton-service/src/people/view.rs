@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{PkiSerial, UserSettings};
+use jeton_ledger::{CertificateKey, RegistryChange, State, StateVersion, UserSettings};
 use jeton_openvpn::pki::UnindexedCertificate;
 use thiserror::Error;
 
 use super::binding::AdoptionError;
 use super::device::Device;
-use super::evidence::ViewScope;
+use super::evidence::{ViewScope, serial_in};
+use super::older::OlderCertificates;
 use super::person::Person;
-use crate::api::people::DeviceSource;
 use crate::names::{NameIndex, NamesByWords};
 
 /// The most names that an error suggests.
@@ -39,8 +39,8 @@ pub struct People {
     pub(crate) index_bypasses: Vec<PathBuf>,
     /// The address of the node beside the VPN server, if this node is beside none.
     pub(crate) server_node: Option<String>,
-    /// The valid client certificates that belong to no user, by their common names.
-    pub(crate) odd_names: Vec<String>,
+    /// All certificates that jeton did not issue, whether or not this view covers their users.
+    pub(crate) older: Arc<OlderCertificates>,
     /// The client certificates that a PKI has as files, although its index lacks them.
     pub(crate) unindexed: Vec<UnindexedCertificate>,
     /// Whether each device gets a certificate, so that any user can have a profile.
@@ -96,6 +96,11 @@ fn suggestion(names: &[String]) -> String {
 impl People {
     /// Returns the users, sorted by name.
     pub fn users(&self) -> impl Iterator<Item = &Person> {
+        self.holders().filter(|person| !person.is_placeholder())
+    }
+
+    /// Returns the users, and the placeholders for certificates that have neither owner nor user name.
+    pub(crate) fn holders(&self) -> impl Iterator<Item = &Person> {
         self.without_doctor().filter(|person| !person.is_former())
     }
 
@@ -130,7 +135,8 @@ impl People {
     /// Returns `true` if a device that jeton knows may have `user` as its common name.
     pub(crate) fn has_plain_certificate(&self, user: &UserName) -> bool {
         let mut devices = self.user(user).into_iter().flat_map(|person| &person.devices);
-        devices.any(|device| self.has_plain_names || !device.is_from_jeton())
+        devices.any(|it| self.has_plain_names || !(it.is_from_jeton() || it.has_other_name()))
+            || self.older.called(user.as_str()).next().is_some()
     }
 
     /// Returns `true` if the source of profiles has files of `person`.
@@ -174,20 +180,16 @@ impl People {
     /// Returns the device that `text` names: by its listed name, its serial number, the first line
     /// of its profile, or a common name that no other working device has.
     pub(crate) fn find_device(&self, text: &str) -> Result<&Device, PeopleError> {
-        let serial = text.parse::<PkiSerial>().ok().map(|serial| serial.to_string());
-        let download = text.parse::<DownloadName>().ok();
-        let is_named = |device: &&Device| {
-            (text.starts_with(device.user.as_str()) && device.name() == text)
-                || serial.as_ref().is_some_and(|serial| device.serial() == *serial)
-                || download.is_some_and(|name| device.download_name() == Some(name))
-        };
-        let mut found: Vec<_> = self.devices().filter(is_named).collect();
+        self.only_device(text, &self.devices_called(text, self.devices()))
+    }
 
-        // A name such as `ada` may be a serial number, too.
-        let owner = UserName::new(text).ok().and_then(|name| self.user(&name));
-        found.extend(owner.into_iter().flat_map(|owner| self.devices_named_after(owner)));
-
-        match found.as_slice() {
+    /// Returns the one device that was `found` for `text`.
+    pub(super) fn only_device<'a>(
+        &self,
+        text: &str,
+        found: &[&'a Device],
+    ) -> Result<&'a Device, PeopleError> {
+        match found {
             // Certificates of two PKIs with the same user and serial number are revoked together.
             [first, rest @ ..]
                 if rest.iter().all(|other| other.id == first.id && other.user == first.user) =>
@@ -195,6 +197,7 @@ impl People {
                 Ok(found.iter().copied().find(|device| device.is_working()).unwrap_or(first))
             }
             [] => {
+                let owner = UserName::new(text).ok().and_then(|name| self.user(&name));
                 let devices = owner.into_iter().flat_map(Person::working_devices);
                 let similar: Vec<_> = devices.map(Device::name).collect();
                 Err(match self.server_node.clone() {
@@ -202,18 +205,55 @@ impl People {
                     Some(_) | None => PeopleError::NoDevice { similar },
                 })
             }
-            _ => Err(PeopleError::AmbiguousDevice(found.into_iter().map(Device::name).collect())),
+            _ => Err(PeopleError::AmbiguousDevice(found.iter().map(|it| it.name()).collect())),
         }
     }
 
-    /// Returns the devices whose common name is the name of `owner`. Prefers working devices.
-    fn devices_named_after<'a>(&self, owner: &'a Person) -> Vec<&'a Device> {
-        let (working, ended): (Vec<_>, Vec<_>) = owner
-            .devices
-            .iter()
-            .filter(|device| self.has_plain_names || device.source() == DeviceSource::Pki)
-            .partition(|device| device.is_working());
-        if working.is_empty() { ended } else { working }
+    /// Returns those of `devices` that `text` may name. Of those that have it only as their common
+    /// name, it prefers the working ones.
+    pub(super) fn devices_called<'a>(
+        &self,
+        text: &str,
+        devices: impl Iterator<Item = &'a Device>,
+    ) -> Vec<&'a Device> {
+        let serial = serial_in(text).map(|serial| serial.to_string());
+        let download = text.parse::<DownloadName>().ok();
+        let key = text.parse::<CertificateKey>().ok();
+        let is_named_after = |device: &Device, user: &UserName| {
+            text.starts_with(user.as_str()) && device.id.name(user) == text
+        };
+
+        // A name such as `ada` may be a serial number, too.
+        let (mut found, mut with_common_name) = (Vec::new(), Vec::new());
+        for device in devices {
+            let plain_name = self.has_plain_names.then(|| device.user.as_str());
+            if is_named_after(device, &device.user)
+                || device.older.own_name.as_ref().is_some_and(|own| is_named_after(device, own))
+                || serial.as_ref().is_some_and(|serial| device.serial() == *serial)
+                || download.is_some_and(|name| device.download_name() == Some(name))
+                || (key.is_some() && device.older.key == key)
+            {
+                found.push(device);
+            } else if device.older_common_name().or(plain_name) == Some(text) {
+                with_common_name.push(device);
+            }
+        }
+        if with_common_name.iter().any(|device| device.is_working()) {
+            with_common_name.retain(|device| device.is_working());
+        }
+        [found, with_common_name].concat()
+    }
+
+    /// Returns the changes that make final each request which the PKI has carried out.
+    pub(crate) fn finished_revocations(&self, state: &State) -> Vec<RegistryChange> {
+        if state.version() < StateVersion::FINISHED_REVOCATIONS {
+            return Vec::new();
+        }
+        let finished = self.devices().filter(|device| {
+            device.revoked_at.is_some()
+                && device.revocation_request.is_some_and(|it| !it.is_final())
+        });
+        finished.filter_map(Device::pki_certificate).map(RegistryChange::RevokedInPki).collect()
     }
 
     /// Returns `true` if `person` has had a device for `seconds`, and was not connected in that

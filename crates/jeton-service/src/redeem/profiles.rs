@@ -9,7 +9,7 @@ use jeton_core::token::{ProfileKind, UserName};
 use jeton_ledger::{Ledger, ProfileBasis};
 use jeton_openvpn::findings::Stops;
 
-use super::cache::{CacheSizes, RenderedProfiles};
+use super::cache::{CacheSizes, Rendered, RenderedProfiles};
 
 /// The source of profiles, which a reload replaces, and the profiles that cannot connect.
 #[derive(Debug)]
@@ -66,6 +66,32 @@ impl ProfileStore {
         self.rendered.load().source.serves_any_user()
     }
 
+    /// Returns `true` if links deliver the certificates of the PKI.
+    pub(crate) fn is_from_pki(&self) -> bool {
+        self.rendered.load().source.delivers_from_pki()
+    }
+
+    /// Rejects the profile of `user` if it has a certificate of the PKI that someone else owns.
+    pub(super) fn check_owner(
+        &self,
+        profiles: &RenderedProfiles,
+        rendered: &Rendered,
+        user: &UserName,
+    ) -> Result<(), ProfileError> {
+        if !profiles.source.delivers_from_pki() {
+            return Ok(());
+        }
+        let Some((serial, not_after)) = profiles.facts(rendered).certificate else { return Ok(()) };
+        let state = self.ledger.copy().state;
+        let owners: Vec<_> = state.owners().of_any_ca(serial, not_after).collect();
+        match owners.first() {
+            Some(&owner) if !owners.contains(&user) => {
+                Err(ProfileError::CertificateAssigned { user: user.clone(), owner: owner.clone() })
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+
     /// Returns `true` if one download can be ended without the others.
     #[must_use]
     pub fn has_download_keys(&self) -> bool {
@@ -84,7 +110,9 @@ impl ProfileStore {
     ///
     /// [`ProfileError`] if there is none to deliver.
     pub fn load(&self, user: &UserName, kind: ProfileKind) -> Result<Profile, ProfileError> {
-        let rendered = self.rendered.load().load(user, kind, self.ledger.now(), Instant::now())?;
+        let profiles = self.rendered.load();
+        let rendered = profiles.load(user, kind, self.ledger.now(), Instant::now())?;
+        self.check_owner(&profiles, &rendered, user)?;
         Ok(rendered.profile.clone())
     }
 

@@ -16,6 +16,7 @@ mod leaver_question;
 mod leaving_day;
 mod name_remarks;
 pub mod orders_csv;
+pub mod owner_table;
 mod people;
 mod people_table;
 pub mod sheet;

@@ -11,7 +11,7 @@ use jeton_core::token::NewUserName;
 
 use super::account_state::{AccountColumns, AccountState};
 use super::appearance::{CellAddress, CellOrigin};
-use super::cell_rows::TableLine;
+use super::cell_rows::{TableLine, TableLines};
 use super::column_names::{key, may_be_user};
 use super::excerpts::{excerpt, listed};
 use super::heading::{Heading, TableOptions};
@@ -214,9 +214,14 @@ impl PeopleTable {
         self.sheet.appearance.hidden_columns.contains(&column)
     }
 
+    /// Returns every line below the header, whatever it looks like.
+    pub(super) fn all_lines(&self) -> TableLines<'_> {
+        self.heading.body(&self.sheet.text)
+    }
+
     fn lines(&self) -> People<'_> {
         People::new(
-            self.heading.body(&self.sheet.text),
+            self.all_lines(),
             self.heading.header(),
             self.heading.user,
             &self.accounts,
@@ -225,7 +230,7 @@ impl PeopleTable {
     }
 
     /// Rejects a line with more cells than the header, or with fewer in a text file.
-    fn check_width(&self, line: &TableLine<'_>) -> Result<(), LineError> {
+    pub(super) fn check_width(&self, line: &TableLine<'_>) -> Result<(), LineError> {
         let width = self.heading.width();
         let is_longer = line.cells.iter().skip(width).any(|cell| !cell.is_empty());
         let is_shorter = line.cells.len() < width && !self.sheet.is_ragged;

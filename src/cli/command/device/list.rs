@@ -17,12 +17,15 @@ Examples:
   jeton device list
   jeton device list --user alice --all     # also expired and revoked devices
   jeton device list --due                  # the devices that need a new link
+  jeton device list --unassigned           # the older certificates without an owner
 
 STATE is valid, expiring (within 30 days), outdated (the server's address, TLS key or root CA
 has changed), replaced (its renewal link was used), expired or revoked.
 
 LAST SEEN is `unknown` if the server lists only the user's name, or if the device is older than
 jeton's record of connections. `jeton user list` has the time for the user. Times are in UTC.";
+
+pub(super) const ALL_ASSIGNED: &str = "No certificate needs an owner.";
 
 /// List the devices, including the client certificates in your PKI
 #[derive(Args)]
@@ -41,15 +44,22 @@ pub(super) struct DeviceListArgs {
     #[arg(long)]
     due: bool,
 
+    /// Only the certificates from before jeton that work and have no owner
+    #[arg(long, conflicts_with_all = ["all", "due"])]
+    unassigned: bool,
+
     /// Output format
     #[arg(long, value_enum, default_value_t = ListFormat::Text)]
     format: ListFormat,
 }
 
 pub(super) fn run(args: DeviceListArgs, node: &AdminClient) -> Result<(), Failure> {
-    let DeviceListArgs { user, all, due, format } = args;
-    let list = node.devices(&DeviceFilter { user, all, due })?;
+    let DeviceListArgs { user, all, due, unassigned, format } = args;
+    let list = node.devices(&DeviceFilter { user, all, due, unassigned })?;
     match format {
+        ListFormat::Text if unassigned && list.devices.is_empty() => output::remark(ALL_ASSIGNED),
+        ListFormat::Text if unassigned => output::show(&with_own_names(&list.devices).to_text())?,
+        ListFormat::Csv if unassigned => output::show(&for_assigning(&list.devices).to_csv()?)?,
         ListFormat::Text if list.devices.is_empty() => output::remark(match (due, all) {
             (true, _) => "No device is due for renewal.",
             (false, true) => "There are no devices.",
@@ -111,6 +121,41 @@ fn for_spreadsheets(devices: &[DeviceInfo]) -> Table {
             ("last_seen", |device| json!(device.last_seen)),
             ("never_seen", |device| json!(device.never_seen)),
             ("serial", |device| json!(device.serial)),
+        ],
+    )
+}
+
+/// Returns the table of older certificates, with all that shows whose each may be.
+pub(super) fn with_own_names(devices: &[DeviceInfo]) -> Table {
+    Table::from_items(
+        devices,
+        &[
+            ("name", |device| json!(device.name)),
+            ("common name", |device| json!(device.common_name)),
+            ("file", |device| json!(device.file_name)),
+            ("state", |device| json!(device.state)),
+            ("expires", |device| json!(device.expires_at)),
+            ("last seen", |device| {
+                last_seen_text(device.connected, device.last_seen, device.never_seen).into()
+            }),
+        ],
+    )
+}
+
+/// Returns the table that `jeton device assign --csv` reads.
+fn for_assigning(devices: &[DeviceInfo]) -> Table {
+    Table::from_items(
+        devices,
+        &[
+            ("name", |device| json!(device.name)),
+            ("user", |device| json!(device.user)),
+            ("common_name", |device| json!(device.common_name)),
+            ("file", |device| json!(device.file_name)),
+            ("state", |device| json!(device.state)),
+            ("expires_at", |device| json!(device.expires_at)),
+            ("last_seen", |device| json!(device.last_seen)),
+            ("serial", |device| json!(device.serial)),
+            ("certificate_id", |device| json!(device.certificate_id)),
         ],
     )
 }

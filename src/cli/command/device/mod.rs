@@ -1,5 +1,6 @@
 //! `jeton device`: the certificates with which users connect.
 
+mod assign;
 mod choice;
 mod label;
 pub(super) mod list;
@@ -20,7 +21,7 @@ Examples:
   jeton device list --user alice
   jeton device label alice.4f3c2a10 'work phone'";
 
-/// List, label, renew and revoke the devices of users
+/// List, assign, label, renew and revoke the devices of users
 ///
 /// A device is one client certificate, from jeton or from your PKI. These commands need the running
 /// service and its admin key.
@@ -37,6 +38,7 @@ pub(crate) struct DeviceArgs {
 #[derive(Subcommand)]
 enum DeviceCommand {
     List(list::DeviceListArgs),
+    Assign(assign::AssignArgs),
     Label(label::LabelArgs),
     Revoke(revoke::RevokeDeviceArgs),
     Renew(renew::RenewArgs),
@@ -47,6 +49,7 @@ pub(crate) fn run(args: DeviceArgs, global: &Global) -> Result<(), Failure> {
     let node = args.node.open(global)?;
     notice::around(&node, || match args.command {
         DeviceCommand::List(args) => list::run(args, &node),
+        DeviceCommand::Assign(args) => assign::run(&args, &node, config),
         DeviceCommand::Revoke(args) => revoke::run(&args, &node, config),
         DeviceCommand::Label(args) => label::run(args, &node),
         DeviceCommand::Renew(renew) => {

@@ -143,6 +143,10 @@ pub(super) fn skipped<'a>(renewals: impl Iterator<Item = &'a PlannedRenewal>, re
                 "jeton has no profile for their users",
                 "`jeton mint --user NAME --dry-run` names the cause",
             ),
+            RenewalObstacle::Assigned => (
+                "they are assigned to users who have no certificate of their own name in the PKI",
+                "issue a certificate with the owner's name, or give jeton a CA: see `jeton ca new --help`",
+            ),
             RenewalObstacle::NoLaterExpiry => (
                 "a new profile would not be valid for longer",
                 "first renew the CA, or the user's certificate if profiles come from the PKI",

@@ -51,7 +51,7 @@ pub(super) fn run(
 
     // Root must not revoke several certificates on the word of the service.
     let targets = pki_targets(&recorded.user, &recorded.open_ways);
-    if targets.len() > 1 {
+    if targets.iter().any(|target| Some(target.serial) != targets.first().map(|it| it.serial)) {
         let cause = "the service has named several certificates for one device";
         return Err(Failure::say(cause, "the PKI is unchanged; see the log of the service"));
     }

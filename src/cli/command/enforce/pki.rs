@@ -2,6 +2,7 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
+use jeton_core::text::plain_text::one_line;
 use jeton_service::api::ways_in::PkiQuery;
 use jeton_service::enforce::pki::{CrlRenewal, PkiOutcome, PkiService, PkiTarget};
 use jeton_service::enforce::{EnforcementSettings, StateSource as _};
@@ -62,8 +63,8 @@ fn print_renewal(renewal: &CrlRenewal) {
 }
 
 fn print(outcome: &PkiOutcome) {
-    for PkiTarget { serial, user } in &outcome.revoked {
-        output::remark(&format!("the PKI has revoked the certificate {serial} of {user}"));
+    for PkiTarget { serial, name, .. } in &outcome.revoked {
+        output::remark(&format!("the PKI has revoked the certificate {serial} of {name}"));
     }
     obstacle_warnings(outcome).iter().for_each(output::report);
 }
@@ -84,9 +85,10 @@ pub(super) fn approve(args: &ApproveArgs, config: &Config) -> Result<(), Failure
     if waiting.is_empty() {
         return output::show("no certificate waits for approval\n");
     }
-    for PkiTarget { serial, user } in &waiting {
-        output::show(&format!("{serial}  {user}\n"))?;
+    for (PkiTarget { serial, .. }, common_name) in &waiting {
+        output::show(&format!("{serial}  {}\n", one_line(common_name)))?;
     }
+    let (waiting, _): (Vec<_>, Vec<_>) = waiting.into_iter().unzip();
 
     let count = counted(waiting.len(), "certificate");
     let is_approved =

@@ -116,10 +116,10 @@ impl Access {
             // Another node may know the name, or the user who was meant.
             match case.subject.user() {
                 Some(user) if user.is_known => (info.known, info.did_you_mean) = (Some(true), None),
-                Some(user) if info.known == Some(false) => {
-                    info.did_you_mean = user.related.first().cloned();
+                Some(user) => {
+                    info.did_you_mean = user.related.first().or(user.mistyped.as_ref()).cloned();
                 }
-                Some(_) | None => {}
+                None => {}
             }
             (info.verdict, info.summary) = (Some(judged.verdict), Some(judged.summary));
             (info.open_ways, info.doubts) = (judged.open_ways, judged.doubts);

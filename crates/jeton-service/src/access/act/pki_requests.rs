@@ -9,10 +9,11 @@ use std::time::Duration;
 use jeton_ledger::{AccessChange, StateVersion, WatchTopic};
 use tokio::time::sleep;
 
-use crate::access::decide::due::{request, shut_out_since, unrequested};
+use crate::access::decide::due::{for_root, request, shut_out_since, unrequested};
 use crate::access::state::Access;
+use crate::api::ways_in::{PkiQuery, PkiRequests};
 use crate::error::ServiceError;
-use crate::people::{ViewOf, ViewScope};
+use crate::people::{People, ViewOf, ViewScope};
 use crate::wake;
 
 const LOG_TARGET: &str = "jeton::admin::access::last_day";
@@ -40,6 +41,28 @@ impl Access {
                 wake::next(&mut changes).await;
             }
         }
+    }
+
+    /// Takes root's report in `query`, and returns what root is to revoke, unless it has that already.
+    pub(crate) async fn pki_requests(
+        &self,
+        query: PkiQuery,
+    ) -> Result<Option<PkiRequests>, ServiceError> {
+        let Some(mut requests) = self.machine.answer(query, &self.state(), self.ledger.now())
+        else {
+            return Ok(None);
+        };
+        if !requests.certificates.is_empty() {
+            let people = self.view(ViewScope::Devices, ViewOf::Names(Vec::new())).await?;
+            requests.certificates = for_root(&requests.certificates, &people.older);
+        }
+        Ok(Some(requests))
+    }
+
+    /// Records which requests for the users in `people` the PKI has carried out.
+    pub(in crate::access) async fn record_finished_revocations(&self, people: &People) {
+        // After an error, the node's next look at all users does it.
+        let _ = self.ledger.register(people.finished_revocations(&self.state())).await;
     }
 
     /// Records the missing requests for the users who were shut out since the last call.

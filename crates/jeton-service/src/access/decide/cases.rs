@@ -81,7 +81,16 @@ impl Case {
     /// Returns what the ledger and the files say about `judged`.
     pub(crate) fn new(judged: &Judged, files: &FileEvidence<'_>, names: &OtherNames<'_>) -> Self {
         match judged {
-            Judged::User(user) => Self::of_user(names.judged_user(user), files),
+            Judged::User(user) => {
+                let other_owners = files.facts.other_owners(user, files.people);
+                let judged = JudgedUser { other_owners, ..names.judged_user(user) };
+                let mut case = Self::of_user(judged, files);
+                // Only a verdict has these doubts, because they are no problem for `jeton status`.
+                if !files.is_relayed {
+                    case.reasons.doubts.extend(names.owner_doubts(user, &files.facts));
+                }
+                case
+            }
             Judged::Device(user, id) => Self::of_device(user, *id, files),
             Judged::Revocation(new) => Self::of_revocation(new, files),
         }
@@ -123,7 +132,10 @@ impl Case {
             let reasons = files.own_part(reasons);
             // Until the servers refuse the certificate, its client would only connect again.
             let until = files.people.now;
-            let devices = RevokedDevices { names: BTreeSet::new(), has_plain_name: true, until };
+            let own_name =
+                device.filter(|it| it.has_other_name()).and_then(|it| it.older_common_name());
+            let names = BTreeSet::from_iter(own_name.map(str::to_owned));
+            let devices = RevokedDevices { has_plain_name: names.is_empty(), names, until };
             let scope = TunnelScope { user: user.clone(), devices: Some(devices) };
             let scopes = Vec::from_iter(reasons.open_ways.is_empty().then_some(scope));
             return Self {
@@ -206,7 +218,8 @@ impl Case {
     /// block has a doubt. A similar name is no reason.
     pub(crate) fn unfinished_user(&self, state: &State, now: UnixSeconds) -> Option<&UserName> {
         let (user, reasons) = (&self.subject.user()?.name, &self.reasons);
-        let has_doubt = !reasons.doubts.is_empty() && is_recently_revoked(state, user, now);
+        let has_doubt = reasons.doubts.iter().any(|doubt| doubt.source() != DoubtSource::Owners)
+            && is_recently_revoked(state, user, now);
         (reasons.can_connect() || !reasons.connected.is_empty() || has_doubt).then_some(user)
     }
 
@@ -214,7 +227,9 @@ impl Case {
     pub(crate) fn other_ways(self, commands: &CommandLines) -> Option<UserAccess> {
         let Reasons { mut open_ways, doubts, pki_certificate, .. } = self.reasons;
         open_ways.retain(|way| !matches!(way.kind, WayInKind::Device | WayInKind::Unlisted));
-        let doubts = doubts.iter().filter(|doubt| doubt.source() == DoubtSource::Files);
+        let doubts = doubts
+            .iter()
+            .filter(|doubt| matches!(doubt.source(), DoubtSource::Files | DoubtSource::Owners));
         let doubts = doubts.map(|doubt| doubt.text(commands)).collect();
         let user = self.subject.user()?.name.clone();
         Some(UserAccess { open_ways, doubts, pki_certificate, ..UserAccess::new(user) })

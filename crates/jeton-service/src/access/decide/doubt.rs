@@ -10,10 +10,11 @@ use jeton_core::token::{UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::intrusions::Intrusion;
+use crate::api::owners::UNASSIGNED;
 use crate::api::problem_names::{SERVER_NOT_MANAGED, SOCKET_UNUSABLE};
 
 /// The most names that one sentence lists.
-const NAMES_MAX: usize = 8;
+pub(super) const NAMES_MAX: usize = 8;
 
 /// The remedy for a running server that no setting names.
 pub(super) const NAME_IT: &str = "add its file, which no other server may use, to `config` under \
@@ -37,10 +38,11 @@ pub(crate) enum Limitation {
     IndexIncomplete,
     SocketUnusable,
     UnknownTunnelOwner,
+    Unassigned,
 }
 
 impl Limitation {
-    pub(crate) const ALL: [Self; 13] = [
+    pub(crate) const ALL: [Self; 14] = [
         Self::ServerNotNamed,
         Self::ServerNotManaged,
         Self::ServerElsewhere,
@@ -54,6 +56,7 @@ impl Limitation {
         Self::IndexIncomplete,
         Self::SocketUnusable,
         Self::UnknownTunnelOwner,
+        Self::Unassigned,
     ];
 
     /// Returns the word for `openvpn.ignore`, which never changes.
@@ -72,6 +75,7 @@ impl Limitation {
             Self::IndexIncomplete => "index-incomplete",
             Self::SocketUnusable => SOCKET_UNUSABLE,
             Self::UnknownTunnelOwner => "tunnel-owner-unknown",
+            Self::Unassigned => UNASSIGNED,
         }
     }
 
@@ -206,6 +210,16 @@ pub(crate) enum Doubt {
     UnknownCertificate {
         user: UserName,
     },
+    /// `count` older certificates work and have no owner. The `similar` ones resemble the user.
+    Unassigned {
+        count: usize,
+        similar: Vec<NamedCertificate>,
+    },
+    /// The files of these certificates resemble `user`, but they are listed under their common names.
+    SimilarFiles {
+        user: UserName,
+        similar: Vec<NamedCertificate>,
+    },
 
     NoProcess {
         server: String,
@@ -278,12 +292,23 @@ pub(crate) enum Doubt {
     },
 }
 
+/// An older certificate, as a sentence names it.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+pub(crate) struct NamedCertificate {
+    pub(super) user: UserName,
+    pub(super) device: String,
+    /// The name of its file, if that is not its common name.
+    pub(super) file_name: Option<String>,
+}
+
 /// The kind of evidence that a doubt lacks.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum DoubtSource {
     Files,
     Tunnels,
+    /// Whose the older certificates are. No repetition of a block changes that.
+    Owners,
     #[default]
     #[serde(other)]
     Other,
@@ -327,6 +352,7 @@ impl Doubt {
             | Self::CameBack { .. }
             | Self::UnknownName { .. }
             | Self::SimilarNames { .. } => DoubtSource::Other,
+            Self::Unassigned { .. } | Self::SimilarFiles { .. } => DoubtSource::Owners,
             Self::AtNode { source, .. } => *source,
         }
     }
@@ -351,6 +377,7 @@ impl Doubt {
             }
             Self::SocketUnusable { .. } => Limitation::SocketUnusable,
             Self::UnknownTunnels { .. } => Limitation::UnknownTunnelOwner,
+            Self::Unassigned { .. } => Limitation::Unassigned,
             Self::NoServer
             | Self::Appliance
             | Self::ServerUnreadable(_)
@@ -371,6 +398,7 @@ impl Doubt {
             | Self::UnknownName { .. }
             | Self::SimilarNames { .. }
             | Self::NodeUnasked { .. }
+            | Self::SimilarFiles { .. }
             | Self::AtNode { .. } => return None,
         })
     }

@@ -1,6 +1,6 @@
 //! What jeton has to do without being asked: last days, revocations in the PKI, and checks. Pure.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{
@@ -8,7 +8,8 @@ use jeton_ledger::{
 };
 
 use super::intrusions::Intrusions;
-use crate::people::{Device, People, must_be_out};
+use crate::api::ways_in::PkiRequest;
+use crate::people::{Device, OlderCertificates, People, must_be_out};
 
 /// For how many seconds after a block or an intrusion the servers are asked for their lists. At other
 /// times they report once a minute, because they log each question.
@@ -109,8 +110,26 @@ pub(crate) fn unrequested(
 
 /// Returns the request to revoke `certificate`, if its user must be out.
 pub(crate) fn request(state: &State, certificate: PkiDevice) -> Option<RegistryChange> {
-    let is_blocked = state.access().blocked().contains(&certificate.user);
-    let cause = if is_blocked { RevocationCause::Block } else { RevocationCause::LastDay };
-    must_be_out(state, &certificate.user)
-        .then_some(RegistryChange::RevokeInPki { certificate, cause })
+    let cause = state.shut_out_by(&certificate.user)?;
+    Some(RegistryChange::RevokeInPki { certificate, cause })
+}
+
+/// Returns `requests`, which have the names of owners, with the names and keys of their certificates.
+pub(crate) fn for_root(requests: &[PkiRequest], older: &OlderCertificates) -> Vec<PkiRequest> {
+    let mut by_owner = HashMap::<_, Vec<_>>::new();
+    for one in older.all() {
+        by_owner.entry((one.certificate.serial, &one.certificate.user)).or_default().push(one);
+    }
+    let mut named = Vec::new();
+    for request in requests {
+        match by_owner.get(&(request.certificate.serial, &request.certificate.user)) {
+            Some(found) => named.extend(found.iter().map(|one| PkiRequest {
+                certificate: PkiDevice { user: one.own_name().clone(), ..one.certificate.clone() },
+                key: one.details.key,
+            })),
+            // Root may see an index that this node does not see yet.
+            None => named.push(request.clone()),
+        }
+    }
+    named
 }

@@ -1,18 +1,18 @@
 //! What each server admits, and what a user holds. Pure.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{NodeId, PkiSerial};
+use jeton_ledger::{CertificateKey, NodeId, PkiSerial};
 use jeton_openvpn::findings::{ServerAdmission, UnnamedServer};
-use jeton_openvpn::pki::UnindexedCertificate;
+use jeton_openvpn::pki::{OlderDetails, UnindexedCertificate};
 
 use super::doubt::{CommandLines, Doubt, Limitation};
 use crate::api::servers::node_beside;
 use crate::api::ways_in::PkiObstacle;
 use crate::enforce::coordinator::ServerRun;
-use crate::people::People;
+use crate::people::{OlderPlace, People};
 
 /// All that decides about the ways in, and is the same for every user.
 #[derive(Clone, Debug, Default)]
@@ -29,6 +29,8 @@ pub(crate) struct AccessFacts {
     pub(crate) has_renewed_root: bool,
     /// The files which show that a CA signs certificates without its index.
     pub(crate) index_bypasses: Vec<PathBuf>,
+    /// The owners of the `peer-fingerprint` entries that have one, by their digests.
+    pub(crate) fingerprint_owners: HashMap<[u8; 32], UserName>,
     /// Whether each download has a certificate or a TLS key that jeton can revoke.
     pub(crate) can_revoke_downloads: bool,
     /// Whether jeton has only the exported profiles of the VPN server.
@@ -49,6 +51,11 @@ impl AccessFacts {
     /// Returns the server of this machine that reports under `name`.
     pub(super) fn server(&self, name: &str) -> Option<&ServerAdmission> {
         self.servers.iter().find(|server| server.name == name)
+    }
+
+    /// Returns the owner of the entry with this `fingerprint`, if it has one.
+    pub(super) fn fingerprint_owner(&self, fingerprint: &str) -> Option<&UserName> {
+        self.fingerprint_owners.get(&CertificateKey::of_fingerprint(fingerprint, None)?.digest)
     }
 
     /// Returns `true` if all servers use the gate, whose rules also cover unlisted devices.
@@ -77,7 +84,19 @@ impl AccessFacts {
         self.knows_pki = !people.pki_dirs.is_empty() && people.pki_doubts.is_empty();
         self.index_bypasses.clone_from(&people.index_bypasses);
         self.has_renewed_root = people.has_renewed_root;
+        self.add_fingerprint_owners(people);
         self.blind_spots.extend(people.pki_doubts.iter().cloned().map(Doubt::PkiUnreadable));
+    }
+
+    pub(super) fn add_fingerprint_owners(&mut self, people: &People) {
+        if self.servers.iter().any(|server| !server.fingerprints.is_empty()) {
+            let entries =
+                people.older.all().iter().filter(|it| it.place == OlderPlace::Fingerprint);
+            self.fingerprint_owners = entries
+                .filter(|entry| entry.details.has_owner())
+                .filter_map(|it| Some((it.details.key?.digest, it.certificate.user.clone())))
+                .collect();
+        }
     }
 
     /// Takes the `names` of the servers on other machines. The nodes in `covered` speak for theirs.
@@ -113,6 +132,8 @@ pub(crate) struct Holdings {
     pub(crate) certificates: Vec<HeldCertificate>,
     /// The unexpired certificates that a PKI has only as files.
     pub(crate) unindexed: Vec<UnindexedCertificate>,
+    /// The unexpired `peer-fingerprint` entries.
+    pub(crate) fingerprints: Vec<CertificateKey>,
     /// The certificates under a root that no server's files contain. The other lists omit them.
     pub(crate) discarded: Vec<PkiSerial>,
     /// What all downloads of the user have, unless each gets its own certificate.
@@ -128,6 +149,7 @@ impl Holdings {
             devices: Vec::new(),
             certificates: Vec::new(),
             unindexed: Vec::new(),
+            fingerprints: Vec::new(),
             discarded: Vec::new(),
             profile: None,
             is_password_closed: false,
@@ -138,6 +160,7 @@ impl Holdings {
     pub(super) const fn has_only_devices(&self) -> bool {
         self.certificates.is_empty()
             && self.unindexed.is_empty()
+            && self.fingerprints.is_empty()
             && matches!(self.profile, None | Some(HeldProfile::Withdrawn))
     }
 }
@@ -159,6 +182,9 @@ pub(crate) struct HeldCertificate {
     pub(crate) is_revoked: bool,
     /// Whether a command has recorded that it is to be revoked.
     pub(crate) is_requested: bool,
+    pub(crate) older: OlderDetails,
+    /// Whether its PKI has a valid certificate of the same name that is listed under another user.
+    pub(crate) has_namesake: bool,
 }
 
 #[derive(Clone, Debug)]

@@ -13,7 +13,7 @@ use super::verdict::JudgedUser;
 use crate::api::ways_in::WayIn;
 use crate::names::NameIndex;
 use crate::people::connections::ServerTunnels;
-use crate::people::{ClientNames, Device, People};
+use crate::people::{ClientNames, Device, OlderPlace, People};
 
 /// For how many seconds a block counts as recent, so that its doubts are shown.
 const RECENT_S: u64 = 86_400;
@@ -36,7 +36,7 @@ pub(crate) struct FileEvidence<'a> {
 impl FileEvidence<'_> {
     /// Returns how the revoked device `id` of `user` can still connect.
     pub(super) fn device_ways(&self, user: &UserName, id: DeviceId) -> Vec<WayIn> {
-        self.facts.certificate_ways(&self.holdings(user), |held| Some(held) == serial(id))
+        self.device_reasons(user, id).open_ways
     }
 
     /// Returns why the revoked device `id` of `user` is not out, as far as the files show.
@@ -122,22 +122,33 @@ impl FileEvidence<'_> {
         let Some(serial) = serial(device.id) else { return };
         if self.facts.has_discarded_root(device) {
             holdings.discarded.push(serial);
+        } else if device.is_fingerprint {
+            holdings.fingerprints.extend(device.older.key);
         } else if let Some(created_at) = device.created_at {
             holdings.devices.push(HeldDevice { name: device.name(), serial, created_at });
         } else {
+            let place = device.pki_dir.clone().map(OlderPlace::Row);
+            let mut namesakes = self.people.older.called(device.older.name(&device.user).as_str());
+            let has_namesake = namesakes.any(|other| {
+                other.certificate.user != device.user
+                    && other.is_valid(self.people.now)
+                    && Some(&other.place) == place.as_ref()
+            });
             holdings.certificates.push(HeldCertificate {
                 serial,
                 not_after: device.expires_at,
                 pki: device.pki_dir.as_deref().map(ToOwned::to_owned),
                 is_revoked: device.revoked_at.is_some(),
                 is_requested: device.revocation_request.is_some(),
+                older: device.older.clone(),
+                has_namesake,
             });
         }
     }
 }
 
 /// Returns `true` if devices of `user` were revoked within the last day.
-pub(super) fn is_recently_revoked(state: &State, user: &UserName, now: UnixSeconds) -> bool {
+pub(crate) fn is_recently_revoked(state: &State, user: &UserName, now: UnixSeconds) -> bool {
     state.access().revoked_at(user).is_some_and(|at| now < at.plus(RECENT_S))
 }
 
@@ -163,11 +174,26 @@ pub(crate) fn pki_certificates(people: &People, user: &UserName) -> Vec<PkiDevic
 pub(crate) struct OtherNames<'a> {
     people: &'a People,
     index: OnceLock<NameIndex>,
+    /// The users who can connect.
+    with_access: OnceLock<NameIndex>,
+    /// How many older certificates work without an owner.
+    unassigned: OnceLock<usize>,
 }
 
 impl<'a> OtherNames<'a> {
     pub(crate) const fn new(people: &'a People) -> Self {
-        Self { people, index: OnceLock::new() }
+        Self {
+            people,
+            index: OnceLock::new(),
+            with_access: OnceLock::new(),
+            unassigned: OnceLock::new(),
+        }
+    }
+
+    /// Returns the doubts about the older certificates that may be those of `user`.
+    pub(super) fn owner_doubts(&self, user: &UserName, facts: &AccessFacts) -> Vec<Doubt> {
+        let unassigned = self.unassigned.get_or_init(|| facts.unassigned(self.people).len());
+        facts.owner_doubts(user, self.people, *unassigned)
     }
 
     pub(super) fn judged_user(&self, user: &UserName) -> JudgedUser {
@@ -181,6 +207,7 @@ impl<'a> OtherNames<'a> {
         };
         if !judged.is_known {
             judged.near = self.index().near(user.as_str()).into_iter().cloned().collect();
+            judged.mistyped = self.meant_by(user);
         }
         judged
     }
@@ -190,7 +217,13 @@ impl<'a> OtherNames<'a> {
         if self.people.knows(user) {
             return None;
         }
-        self.related_with_access(user).into_iter().next()
+        self.related_with_access(user).into_iter().next().or_else(|| {
+            let with_access = self.with_access.get_or_init(|| {
+                let users = self.people.users().map(|person| &person.name);
+                NameIndex::of_names(users.filter(|other| self.can_connect(other)))
+            });
+            with_access.look_alike(user.as_str(), || true).cloned()
+        })
     }
 
     fn related_with_access(&self, user: &UserName) -> Vec<UserName> {
@@ -208,7 +241,8 @@ impl<'a> OtherNames<'a> {
         let names = self.people.names_in_pki.containing(user.as_str()).into_iter();
         names
             .filter_map(|name| self.people.user(name))
-            .filter(|person| person.is_only_in_pki() && person.working_devices().next().is_some())
+            .filter(|person| person.is_only_in_pki() && !person.is_placeholder())
+            .filter(|person| person.working_devices().next().is_some())
             .map(|person| person.name.clone())
             .collect()
     }

@@ -4,12 +4,14 @@
 //! for something that the user holds, the way is open. Where jeton cannot tell what the user holds,
 //! that is a doubt.
 
+use std::path::Path;
 use std::slice;
 
 use jeton_core::text::shell;
-use jeton_ledger::{PkiDevice, PkiSerial};
-use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer, blank_fingerprint};
-use jeton_openvpn::pki::UnindexedCertificate;
+use jeton_core::token::UserName;
+use jeton_ledger::{CertificateKey, PkiDevice, PkiSerial};
+use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer};
+use jeton_openvpn::pki::{UnindexedCertificate, blank_fingerprint};
 
 use super::doubt::{Doubt, NAME_IT};
 use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
@@ -21,9 +23,9 @@ impl AccessFacts {
     pub(super) fn judge(&self, holdings: &Holdings) -> Reasons {
         let mut open_ways = self.certificate_ways(holdings, |_| true);
         open_ways.extend(self.profile_way(holdings));
-        for server in &self.servers {
-            open_ways.extend(fingerprint_ways(server, holdings));
-        }
+        open_ways.extend(self.fingerprint_ways(holdings, |server, entry| {
+            self.is_fingerprint_of(holdings, server, entry)
+        }));
         open_ways.extend(self.password_way(holdings));
 
         let mut doubts = self.doubts(holdings);
@@ -43,7 +45,13 @@ impl AccessFacts {
         wanted: impl Fn(PkiSerial) -> bool,
     ) -> Reasons {
         let doubts = self.unnamed_doubts().chain(self.old_root_doubts(holdings, &wanted)).collect();
-        Reasons { open_ways: self.certificate_ways(holdings, wanted), doubts, ..Reasons::default() }
+        let mut open_ways = self.certificate_ways(holdings, &wanted);
+        for key in holdings.fingerprints.iter().filter(|key| wanted(key.serial)) {
+            open_ways.extend(self.fingerprint_ways(holdings, |_, entry| {
+                CertificateKey::of_fingerprint(entry, Some(key.serial)) == Some(*key)
+            }));
+        }
+        Reasons { open_ways, doubts, ..Reasons::default() }
     }
 
     /// Returns the servers that may still run with the discarded root of a `wanted` certificate.
@@ -109,7 +117,7 @@ impl AccessFacts {
     /// Judges a certificate that the PKI has only as a file.
     fn file_way(&self, unindexed: &UnindexedCertificate) -> Option<WayIn> {
         let PkiDevice { serial, user, .. } = &unindexed.certificate;
-        let admitting = self.servers_admitting(*serial);
+        let admitting = self.servers_admitting(*serial, None);
         if !self.servers.is_empty() && admitting.is_empty() {
             return None;
         }
@@ -121,10 +129,7 @@ impl AccessFacts {
 
     fn pki_way(&self, holdings: &Holdings, certificate: &HeldCertificate) -> Option<WayIn> {
         let HeldCertificate { serial, pki, is_revoked, .. } = certificate;
-        let mut admitting = self.servers_admitting(*serial);
-        if pki.is_some() && self.servers.iter().any(|server| server.pki == *pki) {
-            admitting.retain(|server| server.pki == *pki || !server.foreign_cas.is_empty());
-        }
+        let admitting = self.servers_admitting(*serial, pki.as_deref());
         let is_open = if self.servers.is_empty() { !is_revoked } else { !admitting.is_empty() };
         if !is_open {
             return None;
@@ -148,9 +153,19 @@ impl AccessFacts {
         Some(self.with_pki_remedy(cause, holdings, certificate, &admitting))
     }
 
-    fn servers_admitting(&self, serial: PkiSerial) -> Vec<&ServerAdmission> {
+    /// Returns the servers that do not refuse the certificate `serial`, which the index of `pki` lists.
+    pub(super) fn servers_admitting(
+        &self,
+        serial: PkiSerial,
+        pki: Option<&Path>,
+    ) -> Vec<&ServerAdmission> {
+        let has_pki = |server: &ServerAdmission| server.pki.as_deref() == pki;
+        let is_pki_known = pki.is_some() && self.servers.iter().any(has_pki);
         let with_ca = self.servers.iter().filter(|server| server.has_ca);
-        with_ca.filter(|server| !server.revoked.contains(&serial)).collect()
+        with_ca
+            .filter(|server| !server.revoked.contains(&serial))
+            .filter(|server| !is_pki_known || has_pki(server) || !server.foreign_cas.is_empty())
+            .collect()
     }
 
     pub(super) fn former_cas(&self) -> impl Iterator<Item = &FormerCa> {
@@ -185,7 +200,7 @@ impl AccessFacts {
         let is_open = if self.servers.is_empty() {
             !self.can_revoke_downloads
         } else {
-            !self.servers_admitting(serial).is_empty()
+            !self.servers_admitting(serial, None).is_empty()
         };
         if !is_open {
             return None;
@@ -199,6 +214,39 @@ impl AccessFacts {
         let remedy = "revoke the certificate at the CA that has issued it, and give the new CRL to \
                       the VPN server; that also locks out anyone who shares the certificate";
         Some(WayIn::new(WayInKind::Profile, cause, remedy))
+    }
+
+    /// Returns the ways in by the `peer-fingerprint` entries that are `wanted`.
+    fn fingerprint_ways(
+        &self,
+        holdings: &Holdings,
+        wanted: impl Fn(&ServerAdmission, &str) -> bool,
+    ) -> Vec<WayIn> {
+        let mut ways = Vec::new();
+        for server in &self.servers {
+            for (entry, file) in server.fingerprints.iter().filter(|(it, _)| wanted(server, it)) {
+                ways.push(fingerprint_way(&holdings.user, &server.name, entry, file));
+            }
+        }
+        ways
+    }
+
+    /// Returns `true` if the user with `holdings` has the certificate of the `entry` of `server`.
+    fn is_fingerprint_of(
+        &self,
+        holdings: &Holdings,
+        server: &ServerAdmission,
+        entry: &str,
+    ) -> bool {
+        let is_in_profile = matches!(
+            &holdings.profile,
+            Some(HeldProfile::Certificate { fingerprint, .. }) if fingerprint == entry
+        );
+        if let Some(owner) = self.fingerprint_owner(entry) {
+            return *owner == holdings.user;
+        }
+        let names = server.files.fingerprint_owners.get(entry);
+        is_in_profile || names.is_some_and(|names| names.contains(holdings.user.as_str()))
     }
 
     fn password_way(&self, holdings: &Holdings) -> Option<WayIn> {
@@ -271,7 +319,11 @@ impl AccessFacts {
         if let Some(line) = server.token_line.clone() {
             doubts.push(Doubt::SessionTokens { line });
         }
-        if let count @ 1.. = server.files.unverified_fingerprints {
+        let mut entries = server.fingerprints.keys().filter(|it| **it != blank_fingerprint());
+        if let count @ 1.. = server.files.unverified_fingerprints
+            && (self.fingerprint_owners.is_empty()
+                || entries.any(|entry| self.fingerprint_owner(entry).is_none()))
+        {
             doubts.push(Doubt::UnknownFingerprints { server: name.clone(), count });
         }
         if !server.has_ca {
@@ -311,31 +363,15 @@ fn unnamed_way(
     })
 }
 
-fn fingerprint_ways(server: &ServerAdmission, holdings: &Holdings) -> Vec<WayIn> {
-    let user = &holdings.user;
-    let in_profile = match &holdings.profile {
-        Some(HeldProfile::Certificate { fingerprint, .. }) => Some(fingerprint),
-        Some(HeldProfile::Opaque | HeldProfile::Withdrawn) | None => None,
-    };
-
-    let mut ways = Vec::new();
-    for (fingerprint, file) in &server.fingerprints {
-        let owners = server.files.fingerprint_owners.get(fingerprint);
-        let is_owner = owners.is_some_and(|owners| owners.contains(user.as_str()));
-        if !is_owner && in_profile != Some(fingerprint) {
-            continue;
-        }
-
-        let cause = format!("{} lists the fingerprint of a certificate of {user}", server.name);
-        let edit = format!("s/{fingerprint}/{}/I", blank_fingerprint());
-        let remedy = format!(
-            "run `sed -i --follow-symlinks {} {}`, and restart the VPN server",
-            shell::word(&edit),
-            shell::path(file)
-        );
-        ways.push(WayIn::new(WayInKind::Fingerprint, cause, remedy));
-    }
-    ways
+fn fingerprint_way(user: &UserName, server: &str, fingerprint: &str, file: &Path) -> WayIn {
+    let cause = format!("{server} lists the fingerprint of a certificate of {user}");
+    let edit = format!("s/{fingerprint}/{}/I", blank_fingerprint());
+    let remedy = format!(
+        "run `sed -i --follow-symlinks {} {}`, and restart the VPN server",
+        shell::word(&edit),
+        shell::path(file)
+    );
+    WayIn::new(WayInKind::Fingerprint, cause, remedy)
 }
 
 fn names(servers: &[&ServerAdmission]) -> String {

@@ -16,6 +16,7 @@
 //!   reasons        why a subject is not out
 //!   judge, remedy  the reasons that follow from the files, and the commands that remove them
 //!   appliance      the same for a server from which jeton has only exported profiles
+//!   older          the doubts about certificates from before jeton, and their owners
 //!   cases          all reasons that one node finds for a subject
 //! the results
 //!   verdict        `out`, `unchecked` or `open`
@@ -35,6 +36,7 @@ mod judge;
 pub(super) mod lost_devices;
 pub(super) mod members;
 pub(super) mod node_verdict;
+mod older;
 pub(crate) mod owners;
 pub(crate) mod problems;
 pub(super) mod reasons;

@@ -137,6 +137,8 @@ impl Case {
             add_missing(&mut user.related, &there.related);
             add_missing(&mut user.older_certificates, &there.older_certificates);
             add_missing(&mut user.near, &there.near);
+            add_missing(&mut user.other_owners, &there.other_owners);
+            user.mistyped = user.mistyped.take().or_else(|| there.mistyped.clone());
         }
     }
 }

@@ -8,7 +8,7 @@ use jeton_openvpn::server::TunnelNames;
 use crate::api::connections::Tunnel;
 use crate::names::{NameIndex, NameRelation};
 use crate::people::connections::ServerTunnels;
-use crate::people::{People, Person, ViewOf};
+use crate::people::{Device, People, Person, ViewOf};
 
 /// Whose a tunnel is.
 #[derive(Clone, Debug)]
@@ -63,7 +63,7 @@ impl<'a> TunnelOwners<'a> {
 
     /// Returns the owner of a `tunnel` in `list`.
     pub(super) fn owner(&self, list: &ServerTunnels, tunnel: &Tunnel) -> TunnelOwner<'a> {
-        let by_name = self.by_name(list.naming, tunnel.name.as_deref());
+        let by_name = self.by_name(list.naming, tunnel);
         let logins = self.by_logins(tunnel.login.as_deref());
         if logins.is_empty() || !logins.iter().all(|person| person.must_be_out()) {
             return by_name;
@@ -80,8 +80,8 @@ impl<'a> TunnelOwners<'a> {
         }
     }
 
-    fn by_name(&self, naming: TunnelNames, name: Option<&str>) -> TunnelOwner<'a> {
-        let Some(name) = name else { return TunnelOwner::Anyone };
+    fn by_name(&self, naming: TunnelNames, tunnel: &Tunnel) -> TunnelOwner<'a> {
+        let Some(name) = tunnel.name.as_deref() else { return TunnelOwner::Anyone };
         if !naming.is_exact(name) {
             let owners = self.by_logins(naming.logins(name));
             return if owners.is_empty() {
@@ -90,10 +90,36 @@ impl<'a> TunnelOwners<'a> {
                 TunnelOwner::Among(owners)
             };
         }
+        let holders = self.by_older_certificate(name, tunnel.since);
+        if !holders.is_empty() {
+            return TunnelOwner::Among(holders);
+        }
         match self.by_common_name(name) {
             Some(person) => TunnelOwner::Among(vec![person]),
             None => TunnelOwner::Resembles(self.related(name, NameRelation::is_same_login)),
         }
+    }
+
+    /// Returns the users whose certificates have the common `name`, for a tunnel that began at `since`.
+    fn by_older_certificate(&self, name: &str, since: Option<u64>) -> Vec<&'a Person> {
+        let (mut possible, ended): (Vec<_>, Vec<_>) =
+            self.people.older.called(name).partition(|one| {
+                let end = one.revoked_at.unwrap_or(one.certificate.not_after);
+                since.is_none_or(|since| since < end.get())
+            });
+        // A name can be issued again. If it was not, the server has missed the revocation.
+        if possible.is_empty() {
+            possible = ended;
+        }
+        let mut holders: Vec<_> =
+            possible.iter().filter_map(|one| self.people.user(&one.certificate.user)).collect();
+        if !holders.is_empty() && self.people.has_plain_names {
+            let namesake = self.by_common_name(name);
+            holders.extend(namesake.filter(|it| it.devices.iter().any(Device::is_from_jeton)));
+        }
+        holders.sort_by_key(|person| &person.name);
+        holders.dedup_by_key(|person| &person.name);
+        holders
     }
 
     /// Returns the user with this name, or else with a device of this name.

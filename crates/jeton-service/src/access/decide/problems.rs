@@ -102,7 +102,7 @@ pub(crate) fn problems(evidence: &AccessEvidence<'_>) -> Vec<UserProblem> {
     let (now, commands) = (files.people.now, &files.facts.commands);
     let mut problems = Vec::new();
     let mut unchecked = UncheckedBlocks::default();
-    for person in files.people.users().filter(|person| may_have_problems(person, now)) {
+    for person in files.people.holders().filter(|person| may_have_problems(person, now)) {
         let mut own = Vec::new();
         if person.must_be_out() {
             let mut case = Case::of_user(JudgedUser::new(person.name.clone()), files);
@@ -340,6 +340,8 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::CameBack { .. }
         | Doubt::UnknownName { .. }
         | Doubt::SimilarNames { .. }
+        | Doubt::Unassigned { .. }
+        | Doubt::SimilarFiles { .. }
         | Doubt::NodeUnasked { .. }
         | Doubt::AtNode { .. } => false,
     }

@@ -45,7 +45,10 @@ impl AccessFacts {
         let revoke = self.commands.line("device revoke", &serial.to_string());
         let way = WayIn::new(WayInKind::PkiCertificate, cause, format!("as root, run `{revoke}`"));
         let closing = matches!(self.revoking, PkiRevoking::Running(_));
-        WayIn { serial: Some(serial), closing, ..way }
+        WayIn {
+            closing,
+            ..way.of_certificate(serial, &unindexed.certificate.user, &unindexed.older)
+        }
     }
 
     /// Returns how to put a certificate into the index as revoked. jeton then signs the CRL, or
@@ -60,7 +63,7 @@ impl AccessFacts {
         format!(
             "as root, run `cut -f4 {index} | grep -qx {serial} || printf 'R\\t{expiry}Z\\t%s\\t{serial}\\tunknown\\t/CN=%s\\n' \
              \"$(date -u +%y%m%d%H%M%SZ)\" {} >> {index} && {}`",
-            shell::word(user.as_str()),
+            shell::word(unindexed.older.common_name(user)),
             self.commands.line("device revoke", &serial.to_string())
         )
     }
@@ -103,7 +106,10 @@ impl AccessFacts {
                 }
             }
         };
-        let own_command = own_command.filter(|_| !self.is_bound_to_fail(serial, admitting));
+        // Root never revokes a certificate that is marked as a CA.
+        closing &= !certificate.older.is_ca;
+        let can_succeed = !self.is_bound_to_fail(serial, admitting) && !certificate.older.is_ca;
+        let own_command = own_command.filter(|_| can_succeed);
         let action = match own_command.or(easy_rsa) {
             Some(command) => format!("as root, run `{command}`"),
             None => self.remedy_by_hand(certificate, admitting),
@@ -115,7 +121,7 @@ impl AccessFacts {
             None => action,
         };
         let way = WayIn::new(WayInKind::PkiCertificate, cause, remedy);
-        WayIn { serial: Some(serial), closing, ..way }
+        WayIn { closing, ..way.of_certificate(serial, &holdings.user, &certificate.older) }
     }
 
     /// Returns `true` if a command of jeton would not revoke the certificate with this `serial`,
@@ -163,8 +169,8 @@ impl AccessFacts {
         });
         // `easyrsa revoke` takes the name of a file, and a client may have it as its common name.
         let mut server_names = self.servers.iter().flat_map(|server| &server.own_names);
-        let revokes_server =
-            !certificate.is_revoked && server_names.any(|name| name == user.as_str());
+        let own_name = certificate.older.common_name(user);
+        let revokes_server = !certificate.is_revoked && server_names.any(|name| name == own_name);
         undoes_revocation || revokes_server
     }
 }
@@ -207,7 +213,7 @@ fn steps_by_hand(certificate: &HeldCertificate, admitting: &[&ServerAdmission]) 
     steps.join("; then ")
 }
 
-/// Returns the command line for easy-rsa, if it can revoke `certificate` by the user's name. That
+/// Returns the command line for easy-rsa, if it can revoke `certificate` by its common name. That
 /// excludes a certificate that was renewed, or whose file has another name.
 fn easy_rsa_command(
     holdings: &Holdings,
@@ -220,10 +226,13 @@ fn easy_rsa_command(
     let mut steps = vec![first.enter.clone()];
 
     if !certificate.is_revoked {
-        let name = holdings.user.as_str();
+        let name = certificate.older.common_name(&holdings.user);
         let in_same_pki = holdings.certificates.iter().filter(|held| held.pki == certificate.pki);
-        let valid = in_same_pki.filter(|held| !held.is_revoked);
-        if valid.count() > 1 || !first.issued.contains(name) {
+        let valid = in_same_pki
+            .filter(|held| !held.is_revoked && held.older.common_name(&holdings.user) == name);
+        let is_ambiguous =
+            valid.count() > 1 || certificate.has_namesake || certificate.older.file_name.is_some();
+        if is_ambiguous || !first.issued.contains(name) {
             return None;
         }
         steps.push(format!("{} revoke {}", first.call, shell::word(name)));

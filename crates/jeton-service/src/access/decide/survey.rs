@@ -8,7 +8,7 @@ use jeton_openvpn::server::TunnelNames;
 use super::owners::{TunnelClaim, TunnelOwner, TunnelOwners};
 use crate::api::connections::{SocketState, Tunnel, TunnelKey};
 use crate::people::connections::{GATE_STATUS, ServerTunnels};
-use crate::people::{People, Person};
+use crate::people::{Device, People, Person};
 
 pub(crate) struct TunnelSurvey<'a> {
     pub(crate) people: &'a People,
@@ -93,12 +93,18 @@ impl<'a> TunnelSurvey<'a> {
             return devices.names.contains(name).then_some(claim);
         }
         let is_later = one.tunnel.since.is_some_and(|since| since > devices.until.get());
-        if is_later || (is_exact && !devices.has_plain_name) {
+        if is_later || (is_exact && !devices.has_plain_name && !devices.names.contains(name)) {
             return None;
         }
 
         let person = self.people.user(&scope.user);
-        let has_other_device = person.is_some_and(|it| it.working_devices().next().is_some());
+        // An assigned certificate has a common name of its own.
+        let may_have_name = |device: &Device| match device.older_common_name() {
+            _ if !is_exact => true,
+            Some(own) => own == name,
+            None => !devices.names.contains(name),
+        };
+        let has_other_device = person.is_some_and(|it| it.working_devices().any(may_have_name));
         match claim {
             TunnelClaim::Own if has_other_device => Some(TunnelClaim::AnyDevice),
             // The certificate is a colleague's, so it is none of the revoked ones.

@@ -41,6 +41,12 @@ pub(crate) struct JudgedUser {
     pub(crate) older_certificates: Vec<UserName>,
     /// The users whom an unknown name may have meant.
     pub(crate) near: Vec<UserName>,
+    /// The one among them who has access, and whose name is so close that a script must notice.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) mistyped: Option<UserName>,
+    /// The users who own a working certificate that has this name as its common name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) other_owners: Vec<UserName>,
 }
 
 impl JudgedUser {
@@ -53,7 +59,14 @@ impl JudgedUser {
             related: Vec::new(),
             older_certificates: Vec::new(),
             near: Vec::new(),
+            mistyped: None,
+            other_owners: Vec::new(),
         }
+    }
+
+    fn spared_certificate(&self) -> String {
+        let owners = listed(&self.other_owners, " and ");
+        format!("the certificate named {} belongs to {owners}, and is not revoked", self.name)
     }
 }
 
@@ -86,7 +99,7 @@ pub(crate) fn decide(
     // The first way in is shown as the reason for the summary, so known access comes first.
     let possible_loss = reasons.possible_loss.as_ref();
     open_ways.sort_by_key(|way| Some(way) == possible_loss);
-    let (verdict, summary) = if possible_loss.is_some() && open_ways.first() == possible_loss {
+    let (verdict, mut summary) = if possible_loss.is_some() && open_ways.first() == possible_loss {
         (Verdict::Open, possible_loss_summary(subject))
     } else if !open_ways.is_empty() {
         (Verdict::Open, open_summary(subject, &open_ways))
@@ -95,6 +108,9 @@ pub(crate) fn decide(
     } else {
         (Verdict::Unchecked, unchecked_summary(subject, is_partial, &doubts))
     };
+    if let Some(user) = subject.user().filter(|it| it.is_known && !it.other_owners.is_empty()) {
+        summary += &format!(" ({})", user.spared_certificate());
+    }
     AccessVerdict {
         verdict,
         summary,
@@ -162,6 +178,11 @@ fn add_other_names(
     let mut similar = Vec::new();
     match (user.is_known, related.is_empty()) {
         (true, _) => similar.clone_from(related),
+        (false, _) if !user.other_owners.is_empty() => {
+            let command = CommandLines::default().for_users("user block", &user.other_owners);
+            let remedy = format!("if you mean that user, run `{command}`");
+            open_ways.push(WayIn::new(WayInKind::OtherUser, user.spared_certificate(), remedy));
+        }
         (false, true) => {
             let (user, near) = (name.clone(), near.clone());
             let position = if is_partial { doubts.len() } else { 0 };
@@ -218,7 +239,10 @@ impl VerdictSubject {
 fn open_summary(subject: &VerdictSubject, ways: &[WayIn]) -> String {
     let is_other_user = ways.iter().any(|way| way.kind == WayInKind::OtherUser);
     let who = match subject.user() {
-        Some(user) if is_other_user => listed(&user.related, " and "),
+        Some(user) if is_other_user && user.other_owners.is_empty() => {
+            listed(&user.related, " and ")
+        }
+        Some(user) if is_other_user => listed(&user.other_owners, " and "),
         Some(_) | None => subject.words().0,
     };
     format!("{who} can STILL connect")

@@ -7,7 +7,10 @@ use jeton_core::text::plain_text::one_line;
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 
-use super::doubt::{CommandLines, Doubt, NAME_IT, at_node, blocked_login, first, listed};
+use super::doubt::{
+    CommandLines, Doubt, NAME_IT, NamedCertificate, at_node, blocked_login, first, listed,
+};
+use crate::api::owners::unassigned_notice;
 
 const NO_SERVER: &str = "jeton knows no VPN server to check; name its configuration as `config` \
                          under [openvpn], or see `jeton enforce --help`";
@@ -113,6 +116,8 @@ impl Doubt {
                 "{user} has connected with a certificate that the PKI does not list; add it to \
                  index.txt, and repeat the block"
             ),
+            Self::Unassigned { count, similar } => unassigned(*count, similar, commands),
+            Self::SimilarFiles { user, similar } => similar_files(user, similar, commands),
 
             Self::NoProcess { server } => format!(
                 "jeton finds no process that runs with {server}; if the server runs, {TRY_PROFILE}"
@@ -175,6 +180,38 @@ fn older_profile(
          phone or on another machine; if it is lost too, run `{}`",
         commands.line("device revoke", &shell::operand(device))
     )
+}
+
+fn unassigned(count: usize, similar: &[NamedCertificate], commands: &CommandLines) -> String {
+    let among = match similar {
+        [] => String::new(),
+        _ if count == similar.len() => format!(": {}", certificate_names(similar, " and ")),
+        _ => format!(", among them {}", certificate_names(similar, " and ")),
+    };
+    format!(
+        "{}{among}. jeton cannot tell whether the user has one; run `{}`, which asks for each owner",
+        unassigned_notice(count),
+        commands.line("device assign", "").trim_end()
+    )
+}
+
+/// The command has one device only: with all of them, it would revoke each colleague's among them.
+fn similar_files(user: &UserName, similar: &[NamedCertificate], commands: &CommandLines) -> String {
+    let device = if let [only] = similar { shell::operand(&only.device) } else { "DEVICE".into() };
+    let operands = format!("{} {device}", shell::option("--user", user.as_str()));
+    format!(
+        "does {} belong to {user}? If not, there is nothing to do; if so, run `{}`",
+        certificate_names(similar, " or "),
+        commands.line("device assign", &operands)
+    )
+}
+
+fn certificate_names(certificates: &[NamedCertificate], conjunction: &str) -> String {
+    let name = |one: &NamedCertificate| match &one.file_name {
+        Some(file) => format!("{} ({file}.crt)", one.device),
+        None => one.device.clone(),
+    };
+    one_line(&certificates.iter().map(name).collect::<Vec<_>>().join(conjunction))
 }
 
 fn tunnel_names(names: &[Option<String>]) -> String {

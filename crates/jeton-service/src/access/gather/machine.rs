@@ -135,7 +135,8 @@ impl Machine {
         facts
     }
 
-    /// Takes the report in `query`. Returns the recorded revocations, unless the sender has them.
+    /// Takes the report in `query`. Returns the recorded revocations under the names of their owners,
+    /// unless the sender has them.
     pub(crate) fn answer(
         &self,
         query: PkiQuery,
@@ -157,7 +158,7 @@ impl Machine {
         let mut records: Vec<_> = state.registry().pki_devices().collect();
         records.retain(|record| record.revocation.is_some() && now < record.certificate.not_after);
         records.sort_by_key(|record| record.revocation.map(|request| request.requested_at));
-        let certificates = records.iter().map(|record| record.certificate.clone()).collect();
+        let certificates = records.iter().map(|record| record.certificate.clone().into()).collect();
         Some(PkiRequests { position, certificates })
     }
 }

@@ -32,7 +32,7 @@ fn serial(number: u8) -> PkiSerial {
 pub(super) fn requests(node: &TestNode) -> Vec<PkiSerial> {
     let query = PkiQuery { obstacles: Some(Vec::new()), ..PkiQuery::default() };
     let answer = node.access.machine.answer(query, &node.access.state(), day(0)).unwrap();
-    answer.certificates.iter().map(|certificate| certificate.serial).collect()
+    answer.certificates.iter().map(|request| request.certificate.serial).collect()
 }
 
 #[tokio::test]

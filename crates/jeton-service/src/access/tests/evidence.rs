@@ -159,7 +159,10 @@ fn root_gets_only_the_requested_certificates_and_the_oldest_request_first() {
     let access = Site::new().bare_node().access;
     for (now, expected) in [(day(100).minus(1), vec![noor, mira]), (day(100), vec![])] {
         let answer = access.machine.answer(PkiQuery::default(), &office.state, now);
-        assert_eq!(answer.unwrap().certificates, expected);
+        assert_eq!(
+            answer.unwrap().certificates,
+            Vec::from_iter(expected.into_iter().map(Into::into))
+        );
     }
 }
 

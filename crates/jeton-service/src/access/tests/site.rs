@@ -30,6 +30,7 @@ use crate::access::{Access, AccessParts, AccessSettings, Judged};
 use crate::activity::{Activity, EventKind};
 use crate::api::connections::{Closing, ConnectionOrders, ConnectionReport, SocketState, Tunnel};
 use crate::api::enforcement::ServerFacts;
+use crate::api::owners::UNASSIGNED;
 use crate::api::probe::{ProbeStatus, ServerIdentity};
 use crate::api::users::BlockInfo;
 use crate::api::verdict::AccessVerdict;
@@ -211,7 +212,9 @@ impl Site {
             has_ca: true,
             ..ServerAdmission::default()
         });
-        node.access.machine.configure(AccessSettings { servers: vec![file], ..Default::default() });
+        // Most tests have a PKI with several users, and are not about owners.
+        let (servers, ignore) = (vec![file], vec![UNASSIGNED.to_owned()]);
+        node.access.machine.configure(AccessSettings { servers, ignore, ..Default::default() });
         self.report(NodeId(1), |_| {}).await;
 
         let (access, server) = (Arc::clone(&node.access), Arc::clone(&node.server));

@@ -30,8 +30,8 @@ pub(super) struct LostRowCheck<'a> {
 }
 
 impl LostRowCheck<'_> {
-    /// Returns the expiry of the certificate `serial` of `user` if root is to put its row back.
-    pub(super) fn admit(&self, serial: PkiSerial, user: &UserName) -> Option<UnixSeconds> {
+    /// Returns the certificate with this `serial` number and listed `name` if root is to put its row back.
+    pub(super) fn admit(&self, serial: PkiSerial, name: &UserName) -> Option<Certificate> {
         // Some install scripts reuse a name only if it has no row, so a row must not return early.
         if !self.places.is_missing_at_a_server(serial) {
             return None;
@@ -41,8 +41,8 @@ impl LostRowCheck<'_> {
         let is_proven = check_writers(&file.path, &[geteuid().as_raw()]).is_ok()
             && may_be_from(certificate, self.ca)
             && file.is_of_client(self.servers)
-            && certificate.common_name().as_deref() == Some(user.as_str())
+            && serial.listed_name(&certificate.common_name().unwrap_or_default()) == *name
             && self.now < certificate.not_after();
-        is_proven.then(|| certificate.not_after())
+        is_proven.then_some(file.certificate)
     }
 }

@@ -13,9 +13,9 @@ use jeton_core::os::file_access::check_writers;
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::os::{durable, input};
 use jeton_core::profile::IndexEditor;
-use jeton_core::token::{UnixSeconds, UserName};
+use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Certificate;
-use jeton_ledger::{PkiDevice, PkiSerial};
+use jeton_ledger::PkiSerial;
 use jeton_openvpn::pki::{ca_certificate_file, ca_key_file, read_certificates, servers_of};
 use jeton_openvpn::server::{CrlVerify, VpnServer};
 use rustix::process::geteuid;
@@ -26,10 +26,12 @@ use super::crl::CrlPlaces;
 use super::index_crl::IndexCrl;
 use super::lost_rows::LostRowCheck;
 use super::saved_requests::PkiRecords;
+use super::target::PkiTarget;
 use crate::api::ways_in::PkiObstacle;
 use crate::certificates::ca::{CaError, CertificateAuthority};
 
-/// The most certificates that root revokes within 24 hours on the word of the service.
+/// The most certificates that root revokes on the word of the service: within 24 hours by itself,
+/// and in one command.
 const DAILY_MAX: usize = 10;
 
 const BY_HAND: &str = "revoke the certificate with the tools of the PKI";
@@ -46,24 +48,10 @@ pub enum Authorization<'a> {
     Administrator(AskPassphrase<'a>),
 }
 
-/// A certificate to revoke. The index must list it under this user's name, unless the PKI has
-/// revoked it before and has lost its row.
-#[derive(Clone, Debug, Eq, PartialEq)]
-pub struct PkiTarget {
-    pub serial: PkiSerial,
-    pub user: UserName,
-}
-
-impl From<PkiDevice> for PkiTarget {
-    fn from(device: PkiDevice) -> Self {
-        Self { serial: device.serial, user: device.user }
-    }
-}
-
 /// A revoked certificate that a server admits, and that the index does not list under its name.
 struct LostRow<'a> {
     target: &'a PkiTarget,
-    not_after: UnixSeconds,
+    certificate: Certificate,
 }
 
 /// What was done. A certificate that needed nothing is in neither list.
@@ -119,14 +107,17 @@ impl PkiRevoker {
         Self { servers, pkis }
     }
 
-    /// Returns the `targets` that an index lists as valid.
-    pub fn still_valid(&self, targets: &[PkiTarget]) -> Vec<PkiTarget> {
-        let indexes: Vec<_> =
-            self.pkis.iter().filter_map(|(dir, _)| read_index(dir).ok()).collect();
-        let is_valid = |target: &&PkiTarget| {
-            indexes.iter().any(|index| is_revoked(index, target) == Some(false))
+    /// Returns the `targets` that an index lists as valid, each with its common name there.
+    pub fn still_valid(&self, targets: &[PkiTarget]) -> Vec<(PkiTarget, String)> {
+        let read = |dir: &Path| Some((read_index(dir).ok()?, read_ca(dir).ok()));
+        let pkis: Vec<_> = self.pkis.iter().filter_map(|(dir, _)| read(dir)).collect();
+        let with_name = |target: &PkiTarget| {
+            let (index, _) = pkis.iter().find(|(index, ca)| {
+                target.may_be_from(ca.as_ref()) && is_revoked(index, target) == Some(false)
+            })?;
+            Some((target.clone(), index.common_name(target.serial.as_bytes())?))
         };
-        targets.iter().filter(is_valid).cloned().collect()
+        targets.iter().filter_map(with_name).collect()
     }
 
     /// Returns the present versions of the files and directories in the servers' `crl-verify` lines.
@@ -152,8 +143,9 @@ impl PkiRevoker {
             // The view of the users reports an index that cannot be read.
             let Ok(index) = read_index(pki) else { continue };
             let mut seen = BTreeSet::new();
-            let distinct =
-                targets.iter().filter(|target| seen.insert((target.serial, &target.user)));
+            let ca = read_ca(pki).ok();
+            let own = targets.iter().filter(|target| target.may_be_from(ca.as_ref()));
+            let distinct = own.filter(|target| seen.insert((target.serial, &target.name)));
             let (listed, unlisted): (Vec<_>, Vec<_>) =
                 distinct.partition(|target| is_revoked(&index, target).is_some());
             let lost = self.lost_rows(pki, &unlisted, now);
@@ -211,8 +203,8 @@ impl PkiRevoker {
         let check = LostRowCheck { pki, ca: &ca, places, servers: &self.servers, now };
         let mut lost = Vec::new();
         for &target in unlisted {
-            let expiry = check.admit(target.serial, &target.user);
-            lost.extend(expiry.map(|not_after| LostRow { target, not_after }));
+            let certificate = check.admit(target.serial, &target.name);
+            lost.extend(certificate.map(|certificate| LostRow { target, certificate }));
         }
         lost
     }
@@ -277,11 +269,12 @@ impl PkiChange<'_> {
         }
         let crl = IndexCrl::sign(&places, &authority, &self.index, self.clock)?;
         check_unused(pki, &before)?;
-        self.write_index(&before, &serials(&admitted)).map_err(unwritable(pki))?;
+        let counted: Vec<_> = admitted.iter().copied().filter(|it| self.is_limited(it)).collect();
+        self.write_index(&before, &serials(&counted)).map_err(unwritable(pki))?;
 
         let moved = to_retire
             .iter()
-            .filter_map(|target| search.find(target.serial, &target.user))
+            .filter_map(|target| search.find(target.serial, &target.name))
             .filter(|file| file.is_of_client(&self.revoker.servers))
             .try_for_each(|file| file.retire(pki, &self.records.dir));
         crl.install(|| read_index(pki), &serials(&due))?;
@@ -290,9 +283,10 @@ impl PkiChange<'_> {
     }
 
     /// Adds a lost row as revoked. Returns `false` if another certificate's row has its serial number.
-    fn put_back(&mut self, &LostRow { target, not_after }: &LostRow<'_>) -> bool {
+    fn put_back(&mut self, LostRow { target, certificate }: &LostRow<'_>) -> bool {
         let serial = target.serial.as_bytes();
-        self.index.add(serial, target.user.as_str(), not_after);
+        let name = certificate.common_name().unwrap_or_default();
+        self.index.add(serial, &name, certificate.not_after());
         let is_added = is_revoked(&self.index, target).is_some();
         if is_added {
             self.index.revoke(serial, self.now);
@@ -319,8 +313,13 @@ impl PkiChange<'_> {
             keep_as_revoked(pki, serial, certificate).map_err(unwritable(pki))?;
         }
         let crl = IndexCrl::sign(&places, &authority, &self.index, self.clock)?;
-        self.write_index(&before, &serials).map_err(unwritable(pki))?;
+        self.write_index(&before, &[]).map_err(unwritable(pki))?;
         crl.install(|| read_index(pki), &serials)
+    }
+
+    /// Returns `true` if root has only the word of the service that `target` is to be revoked.
+    const fn is_limited(&self, target: &PkiTarget) -> bool {
+        matches!(self.by, Authorization::Service) || !target.is_named
     }
 
     /// Returns the `valid` certificates that pass root's checks and fit into the daily limit.
@@ -330,22 +329,26 @@ impl PkiChange<'_> {
         search: &CertificateSearch<'_>,
         outcome: &mut PkiOutcome,
     ) -> Result<Vec<&'t PkiTarget>, Failure> {
-        let is_limited = matches!(self.by, Authorization::Service);
-        let mut counted = if is_limited { self.revoker.counted(self.now)? } else { Vec::new() };
+        let (mut counted, limit) = if matches!(self.by, Authorization::Service) {
+            (self.revoker.counted(self.now)?, "a day by itself")
+        } else {
+            let unnamed = outcome.revoked.iter().filter(|target| !target.is_named);
+            (unnamed.map(|target| target.serial).collect(), "that the command does not name")
+        };
         let mut admitted = Vec::new();
 
         for &target in valid {
             // An attempt that has failed after it was counted is not counted again.
-            let counts = is_limited && !counted.contains(&target.serial);
+            let counts = self.is_limited(target) && !counted.contains(&target.serial);
             if counts && counted.len() >= DAILY_MAX {
                 let cause = format!(
-                    "it waits for approval, because jeton revokes at most {DAILY_MAX} certificates a \
-                     day by itself"
+                    "it waits for approval, because jeton revokes at most {DAILY_MAX} certificates \
+                     {limit}"
                 );
                 outcome.refuse(target, &cause, true);
                 continue;
             }
-            match search.find(target.serial, &target.user) {
+            match search.find(target.serial, &target.name) {
                 Some(file) if file.is_of_client(&self.revoker.servers) => {
                     admitted.push(target);
                     if counts {
@@ -365,14 +368,14 @@ impl PkiChange<'_> {
         Ok(admitted)
     }
 
-    /// Writes the index if it has changed. Only the `newly_revoked` count toward the daily limit.
-    fn write_index(&self, before: &str, newly_revoked: &[PkiSerial]) -> io::Result<()> {
+    /// Writes the index if it has changed. The `counted` certificates count toward the daily limit.
+    fn write_index(&self, before: &str, counted: &[PkiSerial]) -> io::Result<()> {
         let text = self.index.to_text();
         if text == before {
             return Ok(());
         }
-        if matches!(self.by, Authorization::Service) && !newly_revoked.is_empty() {
-            self.records.count(newly_revoked, self.now)?;
+        if !counted.is_empty() {
+            self.records.count(counted, self.now)?;
         }
         self.records.keep_copy(before)?;
 
@@ -403,7 +406,7 @@ fn serials(targets: &[&PkiTarget]) -> Vec<PkiSerial> {
 }
 
 fn is_revoked(index: &IndexEditor, target: &PkiTarget) -> Option<bool> {
-    index.is_revoked(target.serial.as_bytes(), &target.user)
+    index.is_revoked(target.serial.as_bytes(), &target.name)
 }
 
 pub(super) fn unwritable(pki: &Path) -> impl Fn(io::Error) -> Failure {

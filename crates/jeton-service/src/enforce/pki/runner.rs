@@ -11,7 +11,8 @@ use jeton_openvpn::management::ManagementError;
 use jeton_openvpn::server::ManagementSettings;
 
 use super::renewal::{CrlRenewal, renew_crls};
-use super::revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget};
+use super::revoker::{Authorization, PkiOutcome, PkiRevoker};
+use super::target::PkiTarget;
 use super::tunnels::disconnect_users;
 use crate::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
 use crate::wake::{POLL, RECHECK, Waiter};
@@ -69,7 +70,7 @@ impl PkiService<'_> {
                     obstacles.clone_from(&outcome.obstacles);
                 }
                 (self.observe)(&outcome);
-                to_disconnect.extend(outcome.revoked.into_iter().map(|target| target.user));
+                to_disconnect.extend(outcome.revoked.into_iter().map(|target| target.name));
             }
 
             let failures = disconnect_users(self.server_files, self.management, &to_disconnect);

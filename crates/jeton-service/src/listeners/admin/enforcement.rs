@@ -106,11 +106,7 @@ async fn pki_requests(
         return Err(EnforcementError::Issuing(IssuingError::Stale).into());
     }
     let query = read(payload, input::LIST_MAX).await?;
-    Ok(Json(listener.service.access.machine.answer(
-        query,
-        &listener.service.ledger.copy().state,
-        listener.service.now(),
-    )))
+    Ok(Json(listener.service.access.pki_requests(query).await?))
 }
 
 async fn adopt(

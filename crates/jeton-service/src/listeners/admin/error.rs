@@ -14,6 +14,7 @@ use crate::api::error::{ErrorBody, ErrorInfo};
 use crate::enforce::coordinator::EnforcementError;
 use crate::mint::MintError;
 use crate::people::PeopleError;
+use crate::people::assignment::AssignmentError;
 use crate::people::binding::AdoptionError;
 use crate::redeem::Refusal;
 use crate::service::ServiceError;
@@ -97,6 +98,8 @@ pub(super) enum AdminError {
     Profiles(#[from] ProfileError),
     #[error(transparent)]
     People(#[from] PeopleError),
+    #[error(transparent)]
+    Assignment(#[from] AssignmentError),
     #[error(transparent)]
     Enforcement(#[from] EnforcementError),
 }
@@ -258,6 +261,9 @@ impl AdminError {
             }
             Self::Enforcement(error) => enforcement_code_and_hint(error),
             Self::People(error) => people_code_and_hint(error),
+            Self::Assignment(_) => {
+                ("invalid_assignment", "nothing was changed; see `jeton device list --unassigned`")
+            }
             Self::Cluster(error) => membership_code_and_hint(error),
             Self::Ledger(error) => ledger_code_and_hint(error),
             Self::Profiles(_) => ("profiles", "run `jeton config check` on jeton's machine"),
@@ -444,6 +450,7 @@ impl ResponseError for AdminError {
             | Self::Blocked
             | Self::Dead(_)
             | Self::People(_)
+            | Self::Assignment(_)
             | Self::UnsafeName(_)
             | Self::OwnPlace(_)
             | Self::ReplacementIsVoter(_)

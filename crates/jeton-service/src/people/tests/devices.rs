@@ -160,10 +160,10 @@ fn lists_the_same_serial_number_once_for_each_pki() {
 #[test]
 fn a_node_without_a_server_names_the_node_that_may_know_more() {
     let mut people = Office::new().view();
-    assert!(people.warnings().is_empty());
+    assert!(people.doubts().is_empty());
 
     people.server_node = Some("vpn:7443".to_owned());
-    assert!(people.warnings()[0].starts_with("only the node vpn:7443"));
+    assert!(people.doubts()[0].starts_with("only the node vpn:7443"));
     for error in [people.find_user(&user("mira")).err(), people.find_device("mira").err()] {
         assert!(error.unwrap().to_string().contains("but the node vpn:7443"));
     }

@@ -4,6 +4,7 @@ mod devices;
 mod invitations;
 mod office;
 mod one_user;
+mod owners;
 mod renewals;
 mod sightings;
 

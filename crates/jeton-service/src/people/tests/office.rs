@@ -1,17 +1,20 @@
 //! A ledger, a PKI and a server's clients, for tests of the view.
 
+use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use jeton_ledger::{
-    AccountHash, Command, DeviceOrigin, DeviceRef, DeviceSpend, DownloadId, Entry, Issuance,
-    NodeId, Note, PkiDevice, PkiSerial, Platform, ProfileBasis, ProfileChange, PublicKeyHash,
-    RegistryChange, RequestId, SignInLimits, State, StateVersion, TokenRecord,
+    AccountHash, Assignment, CertificateKey, Command, DeviceOrigin, DeviceRef, DeviceSpend,
+    DownloadId, Entry, Issuance, NodeId, Note, PkiDevice, PkiSerial, Platform, ProfileBasis,
+    ProfileChange, PublicKeyHash, RegistryChange, RequestId, SignInLimits, Spend, State,
+    StateVersion, TokenRecord,
 };
 use jeton_openvpn::pki::{PkiClient, PkiIndex};
 
 use crate::people::evidence::SelectedUsers;
 use crate::people::index::{IndexedSources, UserIndex};
+use crate::people::older::with_owners;
 use crate::people::{ClientNames, Evidence, People, ViewOf, ViewScope};
 
 /// Returns the time `number` days after the office has opened.
@@ -146,13 +149,33 @@ impl Office {
     pub(crate) fn pki(&mut self, name: &str, expiry: u64, revoked: Option<u64>) -> PkiDevice {
         let serial = PkiSerial::from_bytes(&(self.index.clients.len() + 1).to_be_bytes()).unwrap();
         let certificate = PkiDevice { serial, user: user(name), not_after: day(expiry) };
-        let client = PkiClient {
-            certificate: certificate.clone(),
-            revoked_at: revoked.map(day),
-            not_before: None,
-        };
+        let mut client =
+            PkiClient { revoked_at: revoked.map(day), ..PkiClient::new(certificate.clone()) };
+        client.older.key = Some(CertificateKey { serial, digest: [0; 32] });
         self.index.clients.push(client);
         certificate
+    }
+
+    /// Gives a certificate of the PKI to `owner`.
+    pub(crate) fn assign(&mut self, certificate: &PkiDevice, owner: &str) {
+        let key = CertificateKey { serial: certificate.serial, digest: [0; 32] };
+        self.assign_key(certificate, key, owner);
+    }
+
+    pub(crate) fn assign_key(&mut self, certificate: &PkiDevice, key: CertificateKey, owner: &str) {
+        let PkiDevice { user: from, not_after, .. } = certificate.clone();
+        let assignment = Assignment { key, not_after, from, user: user(owner) };
+        self.register(RegistryChange::SetOwner(assignment));
+    }
+
+    /// Downloads a profile with a certificate of the PKI.
+    pub(crate) fn deliver(&mut self, certificate: &PkiDevice, name: &str) {
+        let TokenRecord { token, kind, user, issued_at, expires_at, .. } = self.link(name, None);
+        let (max, request_id) = (NonZeroU32::MIN, RequestId(self.next_id()));
+        let spend = Spend { token, max, kind, user, issued_at, expires_at, request_id };
+        let origin = DeviceOrigin { platform: Platform::Ios, kind, network: None, basis: None };
+        let PkiDevice { serial, not_after, .. } = *certificate;
+        self.apply(Command::SpendOnDevice(DeviceSpend::Pki { spend, serial, not_after, origin }));
     }
 
     /// Adds a certificate to the PKI that was issued for `days`, and expires on the day `expiry`.
@@ -179,12 +202,12 @@ impl Office {
     }
 
     pub(crate) fn view_with(&self, pkis: &[PkiIndex]) -> People {
-        self.build(ViewScope::Everything, None, pkis)
+        self.build(ViewScope::Everything, None, &with_owners(pkis, &self.state))
     }
 
     /// Returns a view as the service builds it, with an index that lasts as long as the office.
     pub(crate) fn view_of(&mut self, scope: ViewScope, of: &ViewOf) -> People {
-        let pkis: Arc<[PkiIndex]> = Arc::new([self.index.clone()]);
+        let pkis = with_owners(std::slice::from_ref(&self.index), &self.state);
         let clients = Arc::new(self.clients.clone());
         let sources = IndexedSources {
             now: self.now,
@@ -195,7 +218,10 @@ impl Office {
         };
         self.user_index.follow(sources);
         match self.user_index.select(of, sources) {
-            Some((selection, pkis)) => self.build(scope, Some(&selection), &pkis),
+            Some((selection, pkis)) => People {
+                older: self.user_index.older(),
+                ..self.build(scope, Some(&selection), &pkis)
+            },
             None => self.build(scope, None, &pkis),
         }
     }
@@ -221,6 +247,7 @@ impl Office {
             state: &self.state,
             pkis,
             names_in_pki: index.names_in_pki(),
+            older: index.older(),
             clients: &self.clients,
             profile_users: &[],
             serves_any_user: self.issues,

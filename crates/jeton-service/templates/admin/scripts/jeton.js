@@ -8,6 +8,7 @@ import { open } from "./dialogs.js";
 import { $, busy, errorLines, showToast } from "./dom.js";
 import { refresh } from "./lists.js";
 import { addUser, chooseUser, closeLinks, copy, discardLinks, newLink, renew, sendAgain, showUserLinks } from "./new_link.js";
+import * as owners from "./owners.js";
 import { mailRenewals, remind } from "./renewals.js";
 import * as revoking from "./revoking.js";
 import * as settings from "./settings.js";
@@ -15,6 +16,7 @@ import { MINUTE_MS, updateTimes } from "./times.js";
 
 /** What a button does, by its `data-task`. */
 const tasks = {
+  ...owners,
   ...revoking,
   ...settings,
   addUser,

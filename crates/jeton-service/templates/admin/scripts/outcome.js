@@ -42,6 +42,21 @@ export async function reportRevocation(opener, { users, device, name, owner }, r
   swap();
 }
 
+/** Shows the verdicts about `users` once the VPN servers have answered. */
+export async function reportUsers(opener, users, since) {
+  const waiting = message("p", "soft", "Waiting for the VPN servers.");
+  showOutcome(opener, "Checking the access of blocked users", [waiting]);
+  swap();
+  let last;
+  try {
+    last = describe((await askAgain(users, undefined, since)).map((one, index) => ({ ...one, title: userTitle(one, users[index]) })));
+  } catch (error) {
+    last = { title: "jeton could not check the access", lines: [message("p", "remark", ...errorLines(error))] };
+  }
+  if (waiting.isConnected) showOutcome(opener, last.title, last.lines);
+  swap();
+}
+
 async function askAgain(users, device, since) {
   const ask = async (query) => (await api("POST", "verdicts", { ...query, since, wait: WAIT_S })).verdicts;
   if (device) return ask({ device });

@@ -14,6 +14,7 @@ const SKIPPED = {
   idle: "Skipped, because the user was not seen for 90 days and may have left",
   autologin_denied: "Skipped, because the user may no longer have autologin profiles",
   no_profile: "Skipped, because jeton has no profile for the user",
+  assigned: "Skipped, because the certificate is assigned to a user who has none of their own name in the PKI",
   no_later_expiry: "Skipped, because a new profile would not last longer",
   not_issuing: "Skipped, because jeton issues no certificates here",
   no_address: "Skipped, because the user has no email address",

@@ -1,7 +1,7 @@
 //! What a user holds besides devices from jeton, and what follows from that.
 
 use jeton_ledger::{DeviceId, PkiDevice, RegistryChange, RevocationCause};
-use jeton_openvpn::pki::UnindexedCertificate;
+use jeton_openvpn::pki::{OlderDetails, UnindexedCertificate};
 use jeton_openvpn::server::{Restart, TunnelNames};
 
 use super::scene::{Scene, assert_verdicts};
@@ -20,7 +20,12 @@ fn mira(_: &mut Scene) -> Judged {
 fn add_file(scene: &mut Scene, name: &str) {
     let certificate =
         PkiDevice { serial: "0A".parse().unwrap(), user: user(name), not_after: day(100) };
-    let file = UnindexedCertificate { certificate, pki: "/a".into(), file: "/a/0A.pem".into() };
+    let file = UnindexedCertificate {
+        certificate,
+        pki: "/a".into(),
+        file: "/a/0A.pem".into(),
+        older: OlderDetails::default(),
+    };
     scene.office.index.unindexed.push(file);
 }
 

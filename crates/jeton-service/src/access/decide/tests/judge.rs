@@ -7,7 +7,7 @@ use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::{
     EasyRsaRecipe, FormerCa, MissingRows, ServerAdmission, UnnamedServer,
 };
-use jeton_openvpn::pki::UnindexedCertificate;
+use jeton_openvpn::pki::{OlderDetails, UnindexedCertificate};
 use jeton_openvpn::server::{CrlVerify, Restart};
 
 use crate::access::decide::doubt::{CommandLines, Doubt};
@@ -52,6 +52,8 @@ fn with_certificate(pki: Option<&str>, is_revoked: bool) -> Holdings {
         pki: pki.map(Into::into),
         is_revoked,
         is_requested: true,
+        older: OlderDetails::default(),
+        has_namesake: false,
     };
     Holdings { certificates: vec![held], ..mira() }
 }
@@ -341,7 +343,12 @@ fn a_certificate_is_about_to_close_only_if_nothing_is_in_the_way() {
 fn a_certificate_without_an_entry_is_open_unless_each_server_refuses_it() {
     let not_after = UnixSeconds::new(1_800_000_000);
     let certificate = PkiDevice { serial: serial(1), user: mira().user, not_after };
-    let file = UnindexedCertificate { certificate, pki: "/a".into(), file: "/a/01.pem".into() };
+    let file = UnindexedCertificate {
+        certificate,
+        pki: "/a".into(),
+        file: "/a/01.pem".into(),
+        older: OlderDetails::default(),
+    };
     let holdings = Holdings { unindexed: vec![file], ..mira() };
     for (servers, is_open) in [
         (vec![], true),
@@ -522,7 +529,12 @@ fn leaves_a_deleted_row_to_root_only_if_root_will_put_it_back() {
     ] {
         let not_after = UnixSeconds::new(1_800_000_000);
         let certificate = PkiDevice { serial: serial(1), user: mira().user, not_after };
-        let file = UnindexedCertificate { certificate, pki: "/a".into(), file: file.into() };
+        let file = UnindexedCertificate {
+            certificate,
+            pki: "/a".into(),
+            file: file.into(),
+            older: OlderDetails::default(),
+        };
         let crl_prerequisite = (!has_crl).then(|| "add `crl-verify`".to_owned());
         let server = ServerAdmission { crl_prerequisite, ..server("a", "/a", &[]) };
         let facts = AccessFacts { revoking, ..facts([server]) };

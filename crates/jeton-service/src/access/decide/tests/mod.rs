@@ -8,6 +8,7 @@ mod judge;
 mod lost_devices;
 mod model;
 mod nodes;
+mod older;
 mod older_profiles;
 mod problems;
 mod revocations;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::{EasyRsaRecipe, FormerCa, ServerAdmission, UnnamedServer};
-use jeton_openvpn::pki::UnindexedCertificate;
+use jeton_openvpn::pki::{OlderDetails, UnindexedCertificate};
 use jeton_openvpn::server::Restart;
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -168,12 +168,15 @@ impl Site {
                     pki: Some(pki_dir()),
                     is_revoked: held.is_revoked_in_index,
                     is_requested: true,
+                    older: OlderDetails::default(),
+                    has_namesake: false,
                 }
             }));
         }
 
         let in_profile = self.with_origin(Origin::ForeignCa).find(|(_, held)| held.is_visible);
         Holdings {
+            fingerprints: Vec::new(),
             discarded: Vec::new(),
             user: UserName::new("mira").unwrap(),
             devices,
@@ -398,8 +401,12 @@ fn leaves_a_certificate_without_an_entry_to_the_administrator() {
     {
         let (user, not_after) = (holdings.user.clone(), UnixSeconds::new(not_after));
         let certificate = PkiDevice { serial: serial(7), user, not_after };
-        holdings.unindexed =
-            vec![UnindexedCertificate { certificate, pki: pki_dir(), file: "/pki/08.pem".into() }];
+        holdings.unindexed = vec![UnindexedCertificate {
+            certificate,
+            pki: pki_dir(),
+            file: "/pki/08.pem".into(),
+            older: OlderDetails::default(),
+        }];
         let way = site.facts().judge(&holdings).open_ways.remove(0);
         assert_eq!((way.serial, way.closing), (None, false));
         assert!(way.remedy.contains(&format!(r"'R\t{expiry}\t%s\t08\t")), "{way:?}");

@@ -23,6 +23,7 @@ use crate::access::decide::servers::ServerEvidence;
 use crate::access::decide::survey::TunnelSurvey;
 use crate::access::decide::verdict::decide;
 use crate::api::connections::{SocketState, Tunnel};
+use crate::api::owners::UNASSIGNED;
 use crate::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
 use crate::api::verdict::AccessVerdict;
 use crate::api::ways_in::Verdict;
@@ -78,8 +79,14 @@ impl Scene {
         let mut office = Office::new();
         office.issue("mira", 100);
         let olgas_device = office.issue("olga", 100);
-        let facts =
-            AccessFacts { knows_pki: true, can_revoke_downloads: true, ..Default::default() };
+        // The tests of owners are in `older.rs`.
+        let ignore = vec![UNASSIGNED.to_owned()];
+        let facts = AccessFacts {
+            knows_pki: true,
+            can_revoke_downloads: true,
+            ignore,
+            ..Default::default()
+        };
         let mut scene = Self {
             office,
             facts,
@@ -230,10 +237,12 @@ impl Scene {
 
     pub(super) fn with_evidence<T>(&self, look: impl FnOnce(&AccessEvidence<'_>) -> T) -> T {
         let people = &self.office.view();
+        let mut facts = self.facts.clone();
+        facts.add_fingerprint_owners(people);
         let files = &FileEvidence {
             people,
             state: self.office.state.clone(),
-            facts: self.facts.clone(),
+            facts,
             is_relayed: self.is_relayed,
             profiles: self.profiles.clone(),
             clients: Arc::new(self.office.clients.clone()),

@@ -185,11 +185,7 @@ fn a_known_tunnel_is_open_and_a_possible_one_is_unchecked() {
     let left = "tunnels_left: Some(\"mira is still connected to server.conf\")";
     assert_miras(&[
         (&[|it| connected(it, unusable())], Open, left),
-        (
-            &[|it| connected(it, unusable())],
-            Open,
-            "server\", serial: None, closing: false }], doubts: []",
-        ),
+        (&[|it| connected(it, unusable())], Open, "closing: false }], doubts: []"),
         (&[|it| connected(it, Some(SocketState::Answered))], Open, "closing: true"),
         (&[|it| connected(it, None)], Unchecked, "a tunnel of mira may remain"),
         (&[|it| connected(it, held())], Open, "a tunnel of mira may remain"),

@@ -104,3 +104,14 @@ fn a_damaged_journal_stops_only_the_service() {
     machine.assert_unchanged();
     assert_revoked(&machine.revoke_at(&[target(1, "mira")], ADMINISTRATOR, NOW), &[1]);
 }
+
+#[test]
+fn one_command_revokes_ten_certificates_that_it_does_not_name_and_the_service_no_more() {
+    let machine = Machine::new();
+    let mut targets = issue(&machine.pki, 11..=22);
+    targets.iter_mut().for_each(|target| target.is_named = false);
+    targets.push(target(1, "mira"));
+    let revoked: Vec<_> = (11..=20).chain([1]).collect();
+    assert_eq!(split(&machine.revoke_at(&targets, ADMINISTRATOR, NOW)), (revoked, vec![21, 22]));
+    assert_eq!(split(&machine.revoke_at(&targets, Service, NOW)), (vec![], vec![21, 22]));
+}

@@ -73,7 +73,7 @@ fn reads_the_issued_files_once_however_many_certificates_it_looks_for() {
     let machine = Machine::new();
     let pki = &machine.pki;
     fs::rename(pki.path("issued/mira.crt"), pki.path("issued/phone.crt")).unwrap();
-    let (search, mira) = (CertificateSearch::new(&pki.dir), target(1, "mira").user);
+    let (search, mira) = (CertificateSearch::new(&pki.dir), target(1, "mira").name);
     assert_eq!(search.find(serial(1), &mira).unwrap().path, pki.path("issued/phone.crt"));
 
     // Only another pass over the directory could find this file.

@@ -4,6 +4,7 @@ mod crls;
 mod daily_limit;
 mod dates;
 mod lost_rows;
+mod owners;
 mod renewal;
 mod revoking;
 mod service;
@@ -19,7 +20,8 @@ use crate::enforce::tests::site::{NOW, Site, TestPki, revoked_in, serial, write}
 const ADMINISTRATOR: Authorization<'static> = Authorization::Administrator(&|_| Ok(None));
 
 fn target(number: u8, name: &str) -> PkiTarget {
-    PkiTarget { serial: serial(number), user: UserName::new(name).unwrap() }
+    let name = UserName::new(name).unwrap();
+    PkiTarget { serial: serial(number), name, key: None, is_named: true }
 }
 
 /// A server with a copy of the CRL of its PKI, in which mira has the number 1 and olga 2.

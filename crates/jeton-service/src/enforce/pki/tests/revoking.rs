@@ -65,12 +65,18 @@ fn lists_as_valid_what_any_index_has_as_valid() {
     let mut machine = Machine::new();
     machine.pki.mark_revoked(2);
     let targets = [target(1, "mira"), target(2, "olga"), target(2, "mira")];
-    assert_eq!(machine.lock().still_valid(&targets), targets[..1]);
+    assert_eq!(
+        Vec::from_iter(machine.lock().still_valid(&targets).into_iter().map(|(it, _)| it)),
+        targets[..1]
+    );
 
     let second = machine.site.pki("second");
     second.client(2, "olga");
     machine.pkis.push(second.dir);
-    assert_eq!(machine.lock().still_valid(&targets), targets[..2]);
+    assert_eq!(
+        Vec::from_iter(machine.lock().still_valid(&targets).into_iter().map(|(it, _)| it)),
+        targets[..2]
+    );
 }
 
 #[test]

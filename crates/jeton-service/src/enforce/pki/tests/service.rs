@@ -87,7 +87,7 @@ fn carries_out_requests_and_tells_the_node_of_each_obstacle() {
             if queries.len() == 2 {
                 stop.cancel();
             }
-            let certificates = [(1, "mira"), (2, "olga")].map(device).into();
+            let certificates = [(1, "mira"), (2, "olga")].map(|one| device(one).into()).into();
             Ok(Some(PkiRequests { position: RevocationPosition(7), certificates }))
         },
         observe_renewal: &|_| (),
@@ -129,7 +129,7 @@ fn restores_a_revocation_and_disconnects_in_the_round_after_a_crl_has_lost_it() 
                 stop.cancel();
             }
             work.send_modify(|version| *version += 1);
-            let certificates = vec![mira.clone()];
+            let certificates = vec![mira.clone().into()];
             let requests = PkiRequests { position: RevocationPosition(7), certificates };
             Ok(query.has.is_none().then_some(requests))
         },

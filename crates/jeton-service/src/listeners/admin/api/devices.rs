@@ -11,6 +11,7 @@ use super::fields::Fields;
 use crate::api::people::{DeviceInfo, DeviceList, NewLabel};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
+use crate::people::assignment::not_as_named;
 use crate::people::{Device, ViewOf, ViewScope};
 
 /// List devices
@@ -28,6 +29,8 @@ use crate::people::{Device, ViewOf, ViewScope};
             description = "Whether to add the devices that expired or were revoked in the last 400 days."),
         ("due" = Option<bool>, Query,
             description = "Whether to list only the devices that are due for renewal."),
+        ("unassigned" = Option<bool>, Query,
+            description = "Whether to list only the older certificates that work and have no owner."),
     ),
     responses((status = 200, description = "The devices", body = DeviceList), DeviceListErrors),
 )]
@@ -41,6 +44,7 @@ pub(super) async fn list(
     let name: Option<String> = fields.optional("name")?;
     let with_ended = fields.flag("all")? || name.is_some();
     let only_due = fields.flag("due")?;
+    let only_unassigned = fields.flag("unassigned")?;
     fields.finish()?;
 
     listener.service.people_sources.connections.refresh().await;
@@ -52,21 +56,28 @@ pub(super) async fn list(
     let people = listener.service.people_of(ViewScope::Devices, of).await?;
     let mut devices = match (&name, &user) {
         (Some(name), _) => vec![people.find_device(name)?],
+        (None, _) if only_unassigned => listener.service.access.unassigned(&people).await?,
         (None, Some(user)) => {
             people.user(user).into_iter().flat_map(|user| &user.devices).collect()
         }
         (None, None) => people.devices().collect(),
     };
     devices.retain(|device| {
-        let has_state = if only_due { device.is_due } else { with_ended || device.is_working() };
+        // A server may still accept a certificate that its PKI has revoked.
+        let is_listed = with_ended || only_unassigned || device.is_working();
+        let has_state = if only_due { device.is_due } else { is_listed };
         has_state && user.as_ref().is_none_or(|user| device.user == *user)
     });
 
-    let mut warnings = people.warnings();
+    let mut warnings = people.doubts();
     for namesake in user.iter().flat_map(|user| people.namesakes(user)) {
         warnings.push(format!("{} is another user, with a similar name", namesake.name));
     }
-    Ok(Json(DeviceList { devices: devices.into_iter().map(Device::to_api).collect(), warnings }))
+    let to_api = |device: &Device| DeviceInfo {
+        not_as_named: only_unassigned.then(|| not_as_named(&people, device)).flatten(),
+        ..device.to_api()
+    };
+    Ok(Json(DeviceList { devices: devices.into_iter().map(to_api).collect(), warnings }))
 }
 
 /// Label a device

@@ -56,6 +56,8 @@ errors! {
     DeviceListErrors = READ,
         ("404", "No device has this name"),
         ("409", "Several devices have this name");
+    /// The failures of an assignment.
+    OwnerErrors = BODY, PROFILES, ("409", "An assignment is wrong, so nothing was changed");
     /// The failures of a change of one device.
     DeviceErrors = BODY,
         ("404", "No device has this name"),

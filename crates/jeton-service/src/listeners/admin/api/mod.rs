@@ -27,6 +27,7 @@ mod mint;
 mod notice;
 mod openapi;
 mod overview;
+mod owners;
 mod records;
 mod renewals;
 mod revocations;

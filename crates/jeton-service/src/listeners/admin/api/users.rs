@@ -70,7 +70,7 @@ pub(super) async fn list(
         .collect();
     let users = if ready { listener.service.with_readiness(users).await } else { users };
 
-    let mut warnings = people.warnings();
+    let mut warnings = people.doubts();
     if idle.is_some_and(|seconds| !people.has_watched_for(seconds)) {
         let reason = match people.watched_since {
             Some(since) => format!("it has recorded connections only since {since}"),

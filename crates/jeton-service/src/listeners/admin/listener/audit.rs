@@ -43,6 +43,20 @@ impl AdminListener {
         Changed: Future<Output = Result<T, Failed>> + Send + 'static,
         Failed: Into<AdminError>,
     {
+        self.change_all(vec![(operator, what)], change).await
+    }
+
+    /// Does what [`Self::change`] does for one `change` that consists of several `actions`.
+    pub(in crate::listeners::admin) async fn change_all<T, Changed, Failed>(
+        &self,
+        actions: Vec<(Operator, String)>,
+        change: impl FnOnce(Changeable) -> Changed,
+    ) -> Result<T, AdminError>
+    where
+        T: Send + 'static,
+        Changed: Future<Output = Result<T, Failed>> + Send + 'static,
+        Failed: Into<AdminError>,
+    {
         let changed = change(Changeable {
             ledger: Arc::clone(&self.service.ledger),
             cluster: Arc::clone(&self.service.cluster),
@@ -50,12 +64,14 @@ impl AdminListener {
         });
         let task = tokio::spawn(async move {
             let changed = changed.await.map_err(Into::into);
-            match &changed {
-                Ok(_) => operator.did(&what),
-                Err(error) if error.is_outcome_unknown() => {
-                    operator.did(&format!("perhaps {what}"));
+            for (operator, what) in actions {
+                match &changed {
+                    Ok(_) => operator.did(&what),
+                    Err(error) if error.is_outcome_unknown() => {
+                        operator.did(&format!("perhaps {what}"));
+                    }
+                    Err(_) => {}
                 }
-                Err(_) => {}
             }
             changed
         });

@@ -35,6 +35,7 @@ const ASSETS: &[(&str, &str, &str)] = &[
     script!("lists.js"),
     script!("new_link.js"),
     script!("outcome.js"),
+    script!("owners.js"),
     script!("progress.js"),
     script!("renewal_run.js"),
     script!("renewals.js"),

@@ -19,7 +19,7 @@ use super::link_form::LinkForm;
 use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_choice, parse_optional, parse_query};
 use super::response::html;
-use super::rows::{DeviceRow, LastConnection, ProblemRow, is_from_pki, origin};
+use super::rows::{DeviceRow, LastConnection, ProblemRow, is_from_pki, origin, own_names};
 use super::search::SearchedRow;
 use crate::api::people::DeviceState;
 use crate::listeners::admin::AdminListener;
@@ -55,6 +55,7 @@ pub(super) enum ShownDevices {
     Due,
     Outdated,
     Pki,
+    Unassigned,
     All,
 }
 
@@ -99,8 +100,14 @@ pub(super) async fn show(
     } else {
         listener.service.people().await?
     };
-    let matching: Vec<_> = filter
-        .select(&people)
+    // Only the servers' files show which of the certificates without an owner still work.
+    let selected = if filter == ShownDevices::Unassigned {
+        listener.service.access.unassigned(&people).await?
+    } else {
+        filter.select(&people).collect()
+    };
+    let matching: Vec<_> = selected
+        .into_iter()
         .filter(|device| user.as_ref().is_none_or(|user| device.user == *user))
         .filter(|device| token.is_none_or(|token| is_from_link(device, token)))
         .filter(|device| listing.search.finds(|| searched(device, &frame)))
@@ -134,7 +141,7 @@ fn searched(device: &Device, frame: &Frame) -> SearchedRow {
     let label = device.details.label.as_str().to_owned();
     let download = device.download_name().map(|name| name.to_string());
     SearchedRow {
-        texts: vec![device.name(), label, origin(device, frame)],
+        texts: vec![device.name(), label, origin(device, frame), own_names(device).join(" ")],
         ids: download.into_iter().chain([device.serial()]).collect(),
     }
 }
@@ -144,7 +151,8 @@ fn is_from_link(device: &Device, link: Nonce) -> bool {
 }
 
 impl ShownDevices {
-    const ALL: [Self; 5] = [Self::Valid, Self::Due, Self::Outdated, Self::Pki, Self::All];
+    const ALL: [Self; 6] =
+        [Self::Valid, Self::Due, Self::Outdated, Self::Pki, Self::Unassigned, Self::All];
 
     const fn as_str(self) -> &'static str {
         match self {
@@ -152,6 +160,7 @@ impl ShownDevices {
             Self::Due => "expiring",
             Self::Outdated => "outdated",
             Self::Pki => "pki",
+            Self::Unassigned => "unassigned",
             Self::All => "all",
         }
     }
@@ -162,6 +171,7 @@ impl ShownDevices {
             Self::Due => "Due for renewal",
             Self::Outdated => "Outdated",
             Self::Pki => "From your PKI",
+            Self::Unassigned => "Without an owner",
             Self::All => "All",
         }
     }
@@ -177,6 +187,7 @@ impl ShownDevices {
             Self::Due => device.is_due,
             Self::Outdated => device.state == DeviceState::Outdated,
             Self::Pki => device.is_working() && is_from_pki(device),
+            Self::Unassigned => device.older.key.is_some() && !device.older.has_owner(),
             Self::All => true,
         })
     }
@@ -188,7 +199,7 @@ impl ShownDevices {
             Self::Outdated => Some("outdated"),
             Self::Pki => Some("pki"),
             Self::Valid => Some("all"),
-            Self::All => None,
+            Self::Unassigned | Self::All => None,
         }
     }
 }

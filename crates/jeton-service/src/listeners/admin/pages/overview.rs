@@ -38,6 +38,8 @@ struct OverviewPage {
     problems: Vec<ProblemRow>,
     more_problems: usize,
     sign_in: Option<SignInOverview>,
+    /// How many older certificates need an owner.
+    unassigned: usize,
     has_users: bool,
     totals: [LinkedTotal; 4],
     cards: [OverviewCard; 4],
@@ -105,6 +107,7 @@ pub(super) async fn show(
         problems,
         more_problems,
         sign_in,
+        unassigned: listener.service.access.unassigned_task(&people).await?,
         has_users: people.users().next().is_some(),
         totals: totals(&people),
         cards,

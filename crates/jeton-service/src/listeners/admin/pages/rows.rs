@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use jeton_core::problem::{Level, Problem};
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::CertificateKey;
 use jeton_ledger::ProfileChange;
 
 use super::frame::Frame;
@@ -97,6 +98,10 @@ pub(super) struct DeviceRow {
     /// Whether the device's user has added a device by signing in.
     pub(super) has_self_service_user: bool,
     pub(super) can_revoke: bool,
+    /// The ID of an older certificate, if the reader may assign it.
+    pub(super) assignable: Option<CertificateKey>,
+    /// Its common name and its file, where the name of the device does not show them.
+    pub(super) own_names: String,
 }
 
 pub(super) struct ProblemRow {
@@ -262,6 +267,13 @@ pub(super) fn is_from_pki(device: &Device) -> bool {
     device.source() == DeviceSource::Pki
 }
 
+/// Returns the names of an older certificate that the name of its device does not show.
+pub(super) fn own_names(device: &Device) -> Vec<String> {
+    let common_name = device.older_common_name().filter(|_| device.has_other_name());
+    let file = device.older.file_name.as_ref().map(|file| format!("file {file}.crt"));
+    common_name.map(|name| format!("common name {name}")).into_iter().chain(file).collect()
+}
+
 impl DeviceRow {
     pub(super) fn new(person: &Person, device: &Device, frame: &Frame) -> Self {
         let download = device.download_name().map(|name| format!(", download {name}"));
@@ -287,9 +299,17 @@ impl DeviceRow {
             revoked: revoked_at.map(|at| frame.moment(&at)),
             last_connection: LastConnection::new(device.is_connected, device.last_seen, frame),
             is_working: device.is_working(),
-            can_renew: is_renewable && person.has_profile && person.has_access(frame.now),
+            can_renew: is_renewable
+                && !device.is_nameless()
+                && person.has_profile
+                && person.has_access(frame.now),
             has_self_service_user: person.is_self_service(),
             can_revoke: device.is_working() && (frame.is_admin() || !is_from_pki(device)),
+            assignable: device
+                .older
+                .key
+                .filter(|_| frame.is_admin() && frame.now < device.expires_at),
+            own_names: safe_for_terminal(&own_names(device).join(", ")).into_owned(),
         }
     }
 }

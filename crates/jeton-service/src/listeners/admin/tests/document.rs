@@ -88,7 +88,7 @@ fn request_bodies_allow_no_unknown_fields() {
             bodies += 1;
         }
     }
-    assert_eq!(bodies, 35);
+    assert_eq!(bodies, 36);
 }
 
 #[test]

@@ -68,6 +68,11 @@ async fn each_role_may_do_what_the_table_says() {
         (Method::PUT, "/api/v1/users/carol/blocked", json!({ "blocked": true })),
         (Method::POST, "/api/v1/blocks", json!({ "users": ["carol", "dave"] })),
         (Method::POST, "/api/v1/devices/revocations", json!({ "device": "0A" })),
+        (
+            Method::POST,
+            "/api/v1/devices/owners",
+            json!({ "assignments": [{ "device": "0A", "user": "a" }] }),
+        ),
         (Method::POST, "/api/v1/last-days/confirmations", json!({ "users": ["carol"] })),
         (Method::POST, "/api/v1/loss", json!({})),
         (Method::POST, "/api/v1/servers", json!({ "name": "gateway" })),
@@ -96,7 +101,9 @@ async fn each_role_may_do_what_the_table_says() {
                 let bearer = admin(role);
                 let (status, answer) = world.ask(method.clone(), uri, &bearer, body.clone()).await;
                 if needed <= role {
-                    assert!(status.is_success(), "{role}: {method} {uri}: {answer}");
+                    // This world has no PKI, so an assignment gets no further than this.
+                    let lacks_pki = answer["error"]["code"] == "invalid_assignment";
+                    assert!(status.is_success() || lacks_pki, "{role}: {method} {uri}: {answer}");
                 } else {
                     assert_eq!(status, StatusCode::FORBIDDEN, "{role}: {method} {uri}");
                     assert_eq!(answer["error"]["code"], "role");

@@ -1,0 +1,46 @@
+//! What jeton knows of a certificate that it did not issue.
+
+use jeton_core::token::UserName;
+use jeton_core::x509::CertificateKey;
+use serde::{Deserialize, Serialize};
+
+/// What identifies a certificate that jeton did not issue, besides its serial number and name.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(default)]
+pub struct OlderDetails {
+    /// `None` if the certificate of its CA cannot be read.
+    pub key: Option<CertificateKey>,
+    /// The common name, if that is no user name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub odd_name: Option<String>,
+    /// The name of its file without the extension, if that differs from the common name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file_name: Option<String>,
+    /// Whether it is marked as a CA, although a server accepts it from a client.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_ca: bool,
+    /// Its own listed name, once the service has put the name of its owner in that place.
+    #[serde(skip)]
+    pub own_name: Option<UserName>,
+}
+
+impl OlderDetails {
+    pub(super) fn new(key: Option<CertificateKey>, common_name: &str) -> Self {
+        let odd_name = UserName::check(common_name).is_err().then(|| common_name.to_owned());
+        Self { key, odd_name, ..Self::default() }
+    }
+
+    /// Returns the name of the certificate itself, if it is listed under `user`.
+    pub fn name<'a>(&'a self, user: &'a UserName) -> &'a UserName {
+        self.own_name.as_ref().unwrap_or(user)
+    }
+
+    /// Returns the common name of the certificate, if it is listed under `user`.
+    pub fn common_name<'a>(&'a self, user: &'a UserName) -> &'a str {
+        self.odd_name.as_deref().unwrap_or_else(|| self.name(user).as_str())
+    }
+
+    pub const fn has_owner(&self) -> bool {
+        self.own_name.is_some()
+    }
+}

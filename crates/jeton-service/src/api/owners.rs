@@ -1,0 +1,77 @@
+//! Assigning the certificates from before jeton to their owners.
+
+use jeton_core::text::counted;
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::UserName;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::people::DeviceInfo;
+
+/// The word in `openvpn.ignore` that accepts certificates without an owner.
+pub const UNASSIGNED: &str = "certificates-unassigned";
+
+/// The most assignments in one request.
+pub const ASSIGNMENTS_MAX: usize = 100_000;
+
+/// The maximum size of that request in bytes.
+pub(crate) const ASSIGNMENTS_LEN_MAX: usize = 32 << 20;
+
+/// Owners for older certificates. If one of them is wrong, nothing changes.
+#[derive(Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewOwners {
+    #[schema(min_items = 1, max_items = 100_000)]
+    pub assignments: Vec<NewOwner>,
+    /// Whether to return the result without changing anything.
+    #[schema(required = false)]
+    pub dry_run: bool,
+}
+
+/// The owner for one older certificate.
+#[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewOwner {
+    /// Its listed name, `certificate_id` or serial number, or a common name that only it has.
+    #[schema(example = "client1.pki-1a2b3c4d")]
+    pub device: String,
+    /// The owner, who may be a new user.
+    pub user: UserName,
+    /// The line of your table, which an error then names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 1_000_000_000)]
+    pub line: Option<u32>,
+}
+
+/// What assignments have done, or would do.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+pub struct AssignedDevices {
+    /// In the order of the request, without repetitions.
+    pub devices: Vec<AssignedDevice>,
+    /// How many working certificates then have no owner.
+    pub unassigned: usize,
+    /// The users to ask `/api/v1/verdicts` about: those whose new certificates are revoked and, once
+    /// all certificates have owners, those who were blocked within the last day.
+    pub recheck: Vec<UserName>,
+    /// For that question: the position from which closed tunnels count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since: Option<u64>,
+    #[serde(deserialize_with = "plain")]
+    pub warnings: Vec<String>,
+}
+
+/// One certificate with its new owner.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+pub struct AssignedDevice {
+    pub device: DeviceInfo,
+    /// The name under which it was listed before: its former owner, or its own name.
+    pub from: UserName,
+    /// Whether it is revoked, because its owner is blocked or past the last day.
+    pub revokes: bool,
+}
+
+/// Says that `count` working certificates have no owner.
+pub fn unassigned_notice(count: usize) -> String {
+    let have = if count == 1 { "has" } else { "have" };
+    format!("{} from before jeton {have} no owner", counted(count, "certificate"))
+}

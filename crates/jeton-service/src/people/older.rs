@@ -1,0 +1,217 @@
+//! The certificates that jeton did not issue, and who owns them. Pure.
+//!
+//! [`with_owners`] puts the name of each owner in the place of the certificate's own. Everything that
+//! is built from the indexes afterwards, from lists to blocks, therefore follows the owner.
+
+use std::collections::HashMap;
+use std::mem;
+use std::path::Path;
+use std::sync::Arc;
+
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{DeviceId, PkiDevice, PkiSerial, SeenParts, State};
+use jeton_openvpn::pki::{OlderDetails, PkiClient, PkiIndex};
+
+use crate::names::NamesByWords;
+
+/// Returns `pkis` with each certificate under the name of its owner, if it has one.
+pub fn with_owners(pkis: &[PkiIndex], state: &State) -> Arc<[PkiIndex]> {
+    let mut pkis = pkis.to_vec();
+    for pki in &mut pkis {
+        let allows_sharing = pki.allows_sharing;
+        for (certificate, older) in pki.certificates_mut() {
+            let assigned = match &older.key {
+                Some(key) => state.owners().get(key),
+                None => state.owners().of_any_ca(certificate.serial, certificate.not_after).next(),
+            };
+            if let Some(owner) = assigned.or_else(|| recipient(certificate, allows_sharing, state))
+            {
+                older.own_name = Some(mem::replace(&mut certificate.user, owner.clone()));
+            }
+        }
+    }
+    pkis.into()
+}
+
+/// Returns how many certificates in `pkis` are valid at `now`, and have no owner.
+pub fn count_unassigned(pkis: &[PkiIndex], state: &State, now: UnixSeconds) -> usize {
+    let owned = with_owners(pkis, state);
+    let all = owned.iter().flat_map(certificates_of);
+    all.filter(|one| one.is_valid(now) && !one.details.has_owner()).count()
+}
+
+/// Returns the user who owns `certificate` because jeton has delivered it.
+fn recipient<'a>(
+    certificate: &PkiDevice,
+    allows_sharing: bool,
+    state: &'a State,
+) -> Option<&'a UserName> {
+    let record = state.registry().pki_device(certificate.serial)?;
+    let delivered = &record.certificate;
+    // The expiry tells two PKIs apart. That of a file without a row is a second later.
+    let is_same = delivered.not_after.get().abs_diff(certificate.not_after.get()) <= 1;
+    // The ledger knows only the first recipient, whose block must not lock out all others.
+    let may_be_shared = allows_sharing && delivered.user != certificate.user;
+    (record.details.origin.is_some() && is_same && !may_be_shared).then_some(&delivered.user)
+}
+
+/// Keeps the result of [`with_owners`] until an index or an owner changes.
+#[derive(Debug, Default)]
+pub(super) struct OwnedPkis {
+    from: Arc<[PkiIndex]>,
+    owned: Arc<[PkiIndex]>,
+    seen: SeenParts,
+    /// Most changes to the ledger's records, such as a label or a second download, change no owner.
+    delivered: HashMap<PkiSerial, PkiDevice>,
+}
+
+impl OwnedPkis {
+    /// Returns the same `Arc` while nothing has changed.
+    pub(super) fn get(&mut self, pkis: Arc<[PkiIndex]>, state: &State) -> Arc<[PkiIndex]> {
+        let mut has_changed = state.owners().has_changed(&mut self.seen);
+        for certificate in state.unseen_deliveries(&mut self.seen) {
+            let known = self.delivered.insert(certificate.serial, certificate.clone());
+            has_changed |= known.as_ref() != Some(certificate);
+        }
+        if has_changed || !Arc::ptr_eq(&pkis, &self.from) {
+            self.owned = with_owners(&pkis, state);
+            self.from = pkis;
+        }
+        Arc::clone(&self.owned)
+    }
+}
+
+/// Where jeton has found an older certificate.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) enum OlderPlace {
+    /// In the index of this PKI.
+    Row(Arc<Path>),
+    /// In a file that the index lacks.
+    File,
+    Fingerprint,
+}
+
+/// One certificate that jeton did not issue.
+#[derive(Clone, Debug)]
+pub(crate) struct OlderCertificate {
+    /// Its user is its owner, if it has one.
+    pub(crate) certificate: PkiDevice,
+    pub(crate) details: OlderDetails,
+    pub(crate) place: OlderPlace,
+    /// When its PKI revoked it; for a file without a row, the start of the epoch.
+    pub(crate) revoked_at: Option<UnixSeconds>,
+}
+
+impl OlderCertificate {
+    /// Returns the name under which it is listed without an owner.
+    pub(crate) fn own_name(&self) -> &UserName {
+        self.details.name(&self.certificate.user)
+    }
+
+    pub(crate) fn device_name(&self) -> String {
+        device_name(self.certificate.serial, &self.certificate.user, &self.details)
+    }
+
+    /// Returns `true` if it is neither expired nor revoked in its PKI.
+    pub(crate) fn is_valid(&self, now: UnixSeconds) -> bool {
+        self.revoked_at.is_none() && now < self.certificate.not_after
+    }
+
+    /// Returns the names that may show whose it is, besides its own listed name.
+    fn aliases(&self) -> impl Iterator<Item = UserName> {
+        let names = self.details.file_name.iter().chain(&self.details.odd_name);
+        names.filter_map(|name| UserName::new(name.replace(['\\', '/'], "_")).ok())
+    }
+}
+
+/// Returns the name in lists of a certificate that is listed under `user`.
+pub(super) fn device_name(serial: PkiSerial, user: &UserName, details: &OlderDetails) -> String {
+    if details.odd_name.is_some() && !details.has_owner() {
+        return user.as_str().to_owned();
+    }
+    DeviceId::Pki(serial).name(user)
+}
+
+/// All older certificates, whichever users a view covers.
+#[derive(Debug, Default)]
+pub(crate) struct OlderCertificates {
+    /// Sorted by their own names.
+    all: Vec<OlderCertificate>,
+    /// The positions in `all` of those without an owner.
+    unassigned: Vec<usize>,
+    by_odd_name: HashMap<String, Vec<usize>>,
+    by_alias: HashMap<UserName, Vec<usize>>,
+    aliases: NamesByWords,
+}
+
+impl OlderCertificates {
+    /// Collects the certificates of `pkis`, which come from [`with_owners`].
+    pub(super) fn new(pkis: &[PkiIndex]) -> Self {
+        let mut all: Vec<_> = pkis.iter().flat_map(certificates_of).collect();
+        all.sort_by(|left, right| left.own_name().cmp(right.own_name()));
+
+        let mut found = Self::default();
+        for (position, one) in all.iter().enumerate() {
+            if !one.details.has_owner() {
+                found.unassigned.push(position);
+            }
+            if let Some(name) = &one.details.odd_name {
+                found.by_odd_name.entry(name.clone()).or_default().push(position);
+            }
+            for alias in one.aliases() {
+                found.by_alias.entry(alias).or_default().push(position);
+            }
+        }
+        found.aliases.extend(found.by_alias.keys());
+        Self { all, ..found }
+    }
+
+    pub(crate) fn all(&self) -> &[OlderCertificate] {
+        &self.all
+    }
+
+    /// Returns those without an owner, in any state.
+    pub(crate) fn unassigned(&self) -> impl Iterator<Item = &OlderCertificate> {
+        self.at(Some(&self.unassigned))
+    }
+
+    /// Returns those with `name` as their common name or their own listed name, whoever owns them.
+    pub(crate) fn called(&self, name: &str) -> impl Iterator<Item = &OlderCertificate> + use<'_> {
+        let start = self.all.partition_point(|one| one.own_name().as_str() < name);
+        let end = self.all.partition_point(|one| one.own_name().as_str() <= name);
+        self.all.get(start..end).into_iter().flatten().chain(self.at(self.by_odd_name.get(name)))
+    }
+
+    /// Returns those whose file name, or whose common name that is no user name, contains the words
+    /// of `user`.
+    pub(crate) fn with_alias_like(&self, user: &UserName) -> Vec<&OlderCertificate> {
+        let aliases = self.aliases.containing(user.as_str()).into_iter().chain([user]);
+        aliases.flat_map(|alias| self.at(self.by_alias.get(alias))).collect()
+    }
+
+    fn at<'a>(
+        &'a self,
+        positions: Option<&'a Vec<usize>>,
+    ) -> impl Iterator<Item = &'a OlderCertificate> {
+        positions.into_iter().flatten().filter_map(|position| self.all.get(*position))
+    }
+}
+
+fn certificates_of(pki: &PkiIndex) -> impl Iterator<Item = OlderCertificate> {
+    let listed = |client: &PkiClient, place| OlderCertificate {
+        certificate: client.certificate.clone(),
+        details: client.older.clone(),
+        place,
+        revoked_at: client.revoked_at,
+    };
+    let dir = Arc::<Path>::from(pki.dir.as_path());
+    let rows = pki.clients.iter().map(move |row| listed(row, OlderPlace::Row(Arc::clone(&dir))));
+    let entries = pki.fingerprints.iter().map(move |entry| listed(entry, OlderPlace::Fingerprint));
+    let files = pki.unindexed.iter().map(|file| OlderCertificate {
+        certificate: file.certificate.clone(),
+        details: file.older.clone(),
+        place: OlderPlace::File,
+        revoked_at: file.was_revoked().then(UnixSeconds::default),
+    });
+    rows.chain(entries).chain(files)
+}

@@ -1,0 +1,244 @@
+//! `jeton device assign`: gives the certificates from before jeton their owners.
+
+use std::path::PathBuf;
+
+use clap::ArgGroup;
+use jeton_core::failure::Failure;
+use jeton_core::text::counted;
+use jeton_core::token::UserName;
+use jeton_service::api::owners::{
+    AssignedDevice, AssignedDevices, NewOwner, NewOwners, unassigned_notice,
+};
+use jeton_service::api::people::DeviceInfo;
+use jeton_service::api::verdict::VerdictQuery;
+use jeton_service::enforce::pki::PkiTarget;
+use jeton_service::node::config::Config;
+use jeton_service::tables::owner_table;
+use serde_json::json;
+
+use super::list::{ALL_ASSIGNED, with_own_names};
+use crate::cli::confirmation::WaitArgs;
+use crate::cli::pasted;
+use crate::cli::shutout::{RecordedChanges, Shutout};
+use crate::cli::terminal::format::ChangeFormat;
+use crate::cli::terminal::{output, question};
+use crate::client::AdminClient;
+use crate::client::query::DeviceFilter;
+
+const EXAMPLES: &str = "\
+Examples:
+  jeton device assign                        # asks for the owner of each
+  jeton device assign client1 --user anna
+  jeton device assign --as-named             # each goes to the user of its own name
+  jeton device list --unassigned --format csv > owners.csv
+  jeton device assign --csv owners.csv       # after you have edited its `user` column
+
+Exit codes: 0 the owners are recorded; 1 nothing was changed, or a user whose certificate had
+to be revoked can still connect.";
+
+const OTHER_FORMS: &str = "`jeton device list --unassigned` lists the certificates. Run `jeton device \
+    assign DEVICE --user NAME` for each that is named after no person, and `jeton device assign \
+    --as-named` for the others";
+
+/// Give the certificates from before jeton their owners
+///
+/// An assigned certificate is a device of its owner, so a block or a last day revokes it. While any
+/// works without an owner, jeton cannot say that a blocked user is out.
+///
+/// Assigning a certificate to a user who is blocked or past their last day revokes it for good.
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES, group = ArgGroup::new("form").args(["device", "csv", "as_named"]))]
+pub(super) struct AssignArgs {
+    /// The certificates: their names in `jeton device list`, their serial numbers, or common names
+    /// that no other device has
+    #[arg(requires = "user")]
+    device: Vec<String>,
+
+    /// The owner of these certificates, who may be a new user
+    #[arg(long, requires = "device")]
+    user: Option<UserName>,
+
+    /// Read the owners from a table with the columns `name` and `user`; - for stdin
+    #[arg(long, value_name = "FILE")]
+    csv: Option<PathBuf>,
+
+    /// Give each unassigned certificate to the user of its own name, where nothing speaks against that
+    #[arg(long)]
+    as_named: bool,
+
+    /// Do not ask for confirmation
+    #[arg(long, short)]
+    yes: bool,
+
+    #[command(flatten)]
+    wait: WaitArgs,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
+    format: ChangeFormat,
+}
+
+pub(super) fn run(args: &AssignArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
+    let assignments = if let Some(user) = &args.user {
+        let to_user = |device: &String| new_owner(pasted::unmarked(device), user.clone());
+        args.device.iter().map(to_user).collect()
+    } else if let Some(file) = &args.csv {
+        owner_table::read(file)?
+    } else {
+        let list = node.devices(&DeviceFilter { unassigned: true, ..DeviceFilter::default() })?;
+        list.warnings.iter().for_each(output::warn);
+        if list.devices.is_empty() {
+            return show_nothing(args.format, ALL_ASSIGNED);
+        }
+        if args.as_named {
+            as_named(list.devices, args.yes)?
+        } else {
+            ask_for_owners(&list.devices)?
+        }
+    };
+    if assignments.is_empty() {
+        return show_nothing(args.format, "No certificate was assigned.");
+    }
+
+    let mut new = NewOwners { assignments, dry_run: true };
+    let plan = node.assign_devices(&new)?;
+    plan.warnings.iter().for_each(output::warn);
+    let targets = agree_to_revocations(&plan.devices, args.yes)?;
+    new.dry_run = false;
+    assign(&new, targets, args, node, config)
+}
+
+fn new_owner(device: &str, user: UserName) -> NewOwner {
+    NewOwner { device: device.to_owned(), user, line: None }
+}
+
+/// Returns the owner for a listed device, by the name that no other device has.
+fn owner_of(device: &DeviceInfo, user: UserName) -> NewOwner {
+    new_owner(&device.certificate_id.map_or_else(|| device.name.clone(), |id| id.to_string()), user)
+}
+
+fn show_nothing(format: ChangeFormat, text: &str) -> Result<(), Failure> {
+    output::show_change(format, text, &json!({ "devices": [] }))
+}
+
+/// Shows the certificates that can go to the users of their own names, and asks.
+fn as_named(devices: Vec<DeviceInfo>, yes: bool) -> Result<Vec<NewOwner>, Failure> {
+    let (clear, left_out): (Vec<_>, Vec<_>) =
+        devices.into_iter().partition(|device| device.not_as_named.is_none());
+    if !clear.is_empty() {
+        output::remark(with_own_names(&clear).to_text().trim_end());
+    }
+    for device in &left_out {
+        if let Some(why) = device.not_as_named {
+            output::remark(&format!("Left out {}, because {}.", described(device), why.text()));
+        }
+    }
+
+    let count = counted(clear.len(), "certificate");
+    let question = format!("Does each of these belong to the person of that name? Assign {count}?");
+    if !(clear.is_empty() || yes || (question::is_possible() && question::confirm(&question)?)) {
+        return Err(Failure::say("nothing was changed", format!("add --yes to assign {count}")));
+    }
+    Ok(clear.iter().map(|device| owner_of(device, device.user.clone())).collect())
+}
+
+fn ask_for_owners(devices: &[DeviceInfo]) -> Result<Vec<NewOwner>, Failure> {
+    if !question::is_possible() {
+        let cause =
+            format!("{}, and there is no terminal to ask", unassigned_notice(devices.len()));
+        return Err(Failure::say(cause, OTHER_FORMS));
+    }
+    output::remark("Enter the user who has each certificate. An empty answer skips it.");
+    let mut owners = Vec::new();
+    for device in devices {
+        loop {
+            let answer = question::ask(&format!("Owner of {}:", described(device)))?;
+            match answer.parse() {
+                _ if answer.is_empty() => {}
+                Ok(user) => owners.push(owner_of(device, user)),
+                Err(error) => {
+                    output::warn(error);
+                    continue;
+                }
+            }
+            break;
+        }
+    }
+    Ok(owners)
+}
+
+/// Returns the name of `device`, and its other names that this does not show.
+fn described(device: &DeviceInfo) -> String {
+    let common_name = device.common_name.as_ref().filter(|name| *name != device.user.as_str());
+    let common_name = common_name.map(|name| format!("common name \"{name}\""));
+    let file = device.file_name.as_ref().map(|file| format!("{file}.crt"));
+    let others: Vec<_> = common_name.into_iter().chain(file).collect();
+    if others.is_empty() {
+        return device.name.clone();
+    }
+    format!("{} ({})", device.name, others.join(", "))
+}
+
+/// Shows the certificates that the `plan` revokes, and returns them. On a terminal, it asks first.
+fn agree_to_revocations(plan: &[AssignedDevice], yes: bool) -> Result<Vec<PkiTarget>, Failure> {
+    let mut targets = Vec::new();
+    for AssignedDevice { device, .. } in plan.iter().filter(|one| one.revokes) {
+        let (Some(key), Some(name)) = (device.certificate_id, &device.common_name) else {
+            continue;
+        };
+        output::remark(&format!(
+            "{} is blocked or past the last day, so this revokes the certificate \"{name}\" ({}).",
+            device.user, key.serial
+        ));
+        let name = key.serial.listed_name(name);
+        targets.push(PkiTarget { serial: key.serial, name, key: Some(key), is_named: true });
+    }
+    let question = format!("Revoke {} for good?", counted(targets.len(), "certificate"));
+    if targets.is_empty() || yes || !question::is_possible() || question::confirm(&question)? {
+        return Ok(targets);
+    }
+    Err(Failure::say(
+        "nothing was changed",
+        "if that user has access again, run `jeton user unblock`",
+    ))
+}
+
+fn assign(
+    new: &NewOwners,
+    targets: Vec<PkiTarget>,
+    args: &AssignArgs,
+    node: &AdminClient,
+    config: &Config,
+) -> Result<(), Failure> {
+    let shutout = Shutout::begin(node, config, args.wait);
+    let done = node.assign_devices(new)?;
+    let result = shutout.finish(RecordedChanges {
+        query: VerdictQuery { users: done.recheck.clone(), ..VerdictQuery::default() },
+        targets,
+        positions: Vec::from_iter(done.since),
+    })?;
+
+    let verdicts = result.to_json(done.recheck.iter().map(|user| json!({ "user": user })));
+    let json =
+        json!({ "devices": done.devices, "unassigned": done.unassigned, "verdicts": verdicts });
+    output::show_change(
+        args.format,
+        format!("{}\n{}", summary(&done), result.text()).trim_end(),
+        &json,
+    )?;
+    // The verdicts about other users are news, but no failure of this command.
+    if done.devices.iter().any(|one| one.revokes) { result.conclude() } else { Ok(()) }
+}
+
+fn summary(done: &AssignedDevices) -> String {
+    let assigned = match done.devices.as_slice() {
+        [AssignedDevice { device, .. }] => {
+            format!("{} now belongs to {}", device.name, device.user)
+        }
+        several => format!("assigned {}", counted(several.len(), "certificate")),
+    };
+    match done.unassigned {
+        0 => assigned,
+        left => format!("{assigned}; {} yet", unassigned_notice(left)),
+    }
+}

@@ -1,0 +1,26 @@
+//! The last line of a run about the certificates that have no owner yet.
+
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_openvpn::pki::reader::PkiReader;
+use jeton_service::api::owners::{UNASSIGNED, unassigned_notice};
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::Config;
+use jeton_service::people::count_unassigned;
+
+use crate::host::plan::{NoteKind, PlanStep};
+use crate::recovery::reading::read_ledger;
+
+/// Returns the note, if a valid certificate from before jeton has no owner.
+pub(super) fn note(config: &Config, passphrase: &PassphraseArgs) -> Option<PlanStep> {
+    let pkis = PkiReader::default().read(&config.pki_places());
+    let has_certificates = pkis.iter().any(|pki| pki.certificates().next().is_some());
+    if !has_certificates || config.openvpn.ignore.iter().any(|name| name == UNASSIGNED) {
+        return None;
+    }
+    // The checks of the run report a ledger that cannot be read.
+    let ledger = read_ledger(config, passphrase).ok()?;
+    let count = count_unassigned(&pkis, ledger.state(), SystemClock.now());
+    let text =
+        format!("{}, which a block needs: run `jeton device assign`.", unassigned_notice(count));
+    (count > 0).then(|| PlanStep::new(NoteKind::UnassignedCertificates, text))
+}

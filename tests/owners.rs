@@ -1,0 +1,83 @@
+//! `jeton device assign`, and what a block says before and after it.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::guests::ServerWithGuest;
+use crate::support::process::{Running, fetch, free_port, jeton, link_in, text};
+
+/// Returns whether the command has succeeded, and all of its output.
+fn run(dir: &Path, command: &str) -> (bool, String) {
+    // Without a PATH, no command finds an OpenVPN client, and so none sends a packet to a server.
+    let output = jeton(dir, &Vec::from_iter(command.split(' '))).env("PATH", "").output().unwrap();
+    (output.status.success(), text(&output.stdout) + &text(&output.stderr))
+}
+
+#[track_caller]
+fn expect(dir: &Path, command: &str, succeeds: bool, part: &str) -> String {
+    let (has_succeeded, output) = run(dir, command);
+    assert!(has_succeeded == succeeds && output.contains(part), "{command}: {output}");
+    output
+}
+
+fn unassigned(dir: &Path) -> Vec<String> {
+    let output = jeton(dir, &["device", "list", "--unassigned", "--format", "json"]).output();
+    let devices: Vec<Value> = serde_json::from_slice(&output.unwrap().stdout).unwrap();
+    devices.iter().map(|device| device["common_name"].as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn each_form_gives_owners_and_a_wrong_one_changes_nothing() {
+    let server = ServerWithGuest::new();
+    let node = &server.node();
+    let notice = "3 certificates from before jeton have no owner";
+    assert!(run(node, "setup --yes --no-acme --dir .").1.contains(notice));
+    assert!(run(node, "user block anna --wait 0").1.contains(notice));
+
+    expect(node, "device assign", false, "--as-named");
+    expect(node, "device assign --as-named", false, "add --yes to assign 3 certificates");
+    expect(node, "device assign gus nobody --user carl", false, "device 2 of 2: no device");
+    let (_, table) = run(node, "device list --unassigned --format csv");
+    fs::write(node.join("owners.csv"), "name,user\ngus,carl\nnobody,dora\n").unwrap();
+    expect(node, "device assign --csv owners.csv", false, "line 3: no device");
+    assert_eq!(unassigned(node), ["alice", "bob", "gus"]);
+
+    let edited = table.replacen(",gus,", ",carl,", 1).replacen(",alice,", ",,", 1);
+    fs::write(node.join("owners.csv"), edited).unwrap();
+    expect(node, "device assign --csv owners.csv", true, "assigned 2 certificates; 1 certificate");
+    expect(node, "device list --user carl", true, "carl.pki-");
+    expect(node, "device assign gus --user dora", true, "now belongs to dora");
+    expect(node, "user block gus --wait 0", false, "named gus belongs to dora");
+
+    let output = expect(node, "device assign --as-named --yes --wait 0", true, "to alice");
+    assert!(output.contains("anna") && !output.contains("no owner"), "{output}");
+    assert_eq!(unassigned(node), [""; 0]);
+    assert!(!run(node, "setup --yes --no-acme --dir .").1.contains("no owner"));
+
+    let (_, output) = run(node, "device assign bob --user anna --wait 0");
+    assert!(output.contains("this revokes the certificate \"bob\""), "{output}");
+}
+
+#[test]
+fn a_certificate_of_the_pki_is_delivered_only_to_its_owner() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = dir.path();
+    expect(node, "init --demo --dir demo", true, "");
+    let place = format!("--public-url https://127.0.0.1:{} --dir .", free_port());
+    expect(node, &format!("init {place} --openvpn demo/openvpn"), true, "");
+    let settings = fs::read_to_string(node.join("jeton.toml")).unwrap();
+    let settings = settings.replace(":8444", &format!(":{}", free_port()));
+    let settings = settings.replace("\n[openvpn]\n", "\n[openvpn]\nprobe = false\n");
+    fs::write(node.join("jeton.toml"), settings).unwrap();
+    let _service = Running::serve(node);
+
+    let link = link_in(&expect(node, "mint --user alice --uses 3", true, ""));
+    assert_eq!((fetch(node, &link).0, unassigned(node)), (200, vec!["bob".to_owned()]));
+    expect(node, "device assign alice --user anna", true, "links for alice will stop");
+    assert_eq!(fetch(node, &link).0, 404);
+    expect(node, "device renew --all --user anna --dry-run", true, "assigned to users");
+    expect(node, "device assign alice --user alice", true, "");
+    assert_eq!(fetch(node, &link).0, 200);
+}
