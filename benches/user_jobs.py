@@ -200,6 +200,12 @@ class AccountPage(Job):
         return super().measure(company)
 
 
+class Assignment(Job):
+    def applies_to(self, company: Company) -> bool:
+        # A directory of profiles has no PKI, and so no older certificates.
+        return not company.source.startswith("directory")
+
+
 def show_user(company: Company) -> None:
     assert company.names[-1] in company.jeton("user", "show", company.names[-1])
 
@@ -224,6 +230,12 @@ def list_devices(company: Company) -> None:
         company.jeton("device", "list")
     else:
         list_all(company, "device", "list")
+
+
+def assign_all(company: Company) -> None:
+    table = company.table("name,user", [f"{name},{name}" for name in company.names])
+    done = company.jeton("device", "assign", "--csv", table, "--format", "json")
+    assert len(json.loads(done)["devices"]) == company.count
 
 
 def set_last_days(company: Company) -> None:
@@ -272,6 +284,7 @@ JOBS = {
     "status": Job("`status`", lambda it: it.jeton("status")),
     "user sync": Job("`user sync`, the plan", lambda it: it.jeton("user", "sync", people(it))),
     "mint --csv": Job("`mint --csv`", lambda it: list_all(it, "mint", "--csv", people(it))),
+    "assign": Assignment("`device assign --csv`", assign_all, prepare=Company.wait_until_idle),
     "last days": Job("last days for a tenth", set_last_days, prepare=Company.wait_until_idle),
     "renewals": Job("renewal emails for a tenth", renew, needs_devices=True, prepare=revoke_links),
     "blocks": Job(

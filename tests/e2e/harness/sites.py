@@ -336,6 +336,10 @@ class Site:
         assert not self.node.has_exited, self.node.log
         return self.node
 
+    def assign_as_named(self) -> None:
+        """Gives the certificates of the PKI their owners, without which no block says `out`."""
+        said(self.jeton("device", "assign", "--as-named", "--yes", "--wait", 0), 0)
+
     def get(self, url: str, *options: Word, to: Word = os.devnull) -> int:
         """Returns the status of a request by curl, or 0."""
         curl = ["curl", "--noproxy", "*", "-sk", "-m", TIMEOUT_S, "-w", "%{http_code}"]

@@ -58,6 +58,11 @@ def block_fails(site: Site, user: str) -> str:
 
 
 def assert_shut_out(site: Site, user: str, *profiles: Path) -> None:
+    site.assign_as_named()
+    assert_is_out(site, user, *profiles)
+
+
+def assert_is_out(site: Site, user: str, *profiles: Path) -> None:
     """A handshake may fail on a busy machine, and a repeated block judges again."""
     for _ in range(3):
         text = said(site.jeton("user", "block", user, "--wait", 60), 0)
@@ -362,6 +367,7 @@ def a_last_day_in_a_leap_needs_a_confirmation(site: Site) -> None:
 
 
 def block(site: Site, user: str, code: int) -> Any:
+    site.assign_as_named()
     done = site.jeton("user", "block", user, "--wait", 60, "--format", "json")
     said(done, code)
     return json.loads(done.stdout)
@@ -583,25 +589,26 @@ class WaysIn(unittest.TestCase):
         each(self, {story.__name__: story for story in stories})
 
 
-class Packaged(Installed):
-    def add_user(self, user: str) -> Path:
-        """Adds a user as the installer does, and returns the profile."""
-        easy_rsa = "cd /etc/openvpn/server/easy-rsa; /usr/share/easy-rsa/easyrsa --batch"
-        self.must(f"{easy_rsa} build-client-full {user} nopass")
-        server = self.file("/etc/openvpn/server")
-        text = (server / "client-common.txt").read_text()
-        files = {"ca": "ca.crt", "tls-crypt": "tc.key"}
-        files |= {"cert": f"easy-rsa/pki/issued/{user}.crt", "key": f"easy-rsa/pki/private/{user}.key"}
-        for name, file in files.items():
-            text += f"<{name}>\n{(server / file).read_text()}</{name}>\n"
-        profile: Path = self.work / f"{user}.ovpn"
-        profile.write_text(text)
-        return profile
+def add_user(case: Installed, user: str) -> Path:
+    """Adds a user as the installer does, and returns the profile."""
+    easy_rsa = "cd /etc/openvpn/server/easy-rsa; /usr/share/easy-rsa/easyrsa --batch"
+    case.must(f"{easy_rsa} build-client-full {user} nopass")
+    server = case.file("/etc/openvpn/server")
+    text = (server / "client-common.txt").read_text()
+    files = {"ca": "ca.crt", "tls-crypt": "tc.key"}
+    files |= {"cert": f"easy-rsa/pki/issued/{user}.crt", "key": f"easy-rsa/pki/private/{user}.key"}
+    for name, file in files.items():
+        text += f"<{name}>\n{(server / file).read_text()}</{name}>\n"
+    profile: Path = case.work / f"{user}.ovpn"
+    profile.write_text(text)
+    return profile
 
+
+class Packaged(Installed):
     @long_story
     def test_the_units_revoke_the_installers_profiles(self) -> None:
         self.install(installers.nyr)
-        by_page = self.add_user("olga")
+        by_page = add_user(self, "olga")
         self.assertIn("let jeton revoke blocked users in", self.must(f"{self.setup} 2>&1"))
         self.assert_connects(by_page)
 
@@ -611,17 +618,17 @@ class Packaged(Installed):
         self.assertEqual((answer["open_ways"], answer["doubts"]), ([], []))
         self.assert_is_refused(by_page)
 
-        by_root = self.add_user("paul")
+        by_root = add_user(self, "paul")
         self.assertRegex(self.must("jeton user block paul --wait 60 2>&1"), r"\Apaul is out: ")
         self.assert_is_refused(by_root)
-        self.assert_connects(self.add_user("rita"))
+        self.assert_connects(add_user(self, "rita"))
 
         self.conf.write_text(self.conf.read_text() + "verify-client-cert optional\n")
         self.assertIn("needs only a password", self.machine.run("jeton user block paul").stdout)
 
     def block_with_the_pki_in(self, home: str, owner: str) -> None:
         self.install(installers.nyr)
-        profiles = {user: self.add_user(user) for user in ("olga", "paul")}
+        profiles = {user: add_user(self, user) for user in ("olga", "paul")}
         self.must(f"useradd --create-home --home-dir /home/admin admin; chmod 700 {home}")
         self.must(f"mv /etc/openvpn/server/easy-rsa {home}; chown -R {owner}: {home}/easy-rsa")
         self.must(f"{self.setup} --pki {home}/easy-rsa/pki --no-revoke-in-pki")
@@ -648,7 +655,7 @@ class Packaged(Installed):
     def block_with_an_old_copy_in(self, home: str, owner: str) -> tuple[str, dict[str, Path]]:
         """Revokes paul in the original after the copy was made. Returns the verdict on olga."""
         self.install(installers.nyr)
-        profiles = {user: self.add_user(user) for user in ("olga", "paul", "rita")}
+        profiles = {user: add_user(self, user) for user in ("olga", "paul", "rita")}
         self.must(f"useradd --create-home --home-dir /home/admin admin; chmod 700 {home}")
         self.must(f"mv /etc/openvpn/server/easy-rsa /srv; cp -a /srv/easy-rsa {home}")
         self.must(f"chown -R {owner}: {home}/easy-rsa")
@@ -696,7 +703,7 @@ class Packaged(Installed):
         self.assertRegex(self.machine.run("jeton user block alice").stdout, "STILL connect: .* former CA")
         self.assert_connects(profile)
 
-        profile = self.add_user("olga")
+        profile = add_user(self, "olga")
         shown = self.must(f"openssl x509 -fingerprint -sha256 -noout -in {pki}/issued/olga.crt")
         conf = "/etc/openvpn/server/server.conf"
         self.replace(conf, "^ca .*", f"peer-fingerprint {shown.partition('=')[2]}")

@@ -21,6 +21,7 @@ def problems(site: Site) -> dict[str, str]:
 
 
 def block(site: Site, user: str) -> str:
+    site.assign_as_named()
     done = site.jeton("user", "block", user, "--wait", 60, "--format", "json")
     return str(json.loads(done.stdout)["verdict"])
 
