@@ -53,7 +53,8 @@ def root_revokes_ten_certificates_that_only_the_service_names(site: Site) -> Non
     assert api(site, "POST", "devices/owners", owners, role="operator")[0] == 403
     assert api(site, "POST", "devices/owners", owners)[0] == 200
 
-    assert "jeton enforce approve" in said(site.jeton("user", "block", "anna", "--wait", 5), 1)
+    text = said(site.jeton("user", "block", "anna", "--wait", 5), 1)
+    assert "jeton enforce approve" in text, text
     assert len(revoked(site)) == 10
     said(site.jeton("enforce", "approve", "--yes"), 0)
     assert sorted(revoked(site)) == sorted(names)

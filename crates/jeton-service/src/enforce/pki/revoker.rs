@@ -333,7 +333,10 @@ impl PkiChange<'_> {
             (self.revoker.counted(self.now)?, "a day by itself")
         } else {
             let unnamed = outcome.revoked.iter().filter(|target| !target.is_named);
-            (unnamed.map(|target| target.serial).collect(), "that the command does not name")
+            (
+                unnamed.map(|target| target.serial).collect(),
+                "that the command does not name; run `jeton enforce approve`",
+            )
         };
         let mut admitted = Vec::new();
 
