@@ -199,7 +199,7 @@ fn agree_to_revocations(plan: &[AssignedDevice], yes: bool) -> Result<Vec<PkiTar
     }
     Err(Failure::say(
         "nothing was changed",
-        "if that user has access again, run `jeton user unblock`",
+        "if that user has access again, run `jeton user unblock NAME`",
     ))
 }
 
