@@ -74,6 +74,7 @@ def with_handshake(rounds: int) -> float:
     """Returns the median time of a block of one user."""
     with Site() as site:
         install(site)
+        site.assign_as_named()
         pings = site.dial(site.download("stays")).keep_pinging()
         times = {}
         for count in 1, 100:

@@ -123,6 +123,7 @@ class InstalledServer(Case):
         self.assertIn("No problems.", status)
 
     def block(self, user, devices):
+        self.must("jeton device assign --as-named --yes")
         answer = self.must(f"jeton user block {user} 2>&1")
         self.assertRegex(answer, rf"\A{user} is out: [^\n]*\n\Z")
         for device in devices:

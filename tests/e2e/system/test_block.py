@@ -610,6 +610,7 @@ class Packaged(Installed):
         self.install(installers.nyr)
         by_page = add_user(self, "olga")
         self.assertIn("let jeton revoke blocked users in", self.must(f"{self.setup} 2>&1"))
+        self.must("jeton device assign --as-named --yes")
         self.assert_connects(by_page)
 
         curl = "curl -fsS -H @- -H 'Content-Type: application/json' http://127.0.0.1:8444/api/v1/blocks"
@@ -632,6 +633,7 @@ class Packaged(Installed):
         self.must(f"useradd --create-home --home-dir /home/admin admin; chmod 700 {home}")
         self.must(f"mv /etc/openvpn/server/easy-rsa {home}; chown -R {owner}: {home}/easy-rsa")
         self.must(f"{self.setup} --pki {home}/easy-rsa/pki --no-revoke-in-pki")
+        self.must("jeton device assign --as-named --yes")
         self.assert_connects(profiles["olga"])
 
         text = self.machine.run("jeton user block olga --wait 60").stdout
@@ -661,6 +663,7 @@ class Packaged(Installed):
         self.must(f"chown -R {owner}: {home}/easy-rsa")
         self.revoke_in_the_original("paul")
         self.must(f"{self.setup} --pki {home}/easy-rsa/pki --no-revoke-in-pki")
+        self.must("jeton device assign --as-named --yes")
 
         text = self.machine.run("jeton user block olga --wait 60").stdout
         self.assertNotIn("gen-crl", text)

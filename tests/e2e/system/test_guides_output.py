@@ -39,4 +39,5 @@ class Output(test_guides_tasks.Tasks):
         self.file("/root/alice.ovpn").write_text(self.profile_of("alice"))
         self.must("openvpn --config alice.ovpn --route-nopull --ifconfig-noexec --daemon")
         wait_until("her tunnel", lambda: "connected" in self.must("jeton user list"))
+        self.must("jeton device assign --as-named --yes")
         self.compare("revoke.md", "Someone leaves")

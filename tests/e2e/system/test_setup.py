@@ -84,6 +84,7 @@ class Installed(Case):
         self.addCleanup(client.wait)
         self.addCleanup(client.kill)
         wait_until("a tunnel", lambda: log.exists() and "Sequence Completed" in log.read_text())
+        self.must("jeton device assign --as-named --yes")
         answer = self.must("jeton user block alice 2>&1")
         self.assertRegex(answer, r"\Aalice is out: \d devices? revoked, 1 connection closed\.\s*\Z")
         # Both are right. The revocation of a device restarts its client, and the watch on blocked users
