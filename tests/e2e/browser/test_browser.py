@@ -257,6 +257,15 @@ class Browser(Case):
         self.run_scenario("renewal_refusals", world)
         self.assertEqual(Operator(world).must("GET", "tokens")["tokens"], [])
 
+    def test_an_admin_gives_the_older_certificates_their_owners(self):
+        world = self.issuing_world("client1", "laptop", "olga")
+        world.serve()
+        world.jeton("user", "block", "gone", "--wait", "0")
+        self.run_scenario("owners", world)
+        devices = Operator(world).must("GET", "devices")["devices"]
+        owners = {device["common_name"]: device["user"] for device in devices}
+        self.assertEqual([owners[name] for name in ("client1", "laptop", "olga")], ["anna", "laptop", "olga"])
+
     def test_closing_the_question_stops_a_renewal(self):
         users = [f"user{number:02}" for number in range(12)]
         world, server = self.issuing_world(*users), self.enterContext(ScriptedServer())
