@@ -192,13 +192,13 @@ fn a_command_on_another_machine_knows_that_the_node_delivers_exports() {
 }
 
 #[test]
-fn a_sync_blocks_a_disabled_user_but_spares_a_name_that_the_list_lacks() {
+fn a_sync_blocks_a_disabled_user_and_a_missing_one_who_has_downloaded_an_export() {
     let machine = Appliance::new();
     machine.download("alice");
     machine.download("bob");
     fs::write(machine.path("staff.csv"), "user,status\nalice,disabled\ncarol,active\n").unwrap();
     let said = machine.must("user sync ../staff.csv");
-    assert!(said.contains("block alice") && !said.contains("block bob"), "{said}");
+    assert!(said.contains("block alice") && said.contains("block bob"), "{said}");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use serde_json::json;
 use tempfile::TempDir;
 
 use crate::support::process::{Running, free_port, jeton, text};
@@ -12,6 +13,7 @@ use crate::support::process::{Running, free_port, jeton, text};
 pub(crate) struct ServerWithGuest {
     _service: Running,
     dir: TempDir,
+    admin_port: u16,
 }
 
 impl ServerWithGuest {
@@ -26,10 +28,11 @@ impl ServerWithGuest {
 
         let config = node.join("jeton.toml");
         let settings = fs::read_to_string(&config).unwrap();
-        let settings = settings.replace(":8444", &format!(":{}", free_port()));
+        let admin_port = free_port();
+        let settings = settings.replace(":8444", &format!(":{admin_port}"));
         fs::write(config, settings.replace("\n[openvpn]\n", "\n[openvpn]\nprobe = false\n"))
             .unwrap();
-        Self { _service: Running::serve(&node), dir }
+        Self { _service: Running::serve(&node), dir, admin_port }
     }
 
     pub(crate) fn node(&self) -> PathBuf {
@@ -62,7 +65,7 @@ fn issue_to_guest(pki: &Path) {
 }
 
 #[test]
-fn a_guest_is_renewed_only_by_name_or_up_to_a_last_day() {
+fn a_guest_is_renewed_only_on_request_or_up_to_a_last_day() {
     let server = ServerWithGuest::new();
     let node = server.node();
     for (selection, others) in [("", 0), ("--from-pki ", 2), ("--all ", 2)] {
@@ -72,7 +75,9 @@ fn a_guest_is_renewed_only_by_name_or_up_to_a_last_day() {
         assert!(notes.contains("does not renew gus.pki-") && notes.contains("--until"), "{notes}");
     }
 
-    let (plan, notes) = must(&node, "device renew --user gus --dry-run");
+    let (links, notes) = must(&node, "device renew --user gus");
+    assert!(links.is_empty() && notes.contains("--include-guests"), "{links}{notes}");
+    let (plan, notes) = must(&node, "device renew --user gus --include-guests --dry-run");
     assert!(plan.contains("gus.pki-") && !notes.contains("does not renew"), "{plan}{notes}");
     assert!(notes.contains("The new profile is valid for 3,6"), "{notes}");
 
@@ -82,4 +87,25 @@ fn a_guest_is_renewed_only_by_name_or_up_to_a_last_day() {
     let (links, notes) = must(&node, "device renew --format url");
     assert_eq!(links.matches("https://").count(), 1, "{links}");
     assert!(notes.contains("The new profile is valid for 45 days, until"), "{notes}");
+}
+
+#[test]
+fn the_api_renews_a_guest_only_on_request() {
+    let server = ServerWithGuest::new();
+    let (token, _) = must(&server.node(), "admin-link --format token");
+    let (plan, _) = must(&server.node(), "device renew --include-guests --dry-run --format json");
+    let planned: serde_json::Value = serde_json::from_str(&plan).unwrap();
+    let client = ureq::Agent::config_builder().http_status_as_error(false).proxy(None).build();
+    let client = client.new_agent();
+
+    for (include_guests, status) in [(false, 409), (true, 201)] {
+        let request =
+            json!({ "user": "gus", "renews": planned["device"], "include_guests": include_guests });
+        let answer = client
+            .post(format!("http://127.0.0.1:{}/api/v1/tokens", server.admin_port))
+            .header("Authorization", format!("Bearer {}", token.trim()))
+            .content_type("application/json")
+            .send(request.to_string());
+        assert_eq!(answer.unwrap().status(), status);
+    }
 }

@@ -22,6 +22,7 @@ mod fuzz_seeds;
 mod guests;
 #[cfg(feature = "server")]
 mod join;
+mod leavers;
 #[cfg(feature = "server")]
 mod owners;
 #[cfg(feature = "server")]

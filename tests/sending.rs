@@ -17,10 +17,10 @@ const NO_SUCH_USER: &str = "67";
 const TRY_LATER: &str = "75";
 
 /// A server on which alice and bob have certificates from the PKI, and gus has a temporary one.
-struct MailingServer(ServerWithGuest);
+pub(crate) struct MailingServer(ServerWithGuest);
 
 impl MailingServer {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let server = Self(ServerWithGuest::new());
         server.write("sendmail", SENDMAIL);
         let mail = "[mail]\nfrom = 'vpn@example.com'\nper_minute = 60000\nretry_time_s = 1\n\
@@ -29,17 +29,17 @@ impl MailingServer {
         server
     }
 
-    fn read(&self, file: &str) -> String {
+    pub(crate) fn read(&self, file: &str) -> String {
         fs::read_to_string(self.0.node().join(file)).unwrap()
     }
 
-    fn write(&self, file: &str, text: &str) {
+    pub(crate) fn write(&self, file: &str, text: &str) {
         fs::write(self.0.node().join(file), text).unwrap();
     }
 
     /// Returns the standard output and the standard error of a command that exits with `code`.
     #[track_caller]
-    fn run(&self, command: &str, code: i32) -> (String, String) {
+    pub(crate) fn run(&self, command: &str, code: i32) -> (String, String) {
         let arguments = Vec::from_iter(command.split(' '));
         let output = jeton(&self.0.node(), &arguments).env("PATH", "").output().unwrap();
         assert_eq!(output.status.code(), Some(code), "{command}: {}", text(&output.stderr));
@@ -51,7 +51,7 @@ impl MailingServer {
         assert_eq!(fetch(&self.0.node(), &link).0, 200);
     }
 
-    fn store_addresses(&self, users: &[&str]) {
+    pub(crate) fn store_addresses(&self, users: &[&str]) {
         for user in users {
             self.run(&format!("user set {user} --email {user}@example.com"), 0);
         }
@@ -79,12 +79,11 @@ fn every_way_to_mint_warns_of_a_name_that_is_nearly_a_known_one() {
 }
 
 #[test]
-fn an_emailed_link_comes_with_a_remark_on_its_default_lifetime_and_on_another_address() {
+fn an_emailed_link_comes_with_a_remark_on_another_address() {
     let server = MailingServer::new();
     let (_, notes) = server.run("mint --user maria --mail mario@example.com", 0);
-    assert!(notes.contains("add --expires 7d") && !notes.contains("still go to"), "{notes}");
+    assert!(!notes.contains("still go to"), "{notes}");
     let (_, notes) = server.run("mint --user maria --mail maria@example.com --expires 1h", 0);
-    assert!(!notes.contains("--expires"), "{notes}");
     assert!(notes.contains("warning: renewal emails for maria still go to mario@"), "{notes}");
 }
 

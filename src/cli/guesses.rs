@@ -5,7 +5,8 @@ use std::ffi::OsString;
 use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use jeton_core::text::shell;
-use jeton_core::token::NewUserName;
+use jeton_core::token::{NewUserName, Nonce};
+use jeton_mint::terminal::pasted;
 
 /// Stands for the user in a tip.
 const USER: &str = "NAME";
@@ -19,7 +20,9 @@ const UNBLOCK: &str = "`jeton user unblock NAME` lets a blocked user have links 
 const USERS: &str = "`jeton user list` lists the users";
 const DEVICES: &str = "`jeton device list` lists the devices";
 const LINKS: &str = "`jeton list` lists the links, and `jeton mint --user NAME` creates one";
+const REVOKE: &str = "`jeton revoke ID` revokes a link of `jeton list`";
 
+const LINK_WORDS: &[&str] = &["link", "links", "token", "tokens"];
 const ADDING: &[&str] = &["add", "create", "new", "invite", "issue", "generate", "mint"];
 const REMOVING: &[&str] =
     &["block", "remove", "rm", "delete", "del", "disable", "ban", "kick", "disconnect", "revoke"];
@@ -45,7 +48,8 @@ const GUESSES: &[(&str, &[&str], &str)] = &[
     ("", &["devices"], DEVICES),
     ("list", &["devices", "device"], DEVICES),
     ("device", &["ls"], DEVICES),
-    ("", &["link", "links", "token", "tokens", "ls"], LINKS),
+    ("", LINK_WORDS, LINKS),
+    ("", &["ls"], LINKS),
     ("list", &["links", "tokens"], LINKS),
     ("", &["show", "info"], "`jeton user show NAME` shows a user, and `jeton status` the service"),
     (
@@ -82,6 +86,12 @@ pub(super) fn explain(
     error
 }
 
+/// Returns `true` if `word` ends like the name of a file with a table.
+pub(super) fn is_table_name(word: &str) -> bool {
+    let word = word.to_ascii_lowercase();
+    [".csv", ".tsv", ".txt", ".xlsx"].iter().any(|end| word.ends_with(end))
+}
+
 /// A command line without its options.
 struct TypedLine<'a> {
     /// The names of the commands that exist, such as `user` and `block`.
@@ -90,11 +100,13 @@ struct TypedLine<'a> {
     command: &'a Command,
     /// The other words, and the value of `--user`.
     operands: Vec<&'a str>,
+    /// The first option whose value begins with a dash, and that value.
+    dashed: Option<(&'a str, &'a str)>,
 }
 
 impl<'a> TypedLine<'a> {
     fn read(root: &'a Command, words: &[&'a str]) -> Self {
-        let mut line = Self { path: Vec::new(), command: root, operands: Vec::new() };
+        let mut line = Self { path: Vec::new(), command: root, operands: Vec::new(), dashed: None };
         let mut options: Vec<_> = root.get_arguments().collect();
         let mut words = words.iter().copied();
         while let Some(word) = words.next() {
@@ -102,7 +114,13 @@ impl<'a> TypedLine<'a> {
                 let name = name.trim_start_matches('-');
                 let option = options.iter().find(|option| option.get_long() == Some(name));
                 if option.is_some_and(|option| option.get_action().takes_values()) {
-                    line.operands.extend(words.next().filter(|_| name == "user"));
+                    let value = words.next();
+                    line.operands.extend(value.filter(|_| name == "user"));
+                    // A word with two dashes is more likely to be a mistyped option.
+                    let dashed = value.filter(|it| it.starts_with('-') && !it.starts_with("--"));
+                    if let Some(value) = dashed.filter(|it| *it != "-") {
+                        line.dashed.get_or_insert((word, value));
+                    }
                 }
             } else if line.operands.is_empty()
                 && let Some(below) = line.command.find_subcommand(word)
@@ -123,7 +141,16 @@ impl<'a> TypedLine<'a> {
         let has_option =
             |id: &str| self.command.get_arguments().any(|one| one.get_long() == Some(id));
         let takes_name = self.command.get_positionals().any(|one| one.get_id() == "user");
-        let is_table = [".csv", ".xlsx"].iter().any(|end| word.to_ascii_lowercase().ends_with(end));
+        if let Some((option, _)) = self.dashed.filter(|(_, value)| value.starts_with(word)) {
+            return Some(format!(
+                "a value that begins with a dash needs the form `{option}=VALUE`"
+            ));
+        }
+        let has_any = |words: &[&str]| self.operands.iter().any(|word| words.contains(word));
+        let has_id = self.operands.iter().any(|word| is_link_id(word));
+        if path.is_empty() && has_any(REMOVING) && (has_any(LINK_WORDS) || has_id) {
+            return Some(REVOKE.to_owned());
+        }
         let guess =
             GUESSES.iter().find(|(after, words, _)| *after == path && words.contains(&word));
 
@@ -131,7 +158,7 @@ impl<'a> TypedLine<'a> {
             Some((.., tip)) => (*tip).to_owned(),
             None if word == "--user" && takes_name => format!("write `jeton {path} {USER}`"),
             None if word.starts_with('-') || is_typo => return None,
-            None if is_table && has_option("csv") => {
+            None if is_table_name(word) && has_option("csv") => {
                 return Some(format!("write `jeton {path} {}`", shell::option("--csv", word)));
             }
             None if has_option("user") && self.operands.len() > 1 => {
@@ -156,9 +183,16 @@ impl<'a> TypedLine<'a> {
                 || GUESSES.iter().any(|(_, words, _)| words.contains(&word))
         };
         self.operands.last().copied().filter(|word| {
-            word.len() <= NAME_LEN_MAX && !is_command(word) && NewUserName::new(*word).is_ok()
+            word.len() <= NAME_LEN_MAX
+                && !is_command(word)
+                && !is_link_id(word)
+                && NewUserName::new(*word).is_ok()
         })
     }
+}
+
+fn is_link_id(word: &str) -> bool {
+    pasted::unmarked(word).parse::<Nonce>().is_ok()
 }
 
 #[cfg(test)]
@@ -197,6 +231,11 @@ mod tests {
             ("list users", "`jeton user list`"),
             ("token list", "`jeton mint --user NAME`"),
             ("list https://vpn.example.com/t/AT8", "`jeton list --user NAME`"),
+            ("link revoke AQEBAQICAgICAgICAgICAg", "`jeton revoke ID`"),
+            ("delete token", "`jeton revoke ID`"),
+            ("remove AQEBAQICAgICAgICAgICAg", "`jeton revoke ID`"),
+            ("link show AQEBAQICAgICAgICAgICAg", "`jeton mint --user NAME`"),
+            ("mint --user bob --note -new", "`--note=VALUE`"),
             ("start", "`systemctl start jeton`"),
         ] {
             let message = message(line);

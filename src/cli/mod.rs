@@ -22,6 +22,7 @@ mod node_choice;
 mod notice;
 mod option_groups;
 mod shutout;
+mod table_args;
 pub(crate) mod terminal;
 
 use std::any::TypeId;

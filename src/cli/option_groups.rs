@@ -21,7 +21,7 @@ const LAYOUTS: [OptionLayout; 3] = [
         command: "mint",
         everyday: &[
             ("user", "User of the profile; may be repeated"),
-            ("expires", "When the link expires [default: 1h]"),
+            ("expires", "When the link expires [default: 1h; emailed: 7d]"),
             ("uses", "Number of uses, or `unlimited`"),
             ("mail", "Email the link [default: the stored address]"),
             ("qr", "Also draw a QR code"),
@@ -31,12 +31,26 @@ const LAYOUTS: [OptionLayout; 3] = [
         ],
         groups: &[
             ("The link", &["profile-type", "network", "users", "allow-autologin"]),
-            ("Tables", &["user-column", "no-header", "worksheet", "journal", "dry-run"]),
+            (
+                "Tables",
+                &["user-column", "drop-domain", "no-header", "worksheet", "journal", "dry-run"],
+            ),
+            (
+                "Who has left",
+                &[
+                    "status-column",
+                    "active",
+                    "leaving",
+                    "leaving-date-column",
+                    "ignore-column",
+                    "include-disabled",
+                ],
+            ),
             ("Output", &["format", "verbose", "sheet", "language", "save"]),
             ("Keys", &["key", "public-url", "passphrase-file"]),
             ("The service", &["record", "node", "admin-key", "offline", "unchecked"]),
         ],
-        examples: "  jeton mint --user alice --qr\n  jeton mint --user alice --mail --expires 7d",
+        examples: "  jeton mint --user alice --qr\n  jeton mint --user alice --mail",
     },
     OptionLayout {
         command: "setup",

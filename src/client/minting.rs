@@ -60,8 +60,9 @@ impl AdminClient {
         let select = query.reason.as_str();
         let user =
             query.user.as_ref().map(|user| format!("&user={}", percent::encode(user.as_str())));
+        let guests = if query.includes_guests { "&include_guests=true" } else { "" };
         let path = format!(
-            "renewals?select={select}&include_idle={}{}",
+            "renewals?select={select}&include_idle={}{}{guests}",
             query.includes_idle,
             user.unwrap_or_default()
         );

@@ -257,9 +257,17 @@ impl AdminClient {
     }
 
     /// Blocks `user`, or ends that.
-    pub(crate) fn block(&self, user: &UserName, blocked: bool) -> Result<BlockInfo, ClientError> {
+    pub(crate) fn unblock(
+        &self,
+        user: &UserName,
+        keep_email: bool,
+    ) -> Result<BlockInfo, ClientError> {
         let path = format!("users/{}/blocked", percent::encode(user.as_str()));
-        self.send(AdminRole::Admin, self.agent.put(self.url(&path)), &NewBlock { blocked })
+        self.send(
+            AdminRole::Admin,
+            self.agent.put(self.url(&path)),
+            &NewBlock { blocked: false, keep_email },
+        )
     }
 
     /// Asks what a download with `token` would do, and spends nothing. It comes from `client`, or

@@ -3,7 +3,7 @@
 //! `device renew --all` cannot be resumed, because a repeat also renews the devices that the first
 //! run has brought about. `--user` has the same effect within one user.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use jeton_core::token::UserName;
 use jeton_service::api::renewals::{PlannedRenewal, RenewalObstacle, RenewalPlan};
@@ -20,7 +20,6 @@ pub(crate) enum Reached {
 /// The devices of one plan, and how far a run has got with each.
 pub(crate) struct RenewalTally {
     users: BTreeMap<UserName, BTreeMap<String, Reached>>,
-    guests: BTreeSet<UserName>,
 }
 
 /// What a run has left undone.
@@ -28,15 +27,14 @@ pub(crate) struct RenewalTally {
 pub(crate) struct MissedRenewals<'a> {
     /// The users for whom `--user` does exactly what is missing.
     pub(crate) users: Vec<&'a UserName>,
-    /// The other devices. `--user` could renew a new or a temporary profile along with them.
+    /// The other devices. `--user` could renew a new profile along with them.
     pub(crate) devices: Vec<&'a str>,
 }
 
 impl RenewalTally {
     /// Starts the tally of a `plan` that still has its skipped devices.
     pub(crate) fn new(plan: &RenewalPlan) -> Self {
-        let guests = plan.guests.iter().cloned().collect();
-        let mut tally = Self { users: BTreeMap::new(), guests };
+        let mut tally = Self { users: BTreeMap::new() };
         for renewal in plan.devices.iter().chain(&plan.reminders) {
             let had_its_turn = matches!(
                 renewal.skipped,
@@ -60,7 +58,7 @@ impl RenewalTally {
     pub(crate) fn missed(&self) -> MissedRenewals<'_> {
         let mut missed = MissedRenewals::default();
         for (user, devices) in &self.users {
-            if is_untouched(devices) && !self.guests.contains(user) {
+            if is_untouched(devices) {
                 missed.users.push(user);
             } else {
                 let left = devices.iter().filter(|(_, reached)| **reached != Reached::Yes);
@@ -121,17 +119,15 @@ mod tests {
 
     #[test]
     fn a_skipped_device_is_missed_unless_an_earlier_run_has_reached_it() {
-        for (skipped, is_guest, expected) in [
-            (NoAddress, false, "ann"),
-            (Idle, false, "ann"),
-            (AutologinDenied, false, "ann"),
-            (LiveLink, false, ""),
-            (Reminded, false, ""),
-            (NoAddress, true, "ann.0"),
+        for (skipped, expected) in [
+            (NoAddress, "ann"),
+            (Idle, "ann"),
+            (AutologinDenied, "ann"),
+            (LiveLink, ""),
+            (Reminded, ""),
         ] {
             let renewal = renewal(0, Some(skipped));
-            let guests = Vec::from_iter(is_guest.then(|| renewal.user.clone()));
-            let plan = RenewalPlan { devices: vec![renewal], guests, ..RenewalPlan::default() };
+            let plan = RenewalPlan { devices: vec![renewal], ..RenewalPlan::default() };
             assert_eq!(missed(&RenewalTally::new(&plan)), expected, "{skipped:?}");
         }
     }

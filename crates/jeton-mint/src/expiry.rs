@@ -10,6 +10,9 @@ use thiserror::Error;
 
 use crate::time::local_time;
 
+/// The default lifetime in seconds of a link that is emailed or printed, and so may be read days later.
+pub const SENT_LIFETIME_S: u32 = 7 * 86_400;
+
 /// The forms of a day that have one reading. Only the order day, month, year is written with periods.
 const DAYS: [&str; 11] = [
     "%Y-%m-%d",

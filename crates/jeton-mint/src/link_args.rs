@@ -1,10 +1,13 @@
 //! The options that decide the claims of a link.
 
 use jeton_core::failure::Failure;
-use jeton_core::token::{IpNetwork, Lifetime, NewUserName, ProfileKind, UnixSeconds, UseLimit};
+use jeton_core::text::mail_address;
+use jeton_core::token::{
+    IpNetwork, Lifetime, NewUserName, ProfileKind, UnixSeconds, UseLimit, UserNameError,
+};
 use jiff::Span;
 
-use crate::expiry::Expiry;
+use crate::expiry::{Expiry, SENT_LIFETIME_S};
 use crate::minter::Order;
 
 #[derive(clap::Args)]
@@ -15,7 +18,8 @@ pub struct LinkArgs {
     pub profile_type: ProfileKind,
 
     /// When the link expires: a span such as 90m, 1h, 7d, `2 weeks`, the end of a day such as
-    /// 2026-12-01, or a time such as 2026-12-01T12:00Z; at most 366 days [default: 1h]
+    /// 2026-12-01, or a time such as 2026-12-01T12:00Z; at most 366 days [default: 1h; 7d for a link
+    /// that jeton emails or puts on a sheet]
     #[arg(long, value_name = "WHEN", allow_hyphen_values = true)]
     expires: Option<Expiry>,
 
@@ -34,9 +38,9 @@ impl LinkArgs {
         self.expires.clone().unwrap_or_else(|| Expiry::After(Span::new().hours(1)))
     }
 
-    /// Returns `true` if `order` has the default lifetime because nobody has chosen one.
-    pub fn has_default_lifetime(&self, order: &Order) -> bool {
-        self.expires.is_none() && order.lifetime == Lifetime::HOUR
+    /// Returns when links expire that are emailed or printed.
+    pub fn expires_if_sent(&self) -> Expiry {
+        self.expires.clone().unwrap_or_else(|| Expiry::After(Span::new().seconds(SENT_LIFETIME_S)))
     }
 
     /// Returns the order for `user`, with a lifetime from [`lifetime`].
@@ -49,6 +53,11 @@ impl LinkArgs {
             network: self.network,
         }
     }
+}
+
+/// Parses the value of `--user`. A pasted `Name <ADDRESS>` stands for the address.
+pub fn user_name(text: &str) -> Result<NewUserName, UserNameError> {
+    mail_address::unwrapped(text).parse()
 }
 
 /// Returns the lifetime that `--expires` gives a link that is minted `now`.

@@ -88,8 +88,6 @@ pub fn qr_code(minted: &Minted) -> Result<String, Failure> {
 /// What the command knows about a link besides its claims.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LinkContext<'a> {
-    /// Whether the link's user is known to have no access.
-    pub is_refused: bool,
     /// The name and the label of the device that the link renews.
     pub renews: Option<(&'a str, &'a str)>,
 }
@@ -97,7 +95,7 @@ pub struct LinkContext<'a> {
 /// Returns a sentence about a link, and its share link. Every command shows links like this on a
 /// terminal, because the other forms of a link must not be emailed.
 pub fn brief(Minted { kind, claims, links, .. }: &Minted, context: LinkContext<'_>) -> String {
-    let LinkContext { is_refused, renews } = context;
+    let LinkContext { renews } = context;
     let device = match renews {
         None => String::new(),
         Some((name, "")) => format!(" renews {name},"),
@@ -111,13 +109,8 @@ pub fn brief(Minted { kind, claims, links, .. }: &Minted, context: LinkContext<'
     };
     let network = claims.network.map(|network| format!(" from {network}")).unwrap_or_default();
     let expiry = local_time::on_paper(claims.expires_at());
-    let state = if is_refused {
-        "is refused until the user has access again".to_owned()
-    } else {
-        format!("works {uses}{network}")
-    };
     format!(
-        "The {kind}link for {}{device} {state}, and expires on {expiry}:\n{}\n",
+        "The {kind}link for {}{device} works {uses}{network}, and expires on {expiry}:\n{}\n",
         claims.user, links.share
     )
 }

@@ -42,7 +42,7 @@ enum MailCommand {
 #[command(after_help = EXAMPLES)]
 struct MailTestArgs {
     /// Recipient; one outside your own domain also tests whether the server relays
-    #[arg(value_name = "ADDRESS")]
+    #[arg(value_name = "ADDRESS", value_parser = MailAddress::pasted)]
     to: Option<MailAddress>,
 
     /// Output format

@@ -174,8 +174,8 @@ class Lists(Case):
     def test_options_settle_the_doubt(self):
         self.assertIn("--user-column NAME", self.mint(ENTRA).stderr)
         done = self.mint(ENTRA, "--user-column", "UserPrincipalName")
-        self.assertEqual(self.users(done), ADDRESSES)
-        self.assertIn("disabled: bob@example.com (line 3)", done.stderr)
+        self.assertEqual(self.users(done), ADDRESSES[:1])
+        self.assertIn("disabled: bob@example.com (line 3: ", done.stderr)
         self.assert_failed(self.mint(ENTRA, "--user-column", "nick"), "`nick`", "`mail`")
         self.assertEqual(
             self.users(self.mint("Staff\nalice\nbob\n", "--user-column", "staff")), NAMES

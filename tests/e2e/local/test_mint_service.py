@@ -56,11 +56,10 @@ class MintingBesideTheService(unittest.TestCase):
         self.world.serve().process.send_signal(signal.SIGSTOP)
         self.assertEqual(said(self.mint("--user", "alice"), 0).count("Not recorded"), 1)
 
-    def test_a_blocked_user_gets_a_warning_but_no_mail(self) -> None:
+    def test_a_blocked_user_gets_no_link(self) -> None:
         self.world.serve()
         self.world.jeton("user", "block", "alice", "--wait", "0")
-        self.assertIn("blocked: alice", said(self.mint("--user", "alice"), 0))
-        for words in ["--record"], ["--mail", "a@example.com"]:
+        for words in [], ["--record"], ["--mail", "a@example.com"]:
             self.assertIn("alice is blocked", said(self.mint("--user", "alice", *words), 1))
 
         table = "user,email\nalice,a@example.com\nbob,b@example.com\n"
@@ -121,4 +120,4 @@ class MintingBesideTheService(unittest.TestCase):
         said(self.mint("--csv", "-", "--access-until", "2091-01-01T00:00Z", table=table), 0)
         expected = {"alice": "2090-03-31T12:00:00Z", "bob": "2091-01-01T00:00:00Z"}
         self.assertEqual(self.settings("until"), expected)
-        self.assertIn("6m means minutes", said(self.world.jeton("user", "set", "bob", "--until", "6m"), 0))
+        self.assertIn("6mo for months", said(self.world.jeton("user", "set", "bob", "--until", "6m"), 2))

@@ -120,11 +120,11 @@ class Renewals(unittest.TestCase):
         later = api.mint("mira", renews=device["name"])
         self.assertEqual(self.world.download(later.token).status, 200)
 
-    def test_unblocking_keeps_the_stored_address(self) -> None:
+    def test_unblocking_can_keep_the_stored_address(self) -> None:
         Operator(self.world).must("POST", "blocks", {"users": ["mira"], "wait": 0})
         self.world.must(*RENEW, "--mail")
         self.assertEqual(list(self.mailbox.take()), ["noor"])
-        self.world.must("user", "unblock", "mira")
+        self.world.must("user", "unblock", "mira", "--keep-email")
         self.assertIn("mira@example.com", self.world.must("user", "show", "mira"))
         told = said(self.world.jeton("mint", "--user", "mira", "--mail", "new@example.com"), 0)
         self.assertIn("still go to mira@example.com", told)

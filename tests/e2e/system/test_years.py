@@ -145,7 +145,7 @@ def first_months(company: Company) -> list[str]:
     company.expect("expired", contractor)
     # For an hour after a leap, jeton doubts its clock, and refuses with 503.
     assert site.get(site.mint("carl")) == 503
-    assert "past their last day of access: carl" in said(site.jeton("mint", "--user", "carl"), 0)
+    assert "carl is past the last day" in said(site.jeton("mint", "--user", "carl"), 1)
     return staff
 
 

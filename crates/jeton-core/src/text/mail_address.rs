@@ -26,19 +26,16 @@ impl MailAddress {
     /// 3.2.3, without `|` and `/`, by which some mailers deliver to programs and files.
     const PUNCTUATION: &str = "!#$%&'*+=?^_`{}~-";
 
-    /// Parses an address, or `Name <ADDRESS>` as address books export it. Returns the name, too.
+    /// Parses an address as people paste it from a mail program or a web page: with a name, as in
+    /// `Name <ADDRESS>`, with `mailto:`, or with a separator at its end. Returns the name, too.
     pub fn with_name(text: &str) -> Result<(Option<&str>, Self), NotAnAddress> {
-        let text = text.trim();
-        let Some((name, address)) = text.strip_suffix('>').and_then(|text| text.split_once('<'))
-        else {
-            return Ok((None, text.strip_prefix("mailto:").unwrap_or(text).parse()?));
-        };
-        // With an `@`, the name may be a further address.
-        if name.contains(|c| c == '@' || steers(c)) {
-            return Err(NotAnAddress);
-        }
-        let name = name.trim().trim_matches('"');
-        Ok((Some(name).filter(|name| !name.is_empty()), address.parse()?))
+        let (name, address) = split_pasted(text).ok_or(NotAnAddress)?;
+        Ok((Some(name).filter(|name| !name.is_empty()), Self(address.to_owned())))
+    }
+
+    /// Parses what [`Self::with_name`] does, and drops the name.
+    pub fn pasted(text: &str) -> Result<Self, NotAnAddress> {
+        Self::with_name(text).map(|(_, address)| address)
     }
 
     /// Returns the address as text.
@@ -54,22 +51,68 @@ impl MailAddress {
     }
 }
 
+/// Returns the address if `text` is a [pasted](MailAddress::with_name) one, and otherwise `text`.
+#[must_use]
+pub fn unwrapped(text: &str) -> &str {
+    split_pasted(text).map_or(text, |(_, address)| address)
+}
+
+/// Returns the name, which may be empty, and the address.
+fn split_pasted(text: &str) -> Option<(&str, &str)> {
+    if !text.contains('@') {
+        return None;
+    }
+    let text = text.trim_matches(is_padding);
+    let bracketed = [('<', '>'), ('[', ']'), ('(', ')')]
+        .into_iter()
+        .find_map(|(open, close)| text.strip_suffix(close)?.rsplit_once(open));
+    let (name, address) = match bracketed {
+        Some((name, address)) if address.contains('@') => (bare(name), bare(address)),
+        Some((address, name)) => (bare(name), bare(address)),
+        None => ("", bare(text)),
+    };
+    // Mail programs repeat the address if they know no name. Any other `@` is a further address.
+    let name = if name.eq_ignore_ascii_case(address) { "" } else { name };
+    (is_address(address) && !name.contains(|c| c == '@' || steers(c))).then_some((name, address))
+}
+
+/// Returns `text` without padding and quotes, and without the scheme and the query of a link.
+fn bare(text: &str) -> &str {
+    let text = text.trim_matches(is_padding);
+    let unquoted = ['"', '\''].into_iter().find_map(|it| text.strip_prefix(it)?.strip_suffix(it));
+    let text = unquoted.unwrap_or(text);
+    match text.split_once(':') {
+        Some((scheme, link)) if scheme.eq_ignore_ascii_case("mailto") => {
+            link.split_once('?').map_or(link, |(address, _query)| address).trim_start()
+        }
+        Some(_) | None => text,
+    }
+}
+
+fn is_padding(c: char) -> bool {
+    c.is_whitespace() || is_invisible(c) || steers(c) || matches!(c, ',' | ';')
+}
+
+fn is_address(text: &str) -> bool {
+    let is_dotted = |part: &str, punctuation: &str| {
+        let is_letter = |c: char| match c {
+            '\0'..='\x7f' => c.is_ascii_alphanumeric() || punctuation.contains(c),
+            _ => !steers(c) && !is_invisible(c),
+        };
+        part.split('.').all(|word| !word.is_empty() && word.chars().all(is_letter))
+    };
+    text.split_once('@').is_some_and(|(local, domain)| {
+        text.chars().count() <= MailAddress::LEN_MAX
+            && is_dotted(local, MailAddress::PUNCTUATION)
+            && is_dotted(domain, "-")
+    })
+}
+
 impl FromStr for MailAddress {
     type Err = NotAnAddress;
 
     fn from_str(text: &str) -> Result<Self, NotAnAddress> {
-        let is_dotted = |part: &str, punctuation: &str| {
-            let is_letter = |c: char| match c {
-                '\0'..='\x7f' => c.is_ascii_alphanumeric() || punctuation.contains(c),
-                _ => !steers(c) && !is_invisible(c),
-            };
-            part.split('.').all(|word| !word.is_empty() && word.chars().all(is_letter))
-        };
-        let (local, domain) = text.split_once('@').ok_or(NotAnAddress)?;
-        let is_address = text.chars().count() <= Self::LEN_MAX
-            && is_dotted(local, Self::PUNCTUATION)
-            && is_dotted(domain, "-");
-        is_address.then(|| Self(text.to_owned())).ok_or(NotAnAddress)
+        is_address(text).then(|| Self(text.to_owned())).ok_or(NotAnAddress)
     }
 }
 
@@ -107,14 +150,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reads_an_address_as_tables_have_it() {
+    fn reads_an_address_as_people_paste_it() {
         for (text, name, address) in [
             ("o'brien+vpn@example.com", None, "o'brien+vpn@example.com"),
             (" mailto:a.b@localhost ", None, "a.b@localhost"),
             ("\"Doe, Jo\" <jo@example.com>", Some("Doe, Jo"), "jo@example.com"),
             ("<j\u{fc}rgen@b\u{fc}ro.example>", None, "j\u{fc}rgen@b\u{fc}ro.example"),
+            ("Jo (IT) <jo@example.com>; ", Some("Jo (IT)"), "jo@example.com"),
+            ("Jo [MAILTO:jo@example.com]", Some("Jo"), "jo@example.com"),
+            ("jo@example.com (Jo Doe)", Some("Jo Doe"), "jo@example.com"),
+            ("'Jo@example.com' <jo@example.com>", None, "jo@example.com"),
+            ("jo@example.com<mailto:jo@example.com>", None, "jo@example.com"),
+            ("mailto:jo@example.com?subject=VPN", None, "jo@example.com"),
+            ("\u{202a}jo@example.com,\u{a0}\u{200b}", None, "jo@example.com"),
         ] {
             assert_eq!(MailAddress::with_name(text), Ok((name, MailAddress(address.into()))));
+            assert_eq!(unwrapped(text), address);
         }
     }
 
@@ -135,10 +186,14 @@ mod tests {
             "A\r\nSubject: x <a@example.com>",
             "a\u{202e}@example.com",
             "a b@example.com",
+            "a@example.com <b@example.com>",
+            "mailto:a@example.com,b@example.com",
+            "Jo <jo>;",
             "|id@example.com",
             &long,
         ] {
             assert_eq!(MailAddress::with_name(text), Err(NotAnAddress), "{text:?}");
+            assert_eq!(unwrapped(text), text);
         }
     }
 }

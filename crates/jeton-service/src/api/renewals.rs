@@ -45,6 +45,8 @@ pub struct RenewalQuery {
     pub user: Option<UserName>,
     /// Whether users who may have left get links, too.
     pub includes_idle: bool,
+    /// Whether temporary certificates get successors with the full lifetime.
+    pub includes_guests: bool,
 }
 
 /// The devices that need a new profile, ordered by user.
@@ -54,7 +56,7 @@ pub struct RenewalPlan {
     /// The devices whose users replace them by signing in. They get a reminder instead of a link.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reminders: Vec<PlannedRenewal>,
-    /// The users whose temporary certificates are left out, because the request names no user.
+    /// The users whose temporary certificates are left out, because `include_guests` is not set.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub guests: Vec<UserName>,
     /// Why certificates of the PKI may be missing, and which devices of `guests` are left out.

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use jeton_core::text::plain_fields::plain;
-use jeton_core::token::UserName;
+use jeton_core::token::{UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -36,7 +36,7 @@ pub struct StaffList {
     /// The users who are never blocked. `*` stands for any characters, and `?` for one.
     #[schema(max_items = 100, required = false)]
     pub keep: Vec<UserName>,
-    /// Whether to also block users who have only a certificate of the PKI.
+    /// Whether to also block missing users who have only certificates from before jeton.
     #[schema(required = false)]
     pub include_pki: bool,
     /// The most users to block; the default is a tenth of the users, but at least 3.
@@ -152,7 +152,7 @@ pub enum QuestionKind {
 #[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
 pub struct StaffPlan {
     /// The number of users who were compared: all but the blocked ones, the kept ones, those whose
-    /// invitation has expired, and unlisted ones who have only a certificate of the PKI.
+    /// invitation has expired, and those who are spared as `pki_only` or `last_day`.
     pub users: usize,
     /// How many of these users the list names, in any spelling.
     pub matched: usize,
@@ -193,6 +193,9 @@ pub struct SparedUser {
     /// With `letter_case`, the name or the address that the list has, if more than the case differs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub listed_as: Option<UserName>,
+    /// With `last_day`, the first second without access.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<UnixSeconds>,
 }
 
 /// Why a user is spared.
@@ -207,8 +210,10 @@ pub enum SparingReason {
     LetterCase,
     /// The list has the name both as enabled and as disabled.
     ListedTwice,
-    /// The user has only a certificate of the PKI.
+    /// The list lacks the user, who has only certificates from before jeton.
     PkiOnly,
+    /// The list lacks the user, whose last day of access is still to come, as a contractor's is.
+    LastDay,
 }
 
 /// Why a plan must not be carried out.

@@ -171,7 +171,7 @@ pub(crate) struct NewToken {
     pub(crate) user: NewUserName,
     /// The kind of profile; the default is `user-locked`.
     pub(crate) profile_type: Option<ProfileKind>,
-    /// For how many seconds it is valid; the default is an hour.
+    /// For how many seconds it is valid; the default is an hour, or seven days with `email`.
     #[schema(schema_with = schemas::lifetime, required = false)]
     pub(crate) lifetime: Lifetime,
     /// How many uses it has, or `"unlimited"`; the default is one.
@@ -193,6 +193,10 @@ pub(crate) struct NewToken {
     /// nor revoked, and its user has access. Of several such requests, at most one succeeds.
     #[schema(required = false)]
     pub(crate) exclusive: bool,
+    /// With `renews`: also if the PKI issued the device's certificate for less than a year and its
+    /// user has no last day. The new profile has the full lifetime.
+    #[schema(required = false)]
+    pub(crate) include_guests: bool,
 }
 
 /// A new token, and the links that carry it. This is the only response that has them.

@@ -186,6 +186,10 @@ pub struct Permission {
 pub struct NewBlock {
     /// Whether all links of the user are refused from now on.
     pub blocked: bool,
+    /// When unblocking: whether to keep the user's email address, because this is the same person.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub keep_email: bool,
 }
 
 /// What blocking or unblocking has done.
@@ -196,7 +200,7 @@ pub struct BlockInfo {
     pub blocked: bool,
     /// Whether they were before.
     pub was_blocked: bool,
-    /// The email address that unblocking has removed. Only jeton 0.4.0 removes it.
+    /// The email address that unblocking has removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub removed_email: Option<MailAddress>,
     /// The last second whose links and devices stay revoked after the block.

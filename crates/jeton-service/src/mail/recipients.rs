@@ -4,8 +4,7 @@ use std::collections::HashMap;
 
 use jeton_core::failure::Failure;
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::text::shell;
-use jeton_core::token::{Nonce, UnixSeconds, UserName};
+use jeton_core::token::{Nonce, UnixSeconds};
 
 use super::error::{MailEffect, MailError};
 use super::journal::Addressee;
@@ -95,11 +94,9 @@ pub fn postings(links: Vec<Minted>, destinations: Vec<Destination>) -> Vec<Posti
 }
 
 impl Posting {
-    /// Keeps a run from mailing this link, because its user is blocked.
-    pub fn withhold_as_blocked(&mut self, user: &UserName) {
-        let name = shell::word(user.as_str());
-        let hint = format!("if {user} should have access again, run `jeton user unblock {name}`");
-        let error = MailError::new(MailEffect::Rejected, format!("{user} is blocked"), hint);
+    /// Keeps a run from mailing this link, because its user has no access.
+    pub fn withhold(&mut self, cause: &Failure) {
+        let error = MailError::new(MailEffect::Rejected, cause.reason(), cause.hint());
         self.state = PostingState::Failed(error);
     }
 

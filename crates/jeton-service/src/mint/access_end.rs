@@ -3,7 +3,6 @@
 
 use std::str::FromStr;
 
-use jeton_core::problem::Problem;
 use jeton_core::token::UnixSeconds;
 use jiff::civil::Date;
 use thiserror::Error;
@@ -12,11 +11,7 @@ use super::expiry::{Expiry, ExpiryError};
 
 /// When the access of a user ends.
 #[derive(Clone, Debug)]
-pub struct AccessEnd {
-    expiry: Expiry,
-    /// The number before an `m` that may be meant as months.
-    unclear_minutes: Option<u32>,
-}
+pub struct AccessEnd(Expiry);
 
 /// Why a text is not a last day of access.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]
@@ -25,7 +20,7 @@ pub enum AccessEndError {
     Syntax,
     #[error("write the last day of access as {0}")]
     CompactDay(Date),
-    #[error("{0}M is ambiguous: write {0}mo for months, or {0}min for minutes")]
+    #[error("the unit m is ambiguous: write {0}mo for months, or {0}min for minutes")]
     MinutesOrMonths(u32),
     #[error(
         "a last day of access must be within 136 years; `jeton user set NAME --until never` \
@@ -37,24 +32,18 @@ pub enum AccessEndError {
 }
 
 impl AccessEnd {
-    /// Takes `text`, which was parsed as the `expiry` of a link.
+    /// Takes `text`, which was parsed as the `expiry` of a link. Rejects `6m`, which would revoke
+    /// the user's devices after six minutes.
     pub fn new(text: &str, expiry: Result<Expiry, ExpiryError>) -> Result<Self, AccessEndError> {
-        let expiry = expiry?;
-        let unclear_minutes = unclear_minutes(text).filter(|_| matches!(expiry, Expiry::After(_)));
-        Ok(Self { expiry, unclear_minutes })
+        match (expiry?, unclear_minutes(text)) {
+            (Expiry::After(_), Some(count)) => Err(AccessEndError::MinutesOrMonths(count)),
+            (expiry, _) => Ok(Self(expiry)),
+        }
     }
 
     /// Returns the first second without access, which is after `now`.
     pub fn moment(&self, now: UnixSeconds) -> Result<UnixSeconds, AccessEndError> {
-        Ok(now.plus(self.expiry.seconds_from(now)?.into()))
-    }
-
-    /// Returns a warning if the span has minutes that may be meant as months.
-    pub fn doubt(&self) -> Option<Problem> {
-        let count = self.unclear_minutes?;
-        let cause = format!("in a last day of access, {count}m means minutes, not months");
-        let remedy = format!("write {count}mo for months, or {count}min for minutes");
-        Some(Problem::warning(cause).with_remedy(remedy))
+        Ok(now.plus(self.0.seconds_from(now)?.into()))
     }
 }
 
@@ -105,7 +94,7 @@ mod tests {
     const NOW: UnixSeconds = UnixSeconds::new(1_795_435_200);
 
     #[test]
-    fn doubts_an_m_that_may_be_months_and_keeps_its_meaning() {
+    fn refuses_an_m_that_may_be_months() {
         for (text, expected) in [
             ("6m", Some(6)),
             ("18 m", Some(18)),
@@ -115,9 +104,10 @@ mod tests {
             ("1h30m", None),
             ("90d", None),
         ] {
-            assert_eq!(text.parse::<AccessEnd>().unwrap().unclear_minutes, expected, "{text}");
+            let expected = expected.map(AccessEndError::MinutesOrMonths);
+            assert_eq!(text.parse::<AccessEnd>().err(), expected, "{text}");
         }
-        assert_eq!("6m".parse::<AccessEnd>().unwrap().moment(NOW), Ok(NOW.plus(360)));
+        assert_eq!("6min".parse::<AccessEnd>().unwrap().moment(NOW), Ok(NOW.plus(360)));
     }
 
     #[test]

@@ -13,6 +13,7 @@ use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UserName};
 use thiserror::Error;
 
 use super::permission::{NeedAutologin, Permissions};
+use crate::api::access_limits::AccessLimits;
 use crate::api::users::{UserInfo, UserList};
 use crate::mint::Order;
 use crate::names::NameIndex;
@@ -28,6 +29,8 @@ pub struct OrderCheck {
     passwords: Passwords,
     /// The profiles on this machine, and the time by which they are checked.
     profiles: Option<(Box<dyn ProfileSource>, UnixSeconds)>,
+    blocked: BTreeSet<UserName>,
+    past_last_day: BTreeSet<UserName>,
 }
 
 /// Why the link of an order would be refused.
@@ -50,7 +53,15 @@ pub enum OrderError {
 impl OrderCheck {
     /// Checks permissions only.
     pub const fn offline(permissions: Permissions) -> Self {
-        Self { known: None, listed: None, permissions, passwords: Passwords::Asked, profiles: None }
+        Self {
+            known: None,
+            listed: None,
+            permissions,
+            passwords: Passwords::Asked,
+            profiles: None,
+            blocked: BTreeSet::new(),
+            past_last_day: BTreeSet::new(),
+        }
     }
 
     /// Returns the check for a server that asks for passwords or does not.
@@ -61,6 +72,20 @@ impl OrderCheck {
     /// Returns the check that also loads the profile that each order is for.
     pub fn with_profiles(self, source: Box<dyn ProfileSource>, now: UnixSeconds) -> Self {
         Self { profiles: Some((source, now)), ..self }
+    }
+
+    /// Returns the check that knows who has no access `now`. If all users `get_last_day`, only a block
+    /// counts.
+    pub fn with_limits(self, limits: &AccessLimits, get_last_day: bool, now: UnixSeconds) -> Self {
+        let past = limits.last_days.iter().filter(|end| end.until <= now && !get_last_day);
+        let past_last_day = past.map(|end| end.user.clone()).collect();
+        Self { blocked: limits.blocked.iter().cloned().collect(), past_last_day, ..self }
+    }
+
+    /// Returns `true` if `user` gets no link in any case. Such an order needs no check, so that a
+    /// revoked certificate does not keep the other users from their links.
+    pub(crate) fn is_withheld(&self, user: &UserName, gets_last_day: bool) -> bool {
+        self.blocked.contains(user) || (self.past_last_day.contains(user) && !gets_last_day)
     }
 
     /// Returns the check that accepts users without a profile.

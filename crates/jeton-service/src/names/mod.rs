@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use icu_normalizer::ComposingNormalizerBorrowed;
-use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::mail_address::{self, MailAddress};
 use jeton_core::token::UserName;
 
 pub(crate) use self::spelling::plain_letters;
@@ -31,8 +31,8 @@ pub enum NameRelation {
     Identical,
     /// `Mira` and `mira`.
     LetterCase,
-    /// The names differ in accents, blanks or invisible characters, or one has `?` for a lost
-    /// character.
+    /// The names differ in accents, blanks or invisible characters, one has `?` for a lost
+    /// character, or one is a pasted form of the other, such as `Mira <mira@example.com>`.
     Spelling,
     /// `mira`, `mira@example.com` and `CORP\mira`. Names in different domains are not related.
     Domain,
@@ -276,6 +276,7 @@ pub fn without_domain(name: &str) -> &str {
 }
 
 fn split_domain(name: &str) -> (&str, Option<NameDomain>) {
+    let name = mail_address::unwrapped(name);
     if let Some((domain, account)) = name.rsplit_once('\\') {
         let (account, mail_domain) = split_domain(account);
         return (account, mail_domain.or_else(|| Some(NameDomain::Windows(domain.to_lowercase()))));

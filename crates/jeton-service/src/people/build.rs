@@ -55,7 +55,6 @@ impl People {
             older: Arc::clone(&evidence.older),
             unindexed: pkis.iter().flat_map(|pki| pki.unindexed.clone()).collect(),
             serves_any_user: evidence.serves_any_user,
-            delivers_exports: evidence.delivers_exports,
             has_plain_names: evidence.has_plain_names,
             names_in_pki: Arc::clone(&evidence.names_in_pki),
             persons,

@@ -31,8 +31,6 @@ pub struct Evidence<'a> {
     pub(crate) profile_users: &'a [UserName],
     /// Whether each device gets a certificate, so that any user can have a profile.
     pub serves_any_user: bool,
-    /// Whether the profiles are files that another VPN product has exported.
-    pub(crate) delivers_exports: bool,
     /// Whether jeton's certificates have the user's name as their common name.
     pub(crate) has_plain_names: bool,
     /// Returns why the profile of a user's device no longer fits the servers.

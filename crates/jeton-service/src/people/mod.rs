@@ -33,6 +33,7 @@ mod evidence;
 pub(crate) mod findings;
 mod index;
 pub(crate) mod invitation;
+pub mod leavers;
 mod old_root;
 mod older;
 mod person;

@@ -6,7 +6,7 @@
 //! A user who adds devices by signing in gets a reminder instead, which has no token. A link would
 //! extend the access of a person whom the provider no longer admits.
 //!
-//! A guest's short certificate is left out unless the query names the user, because its successor
+//! A guest's short certificate is left out unless the query includes guests, because its successor
 //! would turn a few weeks of access into years.
 
 use jeton_core::token::{IpNetwork, NewUserName, ProfileKind, UnixSeconds, UserName};
@@ -33,7 +33,7 @@ const SAME_DOWNLOAD_S: u64 = 60;
 /// Why a temporary certificate is not renewed, and the two ways to renew it anyway.
 pub(super) const WHY_TEMPORARY: &str = "a certificate that your PKI issued for less than a year is \
     temporary access. To extend it, set a last day with `jeton user set NAME --until WHEN`; or, for \
-    the full lifetime, add `--user NAME` to `jeton device renew`";
+    the full lifetime, add `--user NAME --include-guests` to `jeton device renew`";
 
 /// What a download would deliver now.
 #[derive(Clone, Copy, Debug)]
@@ -77,8 +77,7 @@ pub(crate) fn plan(
             }
 
             let for_link = person.renewal_link(device).map(|_| RenewalObstacle::LiveLink);
-            // This comes before the obstacles, whose remedy `--user` would renew a guest unnoticed.
-            if device.is_temporary && query.user.is_none() && for_link.is_none() {
+            if device.is_temporary && !query.includes_guests && for_link.is_none() {
                 temporary.push(device);
                 continue;
             }

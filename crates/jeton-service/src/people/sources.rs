@@ -165,7 +165,6 @@ impl PeopleSources {
             clients: sources.clients,
             profile_users: &profile_users,
             serves_any_user: self.profiles.serves_any_user(),
-            delivers_exports: self.profiles.with_source(|source| source.delivers_exports()),
             has_plain_names: settings.has_plain_names,
             profile_change: &profile_change,
             saved_sighting: &|name| self.activity.last_seen.of_name(name),

@@ -5,12 +5,11 @@
 
 use std::collections::HashMap;
 
-use jeton_core::token::{NewUserName, UserName};
+use jeton_core::token::{NewUserName, UnixSeconds, UserName};
 
 use super::device::Device;
 use super::person::Person;
 use super::view::People;
-use crate::api::people::DeviceSource;
 use crate::api::staff::{
     Leaver, LeavingRow, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal,
 };
@@ -92,29 +91,22 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
             continue;
         }
 
-        // A router's certificate in a PKI may share the name of a person who has left. An export is
-        // there because the administrator gave it to this user, so the list's word counts.
-        let has_export = people.delivers_exports
-            && (person.has_profile || person.devices.iter().any(Device::is_from_jeton));
-        let is_named_leaver = has_export && entry == StaffEntry::Disabled;
-        let is_protected =
-            !list.include_pki && !is_named_leaver && has_only_pki_certificates(person);
+        let protection = protection(person, list, people.now);
         let is_listed = mentions.is_match();
         // Someone who never opened the link has no access to lose.
         let has_lapsed = person.has_expired_invitation() && !people.has_own_profile(person);
-        if !is_kept && !has_lapsed && (is_listed || !is_protected) {
+        if !is_kept && !has_lapsed && (is_listed || protection.is_none()) {
             plan.users += 1;
             plan.matched += usize::from(is_listed);
         }
 
         let user = person.name.clone();
-        let reason = match entry {
-            StaffEntry::Enabled => continue,
-            StaffEntry::Missing if has_lapsed && person.has_only_invitation() => continue,
+        let reason = match (entry, protection) {
+            (StaffEntry::Enabled, _) => continue,
+            (StaffEntry::Missing, _) if has_lapsed && person.has_only_invitation() => continue,
             _ if is_kept => SparingReason::Kept,
-            StaffEntry::Doubtful(reason) => reason,
-            _ if is_protected => SparingReason::PkiOnly,
-            StaffEntry::Disabled | StaffEntry::Missing => {
+            (StaffEntry::Doubtful(reason), _) | (StaffEntry::Missing, Some(reason)) => reason,
+            (StaffEntry::Disabled, _) | (StaffEntry::Missing, None) => {
                 let devices = person.working_devices().count();
                 counted_blocks += usize::from(!has_lapsed);
                 plan.block.push(Leaver { user, disabled: is_listed, devices });
@@ -125,7 +117,8 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
             reason == SparingReason::LetterCase && mentions.in_any_case.entry().is_none();
         let other = mentions.other.filter(|_| is_renamed);
         let listed_as = other.map(|(_, name)| name.clone());
-        plan.spared.push(SparedUser { user, reason, listed_as });
+        let until = person.until().filter(|_| reason == SparingReason::LastDay);
+        plan.spared.push(SparedUser { user, reason, listed_as, until });
     }
 
     for (given, pattern) in list.keep.iter().zip(&patterns) {
@@ -134,6 +127,14 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
         }
     }
     apply_thresholds(plan, counted_blocks, list.at_most)
+}
+
+/// Returns why `person` may be missing from the list without having left.
+fn protection(person: &Person, list: &StaffList, now: UnixSeconds) -> Option<SparingReason> {
+    if person.until().is_some_and(|until| now < until) {
+        return Some(SparingReason::LastDay);
+    }
+    (!list.include_pki && has_only_older_certificates(person)).then_some(SparingReason::PkiOnly)
 }
 
 /// Refuses a plan whose list matches too few users, or that has too many `blocks`.
@@ -238,14 +239,14 @@ fn composed(name: &UserName) -> String {
 
 /// Returns `true` if all of a user's access comes from the installer, whose names need not be
 /// logins: `mira-laptop`, `branch-office`. A renewal link only repeats the certificate's name.
-fn has_only_pki_certificates(person: &Person) -> bool {
-    let is_pki = |device: &Device| device.source() == DeviceSource::Pki;
-    let has_working_certificate = person.working_devices().any(is_pki);
+fn has_only_older_certificates(person: &Person) -> bool {
+    let is_older = |device: &Device| !device.is_from_jeton();
+    let has_working_certificate = person.working_devices().any(is_older);
     // A revoked device, such as that of a test download, gives no access.
     let is_left_over = |device: &Device| has_working_certificate && device.revoked_at.is_some();
     !person.is_bound()
         && !person.devices.is_empty()
-        && person.devices.iter().all(|device| is_pki(device) || is_left_over(device))
+        && person.devices.iter().all(|device| is_older(device) || is_left_over(device))
         && person.live_links().all(|link| link.renews.is_some())
 }
 

@@ -45,7 +45,6 @@ pub struct People {
     pub(crate) unindexed: Vec<UnindexedCertificate>,
     /// Whether each device gets a certificate, so that any user can have a profile.
     pub serves_any_user: bool,
-    pub(crate) delivers_exports: bool,
     pub(crate) has_plain_names: bool,
     /// The names that have had a certificate of a PKI, whether or not this view covers them.
     pub(crate) names_in_pki: Arc<NamesByWords>,
@@ -71,6 +70,10 @@ pub(crate) enum PeopleError {
     PastDate(UnixSeconds),
     #[error("{0} replaces devices by signing in, and a renewal link would bypass the provider")]
     SelfService(UserName),
+    #[error(
+        "{0} has a certificate for less than a year, and a renewal would last the full lifetime"
+    )]
+    Guest(UserName),
     #[error("{0} does not replace devices by signing in")]
     NoSelfService(UserName),
     #[error("{0} has no email address")]

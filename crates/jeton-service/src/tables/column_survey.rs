@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::civil::Date;
 
 use super::account_state::{AccountState, DisabledMark, answer};
+use super::cell_rows::TableLine;
 use super::column_names::key;
 use super::excerpts::excerpt;
 use super::leaver_question::{Candidate, LeaverQuestion, ValueMeaning};
@@ -53,19 +54,43 @@ struct ColumnSurvey<'a> {
 }
 
 impl TableSurvey {
+    /// Surveys a list of staff, and asks about every column that may mark a leaver.
     pub(super) fn new(people: &PeopleTable, rules: &RowRules<'_>) -> Self {
+        let lines = people.person_lines().chain(people.nameless_lines());
+        Self::of_lines(people, rules, lines, !rules.is_answered())
+    }
+
+    /// Returns the question about a table of orders, which only a word for leaving raises.
+    pub(super) fn question_of_orders(
+        people: &PeopleTable,
+        rules: &RowRules<'_>,
+    ) -> Option<LeaverQuestion> {
+        // This spares a plain list another reading.
+        if rules.others.is_empty() && rules.status.is_none() {
+            return None;
+        }
+        let lines = people.person_lines().filter(|line| !people.is_line_hidden(line));
+        Self::of_lines(people, rules, lines, false).question
+    }
+
+    fn of_lines<'a>(
+        people: &PeopleTable,
+        rules: &RowRules<'_>,
+        lines: impl Iterator<Item = TableLine<'a>>,
+        asks_about_likeness: bool,
+    ) -> Self {
         let survey = |column| ColumnSurvey::new(people, column, rules.today);
         let mut others: Vec<_> = rules.others.iter().map(|(column, _)| survey(*column)).collect();
         let mut status = rules.status.map(survey);
         let mut unnamed = BTreeSet::new();
-        for line in people.person_lines().chain(people.nameless_lines()) {
+        for line in lines {
             // The check of the rows reports an error.
             let Ok(fate) = rules.judge(people, &line) else { continue };
             if fate == RowFate::UnnamedStatus && unnamed.len() < VALUES_MAX {
                 unnamed.insert(excerpt(line.cell(rules.status)));
             }
             for survey in others.iter_mut().chain(&mut status) {
-                survey.add(line.cell(Some(survey.column)), fate == RowFate::Stays);
+                survey.add(people, line.cell(Some(survey.column)), fate == RowFate::Stays);
             }
         }
 
@@ -82,7 +107,7 @@ impl TableSurvey {
                     return Some(survey.candidate(people, kind, true));
                 }
                 let kind = survey.likeness(has_status, people.accounts.has_entry_types())?;
-                (!rules.is_answered()).then(|| survey.candidate(people, kind, false))
+                asks_about_likeness.then(|| survey.candidate(people, kind, false))
             });
             let named = rules.status.map(|column| people.heading.label(column));
             LeaverQuestion::about(candidates.collect(), named)
@@ -111,7 +136,7 @@ impl<'a> ColumnSurvey<'a> {
         }
     }
 
-    fn add(&mut self, cell: &str, stays: bool) {
+    fn add(&mut self, people: &PeopleTable, cell: &str, stays: bool) {
         if let Some(has_staying) = self.values.get_mut(cell) {
             *has_staying |= stays;
         } else if self.values.len() < VALUES_MAX {
@@ -130,7 +155,9 @@ impl<'a> ColumnSurvey<'a> {
 
         self.staying += 1;
         let day = match self.topic {
-            HeadingTopic::Leaving => LeavingDay::read_any(cell, self.today),
+            HeadingTopic::Leaving => {
+                LeavingDay::read_any(&people.dated(self.column, cell), self.today)
+            }
             HeadingTopic::Absence | HeadingTopic::Entry | HeadingTopic::Other => None,
             HeadingTopic::Status | HeadingTopic::Unknown if self.has_other_text => None,
             HeadingTopic::Status | HeadingTopic::Unknown => LeavingDay::read(cell, self.today),

@@ -60,7 +60,6 @@ pub(super) struct LineOptions {
     lifetime: Option<Lifetime>,
     uses: Option<UseLimit>,
     network: Option<IpNetwork>,
-    pub(super) access_end: Option<AccessEnd>,
     pub(super) access_until: Option<UnixSeconds>,
     note: Option<Note>,
     /// Why the note is left out.
@@ -162,6 +161,16 @@ impl Columns {
         self.others.iter().map(|(_, name)| name.clone()).collect()
     }
 
+    /// Returns `true` if `column` is about the links, so that it cannot say who has left.
+    pub(super) fn is_about_links(&self, heading: &Heading, column: usize) -> bool {
+        // Elsewhere, `state` may be that of a person.
+        let is_from_jeton = self.left_out.iter().any(|name| names::is_own_expiry(name));
+        let name = heading.name(column);
+        self.options.contains(&Some(column))
+            || name.eq_ignore_ascii_case("note")
+            || (is_from_jeton && self.left_out.contains(&name))
+    }
+
     pub(super) const fn has_email(&self) -> bool {
         self.email.is_some()
     }
@@ -231,7 +240,7 @@ impl Columns {
         let mut cells = CellParser { table, line, errors: Vec::new() };
 
         let kind = cells.parse(profile_type, |text, _| text.parse());
-        let expiry = cells.parse(expires, |text, origin| {
+        let expiry = cells.parse_dated(expires, |text, origin| {
             let expiry = parse_time(text, origin)?;
             expiry.lifetime(now).map(|lifetime| (expiry, lifetime))
         });
@@ -244,11 +253,9 @@ impl Columns {
             text.parse()
         });
         let network = cells.parse(network, |text, _| text.parse());
-        let access = cells.parse(access_until, |text, origin| {
-            let end = AccessEnd::new(text, parse_time(text, origin))?;
-            end.moment(now).map(|until| (end, until))
+        let access_until = cells.parse_dated(access_until, |text, origin| {
+            AccessEnd::new(text, parse_time(text, origin))?.moment(now)
         });
-        let (access_end, access_until) = access.unzip();
 
         let are_options_valid = cells.errors.is_empty();
         let note = cells.parse(self.note, |text, _| without_apostrophe(text).parse());
@@ -258,17 +265,7 @@ impl Columns {
         if !cells.errors.is_empty() {
             return Err(cells.errors);
         }
-        Ok(LineOptions {
-            kind,
-            expiry,
-            lifetime,
-            uses,
-            network,
-            access_end,
-            access_until,
-            note,
-            bad_note,
-        })
+        Ok(LineOptions { kind, expiry, lifetime, uses, network, access_until, note, bad_note })
     }
 
     /// Returns the order of a line. `defaults` apply where the line has no option of its own.
@@ -331,6 +328,16 @@ struct CellParser<'a> {
 }
 
 impl CellParser<'_> {
+    /// Does what [`Self::parse`] does, for a column that may have dates.
+    fn parse_dated<T, E: Display>(
+        &mut self,
+        column: Option<usize>,
+        parse: impl FnOnce(&str, CellOrigin) -> Result<T, E>,
+    ) -> Option<T> {
+        let (table, at) = (self.table, column?);
+        self.parse(column, |text, origin| parse(&table.dated(at, text), origin))
+    }
+
     /// Returns the value in `column`; `None` if the cell is missing, empty or bad.
     fn parse<T, E: Display>(
         &mut self,

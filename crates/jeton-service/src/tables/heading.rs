@@ -5,7 +5,7 @@ use std::iter;
 
 use super::cell_rows::{LineStart, Separator, TableLines, first_line};
 use super::column_names::{EMAIL, LOGIN, is_in, is_known, key, may_be_user};
-use super::people::{is_comment, is_rule};
+use super::people::{is_comment, is_rule, user_name};
 use super::spreadsheet::Spreadsheet;
 use super::table_error::TableError;
 use super::user_column;
@@ -31,8 +31,24 @@ pub struct TableOptions<'a> {
     pub skips_bad_notes: bool,
     /// Whether `anna@example.com` and `CORP\anna` are the user `anna`.
     pub drops_domain: bool,
+    /// Which columns say who has left.
+    pub staff_columns: StaffColumns,
     /// Returns `true` for a name that is a user's, although it looks like a display name.
     pub is_user: Option<&'a dyn Fn(&str) -> bool>,
+}
+
+/// What the administrator says about the columns of a staff list.
+#[derive(Clone, Default)]
+pub struct StaffColumns {
+    /// The column whose values are all in `active` or in `leaving`.
+    pub status: Option<String>,
+    pub active: Vec<String>,
+    pub leaving: Vec<String>,
+    /// The columns whose dates have passed for the people who have left.
+    pub leaving_dates: Vec<String>,
+    pub ignored: Vec<String>,
+    /// Whether a disabled account is no sign of leaving, because its person starts later.
+    pub includes_disabled: bool,
 }
 
 /// The layout of a table.
@@ -271,7 +287,8 @@ impl<'a> HeadLine<'a> {
     }
 
     fn shape(&self) -> NameShape {
-        let name = self.names.concat();
+        let cells = self.names.concat();
+        let name = user_name(&cells);
         let has_at_sign = name.contains('@');
         let is_capitalized = name.starts_with(char::is_uppercase) && !has_at_sign;
         NameShape { has_at_sign, has_blank: name.contains(' '), is_capitalized }
@@ -308,6 +325,7 @@ impl<'a> HeadLine<'a> {
     /// Returns `true` if a cell is a mail address, a UUID, or true or false.
     fn has_values(&self) -> bool {
         self.names.iter().zip(&self.keys).any(|(cell, key)| {
+            let cell = user_name(cell);
             let is_address = cell.contains('@') && !cell.contains(' ') && !cell.contains("@odata.");
             let is_uuid = key.len() == 32 && key.bytes().all(|byte| byte.is_ascii_hexdigit());
             is_address || is_uuid || key == "true" || key == "false"

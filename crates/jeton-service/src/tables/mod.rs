@@ -1,7 +1,8 @@
 //! Many links at once: from the lines of a table ([`orders_csv`]), in parts, and onto a [`sheet`].
 //!
 //! A file becomes text (`spreadsheet`, `workbook`), then cells (`cell_rows`), then people
-//! (`people_table`), then orders (`columns`) or a list of staff ([`staff_table`]).
+//! (`people_table`), then orders (`columns`), a list of staff ([`staff_table`]) or a list of leavers
+//! ([`leaver_table`]).
 
 mod account_state;
 mod appearance;
@@ -9,10 +10,12 @@ mod cell_rows;
 mod column_names;
 mod column_survey;
 mod columns;
+mod day_order;
 mod excerpts;
 pub mod fuzzing;
 mod heading;
 mod leaver_question;
+pub mod leaver_table;
 mod leaving_day;
 mod name_remarks;
 pub mod orders_csv;
@@ -20,6 +23,7 @@ pub mod owner_table;
 mod people;
 mod people_table;
 pub mod sheet;
+mod skipped_rows;
 mod spreadsheet;
 mod staff_row;
 pub mod staff_table;

@@ -1,7 +1,8 @@
 //! `mint --csv`: one order for each person in a table.
 //!
 //! Only the column of the users is required. The options of the command line apply to empty cells.
-//! If any cell is bad, nothing is minted. Columns that jeton does not know are kept for the result.
+//! Hidden rows and people who have left get no link. If any other cell is bad, nothing is minted.
+//! Columns that jeton does not know are kept for the result.
 //!
 //! The table is read twice, to check it and to mint, so only its text is held in memory.
 //! A bad line must mean that nothing is minted, and stdin can be read only once.
@@ -17,14 +18,16 @@ use jeton_core::token::{NewUserName, UnixSeconds, UserName};
 
 use super::account_state::AccountState;
 use super::cell_rows::TableLine;
+use super::column_survey::TableSurvey;
 use super::columns::{Columns, OrderRow};
 use super::excerpts::excerpt;
 use super::heading::TableOptions;
 use super::name_remarks::NameRemarks;
 use super::people_table::{self, PeopleTable, Person};
+use super::skipped_rows::SkippedRows;
+use super::staff_row::{RowFate, RowRules};
 use super::table_error::{FirstFew, LineError, TableError};
 use crate::mint::Order;
-use crate::mint::access_end::AccessEnd;
 use crate::mint::expiry::Expiry;
 use crate::mint::order_check::OrderCheck;
 use crate::texts::humanize::local_time;
@@ -45,8 +48,6 @@ pub struct Orders<'a> {
     pub email_column: String,
     /// The first second without access, for each user with a cell in the column `access_until`.
     pub last_days: BTreeMap<UserName, UnixSeconds>,
-    /// The first cell of that column whose `m` may be meant as months.
-    pub unclear_last_day: Option<AccessEnd>,
     /// How the table was read, and what may be a mistake in it.
     pub remarks: Vec<String>,
 }
@@ -55,6 +56,7 @@ pub struct Orders<'a> {
 struct OrderTable<'a> {
     people: PeopleTable,
     columns: Columns,
+    skipped: SkippedRows,
     order_for: Box<dyn Fn(&NewUserName) -> Order + Send + Sync + 'a>,
     now: UnixSeconds,
 }
@@ -65,10 +67,8 @@ struct TableSummary {
     count: usize,
     has_address: bool,
     names: NameRemarks,
-    disabled: FirstFew<String>,
     unclear: FirstFew<String>,
     last_days: BTreeMap<UserName, UnixSeconds>,
-    unclear_last_day: Option<AccessEnd>,
     bad_notes: FirstFew<LineError>,
     /// The columns that have cells, but no name.
     unnamed: BTreeSet<usize>,
@@ -83,7 +83,9 @@ impl Orders<'_> {
     pub fn given(given: Vec<Order>, check: &OrderCheck) -> Result<Self, Failure> {
         let mut names = NameRemarks::default();
         for order in &given {
-            check.accept(order)?;
+            if !check.is_withheld(order.user.name(), false) {
+                check.accept(order)?;
+            }
             names.add(order.user.name().clone(), check);
         }
         Ok(Self {
@@ -95,7 +97,6 @@ impl Orders<'_> {
             has_email: false,
             email_column: String::new(),
             last_days: BTreeMap::new(),
-            unclear_last_day: None,
             remarks: names.remarks().collect(),
         })
     }
@@ -137,25 +138,43 @@ pub(super) fn parse<'a>(
     check: &OrderCheck,
     now: UnixSeconds,
 ) -> Result<Orders<'a>, TableError> {
-    let people = PeopleTable::parse(file, options)?;
+    let mut people = PeopleTable::parse(file, options)?;
     let columns = Columns::from_heading(&people.heading, options)?;
-    let table = OrderTable { people, columns, order_for: Box::new(order_for), now };
+    let mut rules = RowRules::new(&mut people, &options.staff_columns, local_time::day(now))?;
+    rules.others.retain(|(column, _)| !columns.is_about_links(&people.heading, *column));
+    let order_for = Box::new(order_for);
+    let mut table = OrderTable { people, columns, skipped: SkippedRows::default(), order_for, now };
 
     let mut summary = TableSummary::default();
     let mut remarks = table.people.choices.clone();
     remarks.extend(table.people.user_remark(options));
     remarks.extend(table.columns.remarks(&table.people));
-    remarks.extend(table.columns.lost_last_days(&table.people, local_time::day(now)));
+    remarks.extend(table.columns.lost_last_days(&table.people, rules.today));
+    let mut skipped = SkippedRows::default();
     remarks.extend(table.people.check(
-        |line| table.people.accounts.disabling_column(line).is_some(),
-        |line, person| table.check_line(line, person, check, &mut summary),
+        |line| table.may_lack_name(line, &rules),
+        |line, person| {
+            if let Some(Person { user, .. }) = &person
+                && let Err(error) = table.skip_if_due(line, user, &rules, &mut skipped)
+            {
+                return vec![error];
+            }
+            if skipped.contains(line) {
+                return Vec::new();
+            }
+            table.check_line(line, person, check, &mut summary)
+        },
     )?);
+    if let Some(question) = TableSurvey::question_of_orders(&table.people, &rules) {
+        return Err(TableError::Question(question));
+    }
+    remarks.extend(skipped.remarks());
+    table.skipped = skipped;
 
     Ok(Orders {
         given: Vec::new(),
         count: summary.count,
         last_days: mem::take(&mut summary.last_days),
-        unclear_last_day: summary.unclear_last_day.take(),
         other_columns: table.columns.other_names(),
         has_email: table.columns.has_email() || summary.has_address,
         email_column: excerpt(table.people.heading.name(table.columns.address_column())),
@@ -168,13 +187,39 @@ pub(super) fn parse<'a>(
 impl OrderTable<'_> {
     /// Returns the orders of a table whose lines have all passed their checks.
     fn rows(&self) -> impl Iterator<Item = Result<OrderRow, Failure>> + Send {
-        self.people.people().map(|entry| {
+        let people = self.people.people();
+        let due =
+            people.filter(|it| !it.as_ref().is_ok_and(|(_, line)| self.skipped.contains(line)));
+        due.map(|entry| {
             let (person, line) = entry.map_err(|error| Failure::bug(&error))?;
             let options = self.columns.line_options(&self.people, &line, self.now);
             let options = options
                 .map_err(|errors| Failure::bug(&TableError::Lines(errors.into_iter().collect())))?;
             Ok(self.columns.row(&line, options, (self.order_for)(&person.user)))
         })
+    }
+
+    /// Returns `true` if the line would get no link even with a name.
+    fn may_lack_name(&self, line: &TableLine<'_>, rules: &RowRules<'_>) -> bool {
+        self.people.is_line_hidden(line)
+            || self.people.accounts.disabling_column(line).is_some()
+            || matches!(rules.judge(&self.people, line), Ok(RowFate::Left(_)))
+    }
+
+    /// Adds the line to `skipped` if it is hidden, or if it says that `user` has left.
+    fn skip_if_due(
+        &self,
+        line: &TableLine<'_>,
+        user: &NewUserName,
+        rules: &RowRules<'_>,
+        skipped: &mut SkippedRows,
+    ) -> Result<(), LineError> {
+        if self.people.is_line_hidden(line) {
+            skipped.add_hidden(line, user);
+        } else {
+            skipped.add_leaver(&self.people, line, user, rules.judge(&self.people, line)?);
+        }
+        Ok(())
     }
 
     /// Returns the errors of a person's line. Adds a good line to `summary`.
@@ -194,9 +239,6 @@ impl OrderTable<'_> {
             summary.add_expiry(expiry);
         }
         summary.bad_notes.extend(options.bad_note.take());
-        if summary.unclear_last_day.is_none() {
-            summary.unclear_last_day = options.access_end.take_if(|end| end.doubt().is_some());
-        }
         if let Some(until) = options.access_until
             && *summary.last_days.entry(user.name().clone()).or_insert(until) != until
         {
@@ -204,8 +246,9 @@ impl OrderTable<'_> {
             return vec![LineError::in_cell(line.number, "access_until", &reason)];
         }
 
+        let is_withheld = check.is_withheld(user.name(), options.access_until.is_some());
         let row = self.columns.row(line, options, (self.order_for)(&user));
-        if let Err(error) = check.check(&row.order) {
+        if !is_withheld && let Err(error) = check.check(&row.order) {
             let heading = &self.people.heading;
             let column =
                 if error.is_about_user() { heading.name(heading.user) } else { "profile_type" };
@@ -215,11 +258,8 @@ impl OrderTable<'_> {
 
         summary.count += 1;
         summary.has_address |= row.recipient.email.is_some();
-        let named = || format!("{user} (line {})", line.number);
-        match account {
-            AccountState::Enabled => {}
-            AccountState::Unclear => summary.unclear.add(named),
-            AccountState::Disabled => summary.disabled.add(named),
+        if account == AccountState::Unclear {
+            summary.unclear.add(|| format!("{user} (line {})", line.number));
         }
         let unnamed = self.columns.unnamed.iter();
         summary.unnamed.extend(unnamed.filter(|at| !line.cell(Some(**at)).is_empty()));
@@ -248,7 +288,6 @@ impl TableSummary {
             self.bad_notes.warning("these notes are not recorded"),
             self.unclear
                 .warning("jeton cannot tell from the table whether these accounts may sign in"),
-            self.disabled.warning("the table says that these accounts are disabled"),
         ];
         remarks.into_iter().flatten().chain(self.names.remarks())
     }

@@ -3,6 +3,8 @@
 //! A line that is certainly no person is passed over. A doubtful line is refused, so that the
 //! administrator decides.
 
+use jeton_core::text::mail_address;
+
 use super::account_state::{AccountColumns, DirectoryEntry};
 use super::appearance::{Appearance, CellAddress, CellOrigin};
 use super::cell_rows::{TableLine, TableLines};
@@ -185,10 +187,11 @@ impl<'a> Iterator for People<'a> {
 }
 
 /// Returns the name in a cell, without what keeps a spreadsheet from evaluating it: an apostrophe,
-/// or `="007"`.
+/// or `="007"`. A pasted `Name <ADDRESS>` stands for the address.
 pub(super) fn user_name(cell: &str) -> &str {
     let formula = cell.strip_prefix("=\"").and_then(|text| text.strip_suffix('"'));
-    formula.filter(|text| !text.contains('"')).unwrap_or_else(|| without_apostrophe(cell))
+    let name = formula.filter(|text| !text.contains('"'));
+    mail_address::unwrapped(name.unwrap_or_else(|| without_apostrophe(cell)))
 }
 
 /// Returns `true` if a cell is empty, or stands for a missing value.

@@ -1,8 +1,11 @@
 //! The people of a table, each with the state of the account. This module knows nothing of links.
 
+use std::borrow::Cow;
+use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
+use std::sync::OnceLock;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::input;
@@ -13,6 +16,7 @@ use super::account_state::{AccountColumns, AccountState};
 use super::appearance::{CellAddress, CellOrigin};
 use super::cell_rows::{TableLine, TableLines};
 use super::column_names::{key, may_be_user};
+use super::day_order::{DayOrders, SlashDate};
 use super::excerpts::{excerpt, listed};
 use super::heading::{Heading, TableOptions};
 use super::people::{LineKind, People, is_blank, user_name};
@@ -27,6 +31,8 @@ pub(super) struct PeopleTable {
     pub(super) heading: Heading,
     pub(super) accounts: AccountColumns,
     drops_domain: bool,
+    /// Found only when a cell needs it, because that reads the whole table.
+    day_orders: OnceLock<DayOrders>,
     /// Which sheet was chosen, and what may be wrong with the column of the users.
     pub(super) choices: Vec<String>,
 }
@@ -84,6 +90,7 @@ impl PeopleTable {
             heading,
             accounts,
             drops_domain: options.drops_domain,
+            day_orders: OnceLock::new(),
             choices: Vec::from_iter(sheet_remark),
         };
         if options.user_column.is_none() {
@@ -105,6 +112,7 @@ impl PeopleTable {
         let mut errors = FirstFew::default();
         let mut remarks = LineRemarks::default();
         let mut has_person = false;
+        let mut domains = HashMap::new();
         for (number, title) in &self.heading.titles {
             remarks.passed_over.add(|| format!("line {number} (`{}`)", excerpt(title)));
         }
@@ -113,7 +121,7 @@ impl PeopleTable {
             let (line, kind) = entry?;
             match kind {
                 _ if self.is_nameless(&line, &kind) && may_lack_name(&line) => {
-                    remarks.pass_over(&line, "a disabled account without a name");
+                    remarks.pass_over(&line, "without a name");
                 }
                 LineKind::Other(what) => remarks.pass_over(&line, what),
                 LineKind::Group => {
@@ -130,7 +138,10 @@ impl PeopleTable {
                     }
                     match self.person(&line) {
                         Ok(person) => {
-                            remarks.add_person(&line, &person, &self.sheet);
+                            if line.is_folded {
+                                remarks.folded.add(|| line.number);
+                            }
+                            errors.extend(self.check_domain(&line, &mut domains).err());
                             errors.extend(visit(&line, Some(person)));
                         }
                         Err(error) => {
@@ -210,6 +221,18 @@ impl PeopleTable {
         Err(problem.at(address, self.heading.name(address.column)))
     }
 
+    /// Returns `cell` of `column`. A date such as `03/04/2027` gets the order that the column shows.
+    pub(super) fn dated<'a>(&self, column: usize, cell: &'a str) -> Cow<'a, str> {
+        let Some(date) = SlashDate::parse(cell) else { return cell.into() };
+        let orders = self.day_orders.get_or_init(|| DayOrders::find(self.person_lines()));
+        orders.resolve(column, &date).map_or_else(|| cell.into(), Cow::Owned)
+    }
+
+    /// Returns `true` if the row was hidden by hand or by a filter.
+    pub(super) fn is_line_hidden(&self, line: &TableLine<'_>) -> bool {
+        self.sheet.appearance.hidden_lines.contains(&line.number)
+    }
+
     pub(super) fn is_column_hidden(&self, column: usize) -> bool {
         self.sheet.appearance.hidden_columns.contains(&column)
     }
@@ -239,6 +262,28 @@ impl PeopleTable {
             return Err(LineError::in_line(line.number, what));
         }
         Ok(())
+    }
+
+    /// Rejects a name that only the dropped domain tells from an earlier one, such as a guest's from
+    /// an employee's. `seen` has the domain of each name so far.
+    fn check_domain(
+        &self,
+        line: &TableLine<'_>,
+        seen: &mut HashMap<String, String>,
+    ) -> Result<(), LineError> {
+        if !self.drops_domain {
+            return Ok(());
+        }
+        let login = user_name(line.cell(Some(self.heading.user))).to_lowercase();
+        let Some((name, domain)) = login.rsplit_once('@') else { return Ok(()) };
+        let earlier = seen.entry(name.to_owned()).or_insert_with(|| domain.to_owned());
+        if earlier == domain {
+            return Ok(());
+        }
+        let what =
+            format!("without their domains, `{login}` and `{name}@{earlier}` would be one user");
+        Err(LineError::in_line(line.number, what)
+            .with_hint("remove the row that is not the VPN user's"))
     }
 
     fn person(&self, line: &TableLine<'_>) -> Result<Person, LineError> {
@@ -352,23 +397,12 @@ struct LineRemarks {
     groups: FirstFew<String>,
     /// The lines with a cell that has line breaks.
     folded: FirstFew<u64>,
-    hidden: FirstFew<String>,
 }
 
 impl LineRemarks {
     fn pass_over(&mut self, line: &TableLine<'_>, what: &str) {
         let text = line.text.trim();
         self.passed_over.add(|| format!("line {} (`{}`, {what})", line.number, excerpt(text)));
-    }
-
-    fn add_person(&mut self, line: &TableLine<'_>, person: &Person, sheet: &Spreadsheet) {
-        let named = || format!("{} (line {})", person.user, line.number);
-        if line.is_folded {
-            self.folded.add(|| line.number);
-        }
-        if sheet.appearance.hidden_lines.contains(&line.number) {
-            self.hidden.add(named);
-        }
     }
 
     fn finish(self, sheet: &Spreadsheet) -> Vec<String> {
@@ -379,8 +413,6 @@ impl LineRemarks {
             self.folded.warning(
                 "a quoted cell has several lines, which are read as one person, from line",
             ),
-            self.hidden
-                .warning("these rows are hidden or filtered out in the workbook, but are included"),
             formulas.warning("these formulas have no stored result, and are read as empty cells"),
         ];
         remarks.into_iter().flatten().collect()

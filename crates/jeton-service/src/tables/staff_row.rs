@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use jeton_core::text::plain_text::one_line;
 use jiff::civil::Date;
 
 use super::account_state::answer;
@@ -12,24 +13,14 @@ use super::appearance::CellAddress;
 use super::cell_rows::TableLine;
 use super::column_names::{is_about_person, is_own_expiry, key};
 use super::excerpts::excerpt;
+use super::heading::StaffColumns;
 use super::leaving_day::LeavingDay;
 use super::people::is_blank;
 use super::people_table::PeopleTable;
 use super::status_words::{HeadingTopic, sounds_like_absence, sounds_like_leaver};
 use super::table_error::{LineError, TableError};
+use crate::api::staff::StaffCell;
 use crate::names::plain_letters;
-
-/// What the administrator says about the columns of a staff list.
-#[derive(Default)]
-pub struct StaffColumns {
-    /// The column whose values are all in `active` or in `leaving`.
-    pub status: Option<String>,
-    pub active: Vec<String>,
-    pub leaving: Vec<String>,
-    /// The columns whose dates have passed for the people who have left.
-    pub leaving_dates: Vec<String>,
-    pub ignored: Vec<String>,
-}
 
 /// What a row says about its person. Each number is the column that says so.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -100,7 +91,8 @@ impl<'a> RowRules<'a> {
         let status_in = |values| self.status.filter(|at| is_among(values, line.cell(Some(*at))));
         let active = status_in(&self.given.active);
 
-        let mut left = people.accounts.disabling_column(line);
+        let mut left =
+            people.accounts.disabling_column(line).filter(|_| !self.given.includes_disabled);
         if left.is_none() {
             let named = self.status.into_iter().chain(self.leaving_dates.iter().copied());
             for column in people.accounts.marking().chain(named) {
@@ -123,7 +115,7 @@ impl<'a> RowRules<'a> {
                 stays.map_or(RowFate::Left(left), |stays| RowFate::Contradicts { left, stays })
             );
         }
-        Ok(match active.and_then(|stays| Some((self.unnamed_passed_date(line)?, stays))) {
+        Ok(match active.and_then(|stays| Some((self.unnamed_passed_date(people, line)?, stays))) {
             Some((left, stays)) => RowFate::Contradicts { left, stays },
             None => RowFate::Stays,
         })
@@ -137,7 +129,7 @@ impl<'a> RowRules<'a> {
     ) -> Result<Option<usize>, LineError> {
         let mut unreadable = None;
         for &column in &self.leaving_dates {
-            match LeavingDay::read_any(line.cell(Some(column)), self.today) {
+            match self.day_in(people, line, column) {
                 Some(LeavingDay::Past) => return Ok(Some(column)),
                 Some(LeavingDay::Unset | LeavingDay::Coming) => {}
                 Some(LeavingDay::Ambiguous) | None => unreadable = unreadable.or(Some(column)),
@@ -151,11 +143,15 @@ impl<'a> RowRules<'a> {
     }
 
     /// Returns a column that is headed like a leaving date, and whose date may have passed.
-    fn unnamed_passed_date(&self, line: &TableLine<'_>) -> Option<usize> {
-        self.find_other(line, |topic, cell| {
-            topic == HeadingTopic::Leaving
-                && LeavingDay::read_any(cell, self.today).is_some_and(LeavingDay::may_have_passed)
+    fn unnamed_passed_date(&self, people: &PeopleTable, line: &TableLine<'_>) -> Option<usize> {
+        let headed = self.others.iter().filter(|(_, topic)| *topic == HeadingTopic::Leaving);
+        headed.map(|(column, _)| *column).find(|column| {
+            self.day_in(people, line, *column).is_some_and(LeavingDay::may_have_passed)
         })
+    }
+
+    fn day_in(&self, people: &PeopleTable, line: &TableLine<'_>, at: usize) -> Option<LeavingDay> {
+        LeavingDay::read_any(&people.dated(at, line.cell(Some(at))), self.today)
     }
 
     /// Returns a column that says that the person is on leave.
@@ -182,6 +178,14 @@ impl<'a> RowRules<'a> {
     ) -> Option<usize> {
         let found = self.others.iter().find(|(at, topic)| test(*topic, line.cell(Some(*at))));
         found.map(|(column, _)| *column)
+    }
+}
+
+/// Returns a cell of `line` with its heading, for a message.
+pub(super) fn cell_of(people: &PeopleTable, line: &TableLine<'_>, column: usize) -> StaffCell {
+    StaffCell {
+        column: one_line(&excerpt(&people.heading.label(column))),
+        value: one_line(&excerpt(line.cell(Some(column)))),
     }
 }
 

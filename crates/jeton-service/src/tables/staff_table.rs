@@ -1,7 +1,7 @@
 //! Reads a table as the list of current staff.
 //!
-//! Everyone who is missing from the list is blocked, and everyone on it keeps access. So this
-//! refuses tables that `mint` only warns about, and asks which column says who has left.
+//! Everyone who is missing from the list is blocked, and everyone on it keeps access, even in a hidden
+//! row. So this refuses tables that `mint` only warns about, and asks which column says who has left.
 
 use std::collections::{BTreeSet, HashSet};
 use std::io::Read;
@@ -16,15 +16,15 @@ use jiff::civil::Date;
 use super::cell_rows::TableLine;
 use super::column_names::{EMAIL, is_in, key};
 use super::column_survey::TableSurvey;
-use super::excerpts::{excerpt, listed};
+use super::excerpts::listed;
+pub use super::heading::StaffColumns;
 use super::heading::TableOptions;
 use super::leaver_question::LeaverQuestion;
 use super::people::user_name;
 use super::people_table::{self, PeopleTable, Person};
-pub use super::staff_row::StaffColumns;
-use super::staff_row::{RowFate, RowRules};
+use super::staff_row::{RowFate, RowRules, cell_of};
 use super::table_error::{FirstFew, LEN_MAX, LineError, TableError};
-use crate::api::staff::{LIST_LEN_MAX, LeavingRow, STAFF_MAX, StaffCell, StaffTable};
+use crate::api::staff::{LIST_LEN_MAX, LeavingRow, STAFF_MAX, StaffTable};
 use crate::names::without_domain;
 use crate::texts::humanize::local_time;
 
@@ -35,20 +35,14 @@ const RESERVED_LEN: usize = 32 << 10;
 pub fn read(
     path: &Path,
     options: &TableOptions<'_>,
-    columns: &StaffColumns,
     now: UnixSeconds,
 ) -> Result<StaffTable, Failure> {
-    people_table::read_file(path, "no one was blocked", |file| parse(file, options, columns, now))
+    people_table::read_file(path, "no one was blocked", |file| parse(file, options, now))
 }
 
 /// Reads a pasted table. What stops it is in the result.
-pub(crate) fn read_text(
-    text: &str,
-    options: &TableOptions<'_>,
-    columns: &StaffColumns,
-    now: UnixSeconds,
-) -> StaffTable {
-    parse(text.as_bytes(), options, columns, now).unwrap_or_else(|error| StaffTable {
+pub(crate) fn read_text(text: &str, options: &TableOptions<'_>, now: UnixSeconds) -> StaffTable {
+    parse(text.as_bytes(), options, now).unwrap_or_else(|error| StaffTable {
         refusal: Some(error_chain(&error)),
         questions: error.into_questions(),
         ..StaffTable::default()
@@ -58,13 +52,12 @@ pub(crate) fn read_text(
 pub(super) fn parse(
     file: impl Read,
     options: &TableOptions<'_>,
-    given: &StaffColumns,
     now: UnixSeconds,
 ) -> Result<StaffTable, TableError> {
     let bytes = input::start(file, LEN_MAX)?;
     let today = local_time::day(now);
-    read_accounts(&bytes, options, given, today).map_err(|error| {
-        match next_question(&error, &bytes, options, given, today) {
+    read_accounts(&bytes, options, today).map_err(|error| {
+        match next_question(&error, &bytes, options, today) {
             Some(question) => TableError::WithQuestion(Box::new(error), question),
             None => error,
         }
@@ -74,11 +67,10 @@ pub(super) fn parse(
 fn read_accounts(
     bytes: &[u8],
     options: &TableOptions<'_>,
-    given: &StaffColumns,
     today: Date,
 ) -> Result<StaffTable, TableError> {
     let mut people = PeopleTable::parse(bytes, options)?;
-    let rules = RowRules::new(&mut people, given, today)?;
+    let rules = RowRules::new(&mut people, &options.staff_columns, today)?;
     if !options.drops_domain
         && let Some(line) = people.person_lines().find(|line| has_windows_domain(&people, line))
     {
@@ -115,7 +107,6 @@ fn next_question(
     error: &TableError,
     bytes: &[u8],
     options: &TableOptions<'_>,
-    given: &StaffColumns,
     today: Date,
 ) -> Option<LeaverQuestion> {
     let mut options = options.clone();
@@ -124,7 +115,7 @@ fn next_question(
         options.user_column = Some(stand_in.clone());
     }
     let mut people = PeopleTable::parse(bytes, &options).ok()?;
-    let rules = RowRules::new(&mut people, given, today).ok()?;
+    let rules = RowRules::new(&mut people, &options.staff_columns, today).ok()?;
     TableSurvey::new(&people, &rules).question
 }
 
@@ -215,7 +206,7 @@ impl<'a> StaffReader<'a> {
                 return Ok(());
             }
         }
-        let cells = self.address_columns.iter().map(|column| line.cell(Some(*column)));
+        let cells = self.address_columns.iter().map(|at| user_name(line.cell(Some(*at))));
         let addresses = cells.chain([login]).filter(|cell| cell.contains('@'));
         let addresses = addresses.filter(|address| *address != user.as_str());
         let addresses: BTreeSet<_> =
@@ -231,11 +222,7 @@ impl<'a> StaffReader<'a> {
         left: usize,
         stays: Option<usize>,
     ) {
-        let heading = &self.people.heading;
-        let cell = |column| StaffCell {
-            column: one_line(&excerpt(&heading.label(column))),
-            value: one_line(&excerpt(line.cell(Some(column)))),
-        };
+        let cell = |column| cell_of(self.people, line, column);
         let (cell, contradicted_by) = (cell(left), stays.map(cell));
         self.table.leaving_rows.push(LeavingRow { user, line: line.number, cell, contradicted_by });
     }

@@ -5,7 +5,7 @@ use super::account_state::AccountColumns;
 use super::appearance::Appearance;
 use super::cell_rows::{TableLine, TableLines};
 use super::column_names::{EMAIL, IDENTIFIER, LOGIN, is_in, is_okta_report, key, may_be_user};
-use super::people::{LineKind, People};
+use super::people::{LineKind, People, user_name};
 use super::table_error::TableError;
 
 /// The number of lines by which a column is judged to have display names.
@@ -71,7 +71,7 @@ pub(super) fn display_name(header: &[String], user: usize, body: TableLines<'_>)
             continue;
         }
         people += 1;
-        let name = line.cell(Some(user));
+        let name = user_name(line.cell(Some(user)));
         if name.contains(char::is_whitespace) {
             display_names += 1;
             example.get_or_insert_with(|| name.to_owned());
@@ -86,8 +86,8 @@ fn positions(among: &str, keys: &[String]) -> Vec<usize> {
 
 /// Returns `true` if the column `login` has an address, and one of `emails` has a different one.
 fn has_other_address(line: &TableLine<'_>, login: usize, emails: &[usize]) -> bool {
-    let login = line.cell(Some(login));
-    let mut emails = emails.iter().map(|at| line.cell(Some(*at)));
+    let login = user_name(line.cell(Some(login)));
+    let mut emails = emails.iter().map(|at| user_name(line.cell(Some(*at))));
     login.contains('@')
         && emails.any(|email| !email.is_empty() && !email.eq_ignore_ascii_case(login))
 }

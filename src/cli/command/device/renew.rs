@@ -61,7 +61,7 @@ Without --all, it is safe to run this each day. With the packages:
 /// the last day of access. Revoking a device revokes its link.
 ///
 /// A certificate that your PKI issued for less than a year is temporary access. jeton issues its
-/// successor only if --user names the user, or if the user has a last day.
+/// successor only if the user has a last day, or with --include-guests.
 ///
 /// Users who have added a device by signing in get no link either. With --mail, they get the address
 /// of the page where they replace the device, at most once a week.
@@ -120,6 +120,10 @@ struct RenewalSelection {
     /// Also renew for users who have not connected for 90 days
     #[arg(long)]
     include_idle: bool,
+
+    /// Also renew certificates that were issued for less than a year, for the full lifetime
+    #[arg(long)]
+    include_guests: bool,
 }
 
 pub(super) fn run(
@@ -202,6 +206,7 @@ impl RenewalSelection {
             reason: self.reason(),
             user: self.user.clone(),
             includes_idle: self.include_idle,
+            includes_guests: self.include_guests,
         }
     }
 }
@@ -292,7 +297,7 @@ impl RenewArgs {
                 let email = renewal.email.as_ref().map(ToString::to_string).unwrap_or_default();
                 let (device, label) = (renewal.device.as_str(), renewal.label.as_str());
                 let renews = Some((device, label));
-                brief += &link_text::brief(&link, LinkContext { is_refused: false, renews });
+                brief += &link_text::brief(&link, LinkContext { renews });
                 part.other_cells.push(vec![device.to_owned(), label.to_owned(), email]);
                 part.links.push(link);
             }

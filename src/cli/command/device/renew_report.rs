@@ -79,7 +79,7 @@ pub(super) fn missed(
         let cause = format!("these devices may still need a link: {}", missed.devices.join(", "));
         output::report(&Problem::warning(cause).with_remedy(
             "choose Renew for each of them on the admin pages, because this command could also \
-             renew a new or a temporary profile of the same user",
+             renew a new profile of the same user",
         ));
     }
 

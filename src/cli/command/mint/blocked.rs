@@ -1,13 +1,11 @@
 //! The orders of `jeton mint` for users who have no access.
 //!
-//! The service refuses the links of a blocked user, so these are minted with a warning. But it would
-//! accept a link for `Lars` while `lars` is blocked, so this command withholds such a link, unless
-//! `Lars` is already a user.
+//! These users get no link, because the service would refuse it. The service would accept a link for
+//! `Lars` while `lars` is blocked, so that link is withheld too, unless `Lars` is already a user.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use jeton_core::failure::Failure;
-use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_service::api::access_limits::AccessLimits;
@@ -15,19 +13,21 @@ use jeton_service::api::users::UserInfo;
 use jeton_service::names::in_any_case;
 use jeton_service::tables::orders_csv::Orders;
 
-use crate::cli::terminal::output;
-
-/// The users of a run whose links must not work.
+/// The users of a run who get no link.
 #[derive(Debug, Default)]
-pub(super) struct BlockedOrders {
-    blocked: BTreeSet<UserName>,
-    past_last_day: BTreeSet<UserName>,
-    /// Each name that differs only in letter case from a blocked user, with that user.
-    respelled: BTreeMap<UserName, UserName>,
+pub(super) struct BlockedOrders(BTreeMap<UserName, Withholding>);
+
+/// Why a name gets no link.
+#[derive(Debug)]
+enum Withholding {
+    Blocked,
+    PastLastDay,
+    /// The name differs only in letter case from this blocked user.
+    Respelled(UserName),
 }
 
-/// Warns of the orders whose links will be refused, and drops the last days of the withheld names.
-/// Drops their orders, too, unless the links `are_mailed`: that report has a row for each order.
+/// Finds the users who get no link, and drops their last days. Drops their orders, too, unless the
+/// links `are_mailed`: that report has a row for each order. Fails if no user is left.
 pub(super) fn sort_out(
     orders: &mut Orders<'_>,
     last_days: &mut BTreeMap<UserName, UnixSeconds>,
@@ -38,16 +38,15 @@ pub(super) fn sort_out(
 ) -> Result<BlockedOrders, Failure> {
     let users = || orders.rows().flatten().map(|row| UserName::from(row.order.user));
     let found = BlockedOrders::find(users(), limits, look_up, last_days, now);
-    found.warn();
-    if found.respelled.is_empty() {
+    if found.0.is_empty() {
         return Ok(found);
     }
-    if users().all(|user| found.respelled.contains_key(&user)) {
+    if users().all(|user| found.0.contains_key(&user)) {
         found.conclude()?;
     }
-    last_days.retain(|user, _| !found.respelled.contains_key(user));
+    last_days.retain(|user, _| !found.0.contains_key(user));
     if !are_mailed {
-        orders.leave_out(found.respelled.keys().cloned());
+        orders.leave_out(found.0.keys().cloned());
     }
     Ok(found)
 }
@@ -55,16 +54,15 @@ pub(super) fn sort_out(
 impl BlockedOrders {
     /// Sorts `users`. The `new_last_days` replace the stored dates. `look_up` returns what the
     /// service knows about some names, and is called only if one resembles a blocked name.
-    pub(super) fn find(
+    fn find(
         users: impl Iterator<Item = UserName>,
         limits: &AccessLimits,
         look_up: impl FnOnce(&[&UserName]) -> Vec<UserInfo>,
         new_last_days: &BTreeMap<UserName, UnixSeconds>,
         now: UnixSeconds,
     ) -> Self {
-        let mut found = Self::default();
         if limits.blocked.is_empty() && limits.last_days.is_empty() {
-            return found;
+            return Self::default();
         }
         let blocked: BTreeSet<_> = limits.blocked.iter().collect();
         let by_any_case: HashMap<_, _> = blocked.iter().map(|it| (in_any_case(it), *it)).collect();
@@ -72,68 +70,57 @@ impl BlockedOrders {
             limits.last_days.iter().map(|end| (&end.user, &end.until)).collect();
         last_days.extend(new_last_days);
 
+        let (mut found, mut respelled) = (BTreeMap::new(), BTreeMap::new());
         for user in users {
             if blocked.contains(&user) {
-                found.blocked.insert(user);
-                continue;
-            }
-            if let Some(other) = by_any_case.get(&in_any_case(&user)) {
-                found.respelled.insert(user.clone(), (*other).clone());
-            }
-            if last_days.get(&user).is_some_and(|until| **until <= now) {
-                found.past_last_day.insert(user);
+                found.insert(user, Withholding::Blocked);
+            } else if last_days.get(&user).is_some_and(|until| **until <= now) {
+                found.insert(user, Withholding::PastLastDay);
+            } else if let Some(other) = by_any_case.get(&in_any_case(&user)) {
+                respelled.insert(user, Withholding::Respelled((*other).clone()));
             }
         }
 
-        if !found.respelled.is_empty() {
-            let known = look_up(&Vec::from_iter(found.respelled.keys()));
+        if !respelled.is_empty() {
+            let known = look_up(&Vec::from_iter(respelled.keys()));
             for active in known.iter().filter(|info| info.is_active()) {
-                found.respelled.remove(&active.user);
+                respelled.remove(&active.user);
             }
         }
-        found
+        found.append(&mut respelled);
+        Self(found)
     }
 
-    /// Returns the blocked user whom `name` means, in any letter case.
-    pub(super) fn blocked_user(&self, name: &UserName) -> Option<&UserName> {
-        self.blocked.get(name).or_else(|| self.respelled.get(name))
-    }
-
-    /// Returns `true` if the service refuses the links of `user` for now.
-    pub(super) fn is_refused(&self, user: &UserName) -> bool {
-        self.blocked.contains(user) || self.past_last_day.contains(user)
-    }
-
-    /// Warns of the users whose links will be refused.
-    fn warn(&self) {
-        for (users, state, remedy) in [
-            (&self.blocked, "blocked", "`jeton user unblock NAME` lifts a block"),
-            (
-                &self.past_last_day,
-                "past their last day of access",
-                "--access-until WHEN sets a later day",
-            ),
-        ] {
-            if !users.is_empty() {
-                let users = users.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-                let cause = format!("jeton refuses the links of users who are {state}: {users}");
-                output::report(&Problem::warning(cause).with_remedy(remedy));
-            }
-        }
+    /// Returns why `name` gets no link, if that is so.
+    pub(super) fn cause(&self, name: &UserName) -> Option<Failure> {
+        self.0.get(name).map(|withholding| withholding.explain(name))
     }
 
     /// Fails if a name gets no link.
     pub(super) fn conclude(&self) -> Result<(), Failure> {
-        let Some(first) = self.respelled.values().next() else { return Ok(()) };
-        let pairs = self.respelled.iter().map(|(name, user)| format!("{name} ({user} is blocked)"));
-        Err(Failure::say(
-            format!("no link for {}", pairs.collect::<Vec<_>>().join(", ")),
-            format!(
-                "the names differ only in letter case. If the user should have access again, run \
-                 `jeton user unblock {}`; another person needs a clearly different name",
-                shell::operand(first.as_str())
+        let Some((name, first)) = self.0.first_key_value() else { return Ok(()) };
+        let all = self.0.iter().map(|(name, it)| format!("{name} ({})", it.explain(name).reason()));
+        let names = Vec::from_iter(all).join(", ");
+        Err(Failure::say(format!("no link for {names}"), first.explain(name).hint()))
+    }
+}
+
+impl Withholding {
+    fn explain(&self, name: &UserName) -> Failure {
+        let (user, advice) = match self {
+            Self::Blocked => (name, ""),
+            Self::Respelled(user) => (
+                user,
+                ". The names differ only in letter case; another person needs a clearly different name",
             ),
-        ))
+            Self::PastLastDay => {
+                let cause = format!("{name} is past the last day of access");
+                return Failure::say(cause, "--access-until WHEN sets a later day");
+            }
+        };
+        let unblock = format!("jeton user unblock {}", shell::operand(user.as_str()));
+        let hint = format!("if {user} should have access again, run `{unblock}`{advice}");
+        Failure::say(format!("{user} is blocked"), hint)
     }
 }
 
@@ -157,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn withholds_only_a_link_that_would_bypass_a_block() {
+    fn withholds_a_link_that_would_be_refused_or_would_bypass_a_block() {
         let now = UnixSeconds::new(100);
         let last_day = |name, until| AccessEnd { user: user(name), until: UnixSeconds::new(until) };
         let limits = AccessLimits {
@@ -167,18 +154,18 @@ mod tests {
         };
         let new_last_days = BTreeMap::from([(user("extended"), UnixSeconds::new(200))]);
 
-        for (name, blocked, is_refused, is_withheld) in [
-            ("anna", None, false, false),
-            ("lars", Some("lars"), true, false),
-            ("Lars", Some("lars"), false, true),
-            ("ZO\u{cb}", Some("zoe\u{308}"), false, true),
-            ("tim", None, false, false),
-            ("TIM", Some("Tim"), false, true),
-            ("ex", Some("Ex"), false, true),
-            ("lars-phone", None, false, false),
-            ("old", None, true, false),
-            ("soon", None, false, false),
-            ("extended", None, false, false),
+        for (name, expected) in [
+            ("anna", None),
+            ("lars", Some("lars is blocked")),
+            ("Lars", Some("lars is blocked")),
+            ("ZO\u{cb}", Some("zoe\\u0308 is blocked")),
+            ("tim", None),
+            ("TIM", Some("Tim is blocked")),
+            ("ex", Some("Ex is blocked")),
+            ("lars-phone", None),
+            ("old", Some("old is past the last day of access")),
+            ("soon", None),
+            ("extended", None),
         ] {
             let name = user(name);
             let found = BlockedOrders::find(
@@ -188,9 +175,8 @@ mod tests {
                 &new_last_days,
                 now,
             );
-            assert_eq!(found.blocked_user(&name).map(UserName::as_str), blocked, "{name}");
-            assert_eq!(found.is_refused(&name), is_refused, "{name}");
-            assert_eq!(found.conclude().is_err(), is_withheld, "{name}");
+            assert_eq!(found.cause(&name).as_ref().map(Failure::reason), expected, "{name}");
+            assert_eq!(found.conclude().is_err(), expected.is_some(), "{name}");
         }
     }
 }

@@ -25,16 +25,12 @@ use crate::cli::minting;
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::{output, progress};
 
-const SHORT_FOR_EMAIL: &str = "An emailed link expires after one hour by default, which may be before \
-                               it is read. For a longer time, add --expires 7d.";
-
 impl MintArgs {
     /// Writes the links to the sheet and to stdout, and records them.
     pub(super) fn print(
         &self,
         mut parts: MintedParts<'_>,
         orders: &Orders<'_>,
-        blocked: &BlockedOrders,
         batch: Batch,
         service: Option<&MintService>,
         global: &Global,
@@ -44,8 +40,7 @@ impl MintArgs {
             let minted = sheet_file::write(path, parts, orders.count, &self.design(global)?)?;
             parts = Box::new(iter::once(Ok(minted)));
         }
-        let shown =
-            self.show(parts, orders.count, &orders.other_columns, blocked, service.is_some());
+        let shown = self.show(parts, orders.count, &orders.other_columns, service.is_some());
         let shown = shown.map_err(|failure| with_batch(&failure, batch))?;
 
         if self.shows_download_links() {
@@ -67,7 +62,6 @@ impl MintArgs {
         parts: MintedParts<'_>,
         count: usize,
         other_columns: &[String],
-        blocked: &BlockedOrders,
         are_kept: bool,
     ) -> Result<SentLinks, Failure> {
         let mut is_first = true;
@@ -80,7 +74,7 @@ impl MintArgs {
 
         let mut show = |part: MintedPart| -> Result<(), Failure> {
             if self.is_brief() {
-                output::secret().show(&show::brief(&part.links, blocked))?;
+                output::secret().show(&show::brief(&part.links))?;
             } else if let Some(format) = self.format() {
                 output::secret().show(&show::formatted(&part, format, other_columns, is_first)?)?;
             }
@@ -119,12 +113,9 @@ impl MintArgs {
             mailing.send(minter, parts, self.format.is_some(), blocked)?;
         let count = part.links.len();
         let parts = Box::new(iter::once(Ok(part)));
-        let shown = self.show(parts, count, &orders.other_columns, blocked, true)?;
+        let shown = self.show(parts, count, &orders.other_columns, true)?;
         if self.shows_download_links() {
             minting::remind_of_share_link();
-        }
-        if orders.rows().flatten().any(|row| self.link.has_default_lifetime(&row.order)) {
-            output::remark(SHORT_FOR_EMAIL);
         }
         let mailed = SentLinks { addresses, has_several_orders: orders.count > 1, ..shown };
 

@@ -10,8 +10,8 @@ Examples:
   jeton mint --user alice --save alice.ovpn            # a file instead of a link
   jeton mint --user carl --access-until 2027-03-31     # a contractor
   jeton mint --user alice --mail alice@example.com     # email the share link
-  jeton mint --user alice --mail --expires 7d          # to her stored address
-  jeton mint --csv people.csv --mail --expires 7d      # to each address in the column email
+  jeton mint --user alice --mail                       # to her stored address
+  jeton mint --csv people.csv --mail                   # to each address in the column email
   jeton mint --csv people.csv > links.csv              # a link for each line, in one batch
   jeton mint --csv export.xlsx --dry-run               # who would get what
   jeton mint --csv entra.csv --user-column mail        # name the column of the users
@@ -22,10 +22,12 @@ Examples:
 The header of people.csv names its columns: user, and optionally profile_type, expires,
 uses, network, access_until and note. The options apply to empty cells. Other columns, such
 as email, are copied to the output. jeton also reads .xlsx, the exports of directory
-services and databases, a plain list of names, and the tables that it writes itself.
+services and databases, a plain list of names, and the tables that it writes itself. It
+skips hidden rows, disabled accounts and others who have left, and names them.
 
 If jeton.toml on this machine has [profiles], a user without a profile is refused. If
-the service runs here, the links are recorded, and no link is sent to a blocked user.
+the service runs here, the links are recorded. A user who is blocked or past the last day
+then gets no link, and the exit code is 1.
 
 Minting needs a signing key and the public URL, but no network. Send users the share link:
 previews and scanners that open it do not use it up.

@@ -9,7 +9,7 @@ use jeton_service::mint::access_end::AccessEnd;
 use jeton_service::tables::orders_csv::Orders;
 use jeton_service::texts::humanize::local_time;
 
-use crate::cli::command::user::set::{check_unit, revoked_then, warnings};
+use crate::cli::command::user::set::{revoked_then, warnings};
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
 
@@ -20,7 +20,6 @@ pub(super) fn collect(
     given: Option<&AccessEnd>,
     now: UnixSeconds,
 ) -> Result<BTreeMap<UserName, UnixSeconds>, Failure> {
-    given.into_iter().chain(&orders.unclear_last_day).try_for_each(check_unit)?;
     let mut last_days = orders.last_days.clone();
     let Some(given) = given else { return Ok(last_days) };
     let until = given.moment(now).map_err(|error| {

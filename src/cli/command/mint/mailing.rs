@@ -49,6 +49,7 @@ pub(super) struct MailingArgs {
     /// Email the share link to this address, or else to the user's stored address; with --csv, to each
     /// address in the column `email`. No link is shown without --format
     #[arg(long, value_name = "ADDRESS", num_args = 0..=1, conflicts_with_all = ["sheet", "qr"])]
+    #[arg(value_parser = MailAddress::pasted)]
     mail: Option<Option<MailAddress>>,
 
     /// File that lists who was emailed, so that the same command can resume after a failure; it
@@ -198,8 +199,8 @@ impl Mailing {
 
         let mut postings = recipients::postings(all.links, self.destinations);
         for posting in &mut postings {
-            if let Some(user) = blocked.blocked_user(&posting.minted.claims.user) {
-                posting.withhold_as_blocked(user);
+            if let Some(cause) = blocked.cause(&posting.minted.claims.user) {
+                posting.withhold(&cause);
             }
         }
 

@@ -14,6 +14,7 @@ mod sheet_file;
 pub(super) mod show;
 mod stored_addresses;
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind::PermissionDenied;
 use std::path::PathBuf;
 
@@ -23,13 +24,14 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
 use jeton_core::profile::ProfileError;
 use jeton_core::text::plain_text::error_chain;
-use jeton_core::token::{Batch, NewUserName, ProfileKind, UnixSeconds};
+use jeton_core::token::{Batch, NewUserName, ProfileKind, UnixSeconds, UserName};
 use jeton_mint::link_args::{self, LinkArgs};
 use jeton_service::mint::access_end::AccessEnd;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
 use jeton_service::node::config::{Config, source};
 use jeton_service::tables::orders_csv::Orders;
+use jeton_service::tables::staff_table::StaffColumns;
 use jeton_service::tables::{MintedParts, TableOptions, mint_in_parts, orders_csv};
 use jeton_service::texts::share::Language;
 
@@ -39,6 +41,7 @@ use self::outlook::LinkOutlook;
 use self::service::{CheckedLink, MintService};
 use crate::cli::global::Global;
 use crate::cli::minting::{self, MinterArgs, PermissionArgs, RecordArgs};
+use crate::cli::table_args::{LeaverArgs, TableArgs};
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
@@ -48,31 +51,30 @@ const CARDS_MAX: usize = 100_000;
 
 /// Create links from which users download their profiles
 ///
-/// By default, a link works once, within one hour. All links of one run are a batch, which `jeton
-/// revoke --batch` revokes as a whole.
+/// By default, a link works once, within one hour, or within seven days with --mail or --sheet. All
+/// links of one run are a batch, which `jeton revoke --batch` revokes as a whole.
 #[derive(clap::Args)]
 #[command(after_help = help::EXAMPLES)]
 #[command(group(ArgGroup::new("orders").required(true).args(["users", "csv"])))]
 pub(crate) struct MintArgs {
     /// User of the profile; repeat the option to mint a link for each
-    #[arg(long = "user", value_name = "USER")]
+    #[arg(long = "user", value_name = "USER", value_parser = link_args::user_name)]
+    #[arg(conflicts_with_all = ["TableArgs", "LeaverArgs", "include_disabled"])]
     users: Vec<NewUserName>,
 
     /// CSV file or .xlsx workbook with one person on each line, or `-` for stdin; see below
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     csv: Option<PathBuf>,
 
-    /// Column with the users, by its name or its number [default: `user`, or the obvious one]
-    #[arg(long, value_name = "COLUMN", conflicts_with = "users")]
-    user_column: Option<String>,
+    #[command(flatten)]
+    table: TableArgs,
 
-    /// The table has no header: its first line is a person
-    #[arg(long, conflicts_with = "users")]
-    no_header: bool,
+    #[command(flatten)]
+    leavers: LeaverArgs,
 
-    /// Sheet of the workbook [default: the only one that lists users]
-    #[arg(long, value_name = "NAME", conflicts_with = "users")]
-    worksheet: Option<String>,
+    /// Also mint for accounts that the table calls disabled, such as those that start later
+    #[arg(long)]
+    include_disabled: bool,
 
     /// Check everything and show who would get what, but mint nothing
     #[arg(long)]
@@ -162,21 +164,16 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     let check = args.order_check(permissions, service, global, now)?;
 
     let mut orders = args.orders(&check, service, now)?;
+    if orders.count == 0 {
+        orders.remarks.iter().for_each(|remark| output::remark(remark));
+        output::remark("Nothing was minted, because every row is skipped.");
+        return Ok(());
+    }
     let mut last_days = last_days::collect(&orders, args.access_until.as_ref(), now)?;
     let is_stopped =
         !args.unchecked && refused::warn(&args.users, args.link.profile_type, global, now);
     let has_lost_key = service.is_some_and(|service| service.warn_of_lost_keys(&orders));
-    let blocked = match service {
-        Some(it) => blocked::sort_out(
-            &mut orders,
-            &mut last_days,
-            &it.limits,
-            |names| it.users_around(names.iter().copied()),
-            args.mailing.is_wanted(),
-            now,
-        )?,
-        None => BlockedOrders::default(),
-    };
+    let blocked = args.withhold(&mut orders, &mut last_days, service, now)?;
     let csv = args.csv.as_deref();
     let mailing = args.mailing.open(csv, &orders, args.language, service, global)?;
     if args.dry_run {
@@ -212,9 +209,7 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
             save::run(path, parts, service, global).map(|()| None)?
         }
         (Some(mailing), None) => args.mail(mailing, &minter, parts, &orders, &blocked, recorder)?,
-        (None, None) => {
-            args.print(parts, &orders, &blocked, batch, recorder, global).map(|()| None)?
-        }
+        (None, None) => args.print(parts, &orders, batch, recorder, global).map(|()| None)?,
     };
     if let Some(config) = args.own_config(global).filter(|_| args.qr) {
         refused::warn_of_codes(&orders, config, now);
@@ -266,6 +261,20 @@ impl MintArgs {
         global.loaded().and_then(open).map_err(|cause| last_days::not_stored(&cause))
     }
 
+    /// Takes the users without access out of the run. Only the service knows them.
+    fn withhold(
+        &self,
+        orders: &mut Orders<'_>,
+        last_days: &mut BTreeMap<UserName, UnixSeconds>,
+        service: Option<&MintService>,
+        now: UnixSeconds,
+    ) -> Result<BlockedOrders, Failure> {
+        let Some(service) = service else { return Ok(BlockedOrders::default()) };
+        let look_up = |names: &[&UserName]| service.users_around(names.iter().copied());
+        let are_mailed = self.mailing.is_wanted() && !self.dry_run;
+        blocked::sort_out(orders, last_days, &service.limits, look_up, are_mailed, now)
+    }
+
     /// Returns the check that each order must pass.
     fn order_check(
         &self,
@@ -282,6 +291,10 @@ impl MintArgs {
                 })
             }
             None => self.offline_check(permissions, global, now),
+        };
+        let check = match service {
+            Some(service) => check.with_limits(&service.limits, self.access_until.is_some(), now),
+            None => check,
         };
         let check = if self.unchecked { check.without_profiles() } else { check };
         Ok(check.with_passwords(minting::passwords(global)))
@@ -334,18 +347,21 @@ impl MintArgs {
         service: Option<&MintService>,
         now: UnixSeconds,
     ) -> Result<Orders<'_>, Failure> {
-        let lifetime = link_args::lifetime(&self.link.expires(), now)?;
+        let is_sent = self.mailing.is_wanted() || self.sheet.is_some();
+        let expires = if is_sent { self.link.expires_if_sent() } else { self.link.expires() };
+        let lifetime = link_args::lifetime(&expires, now)?;
         let order = move |user: &NewUserName| self.link.order(user, lifetime);
 
         let is_user = |name: &str| service::is_user(name, service, check);
         let options = TableOptions {
-            user_column: self.user_column.clone(),
-            has_no_header: self.no_header,
-            worksheet: self.worksheet.clone(),
             has_notes: service.is_some(),
             skips_bad_notes: service.is_some_and(|service| !service.is_required),
             is_user: Some(&is_user),
-            drops_domain: false,
+            staff_columns: StaffColumns {
+                includes_disabled: self.include_disabled,
+                ..self.leavers.columns()
+            },
+            ..self.table.options()
         };
         let mut orders = match &self.csv {
             Some(path) => orders_csv::read(path, &options, order, check, now)?,
@@ -356,7 +372,7 @@ impl MintArgs {
             let error = format!("{} cards are more than the limit of {CARDS_MAX}", orders.count);
             return Err(Failure::say(error, "split the table; nothing was minted"));
         }
-        orders.remarks.extend(self.link.expires().reading());
+        orders.remarks.extend(expires.reading());
         Ok(orders)
     }
 }

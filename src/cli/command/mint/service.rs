@@ -165,22 +165,16 @@ impl MintService {
         Ok((Box::new(parts), checked))
     }
 
-    /// Returns the first link of `part` whose user is not blocked, and the service's forecast for it.
+    /// Returns the first link of `part` whose user has access, and the service's forecast for it.
     fn inspect_first<'a>(
         &self,
         part: Option<&'a Result<MintedPart, Failure>>,
         blocked: &BlockedOrders,
     ) -> Result<Option<(&'a Minted, Forecast)>, Failure> {
         let Some(Ok(MintedPart { links, .. })) = part else { return Ok(None) };
-        let is_blocked = |link: &Minted| blocked.blocked_user(&link.claims.user).is_some();
-        let Some(link) = links.iter().find(|link| !is_blocked(link)) else {
-            return match links.first() {
-                Some(link) if self.is_required => Err(Failure::say(
-                    format!("{} is blocked", link.claims.user),
-                    "no link was shown or sent; first run `jeton user unblock NAME`",
-                )),
-                Some(_) | None => Ok(None),
-            };
+        let Some(link) = links.iter().find(|link| blocked.cause(&link.claims.user).is_none())
+        else {
+            return Ok(None);
         };
         match self.recorder.inspect(link) {
             Ok(forecast) => Ok(Some((link, forecast))),

@@ -5,7 +5,6 @@ use jeton_mint::Minted;
 use jeton_mint::link_text::{self, LinkContext, LinksFormat};
 use jeton_service::tables::MintedPart;
 
-use super::blocked::BlockedOrders;
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::table::Table;
 
@@ -30,12 +29,8 @@ pub(in crate::cli) fn formatted(
 }
 
 /// Returns two lines for each link: for whom it is and when it expires, and its share link.
-pub(super) fn brief(links: &[Minted], blocked: &BlockedOrders) -> String {
-    let lines = links.iter().map(|link| {
-        let is_refused = blocked.is_refused(&link.claims.user);
-        link_text::brief(link, LinkContext { is_refused, renews: None })
-    });
-    lines.collect()
+pub(super) fn brief(links: &[Minted]) -> String {
+    links.iter().map(|link| link_text::brief(link, LinkContext::default())).collect()
 }
 
 #[cfg(test)]
@@ -46,7 +41,6 @@ mod tests {
     use clap::ValueEnum as _;
     use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UseLimit};
     use jeton_mint::time::local_time;
-    use jeton_service::api::access_limits::AccessLimits;
     use jeton_service::mint::Order;
     use jeton_service::mint::order_check::OrderCheck;
     use jeton_service::mint::permission::Permissions;
@@ -100,21 +94,7 @@ mod tests {
             ),
             minted[1].links.share.clone(),
         ];
-        assert_eq!(brief(&minted, &BlockedOrders::default()).lines().collect::<Vec<_>>(), expected);
-
-        let alice = minted[0].claims.user.clone();
-        let limits = AccessLimits { blocked: vec![alice.clone()], ..AccessLimits::default() };
-        let blocked = BlockedOrders::find(
-            [alice].into_iter(),
-            &limits,
-            |_| Vec::new(),
-            &[].into(),
-            UnixSeconds::new(NOW),
-        );
-        let text = brief(&minted, &blocked);
-        assert!(
-            text.starts_with("The link for alice is refused until") && text.contains("bob works")
-        );
+        assert_eq!(brief(&minted).lines().collect::<Vec<_>>(), expected);
     }
 
     #[test]

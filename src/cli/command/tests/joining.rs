@@ -92,7 +92,7 @@ fn a_vpn_host_with_an_old_pki_revokes_a_blocked_user_after_consent_to_that_step(
         .status();
     assert!(copy.unwrap().success());
     let service = RunningService::start(&first);
-    service.client.block(&"bob".parse().unwrap(), true).unwrap();
+    crate::client::blocks::block(&service.client, &["bob".parse().unwrap()]).unwrap();
     let passphrase = PassphraseArgs::default();
     let invitation = cluster::invite(
         &first.config().unwrap(),

@@ -135,7 +135,7 @@ fn names_the_users_whose_unused_links_it_ends() {
             .post::<serde_json::Value>(jeton_core::token::AdminRole::Admin, "tokens", &link)
             .unwrap();
     }
-    service.client.block(&"mira".parse().unwrap(), true).unwrap();
+    crate::client::blocks::block(&service.client, &["mira".parse().unwrap()]).unwrap();
     drop(service);
     move_to(&mut model, ADDRESS);
     let run = restore(&model, YES, pipe()).succeeded();

@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _};
+use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use clap::ValueHint;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::text::shell;
-use jeton_core::token::UserName;
+use jeton_core::text::{mail_address, shell};
+use jeton_core::token::{UserName, UserNameError};
 use jeton_openvpn::findings::some_of;
 use jeton_service::api::users::BlockInfo;
 use jeton_service::api::verdict::VerdictQuery;
@@ -16,7 +18,9 @@ use jeton_service::node::config::Config;
 use serde_json::Value;
 
 use crate::cli::confirmation::WaitArgs;
+use crate::cli::guesses::is_table_name;
 use crate::cli::shutout::{RecordedChanges, Shutout, ShutoutResult, pki_targets};
+use crate::cli::table_args::TableArgs;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, question, table};
 use crate::client::typos::{PossibleTypo, possible_typos};
@@ -26,6 +30,7 @@ const BLOCK_EXAMPLES: &str = "\
 Examples:
   jeton user block alice
   jeton user block bob carol                # several users at once
+  jeton user block --csv leavers.csv        # show the plan for a table; --yes carries it out
   jeton user list                           # shows who is blocked
 
 jeton revokes a certificate from your PKI only with `revoke_in_pki = true` under [openvpn].
@@ -51,26 +56,43 @@ Examples:
 #[command(after_help = BLOCK_EXAMPLES)]
 pub(super) struct BlockArgs {
     /// Names of the users
-    #[arg(required = true)]
-    user: Vec<UserName>,
+    #[arg(required_unless_present = "csv", value_parser = checked_name)]
+    #[arg(conflicts_with_all = ["csv", "yes", "TableArgs"])]
+    user: Vec<String>,
+
+    /// Instead, block everyone in this table, in any form that `jeton mint --csv` reads. Without
+    /// --yes, only show the plan, and exit with 1
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub(super) csv: Option<PathBuf>,
+
+    /// Carry out the plan of --csv
+    #[arg(long)]
+    pub(super) yes: bool,
 
     #[command(flatten)]
-    wait: WaitArgs,
+    pub(super) table: TableArgs,
+
+    #[command(flatten)]
+    pub(super) wait: WaitArgs,
 
     /// Output format [default: text]
     #[arg(long, value_enum)]
-    format: Option<ChangeFormat>,
+    pub(super) format: Option<ChangeFormat>,
 }
 
 /// Accept new links of a blocked user again
 ///
 /// Links and devices from before the block stay revoked. Links that were minted during the block
-/// work from now on. The email address stays, so change it if the name goes to another person.
+/// work from now on. The email address is removed, because the name may go to another person.
 #[derive(clap::Args)]
 #[command(after_help = UNBLOCK_EXAMPLES)]
 pub(super) struct UnblockArgs {
     /// Name of the user
     user: UserName,
+
+    /// Keep the email address, because the same person is back
+    #[arg(long)]
+    keep_email: bool,
 
     /// Output format
     #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
@@ -83,14 +105,59 @@ pub(super) struct BlockOutcome {
     pub(super) result: ShutoutResult,
 }
 
+/// Accepts the path of a table, too, so that it does not keep the other names from being blocked.
+fn checked_name(text: &str) -> Result<String, UserNameError> {
+    if !is_table_name(text) {
+        UserName::check(mail_address::unwrapped(text))?;
+    }
+    Ok(text.to_owned())
+}
+
 pub(super) fn block(args: &BlockArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
+    let (mut users, mut files) = (Vec::new(), Vec::new());
+    for text in &args.user {
+        match meant_user(text, node) {
+            Some(user) => users.push(user),
+            None => files.push(text.as_str()),
+        }
+    }
+    let blocked = block_named(&users, args, node, config);
+    let Some(first) = files.first() else { return blocked };
+    if let Err(failure) = blocked {
+        output::warn(failure.reason());
+    }
+    Err(Failure::say(
+        format!("not blocked, because this is a file's name, not a user's: {}", some_of(&files)),
+        format!(
+            "to block the people in it, run `jeton user block {}`",
+            shell::option("--csv", first)
+        ),
+    ))
+}
+
+/// Returns the user whom an argument means; `None` for the name of a table. A pasted `Name <ADDRESS>`
+/// means the address. Neither holds if a user has exactly that name.
+fn meant_user(text: &str, node: &AdminClient) -> Option<UserName> {
+    let meant = UserName::new(mail_address::unwrapped(text)).ok().filter(|_| !is_table_name(text));
+    let Ok(typed) = UserName::new(text) else { return meant };
+    // An earlier block of such a name does not make it a user's.
+    let is_user = || node.user(&typed).is_ok_and(|it| !it.blocked || !it.devices.is_empty());
+    if meant.as_ref() == Some(&typed) || is_user() { Some(typed) } else { meant }
+}
+
+fn block_named(
+    users: &[UserName],
+    args: &BlockArgs,
+    node: &AdminClient,
+    config: &Config,
+) -> Result<(), Failure> {
     // Scripts block a name before it has anything, so only a person is asked.
     let may_ask = args.format.is_none() && question::is_possible() && io::stdout().is_terminal();
-    let typos = if may_ask { possible_typos(node, &args.user) } else { Vec::new() };
+    let typos = if may_ask { possible_typos(node, users) } else { Vec::new() };
 
     // An open question must not delay the block of the other users.
     let is_certain = |user: &&UserName| typos.iter().all(|typo| typo.typed != **user);
-    let certain: Vec<_> = args.user.iter().filter(is_certain).cloned().collect();
+    let certain: Vec<_> = users.iter().filter(is_certain).cloned().collect();
     let first = block_and_show(&certain, args, node, config);
 
     let (mut confirmed, mut declined) = (Vec::new(), Vec::new());
@@ -177,7 +244,7 @@ impl BlockOutcome {
 
 pub(super) fn unblock(args: &UnblockArgs, node: &AdminClient) -> Result<(), Failure> {
     let user = &args.user;
-    let info = node.block(user, false)?;
+    let info = node.unblock(user, args.keep_email)?;
     let text = if info.was_blocked {
         format!("unblocked {user}: links minted since the block work; older ones stay revoked")
     } else {
@@ -186,7 +253,7 @@ pub(super) fn unblock(args: &UnblockArgs, node: &AdminClient) -> Result<(), Fail
     output::show_change(args.format, text, &info)?;
     if let Some(address) = &info.removed_email {
         output::remark(&format!(
-            "Renewal emails no longer go to {address}. If this is the same person: jeton user set {} {}",
+            "Removed the email address {address}. If this is the same person: jeton user set {} {}",
             shell::option("--email", address.as_str()),
             shell::operand(user.as_str())
         ));

@@ -4,6 +4,7 @@ use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_service::api::users::UserInfo;
+use jeton_service::mint::access_end::AccessEnd;
 use jeton_service::mint::expiry::{Expiry, ExpiryError};
 use jeton_service::mint::users_file;
 use serde_json::json;
@@ -43,8 +44,10 @@ pub(super) struct UserListArgs {
 
 /// Returns the seconds of a span.
 fn parse_span(text: &str) -> Result<u32, &'static str> {
+    // Like a last day, this span is more likely to have months than minutes.
+    let is_clear = text.parse::<AccessEnd>().is_ok();
     let seconds = match text.parse() {
-        Ok(span @ Expiry::After(_)) => span.seconds_from(SystemClock.now()),
+        Ok(span @ Expiry::After(_)) if is_clear => span.seconds_from(SystemClock.now()),
         Ok(_) | Err(_) => Err(ExpiryError::Syntax),
     };
     seconds.map_err(|_| "expected a span such as 90d or `6 months`")
@@ -191,7 +194,7 @@ mod tests {
     #[test]
     fn idleness_takes_only_a_span() {
         assert_eq!(parse_span("90d"), Ok(90 * 86_400));
-        for text in ["90", "0d", "2099-01-01", "never", ""] {
+        for text in ["90", "6m", "0d", "2099-01-01", "never", ""] {
             assert!(parse_span(text).is_err(), "{text}");
         }
     }

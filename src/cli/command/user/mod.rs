@@ -1,6 +1,7 @@
 //! `jeton user`: lists users, changes their settings, and blocks them.
 
 pub(super) mod block;
+mod block_table;
 mod last_day;
 mod list;
 pub(super) mod set;
@@ -103,7 +104,10 @@ fn dispatch(command: UserCommand, node: &AdminClient, config: &Config) -> Result
         UserCommand::List(args) => list::run(&args, node),
         UserCommand::Show(args) => show::run(&args, node),
         UserCommand::Set(args) => set::run(args, node),
-        UserCommand::Block(args) => block::block(&args, node, config),
+        UserCommand::Block(args) => match &args.csv {
+            Some(path) => block_table::run(path, &args, node, config),
+            None => block::block(&args, node, config),
+        },
         UserCommand::Sync(args) => sync::run(&args, node, config),
         UserCommand::Unblock(args) => block::unblock(&args, node),
         UserCommand::ConfirmLastDay(args) => last_day::run(&args, node, config),

@@ -14,7 +14,7 @@ use jeton_service::texts::humanize::local_time;
 
 use crate::cli::address_change::FormerAddress;
 use crate::cli::terminal::format::ChangeFormat;
-use crate::cli::terminal::{output, question};
+use crate::cli::terminal::output;
 use crate::client::AdminClient;
 
 const EXAMPLES: &str = "\
@@ -77,7 +77,8 @@ fn parse_until(text: &str) -> Result<Removable<AccessEnd>, AccessEndError> {
 }
 
 fn parse_email(text: &str) -> Result<Removable<MailAddress>, NotAnAddress> {
-    Ok(Removable(if text.eq_ignore_ascii_case("none") { None } else { Some(text.parse()?) }))
+    let is_none = text.eq_ignore_ascii_case("none");
+    Ok(Removable(if is_none { None } else { Some(MailAddress::pasted(text)?) }))
 }
 
 pub(super) fn run(args: UserSetArgs, node: &AdminClient) -> Result<(), Failure> {
@@ -123,20 +124,8 @@ pub(super) fn run(args: UserSetArgs, node: &AdminClient) -> Result<(), Failure> 
 }
 
 fn moment(until: &AccessEnd) -> Result<UnixSeconds, Failure> {
-    check_unit(until)?;
     let hint = "--until takes a time in the future; `jeton user block` ends access now";
     until.moment(SystemClock.now()).map_err(|error| Failure::new(&error, hint))
-}
-
-/// Refuses a span such as `6m` on a terminal. A script keeps the minutes, and gets a warning.
-pub(in crate::cli) fn check_unit(until: &AccessEnd) -> Result<(), Failure> {
-    let Some(doubt) = until.doubt() else { return Ok(()) };
-    if question::is_possible() {
-        let remedy = doubt.remedy.unwrap_or_default();
-        return Err(Failure::say(doubt.cause, format!("{remedy}. Nothing was changed")));
-    }
-    output::report(&doubt);
-    Ok(())
 }
 
 /// Returns the end of the sentence about a last day: the devices that jeton will revoke.

@@ -14,17 +14,19 @@ use jeton_service::api::staff::{
 use jeton_service::node::config::Config;
 use jeton_service::people::staff::LeavingRows;
 use jeton_service::tables::TableOptions;
-use jeton_service::tables::staff_table::{self, StaffColumns};
+use jeton_service::tables::staff_table;
+use jeton_service::texts::humanize::local_time;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::block::block_users;
 use crate::cli::confirmation::WaitArgs;
+use crate::cli::table_args::{LeaverArgs, TableArgs};
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
 
-/// The most contradictory rows that an error repeats. The plan lists all of them.
+/// The most undecided users that an error repeats. The plan lists all of them.
 const NAMED_MAX: usize = 10;
 
 const EXAMPLES: &str = "\
@@ -37,8 +39,8 @@ Examples:
 A block revokes the user's devices for good. So jeton refuses a list that names fewer than
 half of the users, that has a nested group, or that has a column which may mark leavers
 in a way that jeton does not know. Letter case does not matter. jeton does not block a user
-whose row contradicts itself, or whom the list contains in another spelling, with or without
-a domain, or by an email address.";
+whose row contradicts itself, a missing user whose last day is still to come, or a user whom
+the list contains in another spelling, with or without a domain, or by an email address.";
 
 /// Block everyone who is not on a list of current staff, or is disabled there
 ///
@@ -58,7 +60,7 @@ pub(super) struct SyncArgs {
     #[arg(long, value_name = "PATTERN")]
     keep: Vec<UserName>,
 
-    /// Also block users who have only a certificate from your PKI
+    /// Also block missing users who have only certificates from before jeton
     #[arg(long)]
     include_pki: bool,
 
@@ -66,41 +68,11 @@ pub(super) struct SyncArgs {
     #[arg(long, value_name = "N")]
     at_most: Option<u32>,
 
-    /// Column with the users, by its name or its number [default: `user`, or the obvious one]
-    #[arg(long, value_name = "COLUMN")]
-    user_column: Option<String>,
+    #[command(flatten)]
+    table: TableArgs,
 
-    /// Read `anna@example.com` and `CORP\anna` as the user anna
-    #[arg(long)]
-    drop_domain: bool,
-
-    /// Column that says who has left; give each of its values to --active or to --leaving
-    #[arg(long, value_name = "COLUMN")]
-    status_column: Option<String>,
-
-    /// A value of --status-column that keeps access. Can be repeated
-    #[arg(long, value_name = "VALUE", requires = "status_column")]
-    active: Vec<String>,
-
-    /// A value of --status-column that ends access. Can be repeated
-    #[arg(long, value_name = "VALUE", requires = "status_column")]
-    leaving: Vec<String>,
-
-    /// Column with each person's last day; block those whose day has passed. Can be repeated
-    #[arg(long, value_name = "COLUMN")]
-    leaving_date_column: Vec<String>,
-
-    /// Column that does not say who has left. Can be repeated
-    #[arg(long, value_name = "COLUMN")]
-    ignore_column: Vec<String>,
-
-    /// The table has no header: its first line is a person
-    #[arg(long)]
-    no_header: bool,
-
-    /// Sheet of the workbook [default: the only one that lists users]
-    #[arg(long, value_name = "NAME")]
-    worksheet: Option<String>,
+    #[command(flatten)]
+    leavers: LeaverArgs,
 
     #[command(flatten)]
     wait: WaitArgs,
@@ -132,13 +104,12 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
     }
     warn(&plan, &rows);
 
-    let contradictions = contradictions(&plan, &rows);
     let marked = || plan.block.iter().filter(|leaver| leaver.disabled);
     let report = |blocked| {
         table::to_json(&SyncReport {
             plan: &plan,
             leaving_rows: marked().filter_map(|leaver| rows.of(&leaver.user)).collect(),
-            contradictions: contradictions.iter().map(|(_, row)| *row).collect(),
+            contradictions: contradictions(&plan, &rows).into_iter().map(|(_, row)| row).collect(),
             blocked,
         })
     };
@@ -152,7 +123,7 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
             CheckFormat::Json => report(outcome.to_json())?,
         })?;
         outcome.result.conclude()?;
-        return refuse_contradictions(&contradictions);
+        return refuse_undecided(&undecided(&plan, &rows));
     }
 
     if args.format == CheckFormat::Json {
@@ -169,7 +140,7 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
         };
         output::remark(&format!("No one was blocked. To block these users{effect}, add --yes."));
     }
-    refuse_contradictions(&contradictions)
+    refuse_undecided(&undecided(&plan, &rows))
 }
 
 impl SyncArgs {
@@ -183,21 +154,9 @@ impl SyncArgs {
                 "one pattern can match many users, such as 'router-*'; no one was blocked",
             ));
         }
-        let options = TableOptions {
-            user_column: self.user_column.clone(),
-            has_no_header: self.no_header,
-            worksheet: self.worksheet.clone(),
-            drops_domain: self.drop_domain,
-            ..TableOptions::default()
-        };
-        let columns = StaffColumns {
-            status: self.status_column.clone(),
-            active: self.active.clone(),
-            leaving: self.leaving.clone(),
-            leaving_dates: self.leaving_date_column.clone(),
-            ignored: self.ignore_column.clone(),
-        };
-        let table = staff_table::read(&self.file, &options, &columns, SystemClock.now())?;
+        let options =
+            TableOptions { staff_columns: self.leavers.columns(), ..self.table.options() };
+        let table = staff_table::read(&self.file, &options, SystemClock.now())?;
         table.remarks.iter().for_each(|remark| output::remark(remark));
         let list = StaffList {
             staff: table.staff,
@@ -230,8 +189,8 @@ fn describe(plan: &StaffPlan, rows: &LeavingRows<'_>) -> String {
     for spared in plan.spared.iter().filter(|spared| spared.reason == SparingReason::Kept) {
         lines.push(format!("  keep {}: matches --keep", spared.user));
     }
-    for (user, row) in contradictions(plan, rows) {
-        lines.push(format!("  keep {user}: {}", cells(row)));
+    for (user, why) in undecided(plan, rows) {
+        lines.push(format!("  keep {user}: {why}"));
     }
     lines.join("\n") + "\n"
 }
@@ -253,24 +212,34 @@ fn contradictions<'a>(
     found.filter(|(_, row)| row.contradicted_by.is_some()).collect()
 }
 
-/// Fails if a row contradicts itself, so that a scheduled run is noticed.
-fn refuse_contradictions(found: &[(&UserName, &LeavingRow)]) -> Result<(), Failure> {
+/// Returns the users about whom the evidence disagrees, each with that evidence.
+fn undecided<'a>(plan: &'a StaffPlan, rows: &LeavingRows<'a>) -> Vec<(&'a UserName, String)> {
+    let contradicted = contradictions(plan, rows).into_iter().map(|(user, row)| (user, cells(row)));
+    let contractors = plan.spared.iter().filter_map(|spared| {
+        let until = local_time::on_paper(spared.until?);
+        Some((&spared.user, format!("not in the list, but has access until {until}")))
+    });
+    contradicted.chain(contractors).collect()
+}
+
+/// Fails if a user is undecided, so that a scheduled run is noticed.
+fn refuse_undecided(found: &[(&UserName, String)]) -> Result<(), Failure> {
     if found.is_empty() {
         return Ok(());
     }
     let named = || found.iter().take(NAMED_MAX);
-    let mut names: Vec<_> = named().map(|(user, row)| format!("{user}: {}", cells(row))).collect();
+    let mut names: Vec<_> = named().map(|(user, why)| format!("{user}: {why}")).collect();
     if found.len() > NAMED_MAX {
         names.push(format!("and {} more", found.len() - NAMED_MAX));
     }
     let keep: Vec<_> = named().map(|(user, _)| shell::option("--keep", user.as_str())).collect();
     Err(Failure::say(
         format!(
-            "these users are not blocked, because their rows contradict themselves: {}",
+            "these users are not blocked, because jeton cannot tell whether they have left: {}",
             names.join("; ")
         ),
         format!(
-            "correct the rows, or add `{}` if they stay. If one has left, run `jeton user block \
+            "correct the list, or add `{}` if they stay. If one has left, run `jeton user block \
              NAME`. --ignore-column COLUMN skips a column that does not matter",
             keep.join(" ")
         ),
@@ -292,7 +261,7 @@ fn warn(plan: &StaffPlan, rows: &LeavingRows<'_>) {
         ),
         (
             SparingReason::PkiOnly,
-            "they have only a certificate of the PKI, whose name may differ from their login name",
+            "they have only certificates from before jeton, whose names may not be their logins",
             "--include-pki blocks them, too",
         ),
     ] {
@@ -390,9 +359,9 @@ mod tests {
              keep kim: matches --keep\n  \
              keep ida: `Status` is `Inactive`, but `Reason` is `On leave` (line 3)\n"
         );
-        let failure = refuse_contradictions(&contradictions(&plan, &rows)).unwrap_err();
+        let failure = refuse_undecided(&undecided(&plan, &rows)).unwrap_err();
         assert!(failure.hint().contains("`--keep ida`"), "{failure}");
         plan.spared.pop();
-        assert!(refuse_contradictions(&contradictions(&plan, &rows)).is_ok());
+        assert!(refuse_undecided(&undecided(&plan, &rows)).is_ok());
     }
 }

@@ -152,8 +152,7 @@ const LOGIN_HINT: &str =
     "the password is what `jeton admin-link --role operator --format token` prints";
 const NO_MAIL_HINT: &str =
     "set [mail] in jeton.toml, try it with `jeton mail test`, and reload the service";
-const ADDRESS_HINT: &str =
-    "enter only the address, such as alice@example.com, without a name or angle brackets";
+const ADDRESS_HINT: &str = "enter one address, such as alice@example.com";
 const NO_CLUSTER_LISTENER_HINT: &str = "on its machine, run `jeton cluster invite --address HOST`, \
     which adds [cluster] to its jeton.toml and restarts it";
 const EXPORTED_PROFILES_HINT: &str = "revoke only the links. `jeton device revoke` and `jeton user \
@@ -286,6 +285,7 @@ const fn people_code_and_hint(error: &PeopleError) -> (&'static str, &'static st
         PeopleError::SelfService(_) => {
             ("self_service", "`jeton device renew --mail` asks the user to sign in")
         }
+        PeopleError::Guest(_) => ("guest", "set a last day first, or pass `include_guests`"),
         PeopleError::NoSelfService(_) => ("no_self_service", "mint a renewal link instead"),
         PeopleError::NoAddress(_) => ("no_address", "run `jeton user set NAME --email ADDRESS`"),
         PeopleError::NoAccess(_) => ("no_access", "see `jeton user show NAME`"),

@@ -42,12 +42,33 @@ fn blocks_missing_and_disabled_users_and_spares_each_doubt() {
         (list("Ann bob old", "ann", ""), "ann:ListedTwice"),
         (list("ann bob old", "ann", ""), "ann:ListedTwice"),
         (list("ann bob", "", ""), "old:PkiOnly"),
-        (list("ann bob", "old", ""), "old:PkiOnly"),
+        (list("ann bob", "old", ""), "old:Block"),
         (StaffList { include_pki: true, ..list("ann bob", "", "") }, "old:Block"),
     ] {
         let plan = plan(&office.view(), &list);
         assert_eq!(fates(&plan), expected, "{list:?}");
         assert_eq!(plan.refusal, None, "{list:?}");
+    }
+}
+
+#[test]
+fn spares_a_missing_user_only_until_the_last_day() {
+    let mut office = Office::new();
+    for name in ["ann", "cleo", "cyril"] {
+        office.issue(name, 100);
+    }
+    for name in ["cleo", "cyril"] {
+        office.register(RegistryChange::SetLastDay { user: user(name), until: Some(day(50)) });
+    }
+    for (today, list, expected) in [
+        (49, list("ann", "", ""), "cleo:LastDay cyril:LastDay"),
+        (49, list("ann cleo", "cyril", ""), "cyril:Block"),
+        (49, list("ann", "", "c*"), "cleo:Kept cyril:Kept"),
+        (50, list("ann cleo", "", ""), "cyril:Block"),
+    ] {
+        office.now = day(today);
+        let plan = plan(&office.view(), &list);
+        assert_eq!((&*fates(&plan), plan.refusal), (expected, None), "{list:?}");
     }
 }
 
@@ -148,6 +169,7 @@ fn spares_the_staff_under_their_other_names() {
 
     for (staff, disabled, address, expected) in [
         ("cem j?rg dora@corp.test", "", "x@y.test", "j\u{f6}rg:OtherName"),
+        ("cem j\u{f6}rg mailto:dora@corp.test;", "", "x@y.test", "dora@corp.test:OtherName"),
         ("cem j\u{f6}rg dora", "", "x@y.test", "dora@corp.test:OtherName"),
         ("cem j\u{f6}rg dlund", "", "Dora@corp.test", "dora@corp.test:OtherName"),
         ("kaya j\u{f6}rg dora@corp.test", "", "c.kaya@corp.test", "cem:OtherName"),

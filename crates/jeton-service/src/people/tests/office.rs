@@ -251,7 +251,6 @@ impl Office {
             clients: &self.clients,
             profile_users: &[],
             serves_any_user: self.issues,
-            delivers_exports: false,
             has_plain_names: self.has_plain_names,
             profile_change: &|_, _| self.change,
             saved_sighting: &|_| None,

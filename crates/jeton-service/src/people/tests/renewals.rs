@@ -220,7 +220,7 @@ fn every_selection_leaves_out_a_certificate_that_was_issued_for_less_than_a_year
             assert_eq!(plan.devices.len(), usize::from(is_renewed), "{reason:?} {days}");
             assert_eq!(plan.guests, Vec::from_iter((!is_renewed).then(|| user("gus"))));
             let warnings = plan.warnings.concat();
-            for words in ["gus.pki-01", "less than a year", "--until", "--user"] {
+            for words in ["gus.pki-01", "less than a year", "--until", "--include-guests"] {
                 assert_eq!(warnings.contains(words), !is_renewed, "{warnings}");
             }
         }
@@ -230,10 +230,11 @@ fn every_selection_leaves_out_a_certificate_that_was_issued_for_less_than_a_year
 #[test]
 fn renews_a_short_certificate_only_after_a_decision() {
     type Decision = fn(&mut Office, &mut RenewalQuery);
-    let decisions: [(Decision, Option<u64>); 6] = [
+    let decisions: [(Decision, Option<u64>); 7] = [
         (|_, _| (), None),
         (|_, query| query.includes_idle = true, None),
-        (|_, query| query.user = Some(user("gus")), Some(9_000)),
+        (|_, query| query.user = Some(user("gus")), None),
+        (|_, query| query.includes_guests = true, Some(9_000)),
         (
             |office, _| {
                 office.register(RegistryChange::SetLastDay {

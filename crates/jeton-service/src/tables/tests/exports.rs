@@ -54,10 +54,10 @@ fn reads_the_people_of_each_export_and_its_variants() {
         }
 
         let orders = orders(export.as_bytes(), None).expect(export);
-        assert_eq!(orders.count, 3, "{export}");
+        assert_eq!(orders.count, if jon == Disabled { 2 } else { 3 }, "{export}");
         assert_remark(&orders, "The users are in the column");
         if jon == Disabled {
-            assert_remark(&orders, "these accounts are disabled: jon");
+            assert_remark(&orders, "have left or are disabled: jon");
         }
     }
 }

@@ -13,7 +13,7 @@ use proptest::prelude::*;
 use super::orders_csv::{Orders, parse, read};
 use super::*;
 use crate::mint::Order;
-use crate::mint::order_check::OrderCheck;
+use crate::mint::order_check::{self, OrderCheck};
 use crate::mint::permission::Permissions;
 use crate::mint::samples::{minter, order};
 
@@ -45,8 +45,12 @@ const PARTS: [&str; 20] = [
 
 /// Returns the orders of a file, or its error and the hint.
 fn orders(file: &[u8], user_column: Option<&str>) -> Result<Orders<'static>, String> {
+    orders_with(file, &options(user_column))
+}
+
+fn orders_with(file: &[u8], options: &TableOptions<'_>) -> Result<Orders<'static>, String> {
     let check = OrderCheck::offline(Permissions::Vouched);
-    parse(file, &options(user_column), |user| order(user.name().as_str()), &check, NOW)
+    parse(file, options, |user| order(user.name().as_str()), &check, NOW)
         .map_err(|error| format!("{error}; {}", error.hint()))
 }
 
@@ -118,6 +122,44 @@ fn warns_of_a_column_that_looks_like_a_last_day() {
     ] {
         let read = orders(format!("user,{column}\nal,{cell}\n").as_bytes(), None).unwrap();
         assert_eq!(read.remarks.concat().contains("access_until"), warns, "{column}");
+    }
+}
+
+#[test]
+fn reads_a_column_of_dates_as_a_whole() {
+    for (others, expected) in [
+        ("25/04/2027", Some("2027-04-0")),
+        ("4-25-2027", Some("2027-03-0")),
+        ("05/06/2027", None),
+        ("25/04/2027\ncem,04/26/2027", None),
+    ] {
+        let text = format!("user,access_until\nann,03/04/2027\nbob,{others}\n");
+        let read = orders(text.as_bytes(), None).ok();
+        let day = read.map(|read| read.last_days.values().next().unwrap().to_string());
+        // The last digit of the day depends on the time zone.
+        assert_eq!(day.as_ref().map(|day| &day[..9]), expected, "{text}");
+        let expiring = orders(text.replace("access_until", "expires").as_bytes(), None);
+        assert_eq!(expiring.is_ok(), expected.is_some(), "{text}");
+    }
+    assert_refused(b"user,access_until\nann,6m\n", "6mo for months");
+}
+
+#[test]
+fn a_user_without_access_needs_no_profile_unless_the_row_restores_the_access() {
+    let limits = serde_json::json!({
+        "blocked": ["gone"],
+        "last_days": [{ "user": "old", "until": NOW }],
+    });
+    let limits = serde_json::from_value(limits).unwrap();
+    let check = OrderCheck::from_users(order_check::tests::users(), Permissions::Unknown);
+    let check = check.with_limits(&limits, false, NOW);
+    for (row, is_accepted) in
+        [("gone,", true), ("gone,9d", true), ("old,", true), ("old,9d", false), ("eve,", false)]
+    {
+        let text = format!("user,access_until\nalice,\n{row}\n");
+        let order_for = |user: &NewUserName| order(user.name().as_str());
+        let read = parse(text.as_bytes(), &options(None), order_for, &check, NOW);
+        assert_eq!(read.is_ok(), is_accepted, "{row}");
     }
 }
 

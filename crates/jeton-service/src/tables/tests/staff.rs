@@ -3,15 +3,19 @@
 use jeton_core::token::UserName;
 
 use super::exports::EXPORTS;
-use super::{NOW, options};
+use super::{NOW, options, orders_with, users};
 use crate::api::staff::{QuestionKind, STAFF_MAX, StaffTable};
 use crate::people::staff::LeavingRows;
 use crate::tables::TableOptions;
 use crate::tables::account_state::AccountState;
 use crate::tables::staff_table::{StaffColumns, parse, read_text};
 
+fn with(columns: &StaffColumns) -> TableOptions<'static> {
+    TableOptions { staff_columns: columns.clone(), ..TableOptions::default() }
+}
+
 fn read(text: &str, columns: &StaffColumns) -> Result<StaffTable, String> {
-    parse(text.as_bytes(), &options(None), columns, NOW)
+    parse(text.as_bytes(), &with(columns), NOW)
         .map_err(|error| format!("{error}; {}", error.hint()))
 }
 
@@ -63,7 +67,7 @@ fn asks_about_each_column_that_may_mark_a_leaver() {
         let error = read(&text, &StaffColumns::default()).expect_err(&text);
         assert!(error.contains(&format!("`{column}`")) && error.contains("--ignore"), "{error}");
 
-        let questions = read_text(&text, &options(None), &StaffColumns::default(), NOW).questions;
+        let questions = read_text(&text, &options(None), NOW).questions;
         let asked: Vec<_> = questions.iter().map(|one| (one.kind, &*one.column)).collect();
         assert_eq!(asked, [(kind, column)]);
 
@@ -146,9 +150,14 @@ fn drops_domains_on_request_and_keeps_the_addresses_of_the_staff() {
     assert!(read(text, &StaffColumns::default()).unwrap_err().contains("--drop-domain"));
 
     let dropping = TableOptions { drops_domain: true, ..TableOptions::default() };
-    let staff = read_text(text, &dropping, &StaffColumns::default(), NOW);
+    let staff = read_text(text, &dropping, NOW);
     assert_eq!([names(&staff.staff), names(&staff.addresses)], ["anna ben", "a@x.test ben@x.test"]);
     assert_eq!(staff.remarks[1], "Dropped from the names: `@x.test`, `corp\\`.");
+
+    for (other, is_refused) in [("Anna@guest.test", true), ("Anna@X.test", false)] {
+        let staff = read_text(&format!("user\nanna@x.test\n{other}\n"), &dropping, NOW);
+        assert_eq!(staff.refusal.is_some_and(|it| it.contains("would be one user")), is_refused);
+    }
 }
 
 #[test]
@@ -324,7 +333,7 @@ fn the_options_in_the_hint_answer_the_question() {
         ("Enabled,Employed", "True,Yes|True,Yes|True,No", "lars"),
     ] {
         let text = table(headings, cells);
-        let hint = parse(text.as_bytes(), &options(None), &given(""), NOW).unwrap_err().hint();
+        let hint = parse(text.as_bytes(), &options(None), NOW).unwrap_err().hint();
         let mut offered: Vec<_> = hint.split('`').filter(|part| part.starts_with("--")).collect();
 
         let ignoring = read(&text, &given(offered.pop().unwrap())).expect(&hint);
@@ -343,7 +352,7 @@ fn following_the_hint_for_a_date_does_not_drop_an_unclear_status() {
         ("Dolgozik,Exit", "yes,|no,|no,2025-01-01", "Dolgozik"),
     ] {
         let text = table(headings, cells);
-        let hint = parse(text.as_bytes(), &options(None), &given(""), NOW).unwrap_err().hint();
+        let hint = parse(text.as_bytes(), &options(None), NOW).unwrap_err().hint();
         let next = read(&text, &given(hint.split('`').nth(1).unwrap())).expect_err(&hint);
         assert!(next.contains(&format!("values of the column `{status}`")), "{next}");
     }
@@ -362,7 +371,7 @@ fn the_hint_does_not_guess_what_an_unknown_value_means() {
 fn after_an_answer_it_asks_only_about_a_word_for_leaving() {
     const NAMED: &str = "--status-column Job --active A --leaving T";
     let asked = |headings, cells, answer| {
-        let table = read_text(&table(headings, cells), &options(None), &given(answer), NOW);
+        let table = read_text(&table(headings, cells), &with(&given(answer)), NOW);
         table.questions.into_iter().map(|one| one.column).collect::<Vec<_>>().join(" ")
     };
     for (headings, cells, answer, expected) in [
@@ -389,7 +398,7 @@ fn asks_about_the_names_and_the_leavers_at_once() {
         ("user,Standing\nCORP\\anna,Active\nCORP\\lars,Left\n", &[Domain, Status]),
         ("dora\nErik\n", &[Header]),
     ] {
-        let questions = read_text(text, &options(None), &given(""), NOW).questions;
+        let questions = read_text(text, &options(None), NOW).questions;
         assert_eq!(questions.iter().map(|one| one.kind).collect::<Vec<_>>(), expected, "{text}");
     }
 }
@@ -414,5 +423,70 @@ fn only_the_row_of_someone_who_has_left_may_lack_a_name() {
         }
     }
     let orders = super::orders(b"upn,enabled\n,false\nanna,true\n", None).unwrap();
-    assert_eq!(super::users(&orders), ["anna"]);
+    assert_eq!(users(&orders), ["anna"]);
+}
+
+#[test]
+fn a_table_of_orders_skips_who_has_left_and_asks_only_about_a_word_for_leaving() {
+    const JOB: &str = "--status-column Job --active A --leaving T";
+    for (headings, cells, answer, expected) in [
+        ("Enabled", "true|true|false", "", Ok("anna ben")),
+        ("Enabled", "true|true|false", "--ignore-column Enabled", Ok("anna ben lars")),
+        ("Enabled,uses", "true,1|true,1|false,many", "", Ok("anna ben")),
+        ("Enabled,Reason", "true,|false,Parental leave|false,", "", Ok("anna")),
+        ("Job", "A|A|T", JOB, Ok("anna ben")),
+        ("Job", "A|B|T", JOB, Err("`B`")),
+        ("Status", "Active|Active|Terminated", "", Err("whether the column `Status`")),
+        ("State", "Active|Active|Terminated", "", Err("whether the column `State`")),
+        ("Exit", "||2025-11-30", "", Err("--leaving-date-column Exit")),
+        ("Exit", "|2030-01-01|2025-11-30", "--leaving-date-column Exit", Ok("anna ben")),
+        ("Worker Status,Married", "1,yes|2,no|2,no", "", Ok("anna ben lars")),
+        ("access_until,note", "90d,|6mo,|,old one expired", "", Ok("anna ben lars")),
+        ("state,expires_at", "live,|live,|expired,2020-01-01", "", Ok("anna ben lars")),
+    ] {
+        let text = table(headings, cells);
+        match (orders_with(text.as_bytes(), &with(&given(answer))), expected) {
+            (Ok(orders), Ok(names)) => {
+                assert_eq!(users(&orders).join(" "), names, "{text}");
+                assert_eq!(orders.count, names.split(' ').count(), "{text}");
+                let is_named = orders.remarks.concat().contains("lars (line 4: `");
+                assert_eq!(is_named, !names.contains("lars"), "{text}");
+            }
+            (Err(error), Err(words)) => assert!(error.contains(words), "{error}"),
+            (found, _) => panic!("{text}: {:?}", found.map(|orders| users(&orders))),
+        }
+    }
+}
+
+#[test]
+fn including_disabled_accounts_includes_no_other_leaver() {
+    let options =
+        with(&StaffColumns { includes_disabled: true, ..given("--leaving-date-column 3") });
+    let text = table("Enabled,Exit", "true,|false,|false,2025-11-30");
+    assert_eq!(users(&orders_with(text.as_bytes(), &options).unwrap()), ["anna", "ben"]);
+}
+
+#[test]
+fn other_cells_decide_the_order_of_a_leaving_date() {
+    let columns = given("--leaving-date-column Exit");
+    for (cells, expected) in [
+        ("|25/12/2026|01/12/2026", Some("")),
+        ("|12/25/2026|01/12/26", Some("lars")),
+        ("25/12/2026|12/25/2026|01/12/2026", None),
+    ] {
+        let staff = read(&table("Exit", cells), &columns).ok();
+        assert_eq!(staff.map(|it| names(&it.disabled)).as_deref(), expected, "{cells}");
+    }
+}
+
+#[test]
+fn a_pasted_address_is_the_address() {
+    let pasted = "Mira Holt <mira@x.test>\nmailto:tom@x.test\npia@x.test;\n";
+    for text in [pasted.to_owned(), format!("user\n{pasted}")] {
+        let staff = read(&text, &given("")).unwrap();
+        assert_eq!(names(&staff.staff), "mira@x.test tom@x.test pia@x.test");
+        assert!(!staff.remarks.concat().contains("display names"), "{:?}", staff.remarks);
+    }
+    let staff = read("user,mail\nmira,Mira Holt <m@x.test>\n", &given("")).unwrap();
+    assert_eq!(names(&staff.addresses), "m@x.test");
 }

@@ -9,6 +9,7 @@ use zip::write::SimpleFileOptions;
 
 use super::{NOW, assert_refused, assert_remark, orders, users};
 use crate::mint::Order;
+use crate::tables::{TableOptions, leaver_table, staff_table};
 
 const OFFICE: &str = "192.0.2.0/24";
 const FORMULA: &str = "<c><f>B2</f><v></v></c>";
@@ -204,7 +205,7 @@ fn a_date_has_the_time_that_it_shows_in_the_local_zone() {
 }
 
 #[test]
-fn warns_of_hidden_rows_and_columns() {
+fn a_hidden_row_gets_no_link_and_no_block_but_counts_as_staff() {
     let visible = || Book::new(&[&["user", "network"], &["mira", OFFICE], &["jon"]]);
     assert!(orders(&visible().bytes(), None).unwrap().remarks.is_empty());
 
@@ -213,8 +214,11 @@ fn warns_of_hidden_rows_and_columns() {
         book.rows = book.rows.replace("r='3'", hidden);
         book.columns = "<col min='2' max='16384' hidden='1'/>";
         let orders = orders(&book.bytes(), None).unwrap();
-        assert_eq!(users(&orders), ["mira", "jon"]);
-        assert_remark(&orders, "filtered out in the workbook, but are included: jon (line 3)");
+        assert_eq!(users(&orders), ["mira"]);
+        assert_remark(&orders, "hidden or filtered out: jon (line 3)");
+        let (bytes, options) = (book.bytes(), TableOptions::default());
+        assert_eq!(leaver_table::parse(&*bytes, &options).unwrap().names.len(), 1);
+        assert_eq!(staff_table::parse(&*bytes, &options, NOW).unwrap().staff.len(), 2);
         assert_remark(&orders, "hidden in the workbook, but are used: `network`");
     }
 }

@@ -13,7 +13,8 @@ const SPARED = {
   kept: "Kept, as you asked",
   letter_case: "Kept, because your list contains the name in another letter case or spelling",
   listed_twice: "Kept, because your list contains them both as enabled and as disabled",
-  pki_only: "Kept, because they only have a certificate from your PKI",
+  pki_only: "Kept, because they only have a certificate from before jeton",
+  last_day: "Not on your list, but kept, because their last day is still to come",
 };
 
 export function compareStaff(button) {

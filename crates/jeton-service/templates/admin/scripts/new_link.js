@@ -89,8 +89,14 @@ async function revokeEarlier(earlier, token) {
 
 export function renew(button) {
   const device = subject(button);
-  const settings = { title: `Renew ${deviceName(device)}`, email: device.email, parts: ["email", "renewal"], hours: INVITATION_HOURS };
-  openCreateDialog(button, settings, () => ({ user: device.user, renews: device.id }));
+  const isGuest = button.dataset.isGuest === "true";
+  const parts = ["email", "renewal", ...(isGuest ? ["guest"] : [])];
+  const settings = { title: `Renew ${deviceName(device)}`, email: device.email, parts, hours: INVITATION_HOURS };
+  openCreateDialog(button, settings, () => {
+    const { lasting } = createForm;
+    if (isGuest && !lasting.checked) throw invalid(lasting, "This is a guest's device", "Set a last day first, or select Renew for the full lifetime");
+    return { user: device.user, renews: device.id, include_guests: isGuest };
+  });
 }
 
 export function addUser(button) {

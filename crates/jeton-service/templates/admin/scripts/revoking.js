@@ -1,7 +1,7 @@
 // Revokes links and devices, and blocks users.
 import { api, userPath } from "./api.js";
 import { ask } from "./dialogs.js";
-import { deviceName, hasAppliance, showToast, subject } from "./dom.js";
+import { deviceName, hasAppliance, message, showToast, subject } from "./dom.js";
 import { swap } from "./lists.js";
 import { reportRevocation } from "./outcome.js";
 
@@ -78,14 +78,18 @@ export function block(button) {
 
 export function unblock(button) {
   const { user, shown, email } = subject(button);
+  const keep = Object.assign(document.createElement("input"), { type: "checkbox" });
+  const label = message("label", "check", "");
+  label.append(keep, ` This is the same person, so keep the email address ${email}`);
   ask(button, {
     title: `Unblock ${shown}?`,
     text: `Links that were created after the block will work. Older links ${hasAppliance() ? "" : "and revoked devices "}stay revoked.`,
+    details: email ? [label] : [],
     action: "Unblock",
     isHarmless: true,
-    send: () => api("PUT", userPath(user, "blocked"), { blocked: false }),
-    report: () => {
-      showToast(`Unblocked ${shown}.`, email && `Renewal emails go to ${email}. If the name now belongs to someone else, change the address.`);
+    send: () => api("PUT", userPath(user, "blocked"), { blocked: false, keep_email: keep.checked }),
+    report: ({ removed_email: removed }) => {
+      showToast(`Unblocked ${shown}.`, removed && `Removed the email address ${removed}.`);
       swap();
     },
   });

@@ -9,7 +9,7 @@ use std::num::NonZeroU32;
 
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
-use jeton_core::token::{AdminRole, ProfileKind, UseLimit};
+use jeton_core::token::{AdminRole, Lifetime, ProfileKind, UseLimit};
 use jeton_ledger::Note;
 
 use super::body::RequestBody;
@@ -143,7 +143,7 @@ impl NewTokenUrl {
         Ok(Self {
             username: fields.required("username")?,
             profile_type: kind,
-            lifetime: lifetime(fields)?,
+            lifetime: lifetime(fields, Lifetime::HOUR.seconds())?,
             usages: usages.map_or(UseLimit::ONCE, UseLimit::Limited),
         })
     }

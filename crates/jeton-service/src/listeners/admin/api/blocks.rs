@@ -4,7 +4,7 @@
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_core::token::{AdminRole, UserName};
-use jeton_ledger::AccessChange;
+use jeton_ledger::{AccessChange, RegistryChange};
 use tokio::time::Instant;
 
 use super::body::RequestBody;
@@ -23,8 +23,8 @@ use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 ///
 /// A block revokes the user's links and devices, and refuses all links that are minted later. The
 /// `verdict` says whether the user is out; the answer waits up to 5 seconds for the VPN servers.
-/// Unblocking accepts the later links; what the block has revoked stays revoked.
-/// Role: admin.
+/// Unblocking accepts the later links; what the block has revoked stays revoked. It removes the
+/// user's email address, because the name may go to another person. Role: admin.
 #[utoipa::path(
     put,
     path = "/api/v1/users/{user}/blocked",
@@ -40,7 +40,12 @@ pub(super) async fn set(
 ) -> Result<Json<BlockInfo>, AdminError> {
     let operator = listener.enter(&request, AdminRole::Admin)?;
     let user = user_in_path(&request, "/blocked")?;
-    let blocked = Fields::from_body(&request, &body)?.read(|fields| fields.boolean("blocked"))?;
+    let NewBlock { blocked, keep_email } = Fields::from_body(&request, &body)?.read(|fields| {
+        Ok(NewBlock {
+            blocked: fields.boolean("blocked")?,
+            keep_email: fields.switch("keep_email")?,
+        })
+    })?;
     if blocked {
         let deadline = Instant::now() + DEFAULT_WAIT;
         let mut blocks = block_all(&listener, &operator, &[user], deadline).await?;
@@ -49,10 +54,18 @@ pub(super) async fn set(
 
     let state = listener.service.ledger.copy().state;
     let was_blocked = state.access().blocked().contains(&user);
-    let info = BlockInfo::unblocked(user.clone(), was_blocked);
+    let email = state.registry().user(&user).and_then(|settings| settings.email.clone());
+    let removed_email = email.filter(|_| was_blocked && !keep_email);
+    let removes_email = removed_email.is_some();
+    let info = BlockInfo { removed_email, ..BlockInfo::unblocked(user.clone(), was_blocked) };
     let what = format!("unblocked user {user}");
     let operator = operator.about(&user).changing(AccessEvent::Unblock { user: user.clone() });
     let unblock = |node: Changeable| async move {
+        // This comes first, so that no link can go to the leaver in between.
+        if removes_email {
+            let removal = RegistryChange::SetEmail { user: user.clone(), email: None };
+            node.ledger.register(vec![removal]).await?;
+        }
         node.ledger.change_access(AccessChange::Unblock(user)).await
     };
     listener.change(operator, what, unblock).await?;

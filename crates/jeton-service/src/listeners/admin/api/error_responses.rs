@@ -98,7 +98,7 @@ errors! {
     MintErrors = BODY,
         ("403", "The role of the admin token may not do this, or the user may not have autologin"),
         ("404", "There is no profile to deliver, or no such device to renew"),
-        ("409", "The service cannot mint or send email, the link would give no profile or is needless, or the user renews by signing in"),
+        ("409", "The service cannot mint or send email, the link would give no profile or is needless, or the user is a guest or renews by signing in"),
         ("500", "The profiles cannot be read, or the machine's clock is wrong"),
         ("503", "The ledger cannot answer now, or the system provides no random numbers");
 }

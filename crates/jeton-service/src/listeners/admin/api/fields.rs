@@ -92,13 +92,13 @@ impl Fields {
         self.take_optional(name).map(|value| self.text(name, &value)).transpose()
     }
 
-    /// Takes an email address; `None` if it is missing or null.
+    /// Takes an email address, also as it is pasted into a page; `None` if it is missing or null.
     pub(super) fn address(
         &mut self,
         name: &'static str,
     ) -> Result<Option<MailAddress>, AdminError> {
         let text: Option<String> = self.optional(name)?;
-        let address = text.map(MailAddress::try_from).transpose();
+        let address = text.as_deref().map(MailAddress::pasted).transpose();
         address.map_err(|_| RequestFault::NoAddress { part: self.part, name }.into())
     }
 

@@ -22,8 +22,9 @@ use crate::api::tokens::{MintedToken, NewToken, RecordedToken};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
 use crate::listeners::admin::request_fault::RequestFault;
+use crate::mint::expiry::SENT_LIFETIME_S;
 use crate::mint::{Minted, Minter, Order, token_record};
-use crate::people::Device;
+use crate::people::{Device, PeopleError};
 use crate::redeem::{Attempt, Delivery, Intent, Refusal};
 use crate::service::link_records::{RenewedDevice, store_mailing};
 use crate::texts::qr::QrDrawing;
@@ -70,6 +71,9 @@ pub(super) async fn mint(
         }
         _ => None,
     };
+    if let Some(device) = renewed.filter(|device| device.is_temporary && !new.include_guests) {
+        return Err(PeopleError::Guest(device.user.clone()).into());
+    }
     let is_exclusive = new.exclusive;
     let (order, note) = new.order(renewed);
     let minted =
@@ -217,16 +221,19 @@ fn unusable(refusal: Refusal) -> AdminError {
 
 impl NewToken {
     pub(super) fn read(fields: &mut Fields) -> Result<Self, AdminError> {
+        let email = fields.address("email")?;
+        let usual_s = if email.is_some() { SENT_LIFETIME_S } else { Lifetime::HOUR.seconds() };
         Ok(Self {
             user: fields.required("user")?,
             profile_type: fields.one_of("profile_type", &ProfileKind::ALL, ProfileKind::as_str)?,
-            lifetime: lifetime(fields)?,
+            lifetime: lifetime(fields, usual_s)?,
             uses: uses(fields)?,
             network: fields.optional("network")?,
             note: fields.optional("note")?,
-            email: fields.address("email")?,
+            email,
             renews: fields.optional("renews")?,
             exclusive: fields.switch("exclusive")?,
+            include_guests: fields.switch("include_guests")?,
             language: fields.one_of(
                 "language",
                 &Language::all().collect::<Vec<_>>(),
@@ -243,9 +250,8 @@ impl NewToken {
     }
 }
 
-pub(super) fn lifetime(fields: &mut Fields) -> Result<Lifetime, AdminError> {
-    let seconds =
-        fields.number("lifetime", 1..=Lifetime::MAX.seconds())?.unwrap_or(Lifetime::HOUR.seconds());
+pub(super) fn lifetime(fields: &mut Fields, usual_s: u32) -> Result<Lifetime, AdminError> {
+    let seconds = fields.number("lifetime", 1..=Lifetime::MAX.seconds())?.unwrap_or(usual_s);
     Lifetime::from_seconds(seconds).map_err(|error| fields.wrong("lifetime", error.to_string()))
 }
 

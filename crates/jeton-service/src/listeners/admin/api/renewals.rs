@@ -31,6 +31,7 @@ use crate::people::{Device, People, PeopleError, Person, ViewOf, ViewScope};
         ("select" = inline(Option<RenewalReason>), Query, description = "The default is `due`"),
         ("user" = Option<UserName>, Query, description = "Only the devices of this user"),
         ("include_idle" = Option<bool>, Query, description = "Do not skip users who may have left"),
+        ("include_guests" = Option<bool>, Query, description = "Also certificates that were issued for less than a year"),
     ),
     responses((status = 200, description = "The devices", body = RenewalPlan), RenewalErrors),
 )]
@@ -45,6 +46,7 @@ pub(super) async fn plan(
             reason: reason.unwrap_or_default(),
             user: fields.optional("user")?,
             includes_idle: fields.flag("include_idle")?,
+            includes_guests: fields.flag("include_guests")?,
         })
     })?;
 

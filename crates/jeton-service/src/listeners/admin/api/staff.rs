@@ -69,13 +69,7 @@ pub(super) async fn table(
 }
 
 fn accounts(new: NewStaffTable, now: UnixSeconds) -> StaffTable {
-    let options = TableOptions {
-        user_column: new.user_column,
-        has_no_header: new.no_header,
-        drops_domain: new.drop_domain,
-        ..TableOptions::default()
-    };
-    let columns = StaffColumns {
+    let staff_columns = StaffColumns {
         status: new.status_column,
         active: new.active,
         leaving: new.leaving,
@@ -85,8 +79,16 @@ fn accounts(new: NewStaffTable, now: UnixSeconds) -> StaffTable {
             .chain(new.leaving_date_columns)
             .collect(),
         ignored: new.ignore_columns,
+        includes_disabled: false,
     };
-    staff_table::read_text(&new.table, &options, &columns, now)
+    let options = TableOptions {
+        user_column: new.user_column,
+        has_no_header: new.no_header,
+        drops_domain: new.drop_domain,
+        staff_columns,
+        ..TableOptions::default()
+    };
+    staff_table::read_text(&new.table, &options, now)
 }
 
 pub(super) fn read_table(fields: &mut Fields) -> Result<NewStaffTable, AdminError> {

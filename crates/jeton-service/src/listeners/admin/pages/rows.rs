@@ -95,6 +95,7 @@ pub(super) struct DeviceRow {
     pub(super) last_connection: LastConnection,
     pub(super) is_working: bool,
     pub(super) can_renew: bool,
+    pub(super) is_temporary: bool,
     /// Whether the device's user has added a device by signing in.
     pub(super) has_self_service_user: bool,
     pub(super) can_revoke: bool,
@@ -303,6 +304,7 @@ impl DeviceRow {
                 && !device.is_nameless()
                 && person.has_profile
                 && person.has_access(frame.now),
+            is_temporary: device.is_temporary,
             has_self_service_user: person.is_self_service(),
             can_revoke: device.is_working() && (frame.is_admin() || !is_from_pki(device)),
             assignable: device

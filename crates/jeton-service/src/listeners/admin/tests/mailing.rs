@@ -8,9 +8,9 @@ use std::thread;
 use super::*;
 use crate::node::config::{Config, Environment};
 
-/// Returns the report on an email through a server that answers `command` with `reply`, or hangs up
+/// Returns a link that is emailed through a server that answers `command` with `reply`, or hangs up
 /// if that is empty. The empty command stands for the greeting.
-async fn report(command: &'static str, reply: &'static str) -> Value {
+async fn mailed_link(command: &'static str, reply: &'static str) -> Value {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     thread::spawn(move || {
@@ -40,9 +40,21 @@ async fn report(command: &'static str, reply: &'static str) -> Value {
     let mailer = config.mailer(&"https://vpn.example.com".parse().unwrap()).unwrap();
     let world = minting_world();
     world.listener.service.mailer.store(Some(Arc::new(mailer)));
-    let request = json!({ "user": "alice", "email": "alice@example.com" });
+    let request = json!({ "user": "alice", "email": "Alice <alice@example.com>;" });
     let (_, token) = world.post("/api/v1/tokens", &admin(AdminRole::Admin), request).await;
-    token["mail"].clone()
+    token
+}
+
+async fn report(command: &'static str, reply: &'static str) -> Value {
+    mailed_link(command, reply).await["mail"].take()
+}
+
+#[tokio::test(flavor = "local")]
+async fn a_link_goes_to_a_pasted_address_and_lasts_seven_days() {
+    let link = mailed_link("DATA", "354 go on").await;
+    let time = |field: &str| link[field].as_str().unwrap().parse::<UnixSeconds>().unwrap().get();
+    assert_eq!(time("expires_at") - time("issued_at"), 7 * 86_400);
+    assert_eq!(link["mail"]["to"], "alice@example.com");
 }
 
 #[tokio::test(flavor = "local")]

@@ -195,9 +195,9 @@ async fn the_pages_call_an_invitation_expired_only_if_it_cannot_have_been_revoke
 }
 
 #[tokio::test(flavor = "local")]
-async fn an_address_with_a_name_gets_a_hint_for_people() {
+async fn two_addresses_get_a_hint_for_people() {
     let (world, bearer) = (minting_world(), admin(AdminRole::Admin));
-    let email = "Alice Keller <alice@example.com>";
+    let email = "Alice <alice@example.com>; Bob <bob@example.com>";
     for (uri, request) in [
         ("/api/v1/tokens", json!({ "user": "alice", "email": email })),
         ("/api/v1/users/alice/settings", json!({ "email": email })),
@@ -205,7 +205,7 @@ async fn an_address_with_a_name_gets_a_hint_for_people() {
         let (_, answer) = world.post(uri, &bearer, request).await;
         assert_eq!(answer["error"]["code"], "request", "{uri}");
         let hint = answer["error"]["hint"].as_str().unwrap();
-        assert!(hint.starts_with("enter only the address"), "{uri}: {hint}");
+        assert!(hint.starts_with("enter one address"), "{uri}: {hint}");
     }
 }
 

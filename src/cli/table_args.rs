@@ -1,0 +1,73 @@
+//! The options of the commands that read a table of people.
+
+use jeton_service::tables::TableOptions;
+use jeton_service::tables::staff_table::StaffColumns;
+
+// Where the users are.
+#[derive(clap::Args)]
+pub(super) struct TableArgs {
+    /// Column with the users, by its name or its number [default: `user`, or the obvious one]
+    #[arg(long, value_name = "COLUMN")]
+    user_column: Option<String>,
+
+    /// Read `anna@example.com` and `CORP\anna` as the user anna
+    #[arg(long)]
+    drop_domain: bool,
+
+    /// The table has no header: its first line is a person
+    #[arg(long)]
+    no_header: bool,
+
+    /// Sheet of the workbook [default: the only one that lists users]
+    #[arg(long, value_name = "NAME")]
+    worksheet: Option<String>,
+}
+
+// Which columns say who has left.
+#[derive(clap::Args)]
+pub(super) struct LeaverArgs {
+    /// Column that says who has left; give each of its values to --active or to --leaving
+    #[arg(long, value_name = "COLUMN")]
+    status_column: Option<String>,
+
+    /// A value of --status-column for current staff. Can be repeated
+    #[arg(long, value_name = "VALUE", requires = "status_column")]
+    active: Vec<String>,
+
+    /// A value of --status-column for those who have left. Can be repeated
+    #[arg(long, value_name = "VALUE", requires = "status_column")]
+    leaving: Vec<String>,
+
+    /// Column with each person's last day; those whose day has passed have left. Can be repeated
+    #[arg(long, value_name = "COLUMN")]
+    leaving_date_column: Vec<String>,
+
+    /// Column that does not say who has left. Can be repeated
+    #[arg(long, value_name = "COLUMN")]
+    ignore_column: Vec<String>,
+}
+
+impl TableArgs {
+    pub(super) fn options(&self) -> TableOptions<'static> {
+        TableOptions {
+            user_column: self.user_column.clone(),
+            has_no_header: self.no_header,
+            worksheet: self.worksheet.clone(),
+            drops_domain: self.drop_domain,
+            ..TableOptions::default()
+        }
+    }
+}
+
+impl LeaverArgs {
+    pub(super) fn columns(&self) -> StaffColumns {
+        StaffColumns {
+            status: self.status_column.clone(),
+            active: self.active.clone(),
+            leaving: self.leaving.clone(),
+            leaving_dates: self.leaving_date_column.clone(),
+            ignored: self.ignore_column.clone(),
+            includes_disabled: false,
+        }
+    }
+}
