@@ -31,7 +31,7 @@ pub struct OfflineMintArgs {
     public_url: PublicUrl,
 
     /// User of the profile; repeat the option to mint a link for each
-    #[arg(long = "user", value_name = "USER", required = true)]
+    #[arg(long = "user", value_name = "USER", required = true, value_parser = link_args::user_name)]
     users: Vec<NewUserName>,
 
     #[command(flatten)]

@@ -206,8 +206,10 @@ impl<'a> StaffReader<'a> {
                 return Ok(());
             }
         }
-        let cells = self.address_columns.iter().map(|at| user_name(line.cell(Some(*at))));
-        let addresses = cells.chain([login]).filter(|cell| cell.contains('@'));
+        let cells = self.address_columns.iter().map(|column| line.cell(Some(*column)));
+        // A cell may have several addresses, or other words. Each address spares its user.
+        let words = cells.chain([login]).flat_map(|cell| cell.split([' ', '\n', ',', ';']));
+        let addresses = words.filter(|word| word.contains('@')).map(user_name);
         let addresses = addresses.filter(|address| *address != user.as_str());
         let addresses: BTreeSet<_> =
             addresses.filter_map(|cell| UserName::new(cell).ok()).collect();

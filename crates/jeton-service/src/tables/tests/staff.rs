@@ -487,6 +487,7 @@ fn a_pasted_address_is_the_address() {
         assert_eq!(names(&staff.staff), "mira@x.test tom@x.test pia@x.test");
         assert!(!staff.remarks.concat().contains("display names"), "{:?}", staff.remarks);
     }
-    let staff = read("user,mail\nmira,Mira Holt <m@x.test>\n", &given("")).unwrap();
-    assert_eq!(names(&staff.addresses), "m@x.test");
+    let staff =
+        read("user,mail\nmira,Mira <m@x.test>; h@x.test\nTom t@x.test,\n", &given("")).unwrap();
+    assert_eq!(names(&staff.addresses), "h@x.test m@x.test t@x.test");
 }
