@@ -83,7 +83,7 @@ class Transports(MailCase):
                     environment = {**ENVIRONMENT, "JETON_MAIL_PASSWORD": PASSWORD.replace(" ", "-")}
                     done = self.mail_one(env=environment)
                     self.assertEqual(done.returncode, 0, done)
-                    self.assertRegex(done.stderr, r"\A.* --expires 7d\.\nThe link for alice expires on .*\n\Z")
+                    self.assertRegex(done.stderr, r"\AThe link for alice expires on .*\n\Z")
                     token = link_in(server.mails()[-1]).rpartition("/")[2]
                     self.assertNotIn(token, done.stdout)
                     self.assert_profile(self.world.press(token), "alice")
