@@ -292,7 +292,7 @@ fn the_renewal_of_a_root_says_to_replace_it_at_the_server() {
     let dir = tempfile::tempdir().unwrap();
     run(dir.path(), &["ca", "new", "--dir", "root"]);
     let advice = text(&run(dir.path(), &["ca", "renew", "--dir", "root", "--days", "9000"]).stderr);
-    let expected = "replace the old certificate with the first one in root/ca.crt";
+    let expected = "the new certificate: jeton ca trust --dir root --openvpn ";
     assert!(advice.contains(expected), "{advice}");
 }
 
@@ -455,31 +455,7 @@ hint: start it: `systemctl start jeton`, or `jeton serve` without the package
 }
 
 mod with_tools {
-    use std::fs;
     use std::process::Command;
-
-    use crate::support::process::{run, text};
-
-    #[test]
-    #[ignore = "needs grep and sed: make test-e2e"]
-    fn the_lines_for_a_new_root_append_each_ca_once() {
-        let dir = tempfile::tempdir().unwrap();
-        let read = |name: &str| fs::read_to_string(dir.path().join(name)).unwrap();
-        run(dir.path(), &["ca", "new", "--dir", "server"]);
-        let advice = text(&run(dir.path(), &["ca", "new", "--dir", "own root"]).stderr);
-        let [server, own] = ["server/ca.crt", "own root/ca.crt"].map(read);
-        // A file that an editor has saved may not end with a line feed.
-        fs::write(dir.path().join("server/ca.crt"), server.trim_end()).unwrap();
-
-        let lines: Vec<_> = advice.lines().filter(|line| line.contains(" >> ")).collect();
-        let script = lines.join("\n").replace("SERVER_CA", "server/ca.crt");
-        for _ in 0..2 {
-            let status = Command::new("sh").current_dir(dir.path()).args(["-ec", &script]).status();
-            assert!(status.unwrap().success());
-            assert_eq!(read("server/ca.crt"), format!("{server}{own}"));
-            assert_eq!(read("own root/ca.crt"), format!("{own}\n{}", server.trim_end()));
-        }
-    }
 
     #[test]
     #[ignore = "needs git and a checkout"]

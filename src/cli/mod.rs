@@ -21,6 +21,7 @@ mod minting;
 mod node_choice;
 mod notice;
 mod option_groups;
+mod server_choice;
 mod shutout;
 mod table_args;
 pub(crate) mod terminal;

@@ -13,7 +13,7 @@ use crate::diagnose::problems::KnownProblem;
 use crate::host::plan::{self, NoteKind, PlanStep, StepKind};
 
 /// Playbooks test for this line, so it never changes.
-const NOTHING_TO_CHANGE: &str = "Nothing needs to change.\n";
+pub(crate) const NOTHING_TO_CHANGE: &str = "Nothing needs to change.\n";
 
 /// Maximum number of lines in the last paragraph of a run.
 const LAST_LINES_MAX: usize = 5;

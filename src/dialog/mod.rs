@@ -20,7 +20,7 @@ pub(crate) mod tests;
 use jeton_core::failure::Failure;
 use jeton_core::text::plain_text::safe_for_terminal;
 
-pub(crate) use self::conclusion::check_lines;
+pub(crate) use self::conclusion::{NOTHING_TO_CHANGE, check_lines};
 pub(crate) use self::consent::{Consent, ConsentQuestions, MainQuestion};
 pub(crate) use self::proof::{Promise, SetupProof};
 pub(crate) use self::result::RunResult;
@@ -100,6 +100,11 @@ impl<'a> Dialog<'a> {
 
     pub(crate) fn has_shown_changes(&self) -> bool {
         self.shown.has_changes()
+    }
+
+    /// Prints a result.
+    pub(crate) fn show(&self, text: &str) -> Result<(), Failure> {
+        self.console.show(&printable(text))
     }
 
     /// Prints a remark that belongs to this moment, such as the reason for a wait or a question.

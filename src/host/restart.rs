@@ -50,7 +50,7 @@ impl WaitingCost {
             Self::AddressesTaken => "a new device may take a fixed address",
             Self::TunnelsStay => "a revoked device may stay connected",
             Self::GateFails => "jeton's key check may fail, which locks everyone out",
-            Self::OldCaExpires => "the server may keep the old certificate of jeton's CA",
+            Self::OldCaExpires => "the server may keep the old certificate of a renewed CA",
             Self::BlocksUnchecked => "jeton cannot check that a blocked user is locked out",
             Self::SomeAppsRefused => {
                 "a few VPN apps, such as Passepartout on iOS, cannot use new profiles"

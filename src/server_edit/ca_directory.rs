@@ -128,7 +128,7 @@ pub(crate) fn write(dir: &Path, config: &Config) -> Result<(), Failure> {
     let own = own.ok_or_else(|| config.missing("profiles.ca_cert"))?;
     let Some(file) = file_for(&own, dir) else {
         let what = format!("found no file name for jeton's CA in {}", dir.display());
-        return Err(Failure::say(what, "append the CA's certificate to the server's `ca` instead"));
+        return Err(Failure::say(what, "add the CA to the server's `ca` with `jeton ca trust`"));
     };
 
     let failed = Failure::cannot("write", &file, WRITABLE);

@@ -9,6 +9,7 @@
 //! address_move  replaces an IP address that the machine has lost, in `local` and in NAT rules
 //! pool_move     moves the pool away from fixed addresses
 //! ca_directory  the server's copy of jeton's CA
+//! ca_trust      the CAs that the server's `ca` and jeton's profiles need; `ca_bundle` adds one
 //! confinement   what would make a line fail; see also `apparmor` and `task_limit`
 //! server_file   edits jeton's block in a file
 //! rollback      brings back a server that does not start
@@ -17,7 +18,9 @@
 pub(crate) mod additions;
 pub(crate) mod address_move;
 pub(crate) mod apparmor;
+pub(crate) mod ca_bundle;
 pub(crate) mod ca_directory;
+pub(crate) mod ca_trust;
 pub(crate) mod confinement;
 mod crl_access;
 pub(crate) mod gate_script;
@@ -31,7 +34,7 @@ pub(crate) mod pool_move;
 mod rollback;
 pub(crate) mod server_file;
 pub(crate) mod server_plan;
-mod server_program;
+pub(crate) mod server_program;
 pub(crate) mod task_limit;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -1,5 +1,5 @@
-//! A configuration file of the administrator's. Only jeton's lines in it are ever changed, and an
-//! IP address that the machine has lost.
+//! A configuration file of the administrator's. Only jeton's lines in it are ever changed, an IP
+//! address that the machine has lost, and the CAs of `jeton ca trust`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -27,6 +27,14 @@ impl ServerFile {
         let path = fs::canonicalize(file).map_err(&unreadable)?;
         let text = input::bytes(&path, input::LIST_MAX).map_err(unreadable)?;
         Ok(Self { path, text })
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub(super) const fn text(&self) -> &SecretText {
+        &self.text
     }
 
     /// Returns the lines that are valid UTF-8, without their line ends.
@@ -124,7 +132,7 @@ impl ServerFile {
         Err(Failure::say(what, "run this again"))
     }
 
-    fn replace(&self, text: SecretText) -> Result<Self, Failure> {
+    pub(super) fn replace(&self, text: SecretText) -> Result<Self, Failure> {
         let unwritable = Failure::cannot("write", &self.path, WRITABLE);
         let old = input::open_regular(&self.path).map_err(&unwritable)?;
         let staged = durable::write_beside_like(&self.path, &old, &text).map_err(&unwritable)?;

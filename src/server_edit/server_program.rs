@@ -15,11 +15,11 @@ const PROGRAM_LEN_MAX: usize = 64 << 20;
 const NEED_TCP_PROTO: [&str; 5] = ["2.7.0", "2.7.1", "2.7.2", "2.7.3", "2.7.4"];
 
 /// The first line of `openvpn --version`.
-pub(super) struct ProgramTitle(String);
+pub(crate) struct ProgramTitle(String);
 
 impl ProgramTitle {
     /// Reads the program of the running `server`, or else the installed program.
-    pub(super) fn read(server: &VpnServer) -> Option<Self> {
+    pub(crate) fn read(server: &VpnServer) -> Option<Self> {
         let running = ServerProcess::find(server).map(|process| process.entry.join("exe"));
         let program = running.or_else(openvpn_program)?;
         Self::find(&input::regular_or_linked(&program, PROGRAM_LEN_MAX).ok()?)
@@ -33,7 +33,7 @@ impl ProgramTitle {
     }
 
     /// Returns `false` for mbed TLS, with which `capath` is a fatal error.
-    pub(super) fn has_openssl(&self) -> bool {
+    pub(crate) fn has_openssl(&self) -> bool {
         self.0.contains("[SSL (OpenSSL)]")
     }
 

@@ -11,6 +11,7 @@
 
 mod owners;
 mod questions;
+mod trust;
 mod undo;
 
 use std::path::Path;
@@ -21,6 +22,7 @@ use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::State;
 
+pub(crate) use self::trust::trust;
 pub(crate) use self::undo::{undo, warn_before_removal};
 use crate::cluster::{ClusterOptions, ClusterSetup, NextStage};
 use crate::dialog::{ConsentQuestions, Dialog, MainQuestion};

@@ -100,7 +100,7 @@ impl CliCommand {
             Self::Downloads(args) => downloads::run(args, global),
             Self::Enforce(args) => enforce::run(args, global),
             Self::Gate(args) => gate::run(args, global),
-            Self::Crl(args) => crl::run(args, global),
+            Self::Crl(args) => crl::run(&args, global),
             Self::Fetch(args) => fetch::run(&args),
             Self::User(args) => user::run(args, global),
             Self::AdminLink(args) => admin_link::run(args, global),

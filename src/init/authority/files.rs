@@ -181,8 +181,23 @@ impl AuthorityFiles {
         request.is_ok_and(|request| chain.owns_request(&request))
     }
 
-    /// Returns the lines of `[profiles]` that name the CA, and how the VPN server gets the
-    /// CRL.
+    /// Returns the command that makes the VPN servers trust this CA.
+    pub(crate) fn trust_command(&self) -> String {
+        let mut command = "jeton ca trust".to_owned();
+        let config = self.config.as_ref();
+        if let Some(file) = config.and_then(|config| config.file.as_deref()) {
+            command += &format!(" --config {}", shell::path(file));
+        }
+        if config.and_then(Config::ca_cert) != Some(&self.certificate) {
+            command += &format!(" --dir {}", shell::path(&self.dir));
+        }
+        if config.is_none_or(|config| config.openvpn.config.is_empty()) {
+            command += " --openvpn SERVER.conf";
+        }
+        command
+    }
+
+    /// Returns the changes to jeton.toml with which the service uses this CA.
     pub(crate) fn next_steps(&self) -> Result<String, Failure> {
         let file = self.config.as_ref().and_then(|config| config.file.as_deref());
         if file.is_none() && is_installed_ca(&self.dir) {
@@ -199,24 +214,43 @@ impl AuthorityFiles {
             let path = path.unwrap_or_else(|_| named.to_owned());
             serde_json::to_string(&path.display().to_string()).map_err(|error| Failure::bug(&error))
         };
-        Ok(format!(
+        let mut text = format!(
             "\nTo give each device a certificate of its own, set in [profiles] of {}:\n  \
-             source = \"issue\"\n  ca_cert = {}\n  ca_key = {}\n\n\
-             To have the VPN server refuse revoked devices, set in [gate] the file that `crl-verify` names \
-             in\nits configuration:\n  crl = \"/etc/openvpn/server/crl.pem\"\n\
-             If the service may not write that file, or is on another machine, run as root on the \
-             VPN server:\n  jeton crl follow --to /etc/openvpn/server/crl.pem\n\
-             On another machine, add --url and --ca-cert.",
+             source = \"issue\"\n  ca_cert = {}\n  ca_key = {}\n",
             file.unwrap_or_else(|| Path::new("jeton.toml")).display(),
             setting(&self.certificate)?,
             setting(&self.key)?,
-        ))
+        );
+        let config = self.config.as_ref();
+        match config.and_then(|config| config.profiles.as_ref()) {
+            Some(ProfilesConfig::EasyRsa { pki, fingerprints, .. }) => {
+                // The server's rules for a user, such as `disable`, must keep applying.
+                text += "  common_name = \"user\"\n";
+                let also = if fingerprints.is_some() { " and `fingerprints`" } else { "" };
+                text += &format!("Remove `pki`{also} from that section.\n");
+                if config.is_some_and(|config| config.openvpn.pki.is_none()) {
+                    text += "So that a block still finds the certificates of your PKI, set in ";
+                    text += &format!("[openvpn]:\n  pki = {}\n", setting(pki)?);
+                }
+            }
+            Some(ProfilesConfig::Directory { .. }) => {
+                text += "Remove `root`, `crl` and `passwords` from that section.\n\
+                         Name a client configuration without certificates in `template`.\n";
+            }
+            Some(ProfilesConfig::Issue { .. }) | None => {}
+        }
+
+        if config.is_none_or(|config| config.openvpn.config.is_empty()) {
+            text += "For revocations to reach the VPN server, list its configuration in `config` of \
+                     [openvpn],\nand run `jeton enforce` there as root.\n";
+        }
+        Ok(text + "Then restart jeton, and run `jeton setup` to check the VPN server.")
     }
 }
 
 /// Returns the file that `path` leads to. Refuses a symbolic link that another user could have
 /// placed, because root would then write wherever that user likes.
-fn trusted_target(path: &Path) -> Result<PathBuf, Failure> {
+pub(crate) fn trusted_target(path: &Path) -> Result<PathBuf, Failure> {
     if !path.is_symlink() {
         return Ok(path.to_owned());
     }

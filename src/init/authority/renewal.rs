@@ -99,11 +99,7 @@ pub(crate) fn install(
 /// Returns what to do after a renewal. The old certificates are in `kept`.
 pub(crate) fn next_steps(files: &AuthorityFiles, old: &CertificateChain, kept: &Path) -> String {
     let server = if old.is_root() {
-        format!(
-            "In the VPN server's `ca` file, replace the old certificate with the first one in {}, \
-             and restart the server. OpenVPN does not start if that file contains both.\n",
-            files.certificate.display()
-        )
+        format!("Give the VPN server the new certificate: {}\n", files.trust_command())
     } else {
         "If the VPN server has jeton's `capath` line, run `jeton setup` to give it the new certificate.\n"
             .to_owned()

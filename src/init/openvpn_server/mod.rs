@@ -36,9 +36,8 @@ use jeton_core::problem::{Problem, Topic};
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::text::shell;
 use jeton_openvpn::client::{VpnAddress, login};
-use jeton_openvpn::pki::{
-    PkiCommands, ca_key_file, certificates_at, follow_link, has_easy_rsa_3_layout, make_crl_by_hand,
-};
+use jeton_openvpn::findings::new_crl_remedy;
+use jeton_openvpn::pki::{ca_key_file, certificates_at, follow_link};
 use jeton_openvpn::server::{VpnServer, port_number};
 use jeton_service::certificates::ca::{AuthorityName, NewAuthority};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
@@ -349,15 +348,7 @@ fn crl_file(server: &VpnServer) -> Result<Option<PathBuf>, Failure> {
         return Ok(None);
     }
     if matches!(file.try_exists(), Ok(false)) {
-        let remedy = match jeton_openvpn::pki::find(server) {
-            Some(pki) if !has_easy_rsa_3_layout(&pki) => {
-                format!("{}, and copy it there", make_crl_by_hand(&pki))
-            }
-            pki => format!(
-                "run `{} --days=3650 gen-crl`, and copy pki/crl.pem there",
-                PkiCommands::new(pki).call_from_anywhere()
-            ),
-        };
+        let remedy = new_crl_remedy(server);
         let file = file.display();
         return Err(Failure::say(
             format!("{}: `crl-verify` leads to {file}, which does not exist", line.place),

@@ -361,7 +361,7 @@ fn prints_the_command_for_a_missing_crl_only_for_the_layout_of_easy_rsa_3() {
     let ca = root();
     machine.write("server/ca.crt", &ca).write("server/easy-rsa/pki/ca.crt", &ca);
     machine.write("server/easy-rsa/pki/private/ca.key", "");
-    assert_has(&machine.failure("server", true), "--days=3650 gen-crl`, and copy pki/crl.pem");
+    assert_has(&machine.failure("server", true), "--days=3650 gen-crl && jeton crl install /");
     fs::remove_dir_all(machine.path("server/easy-rsa/pki/issued")).unwrap();
     assert_has(&machine.failure("server", true), "default_crl_days");
 }

@@ -8,7 +8,8 @@ use super::undo::plan;
 use crate::server_edit::tests::SERVER;
 use crate::test_machine::{DAY_S, EASY_RSA, ISSUE, Machine, NOW, OPENVPN, assert_has};
 
-const APPEND: &str = "gen-crl &&\n(echo; cat pki/crl.pem) >> /vpn/crl.pem\n}";
+const APPEND: &str = "gen-crl &&\n(test -z \"$(tail -c 1 /vpn/crl.pem)\" || echo; cat pki/crl.pem) >> /vpn/crl.pem\n}";
+const PUT: &str = ", and put it into /vpn/crl.pem in place of that CA's old CRL";
 const BY_HAND: &str = "Then make a new CRL that is valid for years with the tools of";
 const REMOVE_ROOT: &str = "a root that has signed nothing else, you can remove it";
 
@@ -66,6 +67,7 @@ impl Site {
         self.copy("vpn/pki/ca.crt", "home/admin/pki/ca.crt");
         self.copy("vpn/pki/index.txt", "home/admin/pki/index.txt");
         self.machine.create_dir("home/admin/pki/issued");
+        self.machine.write("home/admin/pki/private/ca.key", "");
         self.settings = "pki = '@/home/admin/pki'";
     }
 
@@ -145,8 +147,8 @@ cp /vpn/jeton-ca-{first:.8}.crt pki/issued/
 EASYRSA_BATCH=1 ./easyrsa revoke jeton-ca-{first:.8}
 cp /vpn/jeton-ca-{second:.8}.crt pki/issued/
 EASYRSA_BATCH=1 ./easyrsa revoke jeton-ca-{second:.8}
-grep -q '^R.*{first}' pki/index.txt &&
-grep -q '^R.*{second}' pki/index.txt &&
+cut -f 1,4 pki/index.txt | grep -qx 'R.{first}' &&
+cut -f 1,4 pki/index.txt | grep -qx 'R.{second}' &&
 EASYRSA_BATCH=1 ./easyrsa --days=3650 {APPEND}"
     );
     assert_has(&site.report(ISSUE), &expected);
@@ -172,7 +174,7 @@ const OF_BOTH: &[Case] = &[
     (
         "a second server trusts the PKI",
         |site| site.add_server("../vpn/pki/ca.crt"),
-        &[">> /guests/crl.pem &&\n(echo; cat pki/crl.pem) >> /vpn/crl.pem\n}"],
+        &[">> /guests/crl.pem &&\n(test", ">> /vpn/crl.pem\n}"],
         &[],
     ),
     ("a second server may trust it", |site| site.add_server("missing"), &["/guests/crl.pem"], &[]),
@@ -197,9 +199,15 @@ const OF_BOTH: &[Case] = &[
     ("a PKI is named", Site::name_a_copy, &["cd /home/admin && {", APPEND], &[]),
     ("the named PKI is gone", |site| site.settings = "pki = '@/gone'", &["cd /vpn && {"], &[]),
     (
+        "the CA's key is elsewhere",
+        |site| site.machine.remove("vpn/pki/private/ca.key"),
+        &["on the machine with the CA's key, which is not in /vpn/pki", PUT],
+        &["easyrsa"],
+    ),
+    (
         "another layout",
         |site| site.machine.remove("vpn/pki/issued"),
-        &["with the CA \"", BY_HAND, "PKI in /vpn/pki (", ", and append it to /vpn/crl.pem."],
+        &["with the CA \"", BY_HAND, "PKI in /vpn/pki (", PUT],
         &["easyrsa"],
     ),
     (
@@ -209,7 +217,7 @@ const OF_BOTH: &[Case] = &[
             site.read_crl_from("pki/crl.pem");
         },
         &[BY_HAND, ", and save it as /vpn/pki/crl.pem with mode 644."],
-        &["append"],
+        &["put it into"],
     ),
     (
         "another layout, and the server reads no CRL file",
@@ -218,7 +226,7 @@ const OF_BOTH: &[Case] = &[
             site.read_crl_from("serials dir");
         },
         &[BY_HAND, ", and give it to the server."],
-        &["append"],
+        &["put it into"],
     ),
     (
         "a row is missing",
@@ -274,7 +282,7 @@ const OF_CA: &[Case] = &[
     (
         "a second root has signed it",
         |site| site.sign_ca("node/ca", &site.add_root()),
-        &[".crt with the CA \"second\".", BY_HAND, "append it to /vpn/crl.pem.", REMOVE_ROOT],
+        &[".crt with the CA \"second\".", BY_HAND, PUT, REMOVE_ROOT],
         &["easyrsa", "/vpn/pki"],
     ),
     (
@@ -298,7 +306,7 @@ const OF_CA: &[Case] = &[
             site.sign_ca("node/ca", &site.add_root());
             site.add_server("../vpn/pki/ca.crt");
         },
-        &["append it to /vpn/crl.pem."],
+        &[PUT],
         &["/guests/crl.pem"],
     ),
     (
@@ -322,7 +330,7 @@ const OF_CA: &[Case] = &[
             site.mark_revoked("node/ca");
             site.machine.remove("vpn/pki/issued");
         },
-        &["a purge: make a new CRL that is valid for years", "append it to /vpn/crl.pem."],
+        &["a purge: make a new CRL that is valid for years", PUT],
         &["easyrsa", REMOVE_ROOT],
     ),
 ];

@@ -10,7 +10,6 @@ use jeton_core::text::counted;
 use jeton_core::token::{KeyId, Nonce, TokenId, UnixSeconds, UserName};
 use jeton_ledger::{DownloadRule, DownloadRules};
 use jeton_openvpn::findings::ServerInspection;
-use jeton_openvpn::pki;
 use jeton_openvpn::pki::PkiCommands;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::enforce::gate::{ROOT_RULES, read_rules};
@@ -94,14 +93,15 @@ fn revoking_steps(
         format!("the users of {count}, who are in an older audit log")
     });
 
-    if let Some(pki) = pki.filter(|pki| !pki::has_easy_rsa_3_layout(pki)) {
+    if pki_commands::needs_words(pki, servers) {
         names.extend(others.as_deref());
-        let ca =
-            pki_commands::read_ca(pki).map_or_else(|| "of the PKI".to_owned(), |ca| ca.label());
+        let ca = pki
+            .and_then(pki_commands::read_ca)
+            .map_or_else(|| "of the PKI".to_owned(), |ca| ca.label());
         return PkiSteps::Words(format!(
             "revoke the certificates of {} with the CA {ca}.\nThen {}.",
             wording::listed(&names),
-            pki_commands::new_crl_in_words(Some(pki), servers)
+            pki_commands::new_crl_in_words(pki, servers)
         ));
     }
 

@@ -192,7 +192,7 @@ fn revoking_steps(
         trusting.retain(|server| valid.iter().any(|ca| ca.may_be_trusted_by(server)));
         return in_words(valid, None, &trusting);
     }
-    if pki.is_some_and(|pki| !pki::has_easy_rsa_3_layout(pki)) {
+    if pki_commands::needs_words(pki, servers) {
         return in_words(valid, pki, servers);
     }
     for ca in valid {

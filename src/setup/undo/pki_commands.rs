@@ -4,11 +4,12 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::x509::Certificate;
 use jeton_openvpn::findings::read_missing_rows;
-use jeton_openvpn::pki::{self, CrlDestination, make_crl_by_hand};
+use jeton_openvpn::pki::{self, CrlDestination, make_crl_by_hand, make_crl_elsewhere};
 use jeton_openvpn::server::VpnServer;
 use jeton_service::node::config::Config;
 
 use crate::host::wording;
+use crate::server_edit::server_program::ProgramTitle;
 
 /// How to revoke, and to give the new CRL to the servers.
 pub(super) enum PkiSteps {
@@ -61,10 +62,23 @@ pub(super) fn read_ca(pki: &Path) -> Option<Certificate> {
     pki::read_certificates(&pki::ca_certificate_file(pki)).into_iter().next()
 }
 
+/// Returns `true` if lines for easy-rsa 3 would fail in `pki`, or would harm one of the `servers`:
+/// mbed TLS uses every CRL of a CA, so an appended one does not replace an expired one.
+pub(super) fn needs_words(pki: Option<&Path>, servers: &[VpnServer]) -> bool {
+    let mut programs = servers.iter().filter_map(ProgramTitle::read);
+    pki.is_some_and(|pki| !pki::has_easy_rsa_3_layout(pki) || lacks_key(pki))
+        || programs.any(|program| !program.has_openssl())
+}
+
+fn lacks_key(pki: &Path) -> bool {
+    pki::has_ca_key(pki) == Some(false)
+}
+
 /// Returns the words that make a new CRL and give it to the `servers`. `pki` is `None` if jeton does
 /// not know where the CA is.
 pub(super) fn new_crl_in_words(pki: Option<&Path>, servers: &[VpnServer]) -> String {
     let make = match pki {
+        Some(pki) if lacks_key(pki) => make_crl_elsewhere(pki),
         Some(pki) => make_crl_by_hand(pki),
         None => "make a new CRL that is valid for years with the tools of that CA".to_owned(),
     };
@@ -72,7 +86,11 @@ pub(super) fn new_crl_in_words(pki: Option<&Path>, servers: &[VpnServer]) -> Str
     for destination in CrlDestination::find(pki, servers) {
         steps.push(match destination {
             CrlDestination::PkiFile(file) => format!("save it as {} with mode 644", file.display()),
-            CrlDestination::OtherFile(file) => format!("append it to {}", file.display()),
+            CrlDestination::OtherFile(file) => format!(
+                "put it into {} in place of that CA's old CRL, keeping the other CRLs and adding no \
+                 blank line",
+                file.display()
+            ),
             CrlDestination::Unknown => "give it to the server".to_owned(),
         });
     }

@@ -253,6 +253,7 @@ def a_refused_command_is_not_recommended_again(site: Site) -> None:
     profile = site.by_hand("mira")
     key = site.pki / "private/ca.key"
     offline = key.rename(site.dir / "offline.key")
+    site.write(key, "damaged", 0o600)
     command = re.findall("run `(JETON_OPENVPN_REVOKE_IN_PKI=true [^`]+)`", block_fails(site, "mira"))[0]
     refused = said(site.run("sh", "-c", f"PATH={site.public_program().parent}:$PATH; {command}"), 1)
     repeated = block_fails(site, "mira")
@@ -690,7 +691,7 @@ class Packaged(Installed):
     def test_the_steps_for_an_old_copy_of_a_user_lead_to_the_original(self) -> None:
         text, profiles = self.block_with_an_old_copy_in("/home/admin", "admin")
         self.assertIn("A CRL of /home/admin/easy-rsa/pki would let up to 1 revoked certificate back in", text)
-        self.assertIn("into /etc/openvpn/server/crl.pem,", text)
+        self.assertIn("`jeton crl install FILE --openvpn /etc/openvpn/server/server.conf`", text)
         self.revoke_in_the_original("olga")
         self.assert_both_leavers_are_out(profiles)
 

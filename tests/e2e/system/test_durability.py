@@ -24,7 +24,9 @@ WRITERS = {
     "ca install",
     "ca new",
     "ca renew",
+    "ca trust",
     "cluster join",
+    "crl install",
     "fetch",
     "init",
     "key new",
@@ -67,6 +69,7 @@ class Durability(Case):
         answer = at / "answer.crt"
         answer.write_text(world.must("ca", "sign", at / "answered/ca.csr", *parent))
         other, url = copy_directory(at / "server", at / "other"), f"https://localhost:{free_port()}"
+        (other / "crl.pem").write_text("")
         must([JETON, "init", "--dir", at / "lost", "--public-url", url])
         must([JETON, "backup", "--config", at / "lost/jeton.toml", at / "lost.tar.gz"])
         shutil.rmtree(at / "lost")
@@ -78,6 +81,7 @@ class Durability(Case):
             "ca renew": ["--dir", at / "root", "--days", "4000"],
             "ca show": ["--dir", at / "root"],
             "ca sign": [at / "asked/ca.csr", *parent],
+            "ca trust": ["--dir", at / "root"],
             "cluster demote": [NOBODY],
             "cluster invite": [],
             "cluster join": [line, "--dir", at / "member", "--listen", "127.0.0.1:1"],
@@ -90,6 +94,7 @@ class Durability(Case):
             "config check": [],
             "config example": [],
             "config grant": [],
+            "crl install": ["--openvpn", at / "other"],
             "device label": ["alice", "laptop"],
             "device list": [],
             "device renew": ["--from-pki"],

@@ -249,7 +249,7 @@ class KeysAndCa(Tasks):
             self.assertIn(expected, self.must(shlex.join(["jeton", "mint", "--user", "bob", *words])))
 
         old = self.profile_of("alice")
-        self.follow("../reference/vpn-server.md", "Add a CRL file")
+        self.follow("../reference/vpn-server.md", "Install a CRL")
         self.assert_connects(old)
         self.follow("ca.md", "Replace the CA", **{"easyrsa revoke": "easyrsa --batch revoke"})
         self.must(r"sed -i '/^ca_\(cert\|key\)/s|ca/|ca2/|' /etc/jeton/jeton.toml")

@@ -106,6 +106,7 @@ class Undo(Pasting):
         for _ in range(2):
             self.assert_succeeds(lines)
             self.assert_after_restart(["olga"], ["bob", "mira"])
+        self.assertNotIn("\n\n", self.must(f"cat {SERVER}/crl.pem"))
 
     def test_the_lines_for_users_run_as_the_owner_of_a_named_pki(self) -> None:
         self.layout = "angristan"
@@ -128,6 +129,24 @@ class Undo(Pasting):
 
 
 class Manual(Pasting):
+    def test_a_crl_is_installed_at_a_running_server_without_the_services(self) -> None:
+        self.install("paul")
+        self.must(SETUP)
+        self.download("mira", "mira")
+        self.must("jeton user block mira --wait 60; systemctl stop jeton jeton-enforce")
+        easy_rsa = f"cd {SERVER}/easy-rsa; ./easyrsa --batch"
+        self.must(f"cp -p {PKI}/index.txt /root; {easy_rsa} revoke paul; {easy_rsa} gen-crl")
+        self.must(f"openssl crl -in {PKI}/crl.pem -outform der -out new.crl; rm {SERVER}/crl.pem")
+        self.must("jeton crl install new.crl")
+        self.assert_connects("olga")
+        self.assert_is_refused("paul")
+        self.assert_is_refused("mira")
+
+        self.must(f"cp -p /root/index.txt {PKI}; {easy_rsa} gen-crl")
+        self.assert_fails_harmlessly(["jeton crl install"])
+        self.must("jeton crl install --drop-revocations")
+        self.assert_connects("paul")
+
     def test_the_root_is_renewed(self) -> None:
         self.install_with_a_blocked_user()
         root, own = blocks("Renew the root CA")
@@ -164,12 +183,12 @@ class Manual(Pasting):
             self.assert_succeeds(install_crl)
             self.assert_after_restart(["olga"], ["bob", "mira"])
 
-    def test_the_ca_is_appended_once_for_clients_that_send_no_chain(self) -> None:
+    def test_the_ca_is_added_once_for_clients_that_send_no_chain(self) -> None:
         self.install_with_a_blocked_user()
         [block] = blocks("Clients that send no chain")
         self.must("sed '/<extra-certs>/,/<.extra-certs>/d' bob.ovpn > bare.ovpn")
         self.must(f"sed -i /^capath/d {SERVER}/server.conf; truncate --size -1 {SERVER}/ca.crt")
-        self.assert_fails_harmlessly([line.replace(OWN_CA, "/missing.crt") for line in block])
+        self.assert_fails_harmlessly([f"{line} --dir /missing" for line in block])
 
         for _ in range(2):
             self.assert_succeeds(block)
@@ -178,9 +197,10 @@ class Manual(Pasting):
             self.assert_connects("bare")
         self.assert_is_refused("mira")
 
-    def test_a_separate_root_is_appended_once(self) -> None:
+    def test_a_separate_root_is_added_once(self) -> None:
         self.install()
         [block] = blocks("A separate root")
+        block = [f"{line} --dir /etc/jeton/ca --openvpn {SERVER}/server.conf" for line in block]
         self.must("mkdir -p -m 700 /etc/jeton/ca")
         self.assert_fails_harmlessly(block)
 
@@ -190,7 +210,7 @@ class Manual(Pasting):
             self.assertEqual([self.count_cas(f"{SERVER}/ca.crt"), self.count_cas(OWN_CA)], [2, 2])
             self.assert_connects("olga")
 
-    def test_a_second_root_is_appended_once_and_undo_gives_words_for_it(self) -> None:
+    def test_a_second_root_is_added_once_and_undo_gives_words_for_it(self) -> None:
         self.install()
         [block] = blocks("The root key")
         block = [line.replace("jeton setup", SETUP) for line in block]

@@ -86,8 +86,8 @@ pub enum ProfileError {
     },
     /// The CRL is out of date. OpenVPN then refuses all clients.
     #[error(
-        "{path} expired at {at}: OpenVPN refuses all clients until you run `./easyrsa --days=3650 \
-         gen-crl` in easy-rsa's directory"
+        "{path} expired at {at}: OpenVPN refuses all clients until you make a new CRL that is \
+         valid for years, and run `jeton crl install`"
     )]
     CrlExpired {
         /// The file.

@@ -11,7 +11,7 @@ use super::ParseError;
 use crate::text::encoding;
 
 /// The labels with which OpenSSL reads a certificate.
-pub(crate) const CERTIFICATE: &[&str] = &["CERTIFICATE", "X509 CERTIFICATE", TRUSTED_CERTIFICATE];
+pub const CERTIFICATE: &[&str] = &["CERTIFICATE", "X509 CERTIFICATE", TRUSTED_CERTIFICATE];
 
 /// The label of a certificate that is followed by OpenSSL's trust settings.
 pub(super) const TRUSTED_CERTIFICATE: &str = "TRUSTED CERTIFICATE";

@@ -5,8 +5,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use jeton_core::os::file_version::FileMemo;
-use jeton_core::os::input;
-use jeton_core::x509::{Crl, is_jeton_crl};
 use serde::{Deserialize, Serialize};
 
 use crate::pki::{self, FingerprintNames, PkiCommands};
@@ -56,20 +54,17 @@ impl AccessFiles {
     }
 }
 
-/// Returns `None` if easy-rsa is missing, or if the server does not read a CRL file.
+/// Returns `None` if easy-rsa or the CA's key is missing, or if the server reads no CRL file.
 fn read_recipe(server: &VpnServer, pki: &Path) -> Option<EasyRsaRecipe> {
     let commands = PkiCommands::new(Some(pki.to_owned()));
-    let crl_file = server.crl_file()?.canonicalize().ok()?;
-    if !commands.has_program() || !pki::has_easy_rsa_3_layout(pki) {
+    let can_sign = pki::has_easy_rsa_3_layout(pki) && pki::has_ca_key(pki) != Some(false);
+    if !can_sign || commands.program().is_none() || server.crl_file().is_none() {
         return None;
     }
-
-    let crls = input::regular(&crl_file, input::LIST_MAX).ok()?;
-    let own_crls = Crl::parse_pem(&crls).flatten().filter(is_jeton_crl).count();
     Some(EasyRsaRecipe {
         enter: commands.enter(),
         call: commands.call().to_owned(),
-        finish: vec![commands.make_crl(), commands.install_crl(&crl_file, own_crls)],
+        finish: vec![commands.make_crl(), pki::install_crl(&server.file, &commands.new_crl())],
         issued: issued_names(pki),
     })
 }

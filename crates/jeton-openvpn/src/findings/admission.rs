@@ -59,6 +59,8 @@ pub struct ServerAdmission {
     pub pki: Option<PathBuf>,
     /// Whether the index of that PKI belongs to another user than root.
     pub has_pki_of_user: bool,
+    /// Whether that PKI is known not to have the key of its CA.
+    pub lacks_ca_key: bool,
     /// The revocations that a new CRL of that PKI would undo.
     pub missing_rows: Option<MissingRows>,
     /// The names by which `easyrsa revoke` may find the server's own certificate.
@@ -187,6 +189,7 @@ fn admission(
         has_gate: server.asks_gate() && server.control_keys.len() == 1,
         pki: inspection.pki.clone(),
         has_pki_of_user: inspection.pki_owner.is_some(),
+        lacks_ca_key: inspection.has_ca_key == Some(false),
         missing_rows: inspection.missing_rows.clone(),
         own_names: own_names(inspection),
         crl: server.crl.as_ref().map(|line| line.value.clone()),
@@ -259,9 +262,9 @@ fn crl_prerequisite(inspection: &ServerInspection) -> Option<String> {
     match server.crl.as_ref().map(|line| &line.value) {
         Some(CrlVerify::File(_) | CrlVerify::Directory(_)) => None,
         Some(CrlVerify::Inline(_)) | None => Some(format!(
-            "name a readable copy of the PKI's crl.pem in a crl-verify line of {}, and restart the \
-             server",
-            server.file.display()
+            "write `crl-verify crl.pem` in {}, run `{}` with the PKI's CRL, and restart the server",
+            server.file.display(),
+            crate::pki::install_crl(&server.file, "FILE")
         )),
     }
 }

@@ -54,8 +54,8 @@ pub(super) fn outdated_copy(side: &ServerSide<'_>, ca: &Certificate) -> Option<V
          device of that CA after {expiry}",
         ca.label()
     );
-    let remedy = "run `jeton setup`, which updates its own copy; replace a copy that you made \
-                  yourself; then restart the server";
+    let remedy = "run `jeton setup`, which updates its own copy; `jeton ca trust` updates \
+                  a copy in the server's `ca` file; then restart the server";
     Some(VpnFinding::warning(FindingName::AuthorityCopyOutdated, cause, remedy))
 }
 

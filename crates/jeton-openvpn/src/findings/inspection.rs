@@ -116,6 +116,12 @@ pub struct ServerInspection {
     /// Whether the PKI is known to have another layout than that of easy-rsa 3.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_other_pki_layout: bool,
+    /// Whether the PKI has the key of its CA; `None` if that is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) has_ca_key: Option<bool>,
+    /// Whether `easyrsa renew` is known to be safe there.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) can_renew: bool,
     /// The command that runs easy-rsa there. The service may not be able to see the program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) easy_rsa: Option<String>,

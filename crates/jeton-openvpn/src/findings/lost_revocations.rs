@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use jeton_core::text::{counted, shell};
+use jeton_core::text::counted;
 use jeton_core::x509::{Certificate, Crl};
 
 use super::finding::{FindingName, VpnFinding};
@@ -59,7 +59,7 @@ fn missing_from_crl(side: &ServerSide<'_>, calendar: &Calendar) -> Option<VpnFin
         counted(missing.len(), "certificate"),
         some_of(names),
     );
-    Some(VpnFinding::fault(FindingName::PkiRevocationsMissing, cause, update_remedy(side)?))
+    Some(VpnFinding::fault(FindingName::PkiRevocationsMissing, cause, side.new_crl_remedy()))
 }
 
 /// Removes the leading zero that DER adds to keep a number positive.
@@ -68,34 +68,6 @@ fn without_zeros(mut serial: &[u8]) -> &[u8] {
         serial = rest;
     }
     serial
-}
-
-/// Returns how to tell the server about the PKI's revocations.
-fn update_remedy(side: &ServerSide<'_>) -> Option<String> {
-    let Some(line) = &side.server.crl else {
-        // Only easy-rsa 3 is known to write its CRL to `crl.pem` in the PKI.
-        let crl = if side.inspection.has_other_pki_layout {
-            "it to crl.pem".to_owned()
-        } else {
-            shell::path(&side.inspection.pki.as_ref()?.join("crl.pem"))
-        };
-        return Some(format!(
-            "{}: copy {crl} next to {} with mode 644, add `crl-verify crl.pem` there, and restart \
-             the server",
-            side.new_crl_remedy(),
-            side.server.file.display(),
-        ));
-    };
-    Some(match &line.value {
-        CrlVerify::File(_) => side.new_crl_remedy(),
-        CrlVerify::Inline(_) => {
-            format!("{} at {}, and restart the server", side.new_crl_remedy(), line.place)
-        }
-        CrlVerify::Directory(dir) => format!(
-            "create a file in {} for each certificate, named by its serial number in decimal",
-            dir.display()
-        ),
-    })
 }
 
 /// Reports a `crl-verify` line that has no effect, because OpenVPN uses only the last line. That is

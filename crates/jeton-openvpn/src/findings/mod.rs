@@ -83,7 +83,7 @@ pub use gate::{GATE_RULES, ROOT_RULES, gate_rules};
 pub use inspection::ServerInspection;
 pub use login::UserRules;
 pub use missing_rows::MissingRows;
-pub use pair::some_of;
+pub use pair::{new_crl_remedy, some_of};
 pub use published::{PublishedPkis, Publisher, published_path};
 pub use revocation::{RevocationMethod, check_revocation};
 pub use server_names::ServerNames;

@@ -6,13 +6,13 @@ use std::path::Path;
 use jeton_core::profile::ClientOptions;
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Certificate, Crl, is_jeton_crl, name};
+use jeton_core::x509::{Certificate, Crl};
 
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use crate::client::{ClientRemote, ProfileEdit, ProfileFix, ProfileRule, remotes};
-use crate::pki::{PkiCommands, append_crl, make_crl_by_hand};
-use crate::server::VpnServer;
+use crate::pki::{PkiCommands, install_crl, make_crl_by_hand, make_crl_elsewhere};
+use crate::server::{CrlVerify, VpnServer};
 
 /// How long before an expiry to warn of it, in seconds.
 const AHEAD_S: u64 = 30 * 24 * 60 * 60;
@@ -74,25 +74,50 @@ impl<'a> ServerSide<'a> {
     }
 
     /// Returns the command that runs easy-rsa on the server's PKI.
-    pub(super) fn easyrsa(&self) -> String {
+    fn easyrsa(&self) -> String {
         let ServerInspection { easy_rsa, pki, pki_owner, .. } = self.inspection;
         easy_rsa.clone().unwrap_or_else(|| {
             PkiCommands::with_owner(pki.clone(), *pki_owner).call_from_anywhere()
         })
     }
 
-    /// Returns the server's PKI if the commands of easy-rsa 3 are known to fail there.
+    /// Returns the server's PKI if it is known not to have the key of its CA.
+    fn pki_without_key(&self) -> Option<&Path> {
+        self.inspection.pki.as_deref().filter(|_| self.inspection.has_ca_key == Some(false))
+    }
+
+    /// Returns the server's PKI if it is known to have another layout than that of easy-rsa 3.
     fn pki_with_other_layout(&self) -> Option<&Path> {
         self.inspection.pki.as_deref().filter(|_| self.inspection.has_other_pki_layout)
     }
 
+    /// Returns how to issue a certificate if the commands of easy-rsa 3 are known to fail.
+    fn issuing_by_hand(&self) -> Option<String> {
+        if let Some(pki) = self.pki_without_key() {
+            let pki = pki.display();
+            return Some(format!("on the machine with the CA's key, which is not in {pki}"));
+        }
+        let pki = self.pki_with_other_layout()?;
+        Some(format!("with the tools of the PKI in {}", pki.display()))
+    }
+
+    /// Returns the remedy that gives the server a certificate with the usage of a server.
+    pub(super) fn server_certificate_remedy(&self) -> String {
+        let how = self
+            .issuing_by_hand()
+            .unwrap_or_else(|| format!("with `{} build-server-full NAME nopass`", self.easyrsa()));
+        format!("issue a server certificate {how}, and give it to the server")
+    }
+
     /// Returns the remedy that renews the server's certificate, which is `leaf`.
     pub(super) fn renewal_remedy(&self, leaf: &Certificate) -> String {
-        if let Some(pki) = self.pki_with_other_layout() {
+        let other_version = (!self.inspection.can_renew).then(|| {
+            "with a current easy-rsa (3.0 can lose the old one) or your PKI's own tools".to_owned()
+        });
+        if let Some(how) = self.issuing_by_hand().or(other_version) {
             return format!(
-                "issue a new server certificate with the same name, using the tools of the PKI in \
-                 {}, give it to the server, and restart the server",
-                pki.display()
+                "issue a new server certificate with the same name {how}, give it to the server, \
+                 and restart the server"
             );
         }
         let name = self.inspection.name_in_pki.clone().or_else(|| leaf.common_name());
@@ -129,50 +154,37 @@ impl<'a> ServerSide<'a> {
 
     /// Returns the remedy that gives the server a new CRL from its PKI.
     pub(super) fn new_crl_remedy(&self) -> String {
-        let action = match (self.pki_with_other_layout(), self.server.crl_file()) {
-            (Some(pki), Some(file)) => format!(
-                "{}, and put it into {} with mode 644, keeping any CRLs of other CAs there",
-                make_crl_by_hand(pki),
-                file.display()
-            ),
-            (Some(pki), None) => format!("{}, and give it to the server", make_crl_by_hand(pki)),
-            (None, _) => format!("run {}", self.new_crl_commands()),
+        let by_hand = self.pki_without_key().map(make_crl_elsewhere);
+        let by_hand = by_hand.or_else(|| self.pki_with_other_layout().map(make_crl_by_hand));
+        let mut action = if let Some(make) = by_hand {
+            format!("{make}, and install it with `{}`", install_crl(&self.server.file, "FILE"))
+        } else {
+            let made = self.inspection.pki.as_deref().unwrap_or_else(|| Path::new("pki"));
+            let install = install_crl(&self.server.file, &shell::path(&made.join("crl.pem")));
+            format!("run `{} --days=3650 gen-crl && {install}`", self.easyrsa())
         };
+
+        let place = match &self.server.crl {
+            None => Some(format!("in {}", self.server.file.display())),
+            Some(line) if matches!(line.value, CrlVerify::Inline(_)) => {
+                Some(format!("in place of the block at {}", line.place))
+            }
+            Some(_) => None,
+        };
+        if let Some(place) = place {
+            action =
+                format!("write `crl-verify crl.pem` {place}, {action}, and restart the server");
+        }
         match &self.inspection.missing_rows {
             Some(missing) => missing.warn_before(&action),
             None => action,
         }
     }
-
-    fn new_crl_commands(&self) -> String {
-        let made =
-            self.inspection.pki.as_deref().unwrap_or_else(|| Path::new("pki")).join("crl.pem");
-        let make = format!("{} --days=3650 gen-crl", self.easyrsa());
-        let from = shell::path(&made);
-        match self.server.crl_file() {
-            Some(file) if is_same_file(file, &made) => {
-                format!("`{make} && chmod 644 {from}`")
-            }
-            Some(file) if self.has_crls_of_several_cas() => {
-                format!("`{make} && {}`", append_crl(&from, file))
-            }
-            Some(file) => format!("`{make} && install -m 644 {from} {}`", shell::path(file)),
-            None => format!("`{make}`, and give the server the new CRL"),
-        }
-    }
-
-    /// Returns `true` if the server has the CRLs of two or more CAs besides jeton's.
-    fn has_crls_of_several_cas(&self) -> bool {
-        let others: Vec<_> = self.crls.iter().filter(|crl| !is_jeton_crl(crl)).collect();
-        others.iter().any(|crl| others.iter().any(|other| are_from_different_cas(crl, other)))
-    }
 }
 
-/// Many CAs have the name `Easy-RSA CA`, and a CRL of easy-rsa 2 names no key.
-fn are_from_different_cas(left: &Crl, right: &Crl) -> bool {
-    let keys = left.authority_key_id().zip(right.authority_key_id());
-    !name::is_equivalent(left.issuer(), right.issuer())
-        || keys.is_some_and(|(left, right)| left != right)
+/// Returns the remedy that gives `server` a new CRL from its PKI.
+pub fn new_crl_remedy(server: &VpnServer) -> String {
+    ServerSide::new(&ServerInspection::read(server.clone())).new_crl_remedy()
 }
 
 pub(super) fn is_same_file(left: &Path, right: &Path) -> bool {

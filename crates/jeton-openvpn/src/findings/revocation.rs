@@ -41,8 +41,8 @@ pub fn check_revocation(
 }
 
 fn crl_verify_missing(inspection: &ServerInspection) -> Option<VpnFinding> {
-    const THEN: &str = "with a current CRL of the PKI in that file (an expired or unreadable CRL \
-                        locks everyone out), and restart the server";
+    const THEN: &str = "put the PKI's CRL into that file with `jeton crl install`, and restart the \
+                        server";
     let server = &inspection.server;
     let fault = |cause: &str, remedy: String| {
         let cause = format!("{cause}, {REVOKED_DEVICES_CONNECT}");

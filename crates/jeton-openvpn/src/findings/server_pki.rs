@@ -24,7 +24,13 @@ impl ServerInspection {
         let Some(dir) = &self.pki.clone() else { return };
         self.pki_owner = pki::PkiOwner::find(dir);
         self.has_other_pki_layout = !pki::has_easy_rsa_3_layout(dir);
-        self.easy_rsa = Some(pki::PkiCommands::new(self.pki.clone()).call_from_anywhere());
+        self.has_ca_key = pki::has_ca_key(dir);
+        if self.has_ca_key.is_some() {
+            self.unpublished_stamps.push(FileStamp::new(&dir.join("private/ca.key")));
+        }
+        let commands = pki::PkiCommands::new(self.pki.clone());
+        self.easy_rsa = Some(commands.call_from_anywhere());
+        self.can_renew = commands.can_renew();
         self.name_in_pki = pki::issued_name(server, dir);
         self.stamps.push(FileStamp::new(&dir.join("issued")));
         self.read_index(dir);
@@ -67,7 +73,9 @@ impl ServerInspection {
         if self.pki.is_none() || self.is_index_unread {
             self.missing_rows = earlier.missing_rows;
         }
+        self.has_ca_key = self.has_ca_key.or(earlier.has_ca_key);
         if self.pki.is_some() {
+            self.access.easy_rsa.take_if(|_| self.has_ca_key == Some(false));
             return;
         }
         self.pki = earlier.pki;
@@ -75,6 +83,7 @@ impl ServerInspection {
         self.pki_owner = earlier.pki_owner;
         self.has_other_pki_layout = earlier.has_other_pki_layout;
         self.easy_rsa = earlier.easy_rsa;
+        self.can_renew = earlier.can_renew;
         self.name_in_pki = earlier.name_in_pki;
         self.revoked_users = earlier.revoked_users;
         self.pki_ca = earlier.pki_ca;

@@ -61,10 +61,25 @@ pub fn make_crl_by_hand(pki: &Path) -> String {
     )
 }
 
-/// Returns the command that adds the CRL `new`, a word for the shell, to the CRLs in `file`. OpenVPN
-/// uses the latest CRL of each CA. The `echo` is for a file that does not end with a line feed.
-pub(crate) fn append_crl(new: &str, file: &Path) -> String {
-    format!("(echo; cat {new}) >> {}", shell::path(file))
+/// Returns the advice to make a CRL of a `pki` that does not have the key of its CA.
+pub fn make_crl_elsewhere(pki: &Path) -> String {
+    format!(
+        "make a new CRL that is valid for years on the machine with the CA's key, which is not in {}",
+        pki.display()
+    )
+}
+
+/// Returns the command that gives the CRL `new`, a word for the shell, to the server with the
+/// configuration `server_file`. It works in any directory, and wherever jeton.toml is.
+pub fn install_crl(server_file: &Path, new: &str) -> String {
+    format!("jeton crl install {new} --openvpn {}", shell::path(server_file))
+}
+
+/// Returns the command that adds the CRL `new` to those in `file` without jeton. OpenSSL uses the
+/// latest CRL of each CA. The `echo` runs only if the file does not end with a line feed.
+fn append_crl(new: &str, file: &Path) -> String {
+    let file = shell::path(file);
+    format!("(test -z \"$(tail -c 1 {file})\" || echo; cat {new}) >> {file}")
 }
 
 /// Returns `true` if the canonical `file` is the one that easy-rsa writes the CRL of `pki` to.
@@ -166,15 +181,24 @@ impl PkiCommands {
             None => "cp".to_owned(),
         };
         let pki = &self.pki_word;
-        self.checks.push(format!("grep -q '^R.*{serial}' {pki}/index.txt"));
+        self.checks.push(format!("cut -f 1,4 {pki}/index.txt | grep -qx 'R.{serial}'"));
         self.revocations.push(format!("{copy} {} {pki}/issued/", shell::path(certificate)));
         self.revoke(&certificate.file_stem().unwrap_or_default().to_string_lossy());
     }
 
-    /// Returns `true` if easy-rsa is beside the PKI, or installed from a package.
-    pub(crate) fn has_program(&self) -> bool {
+    /// Returns easy-rsa, if it is beside the PKI or installed from a package.
+    pub(crate) fn program(&self) -> Option<PathBuf> {
         let beside = self.pki.iter().map(|pki| pki.with_file_name("easyrsa"));
-        beside.chain(PACKAGED.map(PathBuf::from)).any(|program| program.is_file())
+        beside.chain(PACKAGED.map(PathBuf::from)).find(|program| program.is_file())
+    }
+
+    /// Returns `true` if `easyrsa renew` exists, and puts the old files back when it fails. In 3.0.6
+    /// to 3.0.9, a failure leaves the PKI without the certificate and its key. The function is a
+    /// better sign than the version, which a clone of easy-rsa's repository does not have.
+    pub(crate) fn can_renew(&self) -> bool {
+        let script =
+            self.program().map(|file| input::regular_or_linked(&file, input::SETTINGS_MAX));
+        matches!(script, Some(Ok(text)) if memmem::find(&text, b"renew_restore_move()").is_some())
     }
 
     /// Returns the command that changes to the directory of easy-rsa.
@@ -198,32 +222,13 @@ impl PkiCommands {
         format!("{} --days=3650 gen-crl", self.easy_rsa)
     }
 
-    fn new_crl(&self) -> String {
+    /// Returns the file to which easy-rsa writes its CRL, as a word for the shell.
+    pub(crate) fn new_crl(&self) -> String {
         format!("{}/crl.pem", self.pki_word)
     }
 
-    fn make_crl_readable(&self) -> String {
-        format!("chmod 644 {}", self.new_crl())
-    }
-
-    /// Returns the command that puts the new CRL into the canonical `file`, which has `own_crls` of
-    /// jeton. The CRLs of other CAs stay, and so do the owner and the mode of the file.
-    pub(crate) fn install_crl(&self, file: &Path, own_crls: usize) -> String {
-        let new = self.new_crl();
-        let text = input::regular(file, input::LIST_MAX).unwrap_or_default();
-        let blocks = memmem::find_iter(&text, "-----BEGIN ").count();
-
-        if is_crl_of(self.pki.as_deref(), file) {
-            self.make_crl_readable()
-        } else if blocks > own_crls + 1 {
-            append_crl(&new, file)
-        } else {
-            format!("cp {new} {}", shell::path(file))
-        }
-    }
-
-    /// Returns all lines, the last of which give the new CRL to `servers`. They append to a server's
-    /// file instead of replacing it, because jeton may no longer be there to put its own CRL back.
+    /// Returns all lines, the last of which give the new CRL to `servers`. They do not call jeton,
+    /// which may be gone, and append to a server's file so that jeton's CRL stays.
     ///
     /// The shell reads all lines in the braces before it runs one, so that the question for a
     /// passphrase cannot swallow the next line. An interactive zsh knows no comments, so each
@@ -235,7 +240,7 @@ impl PkiCommands {
         let mut comment = None;
         for destination in CrlDestination::find(self.pki.as_deref(), servers) {
             match destination {
-                CrlDestination::PkiFile(_) => chain.push(self.make_crl_readable()),
+                CrlDestination::PkiFile(_) => chain.push(format!("chmod 644 {new}")),
                 CrlDestination::OtherFile(file) => chain.push(append_crl(&new, &file)),
                 CrlDestination::Unknown => {
                     comment = Some(format!(
@@ -264,19 +269,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn overwrites_only_a_file_without_the_crls_of_other_cas() {
+    fn appends_a_crl_without_a_blank_line() {
         let temp = tempfile::tempdir().unwrap();
-        let dir = temp.path().canonicalize().unwrap();
-        fs::create_dir(dir.join("pki")).unwrap();
-
-        for (file, crls, expected) in [
-            ("crl.pem", 2, "cp pki/crl.pem /"),
-            ("crl.pem", 3, "(echo; cat pki/crl.pem) >> /"),
-            ("pki/crl.pem", 2, "chmod 644 pki/crl.pem"),
-        ] {
-            fs::write(dir.join(file), "-----BEGIN X509 CRL-----\n".repeat(crls)).unwrap();
-            let command = PkiCommands::new(Some(dir.join("pki"))).install_crl(&dir.join(file), 1);
-            assert!(command.starts_with(expected), "{command}");
+        let file = temp.path().join("the crl");
+        fs::write(temp.path().join("new"), "new\n").unwrap();
+        for (old, expected) in [("", "new\n"), ("old", "old\nnew\n"), ("old\n", "old\nnew\n")] {
+            fs::write(&file, old).unwrap();
+            let mut shell = std::process::Command::new("sh");
+            shell.current_dir(temp.path()).args(["-c", &append_crl("new", &file)]);
+            assert!(shell.status().unwrap().success());
+            assert_eq!(fs::read_to_string(&file).unwrap(), expected);
         }
     }
 
@@ -298,7 +300,7 @@ mod tests {
             let expected = [
                 format!("{copy} /ca.crt pki/issued/"),
                 format!("EASYRSA_BATCH=1 {call} revoke ca"),
-                "grep -q '^R.*0A' pki/index.txt &&".to_owned(),
+                "cut -f 1,4 pki/index.txt | grep -qx 'R.0A' &&".to_owned(),
                 format!("EASYRSA_BATCH=1 {call} --days=3650 gen-crl"),
             ];
             assert_eq!(commands.finish(&[])[1..5], expected);

@@ -20,11 +20,13 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use jeton_core::os::input;
-use jeton_core::x509::KeySearch;
+use jeton_core::x509::{Certificate, KeySearch};
 
 pub use self::by_user::PkiByUser;
-pub use self::commands::{CrlDestination, PkiCommands, make_crl_by_hand};
-pub(crate) use self::commands::{PkiOwner, append_crl, issued_name};
+pub use self::commands::{
+    CrlDestination, PkiCommands, install_crl, make_crl_by_hand, make_crl_elsewhere,
+};
+pub(crate) use self::commands::{PkiOwner, issued_name};
 pub use self::copies::PkiCopies;
 pub use self::fingerprints::{FingerprintNames, blank_fingerprint};
 pub use self::index::{PkiClient, PkiIndex};
@@ -92,6 +94,11 @@ pub struct PkiSearch<'a> {
 impl<'a> PkiSearch<'a> {
     pub fn new(server: &'a VpnServer) -> Self {
         Self { server, trusted: TrustedCas::read(server) }
+    }
+
+    /// Returns the certificates in `ca` and `capath` of the server.
+    pub fn trusted_cas(&self) -> &[Certificate] {
+        &self.trusted.0
     }
 
     /// Returns whether the server accepts the clients of `pki`; `None` if the certificates of either
@@ -196,6 +203,11 @@ pub fn server_directories(server: &VpnServer) -> Vec<PathBuf> {
 
 pub fn is_world_writable(dir: &Path) -> bool {
     fs::metadata(dir).is_ok_and(|dir| dir.mode() & 0o002 != 0)
+}
+
+/// Returns whether `pki` has the key of its CA; `None` if this user may not look.
+pub fn has_ca_key(pki: &Path) -> Option<bool> {
+    ca_key_file(pki).map_or(Some(false), |key| key.try_exists().ok())
 }
 
 /// Returns the file with the CA's key, which is in `private` or beside the certificate.

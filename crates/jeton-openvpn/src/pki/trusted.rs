@@ -27,7 +27,7 @@ pub fn ca_certificate_file(pki: &Path) -> PathBuf {
 }
 
 /// The certificates in `ca` and `capath` of a server.
-pub(super) struct TrustedCas(Vec<Certificate>);
+pub(super) struct TrustedCas(pub(super) Vec<Certificate>);
 
 impl TrustedCas {
     pub(super) fn read(server: &VpnServer) -> Self {

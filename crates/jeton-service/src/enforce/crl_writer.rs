@@ -183,7 +183,7 @@ impl CrlWriter {
                 "another program left a damaged CRL in {path}, and jeton restored the previous CRL"
             ))
             .with_remedy(format!(
-                "copy the PKI's current CRL there again, and then delete {}",
+                "install the PKI's current CRL with `jeton crl install`, and then delete {}",
                 damaged_path(self.path()).display()
             )),
         })
@@ -411,7 +411,7 @@ fn check_state(
     match state {
         CrlFileState::Irreparable => Err(Failure::say(
             format!("{} is damaged or has no CRL, and jeton cannot restore it", path.display()),
-            "run `./easyrsa --days=3650 gen-crl` in easy-rsa's directory, and copy pki/crl.pem there",
+            "put the PKI's CRL there with `jeton crl install`",
         )),
         CrlFileState::Damaged if is_recent => Err(Failure::say(
             format!("{} is incomplete, so another program may still be writing it", path.display()),

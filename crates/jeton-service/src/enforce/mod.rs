@@ -17,6 +17,8 @@
 //! crl_writer       the file of `crl-verify`
 //! crl_readers      the servers that read that file, and the CAs that they trust
 //! crl_access       making that file readable for those servers
+//! crl_update       writing a PKI's CRL to that file, for `pki` and `crl_install`
+//! crl_install      `jeton crl install`: the servers that get an administrator's CRL
 //! shared_file      replacing a file that other programs write, too
 //! open_writer      finding a process that has a file open for writing
 //! rules_writer     the file of the gate's rules
@@ -39,7 +41,9 @@
 mod control_loop;
 pub(crate) mod coordinator;
 mod crl_access;
+mod crl_install;
 mod crl_readers;
+mod crl_update;
 mod crl_writer;
 mod enforcer;
 pub mod gate;
@@ -64,6 +68,7 @@ pub use control_loop::{
     EnforcementLoop, EnforcementSettings, EnforcementTarget, ReportDelivery, StateSource,
 };
 pub use crl_access::ClosedCrl;
+pub use crl_install::{CrlInstallation, InstalledCrl};
 pub use crl_writer::CrlWriter;
 pub use enforcer::{Enforcer, instance_names};
 pub use open_writer::OpenWriter;

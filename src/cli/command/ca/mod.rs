@@ -6,18 +6,20 @@ mod options;
 mod renew;
 mod show;
 mod sign;
+mod trust;
 
 use clap::{Args, Subcommand};
 use jeton_core::failure::Failure;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
+pub(super) use self::trust::TrustArgs;
 use crate::cli::global::Global;
 
 const EXAMPLES: &str = "\
 Examples:
   jeton ca new --parent /etc/openvpn/server/easy-rsa/pki
                                      # signed by your VPN's CA, whose key is not copied
-  jeton ca new                       # a new root CA, which the VPN server must trust, too
+  jeton ca new && jeton ca trust     # a new root CA, which the VPN server must trust, too
   jeton ca show                      # until when it is valid, and when to renew it
   jeton ca renew --parent /etc/openvpn/server/easy-rsa/pki
 
@@ -45,6 +47,7 @@ enum CaCommand {
     New(new::NewAuthorityArgs),
     Sign(sign::SignArgs),
     Install(install::InstallArgs),
+    Trust(TrustArgs),
     Renew(renew::RenewArgs),
     Show(show::ShowArgs),
 }
@@ -54,6 +57,7 @@ pub(crate) fn run(CaArgs { command, passphrase }: CaArgs, global: &Global) -> Re
         CaCommand::New(args) => new::run(&args, &passphrase, global),
         CaCommand::Sign(args) => sign::run(&args, &passphrase),
         CaCommand::Install(args) => install::run(&args, &passphrase, global),
+        CaCommand::Trust(args) => trust::run(&args, global),
         CaCommand::Renew(args) => renew::run(&args, &passphrase, global),
         CaCommand::Show(args) => show::run(&args, &passphrase, global),
     }

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_service::certificates::ca::{AuthorityName, NewAuthority};
 use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
@@ -25,7 +24,7 @@ Examples:
   jeton ca new --parent PKI --parent-passphrase-file root.txt --encrypt --passphrase-file new.txt
   jeton ca new --parent Office_CA.crt --ca-key Office_CA.pem
   jeton ca new --request                 # if the parent's key is on another machine
-  jeton ca new                           # a root CA; prints what the VPN server then needs
+  jeton ca new                           # a root CA; run `jeton ca trust` next
 
 With --parent or --request, the VPN server accepts the new certificates without a change,
 because it trusts the parent CA.";
@@ -134,23 +133,11 @@ fn after(
     let chain = files.chain()?;
     let until = local_time::both(chain.validity().1);
     let remark = args.lifetime.remark(&chain, now);
-    let root = if chain.is_root() { for_server(files) } else { String::new() };
+    let mut root = String::new();
+    if chain.is_root() {
+        let trust = files.trust_command();
+        root =
+            format!("\nMake the VPN server trust this root, and profiles the server:\n  {trust}\n");
+    }
     Ok(format!("The certificate is valid until {until}{remark}.\n{root}{}", files.next_steps()?))
-}
-
-/// Returns how the VPN server and its clients come to trust a root and each other.
-fn for_server(files: &AuthorityFiles) -> String {
-    let certificate = shell::path(&files.certificate);
-    // OpenVPN does not start if its file has a certificate twice. The second line of a PEM file
-    // contains the serial number, so `grep` finds what an earlier paste has appended.
-    format!(
-        "\nThe VPN server must trust this root, and clients must trust the server's CA.\n\
-         These commands add each CA to the other's file.\n\
-         SERVER_CA is the file that `ca` names in the server's configuration:\n  \
-         grep -qF \"$(sed -n 2p SERVER_CA)\" {certificate} || \
-         (echo; cat SERVER_CA) >> {certificate}\n  \
-         grep -qF \"$(sed -n 2p {certificate})\" SERVER_CA || \
-         (echo; openssl x509 -in {certificate}) >> SERVER_CA\n\
-         Then restart the VPN server.\n"
-    )
 }

@@ -25,6 +25,10 @@ pub(super) struct DirArgs {
 }
 
 impl DirArgs {
+    pub(super) const fn is_given(&self) -> bool {
+        self.dir.is_some()
+    }
+
     pub(super) fn new_files(&self, global: &Global) -> Result<AuthorityFiles, Failure> {
         AuthorityFiles::for_new_ca(self.dir.as_deref(), global.config.as_deref())
     }

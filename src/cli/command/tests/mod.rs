@@ -6,6 +6,7 @@ mod packaged;
 mod restore;
 mod setup;
 mod tasks;
+mod trust;
 mod undo;
 
 use std::collections::BTreeMap;

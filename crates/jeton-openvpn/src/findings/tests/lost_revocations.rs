@@ -31,7 +31,7 @@ pub(super) const CASES: &[Case] = &[
         revoke(site, "bob");
         site.server_without("crl-verify");
     })
-    .saying("add `crl-verify crl.pem`"),
+    .saying("write `crl-verify crl.pem`"),
     fault(PkiRevocationsMissing, "the inline CRL lacks it", |site| {
         revoke(site, "bob");
         site.server(&format!("<crl-verify>\n{}</crl-verify>", site.ca.crl(&[])));

@@ -16,37 +16,29 @@ use crate::findings::{ServerAdmission, read_admission};
 
 const WARNED: &str = "first put the revoked rows back into index.txt, and then run `cd ";
 const NOT_WARNED: &str = "every client: run `cd ";
-const IN_WORDS: &str = "`default_crl_days = 3650` in its OpenSSL configuration), and put it into";
-const REPLACING: &str = "gen-crl && install -m 644 /";
-const APPENDING: &str = "gen-crl && (echo; cat /";
+const IN_WORDS: &str = "3650` in its OpenSSL configuration), and install it with `jeton crl install";
+const INSTALLING: &str = "gen-crl && jeton crl install /";
+const ELSEWHERE: &str = "on the machine with the CA's key, which is not in /";
 
 pub(super) const CASES: &[Case] = &[
-    warning(CrlExpires, "the CRL of one CA", |site| add_crl(site, "")).saying(REPLACING),
-    warning(CrlExpires, "two CRLs of one CA", |site| {
-        add_crl(site, &site.ca.crl_during(day(-9)..day(9), &[]));
+    warning(CrlExpires, "easy-rsa 3", |site| age_crl(site)).saying(INSTALLING),
+    warning(CrlExpires, "the CA's key is elsewhere", |site| {
+        age_crl(site);
+        remove_key(site);
     })
-    .saying(REPLACING),
-    warning(CrlExpires, "also jeton's CRL", |site| {
-        add_crl(site, &site.ca.sub_ca("jeton CA").crl(&[]));
+    .saying(ELSEWHERE),
+    warning(CertificateExpires, "the server's, from easy-rsa 3.1", |site| age_server(site))
+    .saying("renew server nopass"),
+    warning(CertificateExpires, "the server's, from easy-rsa 3.0.8", |site| {
+        age_server(site);
+        site.write("easyrsa", "renew() {\n}\nmove_renewed() {\n}\n");
     })
-    .saying(REPLACING),
-    warning(CrlExpires, "also the CRL of another CA", |site| {
-        add_crl(site, &TestCert::root("Former CA").crl(&[]));
+    .saying("with a current easy-rsa"),
+    warning(CertificateExpires, "the server's, and the CA's key is elsewhere", |site| {
+        age_server(site);
+        remove_key(site);
     })
-    .saying(APPENDING),
-    warning(CrlExpires, "also the CRL of a CA with the same name", |site| {
-        add_crl(site, &TestCert::root("Test CA").crl(&[]));
-    })
-    .saying(APPENDING),
-    warning(CrlExpires, "the PKI's own file has the CRLs of two CAs", |site| {
-        add_crl(site, &TestCert::root("Former CA").crl(&[]));
-        site.write("pki/crl.pem", &site.read("crl.pem"));
-        site.server_without("crl-verify");
-        site.server("crl-verify pki/crl.pem");
-    })
-    .saying("gen-crl && chmod 644 /"),
-    warning(CertificateExpires, "the server's, from easy-rsa 3", |site| age_server(site))
-        .saying("renew server nopass"),
+    .saying(ELSEWHERE),
     warning(CertificateExpires, "the server's, from another layout", |site| {
         age_server(site);
         flatten(site);
@@ -93,13 +85,13 @@ pub(super) const CASES: &[Case] = &[
         revoke(site, "bob");
         site.server_without("crl-verify");
     })
-    .saying("/pki/crl.pem next to"),
+    .saying("/server.conf, run `cd "),
     fault(PkiRevocationsMissing, "another layout, and no crl-verify", |site| {
         revoke(site, "bob");
         site.server_without("crl-verify");
         flatten(site);
     })
-    .saying("configuration), and give it to the server: copy it to crl.pem next to"),
+    .saying("/server.conf, make a new CRL"),
 ];
 
 /// Gives the server a CRL that ends on `last_day`, with a certificate that the index does not have.
@@ -107,9 +99,13 @@ fn lose_row(site: &Site, last_day: i64) {
     site.write("crl.pem", &site.ca.crl_during(day(-1)..day(last_day), &[&site.ca.client("bob")]));
 }
 
-/// Gives the server a CRL of its PKI that expires soon, and then the `other` CRL.
-fn add_crl(site: &Site, other: &str) {
-    site.write("crl.pem", &(site.ca.crl_during(day(-1)..day(9), &[]) + other));
+/// Gives the server a CRL of its PKI that expires soon.
+fn age_crl(site: &Site) {
+    site.write("crl.pem", &site.ca.crl_during(day(-1)..day(9), &[]));
+}
+
+fn remove_key(site: &Site) {
+    fs::remove_file(site.path("pki/private/ca.key")).unwrap();
 }
 
 /// Gives the server a certificate that expires soon.
@@ -207,6 +203,18 @@ fn knows_a_server_by_its_file_in_the_pki_and_by_its_common_name() {
     assert_eq!(admission(&site).own_names, ["gateway"]);
     site.write("pki/issued/server.crt", &site.read("server.crt"));
     assert_eq!(admission(&site).own_names, ["server", "gateway"]);
+}
+
+#[test]
+fn has_commands_for_easy_rsa_only_with_the_key_of_the_ca() {
+    let site = Site::new();
+    let server = admission(&site);
+    let install = format!("jeton crl install pki/crl.pem --openvpn {}", server.file.display());
+    assert_eq!((server.lacks_ca_key, &server.files.easy_rsa.unwrap().finish[1]), (false, &install));
+
+    remove_key(&site);
+    let server = admission(&site);
+    assert_eq!((server.lacks_ca_key, server.files.easy_rsa), (true, None));
 }
 
 #[test]

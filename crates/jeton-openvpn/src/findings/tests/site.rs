@@ -91,6 +91,8 @@ impl Site {
         site.write("crl.pem", &site.ca.crl(&[]));
         site.write("pki/ca.crt", &site.ca.pem);
         site.write("pki/index.txt", "");
+        site.write("pki/private/ca.key", "");
+        site.write("easyrsa", "renew() {\n}\nrenew_restore_move() {\n}\n");
         fs::create_dir(site.path("pki/issued")).unwrap();
         site.server_certificate(&site.ca.server("server"));
         site

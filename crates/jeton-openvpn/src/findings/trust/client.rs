@@ -155,7 +155,7 @@ fn unknown_ca(pair: &Pairing<'_>, last: &Certificate) -> VpnFinding {
     );
     let remedy = format!(
         "if you have replaced the server's PKI, run `jeton setup`; otherwise add that CA's \
-         certificate to {file}, and restart the server"
+         certificate to {file} with `jeton ca trust FILE`"
     );
     not_trusted(cause, remedy)
 }

@@ -48,11 +48,10 @@ fn check_usage(pair: &Pairing<'_>, leaf: &Certificate) -> Option<VpnFinding> {
         return None;
     }
 
-    let easyrsa = pair.side.easyrsa();
     Some(not_trusted(
         "the server's certificate is missing the key usage that `remote-cert-tls` or `remote-cert-eku` \
          of the profiles asks for",
-        format!("give the server a certificate from `{easyrsa} build-server-full NAME nopass`"),
+        pair.side.server_certificate_remedy(),
     ))
 }
 

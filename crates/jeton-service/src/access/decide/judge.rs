@@ -211,8 +211,9 @@ impl AccessFacts {
              jeton finds in no PKI under that name",
             holdings.user
         );
-        let remedy = "revoke the certificate at the CA that has issued it, and give the new CRL to \
-                      the VPN server; that also locks out anyone who shares the certificate";
+        let remedy = "revoke the certificate at the CA that has issued it, and install the new CRL \
+                      with `jeton crl install FILE`; that also locks out anyone who shares the \
+                      certificate";
         Some(WayIn::new(WayInKind::Profile, cause, remedy))
     }
 

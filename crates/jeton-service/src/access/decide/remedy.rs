@@ -5,7 +5,7 @@ use jeton_core::token::UserName;
 use jeton_core::x509::openssl::decimal_serial;
 use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::ServerAdmission;
-use jeton_openvpn::pki::UnindexedCertificate;
+use jeton_openvpn::pki::{UnindexedCertificate, install_crl};
 use jeton_openvpn::server::CrlVerify;
 
 use super::facts::{AccessFacts, HeldCertificate, Holdings, PkiRevoking};
@@ -125,10 +125,12 @@ impl AccessFacts {
     }
 
     /// Returns `true` if a command of jeton would not revoke the certificate with this `serial`,
-    /// because one has failed already, or because root changes only a PKI of its own.
+    /// because one has failed already, because the CA's key is missing, or because root changes only
+    /// a PKI of its own.
     fn is_bound_to_fail(&self, serial: PkiSerial, admitting: &[&ServerAdmission]) -> bool {
+        let is_beyond_root = |it: &&ServerAdmission| it.has_pki_of_user || it.lacks_ca_key;
         self.refused.contains(&serial)
-            || (!admitting.is_empty() && admitting.iter().all(|server| server.has_pki_of_user))
+            || (!admitting.is_empty() && admitting.iter().all(is_beyond_root))
     }
 
     /// Returns the steps by hand, with the precautions for the CRL that they make.
@@ -175,11 +177,14 @@ impl AccessFacts {
     }
 }
 
-/// Returns how to revoke `certificate` if no command is known to work. It names the files that the
-/// `admitting` servers read, because `jeton setup` may have pointed them away from the usual `crl.pem`.
+/// Returns how to revoke `certificate` at the `admitting` servers if no command is known to work.
 fn steps_by_hand(certificate: &HeldCertificate, admitting: &[&ServerAdmission]) -> String {
     let serial = certificate.serial;
+    let lacks_key = admitting.iter().any(|it| it.lacks_ca_key);
     let pki = match &certificate.pki {
+        Some(dir) if lacks_key => {
+            format!("its PKI on the machine with the CA's key, which is not in {}", dir.display())
+        }
         Some(dir) => format!("the PKI in {}", dir.display()),
         None => "its PKI".to_owned(),
     };
@@ -194,11 +199,9 @@ fn steps_by_hand(certificate: &HeldCertificate, admitting: &[&ServerAdmission]) 
     }
     for server in admitting {
         let step = match &server.crl {
-            Some(CrlVerify::File(file)) => format!(
-                "put a new CRL of {pki} into {}, which is the file that OpenVPN reads, and keep \
-                 any CRLs of other CAs there",
-                file.display()
-            ),
+            Some(CrlVerify::File(_)) => {
+                format!("install a new CRL of {pki} with `{}`", install_crl(&server.file, "FILE"))
+            }
             Some(CrlVerify::Directory(dir)) => {
                 let file = dir.join(decimal_serial(serial.as_bytes()));
                 format!("create the empty file {}", file.display())

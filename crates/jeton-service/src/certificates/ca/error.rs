@@ -120,9 +120,6 @@ pub enum CaError {
     /// The file for CRLs is a symbolic link.
     #[error("{0} is a symbolic link: expected the name of the file that it leads to")]
     LinkedCrl(PathBuf),
-    /// The file has a CRL that is not valid PEM.
-    #[error("{0} has a damaged CRL")]
-    DamagedCrl(PathBuf),
     /// A certificate request is not valid.
     #[error("the certificate request is not valid")]
     Request(#[from] super::RequestError),

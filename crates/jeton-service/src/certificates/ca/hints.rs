@@ -5,9 +5,9 @@ use jeton_core::failure::Failure;
 use crate::certificates::ca::CaError;
 
 /// The ways to go on if the CA of a PKI cannot certify jeton's CA.
-const WITHOUT_THIS_CA: &str = "create a second root CA with `jeton ca new --dir DIR`, append \
-                               DIR/ca.crt to the VPN server's `ca` file, restart the server, and \
-                               give `jeton setup` the option --pki DIR. Or, with a PKI of \
+const WITHOUT_THIS_CA: &str = "create a second root CA with `jeton ca new --dir DIR`, run `jeton ca \
+                               trust DIR/ca.crt --openvpn FILE` with the server's configuration, \
+                               and give `jeton setup` the option --pki DIR. Or, with a PKI of \
                                easy-rsa 3, hand out its own certificates: `jeton setup \
                                --certificates pki` (with `jeton init`, leave out --issue)";
 
@@ -22,10 +22,6 @@ impl From<CaError> for Failure {
                 "check the clocks of this machine and of the machine that serves the links"
             }
             CaError::LinkedCrl(_) => "`realpath` prints it; the server can go on using the link",
-            CaError::DamagedCrl(_) => {
-                "run `./easyrsa --days=3650 gen-crl` in easy-rsa's directory, and copy pki/crl.pem \
-                 there"
-            }
             CaError::Key(error) => return Self::about_ca_key(error),
             CaError::Io { .. } => "check the path and its permissions",
             CaError::NoCertificate(_) => "expected `-----BEGIN CERTIFICATE-----` and what follows",

@@ -2,21 +2,19 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::thread;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_core::profile::IndexRevocation;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::openssl::decimal_serial;
-use jeton_core::x509::{Certificate, Crl, is_jeton_crl, pem};
+use jeton_core::x509::{Certificate, Crl, is_jeton_crl};
 use jeton_ledger::PkiSerial;
 use jeton_openvpn::server::{CrlVerify, VpnServer};
 
 use crate::certificates::ca::CertificateAuthority;
-use crate::enforce::crl_readers::CrlReaders;
-use crate::enforce::shared_file::{ATTEMPTS, ReplaceError, STABLE_AFTER, SharedFile};
-use crate::enforce::{crl_access, root_files};
+use crate::certificates::ca::crl_file::replacement::with_crl;
+use crate::enforce::crl_update::{serial_file, update_file, write_public};
+use crate::enforce::{crl_install, root_files};
 
 /// The places that must know each revocation of one PKI.
 pub(super) struct CrlPlaces<'a> {
@@ -99,7 +97,7 @@ impl<'a> CrlPlaces<'a> {
     }
 
     fn serial_files(&self, serial: PkiSerial) -> impl Iterator<Item = PathBuf> {
-        self.directories.iter().map(move |dir| dir.join(decimal_serial(serial.as_bytes())))
+        self.directories.iter().map(move |dir| serial_file(dir, serial))
     }
 
     /// Returns a CRL of the `revocations` in the index, valid from `date`. It also has the entries of
@@ -138,57 +136,27 @@ impl<'a> CrlPlaces<'a> {
 
     /// Writes `crl` to every place, even after a failure. It has newly revoked `serials`.
     pub(super) fn install(&self, crl: &str, serials: &[PkiSerial]) -> Result<(), Failure> {
-        let write = |path: &Path, content: &[u8]| {
-            durable::update(path, 0o644, content)
-                .map_err(|error| root_files::failure("write", path, &error))
-        };
-        let mut results: Vec<_> = self
-            .files
-            .iter()
-            .map(|(path, _)| self.install_in_file(path, crl, &mut || ()))
-            .collect();
+        let mut results: Vec<_> =
+            self.files.iter().map(|(path, _)| self.install_in_file(path, crl)).collect();
         for file in serials.iter().flat_map(|serial| self.serial_files(*serial)) {
-            results.push(write(&file, b""));
+            results.push(write_public(&file, b""));
         }
 
         let der_copy = self.pki.join("crl.der");
         if der_copy.is_file()
             && let Some(Ok(parsed)) = Crl::parse_pem(crl.as_bytes()).next()
         {
-            results.push(write(&der_copy, parsed.der()));
+            results.push(write_public(&der_copy, parsed.der()));
         }
         results.into_iter().collect()
     }
 
-    /// Puts `crl` into the file, and starts again if another writer has come first. The enforcement
-    /// loop writes its own CRL to the same file, and waits only a second for the lock.
-    pub(super) fn install_in_file(
-        &self,
-        path: &Path,
-        crl: &str,
-        before_rename: &mut dyn FnMut(),
-    ) -> Result<(), Failure> {
-        let readers = CrlReaders::find(&self.server_files, path);
-        let _lock = root_files::lock(path);
-        let mut file = SharedFile::new(path.to_owned());
-        file.readers = readers.accounts();
-        file.is_mounted_elsewhere = readers.have_file_mounted();
-        for _ in 0..ATTEMPTS {
-            let reading = file.read().map_err(|error| root_files::failure("read", path, &error))?;
-            if let Some(content) = with_crl(&reading.bytes, self.ca, crl) {
-                match file.replace(&reading, &content, before_rename) {
-                    Ok(()) => return Ok(()),
-                    Err(ReplaceError::Changed | ReplaceError::OpenForWriting(_)) => {}
-                    Err(ReplaceError::Unreadable) => return Err(crl_access::unwritable(path)),
-                    Err(ReplaceError::Io(error)) => {
-                        return Err(root_files::failure("write", path, &error));
-                    }
-                }
-            }
-            thread::sleep(STABLE_AFTER);
-        }
-        let cause = format!("{} is incomplete, or another program is writing it", path.display());
-        Err(Failure::say(cause, "let that program finish, and try again"))
+    /// Puts `crl` into the file, unless that has a damaged CRL.
+    fn install_in_file(&self, path: &Path, crl: &str) -> Result<(), Failure> {
+        let edit = |text: &[u8]| {
+            Ok(Crl::parse_pem(text).all(|old| old.is_ok()).then(|| with_crl(text, self.ca, crl)))
+        };
+        update_file(path, &self.server_files, edit).map(drop)
     }
 }
 
@@ -202,26 +170,7 @@ fn read_crls(path: &Path, ca: &Certificate) -> Result<Vec<Crl>, Failure> {
 pub(super) fn read_latest(path: &Path, ca: &Certificate) -> Result<Option<Crl>, Failure> {
     let crls = read_crls(path, ca)?;
     if crls.iter().any(is_jeton_crl) {
-        return Err(Failure::say(
-            "jeton signs its own CRL with the PKI's key, and OpenVPN uses only one CRL of each CA",
-            "give jeton a CA of its own, with `jeton ca new --parent PKI`",
-        ));
+        return Err(crl_install::shared_key());
     }
     Ok(crls.into_iter().max_by_key(Crl::this_update))
-}
-
-/// Returns `text` with `crl` in place of the CRLs of `ca`; `None` if a block is damaged. `crl` comes
-/// first, because `openssl crl` shows only the first CRL of a file.
-fn with_crl(text: &[u8], ca: &Certificate, crl: &str) -> Option<Vec<u8>> {
-    let mut content = crl.as_bytes().to_vec();
-    let mut start = 0;
-    for section in pem::sections(text, pem::CRL) {
-        let section = section.ok()?;
-        if Crl::from_der(&section.der).ok()?.is_from_key_of(ca) {
-            content.extend_from_slice(text.get(start..section.range.start)?);
-            start = text.len() - text.get(section.range.end..)?.trim_ascii_start().len();
-        }
-    }
-    content.extend_from_slice(text.get(start..)?);
-    Some(content)
 }

@@ -485,15 +485,18 @@ fn warns_before_the_steps_by_hand_if_their_crl_undoes_a_revocation() {
 #[test]
 fn the_steps_by_hand_name_the_place_that_each_server_reads() {
     const REVOKE: &str = "revoke the certificate 01 with the tools of the PKI in /a; then ";
-    const FILE: &str = "into /x.pem, which is the file that OpenVPN reads, and keep any CRLs of \
-                        other CAs there";
+    const FILE: &str = "with `jeton crl install FILE --openvpn /a.conf`";
     const YEARS: &str =
         ". Make the CRL valid for years, because OpenVPN refuses everyone once it expires";
     let file = || Some(CrlVerify::File("/x.pem".into()));
     let directory = Some(CrlVerify::Directory("/revoked".into()));
     for (crls, is_revoked, expected) in [
-        (vec![file(), file()], false, format!("{REVOKE}put a new CRL of that PKI {FILE}{YEARS}")),
-        (vec![file()], true, format!("put a new CRL of the PKI in /a {FILE}{YEARS}")),
+        (
+            vec![file(), file()],
+            false,
+            format!("{REVOKE}install a new CRL of that PKI {FILE}{YEARS}"),
+        ),
+        (vec![file()], true, format!("install a new CRL of the PKI in /a {FILE}{YEARS}")),
         (vec![directory], false, format!("{REVOKE}create the empty file /revoked/1")),
         (
             vec![None],
@@ -505,11 +508,22 @@ fn the_steps_by_hand_name_the_place_that_each_server_reads() {
         let mut facts = AccessFacts { refused: [serial(1)].into(), ..facts([]) };
         for crl in crls {
             let crl_prerequisite = crl.is_none().then(|| "add a line".to_owned());
-            facts.servers.push(ServerAdmission { crl, crl_prerequisite, ..server("a", "/a", &[]) });
+            let (file, base) = ("/a.conf".into(), server("a", "/a", &[]));
+            facts.servers.push(ServerAdmission { file, crl, crl_prerequisite, ..base });
         }
         let ways = facts.judge(&with_certificate(Some("/a"), is_revoked)).open_ways;
         assert_eq!(ways[0].remedy, expected);
     }
+}
+
+#[test]
+fn offers_no_command_that_needs_a_missing_key() {
+    let crl = Some(CrlVerify::File("/x.pem".into()));
+    let keyless = ServerAdmission { crl, lacks_ca_key: true, ..server("a", "/a", &[]) };
+    let ways = facts([keyless]).judge(&with_certificate(Some("/a"), false)).open_ways;
+    let expected = "revoke the certificate 01 with the tools of its PKI on the machine with the \
+                    CA's key, which is not in /a; then install a new CRL";
+    assert!(ways[0].remedy.starts_with(expected), "{}", ways[0].remedy);
 }
 
 #[test]

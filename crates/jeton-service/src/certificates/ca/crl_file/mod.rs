@@ -3,10 +3,12 @@
 //! The file may contain anything: the CRLs of several CAs, certificates, keys, comments. jeton
 //! removes only its own CRLs, among which `crl_choice` decides, and what `repair` finds damaged.
 //! `other_cas` decides which CRLs of other CAs have to come back, and `pem_block` finds CRLs in a text.
+//! `replacement` puts a new CRL of a PKI into the file.
 
 mod other_cas;
 mod pem_block;
 mod repair;
+pub(crate) mod replacement;
 
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{Certificate, pem};

@@ -11,6 +11,8 @@ use jeton_openvpn::pki::{read_certificates, servers_of};
 use jeton_openvpn::server::VpnServer;
 
 use super::{Machine, assert_refused, assert_revoked};
+use crate::certificates::ca::crl_file::replacement::with_crl;
+use crate::enforce::crl_update::update_file;
 use crate::enforce::pki::crl::CrlPlaces;
 use crate::enforce::pki::index_crl::IndexCrl;
 use crate::enforce::pki::revoker::read_index;
@@ -120,12 +122,14 @@ fn starts_again_if_the_service_writes_the_file_first() {
     let file = machine.site.path("crl.pem");
     let of_service = machine.site.pki("jeton").crl(10, &[5]);
     let mut writes = Some(format!("{}{of_service}", read(&file)));
-    let mut write_once = || writes.take().into_iter().for_each(|text| write(&file, &text));
 
     let ca = &read_certificates(&machine.pki.path("ca.crt"))[0];
-    let places = CrlPlaces::read(&machine.pki.dir, ca, &[]).unwrap();
     let new = machine.pki.crl(0, &[1]);
-    places.install_in_file(&file, &new, &mut write_once).unwrap();
+    let edit = |text: &[u8]| {
+        writes.take().into_iter().for_each(|other| write(&file, &other));
+        Ok(Some(with_crl(text, ca, &new)))
+    };
+    update_file(&file, &[], edit).unwrap();
     assert_eq!(read(&file), format!("{new}{of_service}"));
 }
 

@@ -1,5 +1,7 @@
 //! `jeton crl`: the certificates of revoked devices, for the VPN server.
 
+mod install;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -23,6 +25,7 @@ use crate::client::public::PublicClient;
 const EXAMPLES: &str = "\
 Examples:
   jeton crl | openssl crl -noout -text      # show which certificates are revoked
+  jeton crl install                         # give your PKI's new CRL to the VPN server
   jeton crl follow --to /etc/openvpn/server/crl.pem --url https://vpn.example.com \\
       --ca-cert jeton-ca.crt                # on the VPN server, as a service that always runs
 
@@ -32,7 +35,7 @@ reads it at each new connection.";
 /// How often to ask for the CRL. The public listener holds no request open, because anyone can send one.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// Print jeton's CRL, or keep it current on a VPN server
+/// Print jeton's CRL, or install a CRL on a VPN server
 ///
 /// `jeton device revoke` adds the certificate of a device to the certificate revocation list (CRL).
 /// The VPN server refuses the device once it has that CRL.
@@ -43,12 +46,13 @@ pub(crate) struct CrlArgs {
     command: Option<CrlCommand>,
 
     /// Where users download profiles [default: public_url in jeton.toml]
-    #[arg(long, global = true, value_name = "URL", value_hint = ValueHint::Url)]
+    #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
     url: Option<PublicUrl>,
 }
 
 #[derive(Subcommand)]
 enum CrlCommand {
+    Install(install::InstallCrlArgs),
     Follow(FollowCrlArgs),
 }
 
@@ -65,6 +69,10 @@ struct FollowCrlArgs {
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     to: PathBuf,
 
+    /// Where users download profiles [default: public_url in jeton.toml]
+    #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
+    url: Option<PublicUrl>,
+
     /// Read the CRL from this file, which the service on this machine writes: `gate.crl` in
     /// jeton.toml
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, conflicts_with = "url")]
@@ -75,24 +83,26 @@ struct FollowCrlArgs {
     ca_cert: Option<PathBuf>,
 }
 
-pub(crate) fn run(args: CrlArgs, global: &Global) -> Result<(), Failure> {
-    if let Some(CrlCommand::Follow(follow)) = &args.command
-        && let Some(from) = &follow.from
-    {
-        return follow.run(global, &|| read_node_copy(from));
-    }
-    let url = match args.url {
-        Some(url) => url,
-        None => {
-            let config = global.load()?;
-            config.public_url.clone().ok_or_else(|| config.missing("public_url"))?
+pub(crate) fn run(args: &CrlArgs, global: &Global) -> Result<(), Failure> {
+    match &args.command {
+        None => output::show(&client(args.url.as_ref(), global)?.crl()?),
+        Some(CrlCommand::Install(args)) => install::run(args, global),
+        Some(CrlCommand::Follow(args)) => {
+            if let Some(from) = &args.from {
+                return args.run(global, &|| read_node_copy(from));
+            }
+            let client = client(args.url.as_ref(), global)?;
+            args.run(global, &|| client.crl())
         }
-    };
-    let client = PublicClient::new(&url);
-    match args.command {
-        None => output::show(&client.crl()?),
-        Some(CrlCommand::Follow(args)) => args.run(global, &|| client.crl()),
     }
+}
+
+fn client(url: Option<&PublicUrl>, global: &Global) -> Result<PublicClient, Failure> {
+    if let Some(url) = url {
+        return Ok(PublicClient::new(url));
+    }
+    let config = global.load()?;
+    Ok(PublicClient::new(config.public_url.as_ref().ok_or_else(|| config.missing("public_url"))?))
 }
 
 /// Reads the file of `--from`, which the service's user can replace.

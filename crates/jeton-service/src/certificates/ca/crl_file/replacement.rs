@@ -1,0 +1,206 @@
+//! Replaces the CRLs of one CA in a file, and decides whether an administrator's CRL may do that.
+//! Pure.
+
+use std::collections::BTreeSet;
+
+use jeton_core::text::encoding;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::{Certificate, Crl, PkiSerial, is_jeton_crl, name, pem};
+use x509_cert::der::oid::db::rfc5280::ID_CE_DELTA_CRL_INDICATOR;
+
+use super::pem_block::finish_line;
+use super::repair::repair;
+
+/// The most CRLs in the file to install. Each is compared with each other.
+pub(crate) const NEW_CRLS_MAX: usize = 100;
+
+/// Why a CRL is not installed.
+#[derive(Debug, Eq, PartialEq)]
+pub(crate) enum CrlRefusal {
+    /// The input has a damaged CRL, or none.
+    Unreadable,
+    TooMany,
+    /// The input has only CRLs of jeton's CAs.
+    Own,
+    Delta,
+    Expired(UnixSeconds),
+    Future(UnixSeconds),
+    /// A different CRL with this date is in effect, and the new CRL is not later.
+    NotLater(UnixSeconds),
+    /// The new CRL is missing these revocations.
+    Drops(BTreeSet<PkiSerial>),
+    /// jeton signs its own CRL with the same key, and OpenVPN uses only one CRL of each CA.
+    SharedKey,
+    /// The server's file has a damaged certificate or key.
+    OtherDamage,
+}
+
+/// Returns the latest CRL of each CA in `input`, except those of jeton's CAs. `input` is in PEM or
+/// DER.
+pub(crate) fn parse_new_crls(input: &[u8], now: UnixSeconds) -> Result<Vec<Crl>, CrlRefusal> {
+    // PowerShell writes UTF-16 when it redirects output.
+    let converted = encoding::from_utf16(input);
+    let repaired = repair(converted.as_ref().map_or(input, |text| text.as_bytes()));
+    let all: Result<Vec<_>, _> = Crl::parse_pem(&repaired.text).collect();
+    let all = all.ok().filter(|all| !all.is_empty() && !repaired.has_lost_crl);
+    let all = all.ok_or(CrlRefusal::Unreadable)?;
+    if all.len() > NEW_CRLS_MAX {
+        return Err(CrlRefusal::TooMany);
+    }
+
+    let mut latest = Vec::new();
+    for crl in all.iter().filter(|crl| !is_jeton_crl(crl)) {
+        if crl.extension(ID_CE_DELTA_CRL_INDICATOR).is_some() {
+            return Err(CrlRefusal::Delta);
+        }
+        let date = crl.this_update();
+        if all.iter().any(|other| name_same_ca(crl, other) && other.this_update() > date) {
+            continue;
+        }
+        if date > now {
+            return Err(CrlRefusal::Future(date));
+        }
+        if let Some(expiry) = crl.next_update().filter(|expiry| *expiry <= now) {
+            return Err(CrlRefusal::Expired(expiry));
+        }
+        latest.push(crl.clone());
+    }
+    if latest.is_empty() { Err(CrlRefusal::Own) } else { Ok(latest) }
+}
+
+/// Many CAs have the name `Easy-RSA CA`, so the identifier of the key counts too.
+fn name_same_ca(left: &Crl, right: &Crl) -> bool {
+    name::is_equivalent(left.issuer(), right.issuer())
+        && left.authority_key_id() == right.authority_key_id()
+}
+
+/// A new CRL, and the CA that has signed it.
+#[derive(Clone, Debug)]
+pub(crate) struct CrlReplacement {
+    pub(crate) crl: Crl,
+    pub(crate) ca: Certificate,
+    /// The revocations that `crl` may leave out; `None` for all.
+    pub(crate) may_drop: Option<BTreeSet<PkiSerial>>,
+}
+
+/// The new content of a server's file.
+#[derive(Debug)]
+pub(crate) struct ReplacedCrls {
+    pub(crate) text: Vec<u8>,
+    /// Whether something unreadable was removed.
+    pub(crate) was_damaged: bool,
+}
+
+/// Returns `file` with each of the `replacements`. `kept` is jeton's copy of the file's CRLs, and
+/// `trusted` are the CAs of the servers that read the file.
+pub(crate) fn replace_crls(
+    file: &[u8],
+    kept: &[u8],
+    replacements: &[CrlReplacement],
+    trusted: &[Certificate],
+    now: UnixSeconds,
+) -> Result<ReplacedCrls, CrlRefusal> {
+    let repaired = repair(file);
+    if repaired.has_other_damage {
+        return Err(CrlRefusal::OtherDamage);
+    }
+    let mut text = repaired.text;
+    let mut was_damaged = repaired.has_lost_crl;
+    if memchr::memmem::find(&text, b"-----BEGIN ").is_none() {
+        was_damaged |= !text.trim_ascii().is_empty();
+        text.clear();
+    }
+
+    let mut kept: Vec<_> = Crl::parse_pem(kept).flatten().collect();
+    for new in replacements {
+        let is_of_ca = |crl: &Crl| crl.is_from_key_of(&new.ca);
+        let present: Vec<_> = Crl::parse_pem(&text).flatten().filter(is_of_ca).collect();
+        if matches!(present.as_slice(), [only] if is_same_list(only, &new.crl)) {
+            continue;
+        }
+        // A running server may still have what the file has lost.
+        let known: Vec<_> = present.iter().chain(kept.iter().filter(|crl| is_of_ca(crl))).collect();
+        new.check(&known, now)?;
+        text = with_crl(&text, &new.ca, &new.crl.to_pem());
+    }
+
+    // Once the file has any CRL, OpenVPN admits all certificates of a CA whose CRL is missing.
+    kept.sort_by_key(|crl| std::cmp::Reverse(crl.this_update()));
+    let mut present: Vec<_> = Crl::parse_pem(&text).flatten().collect();
+    for crl in kept {
+        let is_needed = is_jeton_crl(&crl) || trusted.iter().any(|ca| crl.may_be_signed_by(ca));
+        let is_replaced = replacements.iter().any(|new| crl.is_from_key_of(&new.ca))
+            || present.iter().any(|other| name_same_ca(&crl, other));
+        if is_needed && !is_replaced && crl.this_update() <= now {
+            finish_line(&mut text);
+            text.extend_from_slice(crl.to_pem().as_bytes());
+            present.push(crl);
+        }
+    }
+    Ok(ReplacedCrls { text: without_blank_lines(&text), was_damaged })
+}
+
+impl CrlReplacement {
+    /// Fails unless the new CRL may replace the `known` CRLs of its CA.
+    fn check(&self, known: &[&Crl], now: UnixSeconds) -> Result<(), CrlRefusal> {
+        if known.iter().any(|crl| is_jeton_crl(crl)) {
+            return Err(CrlRefusal::SharedKey);
+        }
+        // A CRL from a wrong clock does not outrank the new CRL, but its revocations count.
+        let in_effect = known.iter().map(|crl| crl.this_update()).filter(|at| *at <= now).max();
+        let listed = serials(&self.crl);
+        let mut dropped = BTreeSet::<PkiSerial>::new();
+        for crl in known.iter().filter(|crl| Some(crl.this_update()) >= in_effect) {
+            let date = crl.this_update();
+            if (self.crl.this_update()..=now).contains(&date) && !is_same_list(crl, &self.crl) {
+                return Err(CrlRefusal::NotLater(date));
+            }
+            dropped.extend(serials(crl).difference(&listed));
+        }
+
+        dropped.retain(|serial| self.may_drop.as_ref().is_some_and(|may| !may.contains(serial)));
+        if dropped.is_empty() { Ok(()) } else { Err(CrlRefusal::Drops(dropped)) }
+    }
+}
+
+fn serials(crl: &Crl) -> BTreeSet<PkiSerial> {
+    crl.serials().filter_map(PkiSerial::from_bytes).collect()
+}
+
+/// Returns `true` if two CRLs of a CA have the same effect. Each ECDSA signature is different, even
+/// of the same content.
+fn is_same_list(left: &Crl, right: &Crl) -> bool {
+    (left.this_update(), left.next_update()) == (right.this_update(), right.next_update())
+        && serials(left) == serials(right)
+}
+
+/// Returns `text` with `crl` in place of the CRLs of `ca`. `crl` comes first, because `openssl crl`
+/// shows only the first CRL of a file.
+pub(crate) fn with_crl(text: &[u8], ca: &Certificate, crl: &str) -> Vec<u8> {
+    let mut content = crl.as_bytes().to_vec();
+    let mut start = 0;
+    for section in pem::sections(text, pem::CRL).flatten() {
+        if Crl::from_der(&section.der).is_ok_and(|old| old.is_from_key_of(ca)) {
+            content.extend_from_slice(text.get(start..section.range.start).unwrap_or_default());
+            start = section.range.end;
+        }
+    }
+    content.extend_from_slice(text.get(start..).unwrap_or_default());
+    without_blank_lines(&content)
+}
+
+/// Removes the blank lines and byte order marks between PEM blocks, with which mbed TLS may load no
+/// CRL at all. Inside a block, a blank line ends the headers of an encrypted key.
+fn without_blank_lines(text: &[u8]) -> Vec<u8> {
+    let mut rest = Vec::with_capacity(text.len());
+    let mut is_in_block = false;
+    for line in text.split_inclusive(|byte| *byte == b'\n').map(encoding::without_bom) {
+        is_in_block |= line.starts_with(b"-----BEGIN ");
+        if is_in_block || !line.trim_ascii().is_empty() {
+            rest.extend_from_slice(line);
+        }
+        is_in_block &= !line.starts_with(b"-----END ");
+    }
+    finish_line(&mut rest);
+    rest
+}

@@ -1,0 +1,125 @@
+//! `jeton ca trust`.
+
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_service::certificates::ca::{CertificateChain, NewAuthority, renew};
+
+use super::{RESTART, changing_nothing, installed, parse, pipe, terminal};
+use crate::cli::command::ca::TrustArgs;
+use crate::cli::global::Global;
+use crate::dialog::DialogOptions;
+use crate::dialog::tests::{RunRecord, ScriptedConsole};
+use crate::host::model_programs;
+use crate::setup::tests::model::{CONF, ModelMachine};
+use crate::test_machine::{DAY_S, assert_has};
+
+const OWN: &str = "node/ca/ca.crt";
+
+/// Returns a machine whose server has its own copy of the PKI's CA, and on which jeton's CA is a root.
+fn with_separate_root() -> ModelMachine {
+    let model = installed("");
+    model
+        .machine
+        .write("vpn/ca.crt", &format!("# ours\n\n{}", model.machine.read("vpn/pki/ca.crt")));
+    model.machine.append(CONF, "ca ca.crt");
+    model.machine.write_ca("node/ca", &new_root("jeton CA"));
+    model
+}
+
+fn new_root(name: &str) -> NewAuthority {
+    let now = SystemClock.now();
+    NewAuthority::root(name, now, now.plus(DAY_S)).unwrap()
+}
+
+fn trust(model: &ModelMachine, options: &str, console: ScriptedConsole) -> RunRecord {
+    let args: TrustArgs = parse(&options.replace('@', model.machine.path("").to_str().unwrap()));
+    let mut global = Global::default();
+    global.config = Some(model.machine.path("node/jeton.toml"));
+    console.record(DialogOptions::default(), |dialog| args.run(&global, dialog))
+}
+
+#[test]
+fn a_separate_root_and_the_server_get_each_other_once() {
+    let model = with_separate_root();
+    let read = |name| model.machine.read(name);
+    let (server, own) = (read("vpn/ca.crt"), read(OWN));
+
+    let run = trust(&model, "", terminal(&[])).succeeded();
+    assert_eq!(read("vpn/ca.crt"), format!("{server}{own}"));
+    assert_eq!(read(OWN), format!("{own}{}", read("vpn/pki/ca.crt")));
+    assert_eq!(
+        [read("vpn/ca.crt.before-jeton"), read("node/ca/ca.crt.before-jeton")],
+        [server, own]
+    );
+    assert_eq!((run.questions.len(), model_programs::take_commands()), (1, vec![RESTART.into()]));
+
+    let again = changing_nothing(&model, || trust(&model, "--restart-openvpn", pipe()));
+    assert!(again.succeeded().says_nothing_changes());
+}
+
+#[test]
+fn restarts_only_with_an_answer_or_the_option() {
+    for (options, console, restarts) in
+        [("", pipe(), false), ("", terminal(&["n"]), false), ("--restart-openvpn", pipe(), true)]
+    {
+        let model = with_separate_root();
+        let run = trust(&model, options, console).succeeded();
+        assert_eq!(model_programs::take_commands() == [RESTART], restarts);
+        assert_eq!(run.screen.contains(RESTART), !restarts, "{}", run.screen);
+    }
+}
+
+#[test]
+fn a_renewed_root_replaces_the_old_one_in_both_files() {
+    let model = with_separate_root();
+    let second = model.machine.write_ca("second", &new_root("second"));
+    let old = model.machine.read("second/ca.crt");
+    model.machine.append(OWN, old.trim_end());
+    trust(&model, "@/second", pipe()).succeeded();
+
+    let (chain, now) =
+        (CertificateChain::read(&model.machine.path("second/ca.crt")), SystemClock.now());
+    let new = renew(&chain.unwrap(), &second, now, now.plus(9 * DAY_S)).unwrap();
+    model.machine.write("renewed.crt", &new);
+    trust(&model, "@/renewed.crt", pipe()).succeeded();
+    for text in ["vpn/ca.crt", OWN].map(|file| model.machine.read(file)) {
+        assert!(!text.contains(&old) && text.contains(new.lines().nth(1).unwrap()), "{text}");
+    }
+}
+
+#[test]
+fn changes_nothing_if_any_file_cannot_get_what_it_needs() {
+    type Change = fn(&ModelMachine);
+    let cases: [(&str, Change, &str); 7] = [
+        ("", |model| model.machine.append(CONF, "ca pki/ca.crt"), "is inside the PKI"),
+        (
+            "",
+            |model| {
+                model.machine.remove("vpn/ca.crt");
+                model.machine.link("vpn/ca.crt", "pki/ca.crt");
+            },
+            "is inside the PKI",
+        ),
+        (
+            "",
+            |it| {
+                it.machine
+                    .append(CONF, &format!("<ca>\n{}</ca>", it.machine.read("vpn/pki/ca.crt")));
+            },
+            "is inline",
+        ),
+        (
+            "",
+            |model| model.machine.append("vpn/ca.crt", &new_root("jeton CA").certificates),
+            "named \"jeton CA\" with another key",
+        ),
+        ("", |model| model.machine.remove(OWN), "there is no CA"),
+        ("@/vpn/pki/issued/alice.crt", |_| (), "is not a CA"),
+        ("@/vpn/pki/crl.pem", |_| (), "crl.pem"),
+    ];
+    for (options, change, expected) in cases {
+        let model = with_separate_root();
+        change(&model);
+        let run = changing_nothing(&model, || trust(&model, options, pipe()));
+        assert_has(run.failure.unwrap().reason(), expected);
+    }
+}

@@ -1,0 +1,140 @@
+//! One run of `jeton ca trust`: changes the files, and offers the restart as `setup` does.
+
+use std::collections::BTreeSet;
+
+use jeton_core::failure::Failure;
+use jeton_openvpn::findings::ServerInspection;
+use jeton_openvpn::server::{Restart, VpnServer};
+
+use crate::dialog::{Dialog, NOTHING_TO_CHANGE};
+use crate::host::restart::{self, RestartReasons, WaitingCost};
+use crate::host::systemd::{self, ServerStart};
+use crate::host::wording;
+use crate::server_edit::ca_bundle::BundleChange;
+use crate::server_edit::ca_trust::{CaFileEdit, TrustPlan};
+use crate::server_edit::server_file::ServerFile;
+
+/// Carries out `plan`. With `restarts`, it restarts the `servers` that need it without asking.
+pub(crate) fn trust(
+    plan: &TrustPlan,
+    servers: &[VpnServer],
+    restarts: bool,
+    dialog: &Dialog<'_>,
+) -> Result<(), Failure> {
+    // An inspection records what a process has loaded, so it has to come before the change.
+    let mut waiting: Vec<_> =
+        servers.iter().filter(|server| awaits_restart(server, plan)).collect();
+
+    let mut done = Vec::new();
+    for edit in &plan.edits {
+        let copy = edit.before.copy_path();
+        match edit.carry_out() {
+            Ok(after) => done.push((edit, after, copy)),
+            Err(failure) => {
+                done.iter().try_for_each(|(edit, after, _)| after.put_back(&edit.before))?;
+                return Err(failure);
+            }
+        }
+    }
+    for (edit, _, copy) in &done {
+        dialog.show(&format!("{}. The old file is {}.\n", describe(edit), copy.display()))?;
+    }
+    if done.is_empty() {
+        dialog.show(NOTHING_TO_CHANGE)?;
+    }
+    for server in &plan.unverifiable {
+        dialog.say(&format!(
+            "warning: the CA that has signed the certificate of {} is neither in its `ca` nor in \
+             jeton's ca.crt\nhint: add it to jeton's ca.crt, or to `<ca>` in the client template",
+            server.display()
+        ));
+    }
+
+    let units = active_units(&waiting);
+    let reasons = restart_reasons(plan);
+    if let Some(offer) = restart::offer(&units, &reasons)
+        && (restarts
+            || dialog.choose(&offer.reason, &offer.question, offer.is_recommended)? == Some(true))
+    {
+        let files: Vec<_> = done.iter().map(|(edit, after, _)| (&edit.before, after)).collect();
+        restart_all(units.iter().map(|(unit, _)| unit.as_str()), &files, dialog)?;
+        waiting.retain(|server| active_unit(server).is_none());
+    }
+    for server in waiting {
+        let how = match active_unit(server) {
+            Some(unit) => format!("it: systemctl restart {unit}"),
+            None => format!("the server of {}.", server.file.display()),
+        };
+        let cost = reasons.consequence().unwrap_or_default();
+        dialog.say(&format!("Until OpenVPN restarts, {cost}. Restart {how}"));
+    }
+    if plan.edits.iter().any(|edit| edit.servers.is_empty()) {
+        dialog.say("If jeton is running, reload it: systemctl reload jeton, or kill -HUP.");
+    }
+    Ok(())
+}
+
+/// Returns `true` if `plan` changes the `ca` of `server`, or if an earlier change may not be loaded.
+fn awaits_restart(server: &VpnServer, plan: &TrustPlan) -> bool {
+    let is_outdated = match ServerInspection::read(server.clone()).restart() {
+        Restart::NotNeeded => false,
+        Restart::Pending(options) => options.contains("ca"),
+        Restart::Unknown | Restart::KeysUnknown => true,
+    };
+    is_outdated || plan.edits.iter().any(|edit| edit.servers.contains(&server.file))
+}
+
+fn active_unit(server: &VpnServer) -> Option<String> {
+    systemd::unit_for(server).filter(|unit| systemd::is_active(unit))
+}
+
+fn active_units(servers: &[&VpnServer]) -> Vec<(String, restart::Outage)> {
+    let with_outage = |server: &&VpnServer| Some((active_unit(server)?, systemd::outage(server)));
+    servers.iter().filter_map(with_outage).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+fn restart_reasons(plan: &TrustPlan) -> RestartReasons {
+    let at_servers = plan.edits.iter().filter(|edit| !edit.servers.is_empty());
+    let changes = at_servers.flat_map(|edit| &edit.changes).map(|(_, change)| *change);
+    RestartReasons::from_iter([match changes.min() {
+        // What an earlier run has changed is unknown.
+        Some(BundleChange::AddedRoot) | None => WaitingCost::DevicesRefused,
+        Some(BundleChange::Renewed) => WaitingCost::OldCaExpires,
+        Some(BundleChange::AddedIntermediate) => WaitingCost::SomeAppsRefused,
+    }])
+}
+
+/// Restarts the `units`. If one does not start, the `files` get back their content from before.
+fn restart_all<'a>(
+    units: impl Iterator<Item = &'a str>,
+    files: &[(&ServerFile, &ServerFile)],
+    dialog: &Dialog<'_>,
+) -> Result<(), Failure> {
+    for unit in units {
+        match systemd::restart_server(unit) {
+            ServerStart::Serving => {}
+            silent @ ServerStart::Silent => {
+                dialog.say(&format!("{unit} {}: connect to it once.", silent.again()));
+            }
+            ServerStart::Down => {
+                let mut cause = format!("{unit} did not start");
+                if !files.is_empty() {
+                    files.iter().try_for_each(|(before, after)| after.put_back(before))?;
+                    let state = systemd::restart_server(unit).again();
+                    cause = format!("{cause}. The old files are restored, and the server {state}");
+                }
+                return Err(Failure::say(cause, systemd::see_log(unit)));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn describe(edit: &CaFileEdit) -> String {
+    let mut gains = Vec::new();
+    for (ca, change) in &edit.changes {
+        let renewed = if *change == BundleChange::Renewed { "renewed " } else { "" };
+        gains.push(format!("the {renewed}CA {ca}"));
+    }
+    format!("{} now has {}", edit.before.path().display(), wording::listed(&gains))
+}
