@@ -95,6 +95,7 @@ class Durability(Case):
             "config example": [],
             "config grant": [],
             "crl install": ["--openvpn", at / "other"],
+            "device assign": ["--as-named", "--yes"],
             "device label": ["alice", "laptop"],
             "device list": [],
             "device renew": ["--from-pki"],

@@ -21,6 +21,7 @@ class Years(test_guides.Guide):
 
     def test_old_and_new_profiles_connect_after_the_root_is_renewed(self):
         old = self.profile_of("alice")
+        self.must("systemctl start openvpn-server@server")
         self.follow("ca.md", "Renew the root CA")
         new = self.profile_of("bob")
         root = self.file("/etc/openvpn/server/ca.crt").read_text()
