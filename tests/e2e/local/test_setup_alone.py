@@ -298,4 +298,6 @@ class Setup(Case):
         must(["curl", "-fsk", f"{place.url}/rest/GetProfileViaToken?token={token}"])
         place.jeton("revoke", "--downloads", "--wait", "0", token)
         wait_until("the rule", lambda: rules.exists() and rules.read_text().count("\n") > 2)
-        self.assertIn("easyrsa revoke alice\n", place.setup("--undo", "--dry-run").stderr)
+        said = place.setup("--undo", "--dry-run").stderr
+        self.assertIn("revoke the certificates of alice with the CA", said)
+        self.assertNotIn("easyrsa", said)
