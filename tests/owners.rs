@@ -47,7 +47,7 @@ fn each_form_gives_owners_and_a_wrong_one_changes_nothing() {
     let edited = table.replacen(",gus,", ",carl,", 1).replacen(",alice,", ",,", 1);
     fs::write(node.join("owners.csv"), edited).unwrap();
     expect(node, "device assign --csv owners.csv", true, "assigned 2 certificates; 1 certificate");
-    expect(node, "device list --user carl", true, "carl.pki-");
+    assert!(expect(node, "device list --user carl", true, "carl.pki-").contains("(gus)"));
     expect(node, "device assign gus --user dora", true, "now belongs to dora");
     expect(node, "user block gus --wait 0", false, "named gus belongs to dora");
 

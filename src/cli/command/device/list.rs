@@ -4,7 +4,7 @@ use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_service::api::people::DeviceInfo;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::output;
@@ -88,9 +88,19 @@ pub(in crate::cli::command) fn for_people(devices: &[DeviceInfo]) -> Table {
             ("last seen", |device| {
                 last_seen_text(device.connected, device.last_seen, device.never_seen).into()
             }),
-            ("label", |device| json!(device.label)),
+            ("label", label_or_common_name),
         ],
     )
+}
+
+/// An assigned certificate is listed under its owner, so only its common name says which one it is.
+fn label_or_common_name(device: &DeviceInfo) -> Value {
+    match &device.common_name {
+        Some(name) if device.label.as_str().is_empty() && name != device.user.as_str() => {
+            format!("({name})").into()
+        }
+        _ => json!(device.label),
+    }
 }
 
 /// Returns `connected`, a time, `never` or `unknown`.
