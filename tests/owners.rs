@@ -81,3 +81,16 @@ fn a_certificate_of_the_pki_is_delivered_only_to_its_owner() {
     expect(node, "device assign alice --user alice", true, "");
     assert_eq!(fetch(node, &link).0, 200);
 }
+
+#[test]
+fn a_block_of_a_mistyped_name_is_recorded_but_fails() {
+    let server = ServerWithGuest::new();
+    let node = &server.node();
+    for _ in 0..2 {
+        expect(node, "user block ailce --wait 0", false, "run `jeton user block alice`");
+    }
+    expect(node, "user unblock ailce", true, "unblocked ailce");
+    expect(node, "user block zachary --wait 0", true, "zachary");
+    fs::write(node.join("left.csv"), "user\nailce\n").unwrap();
+    expect(node, "user block --csv left.csv --yes --wait 0", true, "alice still has access");
+}

@@ -38,7 +38,7 @@ If the user can still connect in a way that jeton cannot stop, such as with a pa
 an exported profile, the output says what you must do.
 
 Exit codes: 0 the users are out, or jeton lists what it could not check; 1 a user can still
-connect, or the block failed. The first line of the output says which.";
+connect, a name seems to be mistyped, or the block failed.";
 
 const UNBLOCK_EXAMPLES: &str = "\
 Examples:
@@ -51,7 +51,7 @@ Examples:
 /// links that are minted offline. The revoked links and devices stay revoked even then.
 ///
 /// On a terminal and without --format, jeton asks before it blocks an unknown name that resembles a
-/// known one.
+/// known one. Otherwise it blocks that name, and fails if the known user still has access.
 #[derive(clap::Args)]
 #[command(after_help = BLOCK_EXAMPLES)]
 pub(super) struct BlockArgs {
@@ -151,14 +151,14 @@ fn block_named(
     node: &AdminClient,
     config: &Config,
 ) -> Result<(), Failure> {
-    // Scripts block a name before it has anything, so only a person is asked.
     let may_ask = args.format.is_none() && question::is_possible() && io::stdout().is_terminal();
     let typos = if may_ask { possible_typos(node, users) } else { Vec::new() };
 
     // An open question must not delay the block of the other users.
     let is_certain = |user: &&UserName| typos.iter().all(|typo| typo.typed != **user);
     let certain: Vec<_> = users.iter().filter(is_certain).cloned().collect();
-    let first = block_and_show(&certain, args, node, config);
+    let first = block_and_show(&certain, args, node, config)
+        .and_then(|typos| typos.first().map_or(Ok(()), |typo| Err(mistyped(typo))));
 
     let (mut confirmed, mut declined) = (Vec::new(), Vec::new());
     for PossibleTypo { typed, meant } in typos {
@@ -173,20 +173,29 @@ fn block_named(
     first.and(second)?;
 
     let Some(PossibleTypo { meant, .. }) = declined.first() else { return Ok(()) };
-    Err(Failure::say(
-        format!("not blocked: {}", some_of(declined.iter().map(|typo| typo.typed.as_str()))),
-        format!("if you meant {meant}, run `jeton user block {}`", shell::operand(meant.as_str())),
-    ))
+    let names = some_of(declined.iter().map(|typo| typo.typed.as_str()));
+    Err(Failure::say(format!("not blocked: {names}"), block_instead(meant)))
 }
 
+/// Returns the failure for a name that is blocked, so that a script notices the user who is not.
+pub(super) fn mistyped(PossibleTypo { typed, meant }: &PossibleTypo) -> Failure {
+    let cause = format!("jeton knows no user {typed}, and {meant} still has access");
+    Failure::say(cause, block_instead(meant))
+}
+
+fn block_instead(meant: &UserName) -> String {
+    format!("if you meant {meant}, run `jeton user block {}`", shell::operand(meant.as_str()))
+}
+
+/// Returns the names that seem to be mistyped.
 fn block_and_show(
     users: &[UserName],
     args: &BlockArgs,
     node: &AdminClient,
     config: &Config,
-) -> Result<(), Failure> {
+) -> Result<Vec<PossibleTypo>, Failure> {
     if users.is_empty() {
-        return Ok(());
+        return Ok(Vec::new());
     }
     let outcome = block_users(users, &[], args.wait, node, config)?;
     match args.format.unwrap_or(ChangeFormat::Text) {
@@ -197,7 +206,7 @@ fn block_and_show(
             }
         }
     }
-    outcome.result.conclude()
+    outcome.result.conclude().map(|()| outcome.typos())
 }
 
 /// Blocks `users`, finishes the blocks of `blocked_before`, and waits once for all.
@@ -222,7 +231,7 @@ pub(super) fn block_users(
     }
     users.extend_from_slice(blocked_before);
 
-    // The names come from the command line, because root revokes only certificates with these names.
+    // Root limits the certificates with other names than these, so they must not come from the service.
     let named = users.iter().zip(&blocks);
     let targets = named.flat_map(|(user, info)| pki_targets(user, &info.open_ways)).collect();
     let query = VerdictQuery { users, ..VerdictQuery::default() };
@@ -236,6 +245,16 @@ pub(super) fn block_users(
 }
 
 impl BlockOutcome {
+    /// Returns the names that have nothing but their block, while a user with a similar name has access.
+    pub(super) fn typos(&self) -> Vec<PossibleTypo> {
+        let blocked: BTreeSet<_> = self.blocks.iter().map(|info| &info.user).collect();
+        let typo = |info: &BlockInfo| {
+            let meant = info.did_you_mean.clone().filter(|meant| !blocked.contains(meant))?;
+            Some(PossibleTypo { typed: info.user.clone(), meant })
+        };
+        self.blocks.iter().filter(|info| info.known == Some(false)).filter_map(typo).collect()
+    }
+
     /// Returns an object for each user.
     pub(super) fn to_json(&self) -> Vec<Value> {
         self.result.to_json(&self.blocks)

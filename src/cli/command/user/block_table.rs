@@ -9,7 +9,7 @@ use jeton_service::people::leavers::{self, PlannedBlock};
 use jeton_service::tables::leaver_table;
 use serde_json::json;
 
-use super::block::{BlockArgs, block_users};
+use super::block::{BlockArgs, block_users, mistyped};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
@@ -46,6 +46,8 @@ pub(super) fn run(
     } else {
         format!("\n{}", outcome.result.text())
     })?;
+    // A list of leavers usually has people who never used the VPN.
+    outcome.typos().iter().for_each(|typo| output::warn(mistyped(typo).reason()));
     outcome.result.conclude()
 }
 
