@@ -185,6 +185,11 @@ impl Device {
         matches!(self.id, DeviceId::Jeton(_)) || self.details.origin.is_some()
     }
 
+    /// Returns `true` for an older certificate with an owner of another name.
+    pub(crate) fn is_reassigned(&self) -> bool {
+        self.older.has_owner() && self.has_other_name()
+    }
+
     /// Returns `true` if the certificate is neither expired nor revoked.
     pub(crate) const fn is_working(&self) -> bool {
         !matches!(self.state, DeviceState::Expired | DeviceState::Revoked)

@@ -240,7 +240,8 @@ fn composed(name: &UserName) -> String {
 /// Returns `true` if all of a user's access comes from the installer, whose names need not be
 /// logins: `mira-laptop`, `branch-office`. A renewal link only repeats the certificate's name.
 fn has_only_older_certificates(person: &Person) -> bool {
-    let is_older = |device: &Device| !device.is_from_jeton();
+    // An administrator who has assigned a certificate to another name has chosen a login.
+    let is_older = |device: &Device| !device.is_from_jeton() && !device.is_reassigned();
     let has_working_certificate = person.working_devices().any(is_older);
     // A revoked device, such as that of a test download, gives no access.
     let is_left_over = |device: &Device| has_working_certificate && device.revoked_at.is_some();

@@ -187,6 +187,16 @@ fn spares_the_staff_under_their_other_names() {
 }
 
 #[test]
+fn only_an_owner_of_another_name_ends_the_protection_of_an_older_certificate() {
+    for (owner, expected) in [("client1", "client1:PkiOnly"), ("mira", "mira:Block")] {
+        let mut office = Office::new();
+        let certificate = office.pki("client1", 100, None);
+        office.assign(&certificate, owner);
+        assert_eq!(fates(&plan(&office.view(), &list("ann", "", ""))), expected);
+    }
+}
+
+#[test]
 fn a_revoked_device_does_not_end_the_protection_of_a_router() {
     let mut office = Office::new();
     office.pki("branch", 100, None);
