@@ -13,7 +13,16 @@ use crate::api::owners::NewOwner;
 
 /// Returns the assignments in the table at `path`, or on stdin for `-`. It skips rows without a user.
 pub fn read(path: &Path) -> Result<Vec<NewOwner>, Failure> {
-    read_file(path, "nothing was changed", |file| parse(file))
+    // The usual hints for these errors name options and columns of other commands.
+    let with_own_hint = |error| match error {
+        TableError::Empty
+        | TableError::NoColumn { .. }
+        | TableError::NoHeader { .. }
+        | TableError::NoUser { .. }
+        | TableError::RepeatedColumn { .. } => TableError::OfOwners(Box::new(error)),
+        other => other,
+    };
+    read_file(path, "nothing was changed", |file| parse(file).map_err(with_own_hint))
 }
 
 fn parse(file: impl Read) -> Result<Vec<NewOwner>, TableError> {
@@ -47,7 +56,9 @@ fn parse(file: impl Read) -> Result<Vec<NewOwner>, TableError> {
             (None, _) => {
                 errors.add(|| LineError::in_line(line.number, "it names no device".into()));
             }
-            (_, Err(error)) => errors.add(|| LineError::in_cell(line.number, "user", &error)),
+            (_, Err(error)) => errors.add(|| {
+                LineError::in_cell(line.number, "user", &error).with_hint("correct the name")
+            }),
         }
     }
     if errors.is_empty() { Ok(owners) } else { Err(TableError::Lines(errors)) }

@@ -112,6 +112,9 @@ pub(super) enum TableError {
     ActiveAndLeaving(String),
     #[error("line {line} has the name `{}`, with a domain", excerpt(name))]
     WindowsDomain { line: u64, name: String },
+    /// An error about the header of the table for `jeton device assign`.
+    #[error(transparent)]
+    OfOwners(Box<Self>),
     #[error("the list has only disabled accounts")]
     NoStaff,
     #[error("the list has {count} {what}, more than the limit of {STAFF_MAX}")]
@@ -207,6 +210,9 @@ impl TableError {
             }
             Self::ActiveAndLeaving(_) => "give each value either to --active or to --leaving",
             Self::WindowsDomain { .. } => "if the VPN's users have no domain, add --drop-domain",
+            Self::OfOwners(_) => {
+                "edit only the column `user` of `jeton device list --unassigned --format csv`"
+            }
             Self::NoStaff => "export all current staff",
             Self::TooManyPeople { .. } | Self::LongNames => {
                 "export only the people who may use the VPN"
