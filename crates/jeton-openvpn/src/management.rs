@@ -176,9 +176,13 @@ impl Management {
                 }
             })?;
             open.send(&password.ok_or(ManagementError::Unusable("its password is in no file"))?)?;
-            if !open.line()?.starts_with("SUCCESS") {
+            // After a wrong password, OpenVPN repeats its prompt, so no line may follow.
+            let mut answer = Vec::new();
+            open.0.read_until(b':', &mut answer)?;
+            if answer != b"SUCCESS:" {
                 return Err(ManagementError::Password);
             }
+            open.0.skip_until(b'\n')?;
             return Ok(open);
         }
 
@@ -410,8 +414,14 @@ mod tests {
         let (open, server) = scripted("");
         assert!(matches!(open, Err(ManagementError::Busy)));
         assert_eq!(io::read_to_string(server).unwrap(), "");
-        let (open, _server) = scripted("ENTER PASSWORD:ERROR: bad password\r\n");
-        assert!(matches!(open, Err(ManagementError::Password)));
+    }
+
+    #[test]
+    fn a_repeated_prompt_or_an_error_means_a_wrong_password() {
+        for answer in ["ENTER PASSWORD:", "ERROR: bad password\r\n"] {
+            let (open, _server) = scripted(&format!("ENTER PASSWORD:{answer}"));
+            assert!(matches!(open, Err(ManagementError::Password)), "{answer}");
+        }
     }
 
     #[test]
