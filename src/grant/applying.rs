@@ -10,6 +10,7 @@ use jeton_core::os::account::Account;
 use jeton_core::os::file_access::check_writers;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
+use jeton_openvpn::findings::record_process;
 use jeton_service::node::config::Config;
 
 use super::copying::CopyStore;
@@ -36,6 +37,9 @@ pub(super) fn apply(config: &Config, user: u32) -> Result<GrantReport, Failure> 
     // On a full disk, each copy that is missing gets a warning of its own.
     let _lock = store.as_ref().and_then(|store| store.lock().ok());
     let plan = GrantPlan::new(config, &account)?;
+    if !plan.to_open.is_empty() || !plan.to_close.paths.is_empty() {
+        config.openvpn.config.iter().for_each(|file| record_process(file));
+    }
 
     let mut run = GrantRun { account, plan: &plan, report: GrantReport::default() };
     let exposed = run.close();

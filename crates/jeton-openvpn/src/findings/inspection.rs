@@ -62,6 +62,9 @@ pub struct ServerInspection {
     /// Whether the process is older than its configuration.
     #[serde(skip)]
     pub is_config_newer: bool,
+    /// Whether only the `ctime` of a file keeps [`Self::restart`] from being `NotNeeded`.
+    #[serde(skip)]
+    pub(super) is_only_ctime_newer: bool,
     /// What only the reader watches: the server's secret files, and the directory of the process in
     /// `/proc` if a finding lasts until a restart removes it.
     #[serde(skip)]
@@ -295,7 +298,7 @@ impl ServerInspection {
         }
     }
 
-    fn read_certificates(&mut self, server: &VpnServer) {
+    pub(super) fn read_certificates(&mut self, server: &VpnServer) {
         self.trusted_cas = match &server.ca {
             Some(ca) => self.certificates_from(&ca.value),
             None => server.pkcs12.is_none().then(Vec::new),
@@ -309,7 +312,7 @@ impl ServerInspection {
         self.certificates = own.zip(extra).map(|(own, extra)| [own, extra].concat());
     }
 
-    fn read_control_keys(&mut self, server: &VpnServer) {
+    pub(super) fn read_control_keys(&mut self, server: &VpnServer) {
         for key in &server.control_keys {
             let digest = key.inline_digest.clone().or_else(|| {
                 let bytes = self.read_file(&key.file)?;
@@ -317,30 +320,6 @@ impl ServerInspection {
             });
             self.key_digests.push(digest);
         }
-    }
-
-    /// Notes what has changed since the process started.
-    fn compare_with(&mut self, server: &VpnServer, process: &ServerProcess) {
-        self.started_at = (process.started_ms / 1_000).try_into().ok().map(UnixSeconds::new);
-        self.is_config_newer = server.files.iter().any(|file| process.is_older_than(file));
-        self.is_crl_newer = server.crl_file().is_some_and(|file| process.is_older_than(file));
-
-        self.unpublished_stamps.extend(server.secret_files.iter().map(|it| FileStamp::new(it)));
-        let mut read_once = self.all_stamps();
-        // `ca` and `crl-verify` may name the same file, and jeton writes the CRL.
-        read_once.retain(|file| Some(&file.path) != server.crl_file());
-        let is_older = || read_once.iter().any(|file| process.is_older_than(&file.path));
-
-        let restart = Restart::find(server, process.id(), || {
-            let is_edited = server.files.iter().any(|file| process.is_older_than(file));
-            if !is_edited && is_older() {
-                Restart::KeysUnknown
-            } else {
-                Restart::by_dates(is_edited)
-            }
-        });
-        self.is_older = is_older() || !restart.is_not_needed();
-        self.restart = self.is_older.then_some(restart);
     }
 
     /// Reads `capath`, in which OpenSSL finds `HASH.0` and the CRL `HASH.r0`.

@@ -102,6 +102,7 @@ impl LoadedServers {
             && inspection.unread.is_empty()
         {
             if let Ok(earlier) = published.inspection {
+                inspection.keep_process_of(&earlier);
                 inspection.keep_pki_of(earlier);
             }
             return own;

@@ -2,6 +2,7 @@
 
 mod loading;
 mod pki;
+mod running;
 mod site;
 mod stopping;
 

@@ -88,6 +88,12 @@ impl ServerProcess {
         })
     }
 
+    /// Returns this process, as if it had started at `started_ms`.
+    #[cfg(test)]
+    pub(crate) fn own_as_started_at(started_ms: i64) -> Self {
+        Self { started_ms, ..Self::open(std::process::id()).unwrap() }
+    }
+
     /// Returns `false` for another program that was started through a link with this name, as any
     /// user can do with a setuid program.
     pub(super) fn executes(&self, program: &str) -> bool {
@@ -163,6 +169,14 @@ impl ServerProcess {
     pub(crate) fn is_older_than(&self, file: &Path) -> bool {
         let written = |data: fs::Metadata| data.mtime() * 1_000 + data.mtime_nsec() / 1_000_000;
         file.metadata().is_ok_and(|data| written(data) > self.started_ms + SLACK_MS)
+    }
+
+    /// Returns `true` if `file` may have been put in place after the process started. `mv` and `cp -p`
+    /// keep the date of a file, but not its `ctime`, which other permissions change as well.
+    pub(crate) fn may_predate(&self, file: &Path) -> bool {
+        let changed = |data: fs::Metadata| data.ctime() * 1_000 + data.ctime_nsec() / 1_000_000;
+        let link_and_target = [file.symlink_metadata(), file.metadata()].into_iter().flatten();
+        link_and_target.map(changed).any(|at| at > self.started_ms + SLACK_MS)
     }
 }
 
