@@ -5,6 +5,8 @@
 //!
 //! Source: OpenSSL 3.0, `crypto/x509/x509_vfy.c` and `v3_purp.c`.
 
+use std::collections::HashSet;
+
 use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 
@@ -182,10 +184,28 @@ impl Crl {
         encoded.iter().filter_map(decode).collect()
     }
 
-    /// Returns the CRL of `ca` that OpenSSL uses `now`: the latest valid CRL, or else the latest.
+    /// Returns the CRL of `ca` that OpenSSL uses `now`: the latest valid CRL, or else the latest. Of
+    /// two with one date, it uses the first.
     pub fn in_effect<'a>(crls: &'a [Self], ca: &Certificate, now: UnixSeconds) -> Option<&'a Self> {
         let candidates = crls.iter().filter(|crl| crl.names_issuer(ca));
-        candidates.max_by_key(|crl| (crl.is_valid_at(now), crl.this_update()))
+        candidates.rev().max_by_key(|crl| (crl.is_valid_at(now), crl.this_update()))
+    }
+
+    /// Returns the serial numbers that a server with this CRL refuses, even if it uses one of the
+    /// `others` of the same CA. Only a later date makes OpenSSL prefer a CRL for certain.
+    pub fn certain_serials<'a>(
+        &self,
+        others: impl IntoIterator<Item = &'a Self>,
+        now: UnixSeconds,
+    ) -> HashSet<&[u8]> {
+        let mut serials: HashSet<_> = self.serials().collect();
+        for other in others {
+            if self.this_update() <= other.this_update() && other.is_valid_at(now) {
+                let listed: HashSet<_> = other.serials().collect();
+                serials.retain(|serial| listed.contains(serial));
+            }
+        }
+        serials
     }
 
     fn is_valid_at(&self, now: UnixSeconds) -> bool {

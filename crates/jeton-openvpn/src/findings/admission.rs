@@ -245,7 +245,10 @@ fn refused_serials(
         Some(ca) => vec![ca.clone()],
         None => inspection.trusted_cas.as_deref().and_then(Certificate::decode).unwrap_or_default(),
     };
-    let in_crls = cas.iter().filter_map(|ca| Crl::in_effect(crls, ca, now)).flat_map(serials);
+    let in_crls = cas
+        .iter()
+        .flat_map(|ca| inspection.refused_by(crls, ca, now))
+        .filter_map(PkiSerial::from_bytes);
     let in_index = inspection.pki_revocations.iter().flat_map(|revoked| &revoked.certificates);
     let in_directory = in_index.filter(|entry| inspection.has_serial_file(&entry.serial));
     in_crls.chain(in_directory.filter_map(|entry| PkiSerial::from_bytes(&entry.serial))).collect()

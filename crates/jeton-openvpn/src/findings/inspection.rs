@@ -78,6 +78,9 @@ pub struct ServerInspection {
     pub(super) certificates: Option<Vec<String>>,
     #[serde(rename = "lists")]
     pub(super) crls: Option<Vec<String>>,
+    /// The CRLs that have left the file, and that the process may still prefer to those in it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) replaced_crls: Vec<String>,
     /// The CRLs of the `crl-verify` lines that a later line overrides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) ignored_crls: Vec<String>,
@@ -197,6 +200,7 @@ impl ServerInspection {
         }
 
         inspection.read_crls(&server);
+        inspection.read_replaced_crls(&server);
         inspection.read_ignored_crls(&server);
         inspection.read_ca_directory(&server);
         inspection.read_client_files(&server);
@@ -209,7 +213,7 @@ impl ServerInspection {
         if server.asks_gate() {
             inspection.low_task_limit = process.as_ref().and_then(task_limit::find_low);
         }
-        if inspection.is_older || inspection.low_task_limit.is_some() {
+        if inspection.awaits_next_process() {
             inspection.unpublished_stamps.extend(process.map(|it| FileStamp::new(&it.entry)));
         }
         Self { server, ..inspection }

@@ -37,8 +37,8 @@ fn missing_from_crl(side: &ServerSide<'_>, calendar: &Calendar) -> Option<VpnFin
         return None;
     }
     let ca = Certificate::decode(std::slice::from_ref(&revocations.ca))?.pop()?;
-    let crl = Crl::in_effect(&side.crls, &ca, calendar.now);
-    let listed: HashSet<_> = crl.into_iter().flat_map(Crl::serials).map(without_zeros).collect();
+    let refused = inspection.refused_by(&side.crls, &ca, calendar.now);
+    let listed: HashSet<_> = refused.into_iter().map(without_zeros).collect();
 
     let mut missing = Vec::new();
     for entry in &revocations.certificates {

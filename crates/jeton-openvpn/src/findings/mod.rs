@@ -65,7 +65,7 @@ mod stopping;
 mod stops;
 mod task_limit;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod tmp_dir;
 mod transport;
 mod trust;

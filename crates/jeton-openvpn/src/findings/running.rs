@@ -1,13 +1,16 @@
 //! The part of an inspection that is about the process of a server.
 
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::token::UnixSeconds;
+use jeton_core::x509::openssl::crls_in;
+use jeton_core::x509::{Certificate, Crl};
 
 use super::inspection::ServerInspection;
 use crate::server::process::ServerProcess;
-use crate::server::{Restart, VpnServer};
+use crate::server::{Restart, VpnServer, remember_crls};
 
 impl ServerInspection {
     /// Notes what has changed since the process started.
@@ -38,12 +41,41 @@ impl ServerInspection {
         self.restart = self.is_older.then_some(restart);
     }
 
+    /// Returns `true` if a part of this inspection holds only until the server is restarted.
+    pub(super) const fn awaits_next_process(&self) -> bool {
+        self.is_older || self.low_task_limit.is_some() || !self.replaced_crls.is_empty()
+    }
+
+    pub(super) fn read_replaced_crls(&mut self, server: &VpnServer) {
+        let Some(crls) = self.crls.as_deref().filter(|_| self.started_at.is_some()) else { return };
+        for replaced in remember_crls(server, &Crl::decode(crls)) {
+            self.replaced_crls.extend(crls_in(replaced.to_pem().as_bytes()));
+        }
+    }
+
+    /// Returns the serial numbers of `ca` that the server refuses, whichever CRL it uses. `crls` are
+    /// those in its file.
+    pub(super) fn refused_by<'a>(
+        &self,
+        crls: &'a [Crl],
+        ca: &Certificate,
+        now: UnixSeconds,
+    ) -> HashSet<&'a [u8]> {
+        let replaced = Crl::decode(&self.replaced_crls);
+        let others = crls.iter().chain(&replaced).filter(|crl| crl.names_issuer(ca));
+        Crl::in_effect(crls, ca, now)
+            .map(|crl| crl.certain_serials(others, now))
+            .unwrap_or_default()
+    }
+
     /// Takes from root's `earlier` inspection what only root can know about the same process.
     pub(super) fn keep_process_of(&mut self, earlier: &Self) {
         let server = &self.server;
         if server.process.is_some() && server.process != earlier.server.process {
             return;
         }
+        self.replaced_crls
+            .extend(earlier.crls.iter().flatten().chain(&earlier.replaced_crls).cloned());
 
         // jeton's own ACL entries change `ctime`, and only root has the record from before them.
         let is_compared =

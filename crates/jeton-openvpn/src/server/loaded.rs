@@ -67,7 +67,7 @@ impl Restart {
 
 /// Returns the file with the record of `server`; `None` unless this is root, and only root can have
 /// written that file.
-fn record_path(server: &VpnServer) -> Option<PathBuf> {
+pub(super) fn record_path(server: &VpnServer) -> Option<PathBuf> {
     if !geteuid().is_root() || check_writers(Path::new(RECORDS), &[]).is_err() {
         return None;
     }

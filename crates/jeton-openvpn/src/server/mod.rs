@@ -5,7 +5,7 @@
 //! `client_checks`, `key_check`, `pool` and `paths` say what it means. The result is plain data
 //! without secrets (`value`), so root can publish it for a node that may not read the files.
 //! `running` adds what the process of the server shows. `loaded` records what that process has
-//! loaded, and `restart` compares it with the files.
+//! loaded, and `restart` compares it with the files. `seen_crls` records the CRLs that it may keep.
 
 mod argument;
 mod client_checks;
@@ -25,6 +25,7 @@ mod queries;
 mod read;
 mod restart;
 mod running;
+mod seen_crls;
 #[cfg(test)]
 mod tests;
 mod transport;
@@ -43,6 +44,7 @@ pub(crate) use read::ROUTE_OPTIONS;
 pub use restart::Restart;
 pub use running::IMAGE_SETTINGS;
 pub(crate) use running::OtherProcess;
+pub use seen_crls::remember_crls;
 pub use transport::{DEFAULT_MTU, port_number};
 pub(crate) use transport::{DEFAULT_PORT, compresses, offered_ciphers, parse_version};
 pub use tunnel_names::{TunnelName, TunnelNames};

@@ -27,6 +27,25 @@ pub(super) const CASES: &[Case] = &[
     fault(PkiRevocationsMissing, "only an older CRL in the file has it", |site| {
         site.append("crl.pem", &site.ca.crl_during(day(-200)..day(99), &[&revoke(site, "bob")]));
     }),
+    fault(PkiRevocationsMissing, "only the last CRL of one date has it", |site| {
+        site.append("crl.pem", &site.ca.crl(&[&revoke(site, "bob")]));
+    }),
+    fault(PkiRevocationsMissing, "only the first CRL of one date has it", |site| {
+        site.write("crl.pem", &(site.ca.crl(&[&revoke(site, "bob")]) + &site.read("crl.pem")));
+    }),
+    absent(PkiRevocationsMissing, "both CRLs of one date have it", |site| {
+        let (bob, eve) = (revoke(site, "bob"), site.ca.client("eve"));
+        site.write("crl.pem", &(site.ca.crl(&[&bob]) + &site.ca.crl(&[&bob, &eve])));
+    }),
+    absent(PkiRevocationsMissing, "only earlier and future CRLs lack it", |site| {
+        site.write("crl.pem", &site.ca.crl_during(day(-3)..day(99), &[]));
+        site.append("crl.pem", &site.ca.crl_during(day(-2)..day(99), &[&revoke(site, "bob")]));
+        site.append("crl.pem", &site.ca.crl_during(day(1)..day(99), &[]));
+    }),
+    fault(PkiRevocationsMissing, "a replaced CRL of the same date lacks it", |site| {
+        site.append("crl.pem", &site.ca.crl(&[&revoke(site, "bob")]));
+        site.observe(|it| it.replaced_crls = vec![it.crls.as_mut().unwrap().remove(0)]);
+    }),
     fault(PkiRevocationsMissing, "there is no crl-verify", |site| {
         revoke(site, "bob");
         site.server_without("crl-verify");

@@ -1,7 +1,7 @@
 //! Tables of cases. Each case changes a healthy [`Site`], and says what becomes of one finding.
 
 mod loading;
-mod pki;
+pub(crate) mod pki;
 mod running;
 mod site;
 mod stopping;

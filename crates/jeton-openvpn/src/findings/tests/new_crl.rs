@@ -232,3 +232,13 @@ fn tells_the_pki_of_a_user_from_that_of_root() {
     let server = admission(&site);
     assert!(server.pki.is_some() && !server.has_pki_of_user);
 }
+
+#[test]
+fn a_server_refuses_only_what_all_crls_of_the_latest_date_list() {
+    let site = Site::new();
+    let [anna, bob] = ["anna", "bob"].map(|name| revoke(&site, name));
+    site.write("crl.pem", &(site.ca.crl(&[&anna]) + &site.ca.crl(&[&anna, &bob])));
+    assert_eq!(admission(&site).revoked.len(), 1);
+    site.append("crl.pem", &site.ca.crl_during(day(0)..day(9), &[&anna, &bob]));
+    assert_eq!(admission(&site).revoked.len(), 2);
+}

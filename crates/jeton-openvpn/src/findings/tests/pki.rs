@@ -13,27 +13,27 @@ use rcgen::{
 };
 
 /// The time of every examination. It is in 2096, after the time of any file that a case writes.
-pub(super) const NOW: UnixSeconds = UnixSeconds::new(4_000_000_000);
+pub(crate) const NOW: UnixSeconds = UnixSeconds::new(4_000_000_000);
 
 /// Returns the moment `days` after [`NOW`].
-pub(super) const fn day(days: i64) -> UnixSeconds {
+pub(crate) const fn day(days: i64) -> UnixSeconds {
     UnixSeconds::new(NOW.get().saturating_add_signed(days * 24 * 60 * 60))
 }
 
 /// A period of validity that raises no finding.
-pub(super) const VALID: Range<UnixSeconds> = day(-100)..day(800);
+pub(crate) const VALID: Range<UnixSeconds> = day(-100)..day(800);
 
-pub(super) fn ca_params(name: &str, valid: Range<UnixSeconds>) -> CertificateParams {
+pub(crate) fn ca_params(name: &str, valid: Range<UnixSeconds>) -> CertificateParams {
     certificate_params(name, IsCa::Ca(BasicConstraints::Unconstrained), valid)
 }
 
-pub(super) fn client_params(name: &str, valid: Range<UnixSeconds>) -> CertificateParams {
+pub(crate) fn client_params(name: &str, valid: Range<UnixSeconds>) -> CertificateParams {
     let mut params = certificate_params(name, IsCa::ExplicitNoCa, valid);
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
     params
 }
 
-pub(super) fn server_params(name: &str, valid: Range<UnixSeconds>) -> CertificateParams {
+pub(crate) fn server_params(name: &str, valid: Range<UnixSeconds>) -> CertificateParams {
     let mut params = certificate_params(name, IsCa::ExplicitNoCa, valid);
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     params
@@ -41,16 +41,16 @@ pub(super) fn server_params(name: &str, valid: Range<UnixSeconds>) -> Certificat
 
 /// A certificate with its private key, which is on P-256 unless a case brings its own.
 #[derive(Clone)]
-pub(super) struct TestCert {
-    pub(super) pem: String,
-    pub(super) serial: u64,
-    pub(super) params: CertificateParams,
-    pub(super) key: Arc<KeyPair>,
+pub(crate) struct TestCert {
+    pub(crate) pem: String,
+    pub(crate) serial: u64,
+    pub(crate) params: CertificateParams,
+    pub(crate) key: Arc<KeyPair>,
 }
 
 impl TestCert {
     /// Creates a certificate that `issuer` signs, or else its own key.
-    pub(super) fn new(
+    pub(crate) fn new(
         mut params: CertificateParams,
         key: Arc<KeyPair>,
         issuer: Option<&Self>,
@@ -68,35 +68,35 @@ impl TestCert {
         Self { pem: certificate.unwrap().pem(), serial, params, key }
     }
 
-    pub(super) fn root(name: &str) -> Self {
+    pub(crate) fn root(name: &str) -> Self {
         Self::new(ca_params(name, VALID), generate_key().unwrap().into(), None)
     }
 
-    pub(super) fn sign(&self, params: CertificateParams) -> Self {
+    pub(crate) fn sign(&self, params: CertificateParams) -> Self {
         Self::new(params, generate_key().unwrap().into(), Some(self))
     }
 
-    pub(super) fn client(&self, name: &str) -> Self {
+    pub(crate) fn client(&self, name: &str) -> Self {
         self.sign(client_params(name, VALID))
     }
 
-    pub(super) fn server(&self, name: &str) -> Self {
+    pub(crate) fn server(&self, name: &str) -> Self {
         self.sign(server_params(name, VALID))
     }
 
     /// Signs a CA that is limited to clients, as jeton's CA is.
-    pub(super) fn sub_ca(&self, name: &str) -> Self {
+    pub(crate) fn sub_ca(&self, name: &str) -> Self {
         let mut params = ca_params(name, VALID);
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         self.sign(params)
     }
 
     /// Returns a CRL in PEM.
-    pub(super) fn crl(&self, revoked: &[&Self]) -> String {
+    pub(crate) fn crl(&self, revoked: &[&Self]) -> String {
         self.crl_during(VALID, revoked)
     }
 
-    pub(super) fn crl_during(&self, valid: Range<UnixSeconds>, revoked: &[&Self]) -> String {
+    pub(crate) fn crl_during(&self, valid: Range<UnixSeconds>, revoked: &[&Self]) -> String {
         let date = |at: UnixSeconds| date_time_ymd(1970, 1, 1) + Duration::from_secs(at.get());
         let entries = revoked.iter().map(|certificate| RevokedCertParams {
             serial_number: certificate.serial.into(),

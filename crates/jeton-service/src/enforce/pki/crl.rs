@@ -9,7 +9,7 @@ use jeton_core::profile::IndexRevocation;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{Certificate, Crl, is_jeton_crl};
 use jeton_ledger::PkiSerial;
-use jeton_openvpn::server::{CrlVerify, VpnServer};
+use jeton_openvpn::server::{CrlVerify, VpnServer, remember_crls};
 
 use crate::certificates::ca::CertificateAuthority;
 use crate::certificates::ca::crl_file::replacement::with_crl;
@@ -21,11 +21,17 @@ pub(super) struct CrlPlaces<'a> {
     pki: &'a Path,
     ca: &'a Certificate,
     server_files: Vec<PathBuf>,
-    /// The PKI's own `crl.pem` and the CRL file of each server, each with the serial numbers in it.
+    servers: Vec<&'a VpnServer>,
+    /// The PKI's own `crl.pem` and the CRL file of each server, each with the serial numbers that
+    /// its reader certainly refuses.
     files: Vec<(PathBuf, BTreeSet<PkiSerial>)>,
+    /// The serial numbers in any of the latest CRLs of these files.
+    listed: BTreeSet<PkiSerial>,
+    /// Whether a server may use a CRL that lacks a revocation of its file's latest CRL.
+    pub(super) has_tie: bool,
     /// The paths among `files` that a server reads.
     at_servers: BTreeSet<PathBuf>,
-    /// The dates of the latest CRL in each of these files.
+    /// The dates of the CRLs that are in these files, or that a server may have kept.
     dates: Vec<UnixSeconds>,
     /// The directories of `crl-verify DIR dir`.
     directories: Vec<&'a Path>,
@@ -36,6 +42,7 @@ impl<'a> CrlPlaces<'a> {
         pki: &'a Path,
         ca: &'a Certificate,
         servers: &[&'a VpnServer],
+        now: UnixSeconds,
     ) -> Result<Self, Failure> {
         for server in servers {
             server.check_reach(&pki.join("crl.pem"))?;
@@ -58,15 +65,58 @@ impl<'a> CrlPlaces<'a> {
 
         let mut paths = at_servers.clone();
         paths.insert(root_files::resolved(&pki.join("crl.pem")));
-        let (mut files, mut dates) = (Vec::new(), Vec::new());
+        let mut places = Self {
+            pki,
+            ca,
+            server_files: servers.iter().map(|server| server.file.clone()).collect(),
+            servers: servers.to_vec(),
+            files: Vec::new(),
+            listed: BTreeSet::new(),
+            has_tie: false,
+            at_servers,
+            dates: Vec::new(),
+            directories,
+        };
         for path in paths {
-            let crl = read_latest(&path, ca)?;
-            let serials = crl.iter().flat_map(Crl::serials).filter_map(PkiSerial::from_bytes);
-            files.push((path, serials.collect()));
-            dates.extend(crl.map(|crl| crl.this_update()));
+            places.add_file(path, now)?;
         }
-        let server_files = servers.iter().map(|server| server.file.clone()).collect();
-        Ok(Self { pki, ca, server_files, files, at_servers, dates, directories })
+        Ok(places)
+    }
+
+    fn add_file(&mut self, path: PathBuf, now: UnixSeconds) -> Result<(), Failure> {
+        let crls = read_crls(&path, self.ca)?;
+        check_not_jetons(&crls)?;
+        let replaced = self.remember(&path, &crls);
+        self.dates.extend(crls.iter().chain(&replaced).map(Crl::this_update));
+
+        let mut refused = BTreeSet::new();
+        let rank = |crl: &&Crl| (crl.this_update() <= now, crl.this_update());
+        if let Some(latest) = crls.iter().max_by_key(rank) {
+            let certain = latest.certain_serials(crls.iter().chain(&replaced), now);
+            let current = crls.iter().filter(|crl| latest.this_update() <= crl.this_update());
+            for crl in current {
+                self.listed.extend(crl.serials().filter_map(PkiSerial::from_bytes));
+                self.has_tie |= self.at_servers.contains(&path)
+                    && crl.this_update() < now
+                    && !crl.serials().all(|serial| certain.contains(serial));
+            }
+            refused.extend(certain.into_iter().filter_map(PkiSerial::from_bytes));
+        }
+        self.files.push((path, refused));
+        Ok(())
+    }
+
+    /// Records that the servers which read `path` may load `crls`. Returns the other CRLs of the CA
+    /// that they may have kept.
+    fn remember(&self, path: &Path, crls: &[Crl]) -> Vec<Crl> {
+        let mut replaced = Vec::new();
+        for server in &self.servers {
+            if server.crl_file().is_some_and(|file| root_files::resolved(file) == path) {
+                replaced.extend(remember_crls(server, crls));
+            }
+        }
+        replaced.retain(|crl| crl.is_from_key_of(self.ca));
+        replaced
     }
 
     /// Returns the earliest date at which a new CRL replaces those that are in effect at `now`.
@@ -80,7 +130,7 @@ impl<'a> CrlPlaces<'a> {
     pub(super) fn read_dates(&self) -> Vec<UnixSeconds> {
         // `install` reports a file that cannot be read, after it has written the others.
         let crls = self.files.iter().filter_map(|(path, _)| read_crls(path, self.ca).ok());
-        crls.flatten().map(|crl| crl.this_update()).collect()
+        crls.flatten().map(|crl| crl.this_update()).chain(self.dates.iter().copied()).collect()
     }
 
     /// Returns `true` if every place has `serial`.
@@ -111,7 +161,7 @@ impl<'a> CrlPlaces<'a> {
     ) -> Result<String, Failure> {
         let mut listed: BTreeSet<_> =
             revocations.iter().filter_map(|entry| PkiSerial::from_bytes(&entry.serial)).collect();
-        for serial in self.files.iter().flat_map(|(_, serials)| serials) {
+        for serial in &self.listed {
             if listed.insert(*serial) {
                 let serial = serial.as_bytes().to_vec();
                 revocations.push(IndexRevocation { serial, at: None, reason: String::new() });
@@ -136,6 +186,11 @@ impl<'a> CrlPlaces<'a> {
 
     /// Writes `crl` to every place, even after a failure. It has newly revoked `serials`.
     pub(super) fn install(&self, crl: &str, serials: &[PkiSerial]) -> Result<(), Failure> {
+        // Another program may replace the CRL before anyone reads the file again.
+        let parsed: Vec<_> = Crl::parse_pem(crl.as_bytes()).flatten().collect();
+        for path in &self.at_servers {
+            self.remember(path, &parsed);
+        }
         let mut results: Vec<_> =
             self.files.iter().map(|(path, _)| self.install_in_file(path, crl)).collect();
         for file in serials.iter().flat_map(|serial| self.serial_files(*serial)) {
@@ -144,7 +199,7 @@ impl<'a> CrlPlaces<'a> {
 
         let der_copy = self.pki.join("crl.der");
         if der_copy.is_file()
-            && let Some(Ok(parsed)) = Crl::parse_pem(crl.as_bytes()).next()
+            && let Some(parsed) = parsed.first()
         {
             results.push(write_public(&der_copy, parsed.der()));
         }
@@ -169,8 +224,13 @@ fn read_crls(path: &Path, ca: &Certificate) -> Result<Vec<Crl>, Failure> {
 /// Returns the latest CRL of `ca` in the file at `path`.
 pub(super) fn read_latest(path: &Path, ca: &Certificate) -> Result<Option<Crl>, Failure> {
     let crls = read_crls(path, ca)?;
+    check_not_jetons(&crls)?;
+    Ok(crls.into_iter().max_by_key(Crl::this_update))
+}
+
+fn check_not_jetons(crls: &[Crl]) -> Result<(), Failure> {
     if crls.iter().any(is_jeton_crl) {
         return Err(crl_install::shared_key());
     }
-    Ok(crls.into_iter().max_by_key(Crl::this_update))
+    Ok(())
 }

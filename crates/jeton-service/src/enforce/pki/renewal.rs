@@ -1,4 +1,5 @@
-//! Renews the CRL of a PKI, because OpenVPN refuses every client once that CRL has expired.
+//! Renews the CRL of a PKI, because OpenVPN refuses every client once that CRL has expired. A new
+//! CRL also ends a tie between two CRLs of one date, of which a server may use either.
 //!
 //! Root decides this from its own files, so it also works while the service is down.
 
@@ -29,7 +30,7 @@ pub struct CrlRenewal {
     pub error: Option<String>,
 }
 
-/// Renews the CRL of each PKI whose copy at a server expires soon, or has expired.
+/// Renews the CRL of each PKI whose copy at a server expires soon, has expired, or is in a tie.
 pub(super) fn renew_crls(
     pkis: &[PathBuf],
     server_files: &[PathBuf],
@@ -42,7 +43,9 @@ pub(super) fn renew_crls(
             continue;
         };
         let servers = servers_of(&pki, &all);
-        if servers.iter().filter_map(|server| expiry(server, &ca)).any(|at| at <= now.plus(AHEAD_S))
+        let mut expiries = servers.iter().filter_map(|server| expiry(server, &ca));
+        if expiries.any(|at| at <= now.plus(AHEAD_S))
+            || CrlPlaces::read(&pki, &ca, &servers, now).is_ok_and(|places| places.has_tie)
         {
             let failure = renew(&pki, &ca, &servers, now).err();
             renewals.push(CrlRenewal { pki, error: failure.map(|it| it.reason().to_owned()) });
@@ -65,7 +68,7 @@ fn renew(
     let _lock = PkiRecords::lock(pki).map_err(unwritable(pki))?;
     let authority = open_authority(pki, Authorization::Service, now)?;
     let index = read_index(pki)?;
-    let places = CrlPlaces::read(pki, ca, servers)?;
+    let places = CrlPlaces::read(pki, ca, servers, now)?;
     // A clock that is far ahead also makes a CRL seem due. If the new CRL had that date, it would
     // lock everyone out once the clock is corrected.
     let crl = places.sign(&authority, index.revocations(), places.next_date(now), now)?;

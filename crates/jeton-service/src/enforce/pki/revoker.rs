@@ -196,7 +196,7 @@ impl PkiRevoker {
         }
         // If one of these files cannot be read, the verdict still reports the certificate as open.
         let Ok(ca) = read_ca(pki) else { return Vec::new() };
-        let Ok(places) = CrlPlaces::read(pki, &ca, &servers_of(pki, &self.servers)) else {
+        let Ok(places) = CrlPlaces::read(pki, &ca, &servers_of(pki, &self.servers), now) else {
             return Vec::new();
         };
 
@@ -242,7 +242,7 @@ impl PkiChange<'_> {
     ) -> Result<(), Failure> {
         let pki = self.pki;
         let ca = read_ca(pki)?;
-        let places = CrlPlaces::read(pki, &ca, &servers_of(pki, &self.revoker.servers))?;
+        let places = CrlPlaces::read(pki, &ca, &servers_of(pki, &self.revoker.servers), self.now)?;
 
         let (mut due, valid): (Vec<&PkiTarget>, Vec<_>) =
             targets.iter().partition(|target| is_revoked(&self.index, target) == Some(true));
@@ -298,7 +298,7 @@ impl PkiChange<'_> {
     fn revoke_unlisted(mut self, certificates: &[Certificate]) -> Result<(), Failure> {
         let pki = self.pki;
         let ca = read_ca(pki)?;
-        let places = CrlPlaces::read(pki, &ca, &servers_of(pki, &self.revoker.servers))?;
+        let places = CrlPlaces::read(pki, &ca, &servers_of(pki, &self.revoker.servers), self.now)?;
         let authority = open_authority(pki, self.by, self.now)?;
         let before = self.index.to_text();
 

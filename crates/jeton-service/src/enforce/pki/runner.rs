@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::os::file_version::FileStamp;
+use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_openvpn::management::ManagementError;
-use jeton_openvpn::server::ManagementSettings;
+use jeton_openvpn::server::{ManagementSettings, VpnServer};
 
 use super::renewal::{CrlRenewal, renew_crls};
 use super::revoker::{Authorization, PkiOutcome, PkiRevoker};
@@ -42,11 +42,16 @@ impl PkiService<'_> {
         let mut crls: Vec<FileStamp> = Vec::new();
         let mut to_disconnect = BTreeSet::new();
         let (mut renew_at, mut renewals) = (Instant::now(), Vec::new());
+        let mut crls_at_renewal = FileWatch::default();
 
         while !waiter.is_stopped() {
             if renew_at <= Instant::now() {
+                crls_at_renewal = self.watch_crl_files();
                 renewals = self.renew(&renewals);
                 renew_at = Instant::now() + RECHECK_EVERY;
+            } else if crls_at_renewal.has_changed() {
+                // The new CRL may be in a tie, which only a CRL of a later second can end.
+                renew_at = renew_at.min(Instant::now() + Duration::from_secs(1));
             }
 
             // Each attempt asks for the requests anew, because `user unblock` withdraws them.
@@ -80,6 +85,11 @@ impl PkiService<'_> {
             let has_news = query.obstacles.as_ref() != Some(&obstacles);
             waiter.wait(if has_news || !to_disconnect.is_empty() { 2 * POLL } else { RECHECK });
         }
+    }
+
+    fn watch_crl_files(&self) -> FileWatch {
+        let servers = self.server_files.iter().filter_map(|file| VpnServer::read(file).ok());
+        FileWatch::new(servers.filter_map(|server| server.crl_file().cloned()))
     }
 
     /// Renews the CRLs that are due, and reports the results that differ from the `last` ones.

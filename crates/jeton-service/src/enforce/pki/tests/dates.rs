@@ -141,3 +141,16 @@ fn waits_under_the_lock_of_the_pki_only() {
     assert_revoked(&machine.lock().revoke(&[target(1, "mira")], ADMINISTRATOR, &clock), &[1]);
     assert_eq!(clock.now(), NOW.plus(1));
 }
+
+#[test]
+fn signs_again_if_one_of_two_crls_with_the_latest_date_lacks_the_revocation() {
+    for (age_without, is_signed) in [(100, true), (101, false)] {
+        let machine = Machine::new();
+        machine.pki.mark_revoked(1);
+        let (without, with) = (machine.pki.crl(age_without, &[]), machine.pki.crl(100, &[1]));
+        write(&machine.pki.path("crl.pem"), &with);
+        write(&machine.site.path("crl.pem"), &(without + &with));
+        assert_eq!(!machine.revoke_mira().revoked.is_empty(), is_signed);
+        assert_eq!(installed_date(&machine) == NOW, is_signed);
+    }
+}

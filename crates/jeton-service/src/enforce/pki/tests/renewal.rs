@@ -53,3 +53,18 @@ fn leaves_the_crl_alone_if_the_pki_is_damaged_or_in_use() {
         assert_eq!(read(&machine.site.path("crl.pem")), before);
     }
 }
+
+#[test]
+fn ends_a_tie_with_a_later_crl_that_has_the_revocations_of_both() {
+    for (second_age, second, count) in [(100, 7, 0), (99, 8, 0), (100, 8, 1)] {
+        let machine = Machine::new();
+        let crls = machine.pki.crl(100, &[7]) + &machine.pki.crl(second_age, &[second]);
+        write(&machine.site.path("crl.pem"), &crls);
+        assert_eq!([renew(&machine, 0), renew(&machine, 0)], [vec![None; count], vec![]]);
+
+        let text = read(&machine.site.path("crl.pem"));
+        let first = Crl::parse_pem(text.as_bytes()).next().unwrap().unwrap();
+        let expected = if count == 0 { (NOW.minus(100), 1) } else { (NOW.minus(99), 2) };
+        assert_eq!((first.this_update(), first.serials().len()), expected);
+    }
+}
