@@ -9,7 +9,6 @@ use jeton_core::token::UserName;
 use jeton_service::api::verdict::{AccessVerdict, VerdictList, VerdictQuery};
 use jeton_service::api::ways_in::{Verdict, WayIn, WayInKind};
 use jeton_service::enforce::pki::{PkiOutcome, PkiTarget};
-use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::node::config::Config;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -49,7 +48,7 @@ impl<'a> Shutout<'a> {
 
     /// Revokes in the PKI what root may revoke, and waits once for all verdicts.
     pub(super) fn finish(self, recorded: RecordedChanges) -> Result<ShutoutResult, Failure> {
-        let outcome = self.pki.revoke(&recorded.targets, &Passphrase::none());
+        let outcome = self.pki.revoke(&recorded.targets, &self.node.passphrase);
         // Only the service says whose these are, so the administrator must see what root has done.
         for PkiTarget { serial, name, .. } in outcome.revoked.iter().filter(|it| !it.is_named) {
             output::remark(&format!("revoked the assigned certificate {name} ({serial})"));

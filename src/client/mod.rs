@@ -59,7 +59,7 @@ use jeton_service::api::inspection::{Forecast, Question};
 use jeton_service::api::revocations::{EndedDownloads, NewRevocation, RevocationInfo};
 use jeton_service::api::tokens::{NewRecords, TokenInfo, TokenList};
 use jeton_service::api::users::{BlockInfo, NewBlock, Permission, UserList};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use jeton_service::mint::signing::signing_key;
 use jeton_service::mint::{self, MintError};
 use jeton_service::node::config::Config;
@@ -93,6 +93,8 @@ pub(crate) struct AdminClient {
     agent: Agent,
     endpoint: Endpoint,
     credential: Credential,
+    /// The command's passphrase, which may also open the key of a PKI. A pipe can be read only once.
+    pub(crate) passphrase: Passphrase,
 }
 
 /// What shows a node who asks.
@@ -114,8 +116,9 @@ impl AdminClient {
     ) -> Result<Self, Failure> {
         let endpoint = choose_endpoint(config, url)?;
         let dir = config.keys.dir_to_sign_with(KeyPurpose::Admin)?;
-        let key = signing_key::load(dir, KeyPurpose::Admin, None, &passphrase.read()?)?;
-        Ok(Self::new(endpoint, key))
+        let passphrase = passphrase.read()?;
+        let key = signing_key::load(dir, KeyPurpose::Admin, None, &passphrase)?;
+        Ok(Self { passphrase, ..Self::new(endpoint, key) })
     }
 
     /// Creates a client as [`Self::open`] does, with the admin key in `file`.
@@ -126,10 +129,9 @@ impl AdminClient {
         passphrase: &PassphraseArgs,
     ) -> Result<Self, Failure> {
         let endpoint = choose_endpoint(config, url)?;
-        Ok(Self::new(
-            endpoint,
-            signing_key::load_file(file, KeyPurpose::Admin, &passphrase.read()?)?,
-        ))
+        let passphrase = passphrase.read()?;
+        let key = signing_key::load_file(file, KeyPurpose::Admin, &passphrase)?;
+        Ok(Self { passphrase, ..Self::new(endpoint, key) })
     }
 
     /// Creates a client of the node at `url`, with the admin token in `file`.
@@ -140,11 +142,12 @@ impl AdminClient {
         let token = Zeroizing::new(text.trim().to_owned());
         let endpoint = Endpoint::Url(url);
         let credential = Credential::Token(token);
-        Ok(Self { agent: endpoint.agent(), endpoint, credential })
+        Ok(Self { agent: endpoint.agent(), endpoint, credential, passphrase: Passphrase::none() })
     }
 
     pub(crate) fn new(endpoint: Endpoint, key: SigningKey) -> Self {
-        Self { agent: endpoint.agent(), endpoint, credential: Credential::Key(Arc::new(key)) }
+        let credential = Credential::Key(Arc::new(key));
+        Self { agent: endpoint.agent(), endpoint, credential, passphrase: Passphrase::none() }
     }
 
     /// Returns the id of the key that it signs with; `None` if it has only a token.

@@ -1,6 +1,7 @@
 //! What a command does in the PKI by itself, when root runs it on the machine of the VPN server.
 
 use std::collections::BTreeSet;
+use std::io::{self, IsTerminal as _};
 use std::path::Path;
 
 use jeton_core::os::clock::SystemClock;
@@ -45,12 +46,18 @@ impl<'a> LocalPki<'a> {
         Some(self.revoker.as_ref()?.still_valid(targets))
     }
 
-    /// Revokes the `targets` without the daily limit, if this command may. If the CA's key needs a
-    /// passphrase and there is none, this asks on the terminal.
+    /// Revokes the `targets` without the daily limit, if this command may. If the CA's key needs
+    /// another passphrase than the given one, this asks on the terminal.
     pub(crate) fn revoke(self, targets: &[PkiTarget], passphrase: &Passphrase) -> PkiOutcome {
         let Some(revoker) = &self.revoker else { return PkiOutcome::default() };
         let ask = |key: &Path| {
-            let passphrase = passphrase.opening(key)?;
+            let passphrase = match passphrase.opening(key) {
+                // The given passphrase may be that of the admin key.
+                Err(_) if passphrase.as_str().is_some() && io::stderr().is_terminal() => {
+                    Passphrase::none().opening(key)?
+                }
+                opened => opened?,
+            };
             Ok(passphrase.as_str().map(|text| Zeroizing::new(text.to_owned())))
         };
         let outcome = revoker.revoke(targets, Authorization::Administrator(&ask), &SystemClock);
@@ -76,9 +83,10 @@ fn publish(config: &Config) {
 }
 
 /// Tells the service which certificates this command could not revoke, so that no verdict recommends
-/// the command again.
+/// the command again. A passphrase is no such reason, because the next attempt may have it.
 fn report_refusals(config: &Config, outcome: &PkiOutcome) {
-    let refused: Vec<_> = outcome.obstacles.iter().flat_map(|it| &it.serials).copied().collect();
+    let lasting = outcome.obstacles.iter().filter(|it| !it.needs_passphrase);
+    let refused: Vec<_> = lasting.flat_map(|it| &it.serials).copied().collect();
     if !refused.is_empty() {
         let node = EnforcementClient::local(config, EnforcementSettings::default());
         // Only advice depends on this, and the command prints the obstacles anyway.

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_service::enforce::pki::check_can_revoke;
+use jeton_service::enforce::pki::{check_can_revoke, needs_passphrase};
 
 use crate::host::plan::{ChangeKind, NoteKind, PlanStep};
 use crate::init::openvpn_server::FoundServer;
@@ -35,10 +35,12 @@ pub(crate) fn add_to(found: &mut FoundServer) -> Option<PlanStep> {
     let start = found.section.find(SECTION)? + SECTION.len();
     found.section.insert_str(start, SETTING);
     let pki = found.pki.display();
+    let limit =
+        if needs_passphrase(&found.pki) { ", when root's commands get its passphrase" } else { "" };
     let text = format!(
-        "let root revoke blocked users in {pki}\n  (`revoke_in_pki`, with backups in \
+        "let root revoke blocked users in {pki}{limit}\n  (`revoke_in_pki`, with backups in \
          jeton-revocations there; --no-revoke-in-pki declines)"
     );
-    let brief = format!("let jeton revoke blocked users in {pki}");
+    let brief = format!("let jeton revoke blocked users in {pki}{limit}");
     Some(PlanStep::new(ChangeKind::RevokeInPki, text).about(pki).briefly(brief))
 }

@@ -251,6 +251,9 @@ pub struct PkiQuery {
     /// The certificates that a command has just failed to revoke. jeton 0.9.1 ignores them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub refused: Vec<PkiSerial>,
+    /// With `obstacles`: whether the key of a PKI has a passphrase, so that only a command can sign.
+    #[serde(default)]
+    pub needs_passphrase: bool,
 }
 
 /// The unexpired certificates whose revocation a command has recorded, the oldest request first.
@@ -278,11 +281,14 @@ impl From<PkiDevice> for PkiRequest {
 }
 
 /// Why root has not revoked some certificates.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct PkiObstacle {
     pub serials: Vec<PkiSerial>,
     #[serde(deserialize_with = "plain")]
     pub cause: String,
     /// Whether `jeton enforce approve` gets past the obstacle.
     pub(crate) needs_approval: bool,
+    /// Whether a command of root gets past it, if that has the passphrase of the CA's key.
+    #[serde(default)]
+    pub needs_passphrase: bool,
 }

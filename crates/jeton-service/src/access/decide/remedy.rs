@@ -28,13 +28,15 @@ impl AccessFacts {
         let serial = unindexed.certificate.serial;
         let mut is_restored = unindexed.was_revoked()
             && admitting.iter().any(|server| server.crl_prerequisite.is_none());
+        let mut closing = matches!(self.revoking, PkiRevoking::Running(_));
         match &self.revoking {
             PkiRevoking::Off => is_restored = false,
             PkiRevoking::Silent => is_restored &= !self.is_bound_to_fail(serial, admitting),
             PkiRevoking::Running(obstacles) => {
                 if let Some(obstacle) = obstacles.iter().find(|it| it.serials.contains(&serial)) {
                     cause = format!("{cause}: {}", obstacle.cause);
-                    is_restored = false;
+                    is_restored &= obstacle.needs_passphrase;
+                    closing = false;
                 }
             }
         }
@@ -44,7 +46,6 @@ impl AccessFacts {
 
         let revoke = self.commands.line("device revoke", &serial.to_string());
         let way = WayIn::new(WayInKind::PkiCertificate, cause, format!("as root, run `{revoke}`"));
-        let closing = matches!(self.revoking, PkiRevoking::Running(_));
         WayIn {
             closing,
             ..way.of_certificate(serial, &unindexed.certificate.user, &unindexed.older)
@@ -99,10 +100,12 @@ impl AccessFacts {
                 if let Some(obstacle) = obstacle {
                     cause = format!("{cause}: {}", obstacle.cause);
                 }
-                match obstacle.map(|obstacle| obstacle.needs_approval) {
-                    Some(true) => Some(self.commands.line("enforce approve", "--yes")),
-                    Some(false) => None,
-                    None => Some(revoke),
+                match obstacle {
+                    Some(it) if it.needs_approval => {
+                        Some(self.commands.line("enforce approve", "--yes"))
+                    }
+                    Some(it) if !it.needs_passphrase => None,
+                    Some(_) | None => Some(revoke),
                 }
             }
         };

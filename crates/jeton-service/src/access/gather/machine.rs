@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use jeton_core::token::UnixSeconds;
@@ -57,6 +58,8 @@ pub(crate) struct Machine {
     settings: watch::Sender<AccessSettings>,
     /// The last report of `jeton enforce`, and its time.
     obstacles: Mutex<Option<(Vec<PkiObstacle>, Instant)>>,
+    /// Whether that report said that the CA's key has a passphrase.
+    needs_passphrase: AtomicBool,
     /// The certificates that a command has failed to revoke since the service started.
     refused: Mutex<BTreeSet<PkiSerial>>,
 }
@@ -67,6 +70,7 @@ impl Machine {
             source,
             settings: watch::Sender::default(),
             obstacles: Mutex::default(),
+            needs_passphrase: AtomicBool::default(),
             refused: Mutex::default(),
         }
     }
@@ -81,15 +85,16 @@ impl Machine {
         self.settings.subscribe()
     }
 
-    /// Returns `true` if root is to revoke certificates in the PKI.
+    /// Returns `true` if root is to revoke certificates in the PKI, and needs no command for that.
     pub(crate) fn revokes_in_pki(&self) -> bool {
         !matches!(self.revoking(), PkiRevoking::Off)
+            && !self.needs_passphrase.load(Ordering::Relaxed)
     }
 
     /// Returns `true` if a setting names a VPN server on this machine, or if root revokes here.
     pub(crate) fn has_named_server(&self) -> bool {
         let has_server = !self.settings.borrow().servers.is_empty();
-        has_server || self.revokes_in_pki()
+        has_server || !matches!(self.revoking(), PkiRevoking::Off)
     }
 
     /// `jeton enforce` follows a change of the setting without a reload of the service.
@@ -145,6 +150,7 @@ impl Machine {
     ) -> Option<PkiRequests> {
         if let Some(obstacles) = query.obstacles {
             *self.obstacles.lock() = Some((obstacles, Instant::now()));
+            self.needs_passphrase.store(query.needs_passphrase, Ordering::Relaxed);
         }
         // The ledger's records limit the size of the set.
         let is_recorded = |serial: &PkiSerial| state.registry().pki_device(*serial).is_some();

@@ -8,6 +8,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
+use jeton_core::keyring::{self, KeyFileError, KeyringError};
 use jeton_core::os::clock::Clock;
 use jeton_core::os::file_access::check_writers;
 use jeton_core::os::file_version::FileStamp;
@@ -70,7 +71,13 @@ impl PkiOutcome {
             return;
         }
         let serials = vec![target.serial];
-        self.obstacles.push(PkiObstacle { serials, cause: cause.to_owned(), needs_approval });
+        let cause = cause.to_owned();
+        self.obstacles.push(PkiObstacle {
+            serials,
+            cause,
+            needs_approval,
+            needs_passphrase: false,
+        });
     }
 }
 
@@ -80,10 +87,19 @@ pub struct PkiRevoker {
     pkis: Vec<(PathBuf, Result<PkiRecords, Failure>)>,
 }
 
-/// Fails unless `jeton enforce` can revoke in `pki` without help.
+/// Fails unless root can revoke in `pki`, at least with the passphrase of its key.
 pub fn check_can_revoke(pki: &Path, now: UnixSeconds) -> Result<(), Failure> {
     check_can_edit(pki)?;
+    if needs_passphrase(pki) {
+        return Ok(());
+    }
     open_authority(pki, Authorization::Service, now).map(drop)
+}
+
+/// Returns `true` if the CA's key in `pki` is encrypted, so that only a command can sign with it.
+pub fn needs_passphrase(pki: &Path) -> bool {
+    let opened = ca_key_file(pki).map(|key| keyring::read_any_private(&key, None));
+    matches!(opened, Some(Err(KeyringError::File { source: KeyFileError::PassphraseNeeded, .. })))
 }
 
 /// Fails unless `pki` has an index that this user can change safely.
@@ -263,7 +279,18 @@ impl PkiChange<'_> {
         }
 
         // The CRL is signed first, so that a key that cannot sign leaves the PKI as it is.
-        let authority = open_authority(pki, self.by, self.now)?;
+        let authority = match open_authority(pki, self.by, self.now) {
+            Err(failure) if needs_passphrase(pki) => {
+                outcome.obstacles.push(PkiObstacle {
+                    serials: serials(&due),
+                    cause: failure.reason().to_owned(),
+                    needs_approval: false,
+                    needs_passphrase: true,
+                });
+                return Ok(());
+            }
+            result => result?,
+        };
         for target in &admitted {
             self.index.revoke(target.serial.as_bytes(), self.now);
         }
@@ -450,6 +477,10 @@ pub(super) fn open_authority(
         return Err(Failure::say(format!("the CA's key is not in {}", pki.display()), BY_HAND));
     };
     let passphrase = match by {
+        Authorization::Service if needs_passphrase(pki) => {
+            let cause = "the CA's key has a passphrase, which only a command can ask for";
+            return Err(Failure::say(cause, BY_HAND));
+        }
         Authorization::Service => None,
         Authorization::Administrator(ask) => ask(&key)?,
     };

@@ -11,7 +11,7 @@ use jeton_openvpn::management::ManagementError;
 use jeton_openvpn::server::{ManagementSettings, VpnServer};
 
 use super::renewal::{CrlRenewal, renew_crls};
-use super::revoker::{Authorization, PkiOutcome, PkiRevoker};
+use super::revoker::{Authorization, PkiOutcome, PkiRevoker, needs_passphrase};
 use super::target::PkiTarget;
 use super::tunnels::disconnect_users;
 use crate::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
@@ -43,11 +43,14 @@ impl PkiService<'_> {
         let mut to_disconnect = BTreeSet::new();
         let (mut renew_at, mut renewals) = (Instant::now(), Vec::new());
         let mut crls_at_renewal = FileWatch::default();
+        let mut has_encrypted_key = false;
 
         while !waiter.is_stopped() {
             if renew_at <= Instant::now() {
                 crls_at_renewal = self.watch_crl_files();
-                renewals = self.renew(&renewals);
+                let pkis = (self.find_pkis)();
+                has_encrypted_key = pkis.iter().any(|pki| needs_passphrase(pki));
+                renewals = self.renew(&pkis, &renewals);
                 renew_at = Instant::now() + RECHECK_EVERY;
             } else if crls_at_renewal.has_changed() {
                 // The new CRL may be in a tie, which only a CRL of a later second can end.
@@ -64,7 +67,12 @@ impl PkiService<'_> {
             }
 
             // The enforcement loops report a node that does not answer.
-            let query = PkiQuery { has, obstacles: Some(obstacles.clone()), refused: Vec::new() };
+            let query = PkiQuery {
+                has,
+                obstacles: Some(obstacles.clone()),
+                refused: Vec::new(),
+                needs_passphrase: has_encrypted_key,
+            };
             if let Ok(Some(requests)) = (self.ask_node)(&query) {
                 has = Some(requests.position);
                 let mut outcome = self.revoke(requests, &mut crls);
@@ -93,8 +101,8 @@ impl PkiService<'_> {
     }
 
     /// Renews the CRLs that are due, and reports the results that differ from the `last` ones.
-    fn renew(&self, last: &[CrlRenewal]) -> Vec<CrlRenewal> {
-        let renewals = renew_crls(&(self.find_pkis)(), self.server_files, SystemClock.now());
+    fn renew(&self, pkis: &[PathBuf], last: &[CrlRenewal]) -> Vec<CrlRenewal> {
+        let renewals = renew_crls(pkis, self.server_files, SystemClock.now());
         renewals.iter().filter(|renewal| !last.contains(renewal)).for_each(self.observe_renewal);
         renewals
     }

@@ -317,6 +317,7 @@ fn says_that_the_pki_has_no_valid_certificate_only_if_it_knows_the_pki() {
 #[test]
 fn a_certificate_is_about_to_close_only_if_nothing_is_in_the_way() {
     let obstacle = |number| PkiObstacle {
+        needs_passphrase: false,
         serials: vec![serial(number)],
         cause: String::new(),
         needs_approval: true,
@@ -531,7 +532,7 @@ fn leaves_a_deleted_row_to_root_only_if_root_will_put_it_back() {
     const REVOKED: &str = "/a/revoked/certs_by_serial/01.crt";
     let running = || PkiRevoking::Running(Vec::new());
     let obstacle =
-        PkiObstacle { serials: vec![serial(1)], cause: "no key".into(), needs_approval: false };
+        PkiObstacle { serials: vec![serial(1)], cause: "no key".into(), ..PkiObstacle::default() };
     // The last column is whether the way is closing, and `None` if the row must be added by hand.
     for (file, revoking, has_crl, expected) in [
         (REVOKED, running(), true, Some(true)),

@@ -297,7 +297,11 @@ fn doubts_a_device_of_a_revoked_ca_unless_each_server_has_it_in_a_crl() {
 fn chooses_the_command_that_can_revoke_the_certificate() {
     let obstacle = |needs_approval| {
         let serials = vec![serial(0)];
-        PkiRevoking::Running(vec![PkiObstacle { serials, cause: String::new(), needs_approval }])
+        PkiRevoking::Running(vec![PkiObstacle {
+            serials,
+            needs_approval,
+            ..PkiObstacle::default()
+        }])
     };
     let by_hand = "cd / && easyrsa revoke mira && finish";
     for (revoking, file, command, closing) in [
@@ -335,7 +339,11 @@ fn recommends_no_command_that_is_bound_to_be_refused() {
     const BY_HAND: &str = "revoke the certificate 01 with the tools of the PKI in";
     let obstacle = |needs_approval| {
         let serials = vec![serial(0)];
-        PkiRevoking::Running(vec![PkiObstacle { serials, cause: String::new(), needs_approval }])
+        PkiRevoking::Running(vec![PkiObstacle {
+            serials,
+            needs_approval,
+            ..PkiObstacle::default()
+        }])
     };
     // The columns after the first: whether the PKI is a user's, and whether a command has failed.
     for (revoking, is_of_user, has_failed, has_easy_rsa, expected) in [
