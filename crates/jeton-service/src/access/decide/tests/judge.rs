@@ -322,12 +322,14 @@ fn a_certificate_is_about_to_close_only_if_nothing_is_in_the_way() {
         cause: String::new(),
         needs_approval: true,
     };
+    let locked = PkiObstacle { needs_approval: false, needs_passphrase: true, ..obstacle(1) };
     for (obstacles, is_requested, prerequisite, is_revoked, closing, remedy) in [
         (vec![obstacle(2)], true, None, false, true, "as root, run `jeton device revoke 01`"),
         (vec![obstacle(1)], true, None, false, false, "as root, run `jeton enforce approve --yes`"),
         (vec![obstacle(1)], false, None, false, false, "as root, run `jeton device revoke 01`"),
         (vec![], true, Some("X"), false, false, "as root, run `jeton device revoke 01`; then X"),
         (vec![], true, Some("X"), true, false, "X"),
+        (vec![locked], true, None, false, false, "as root, run `jeton device revoke 01`"),
     ] {
         let crl_prerequisite = prerequisite.map(str::to_owned);
         let mut facts = facts([ServerAdmission { crl_prerequisite, ..server("a", "/a", &[]) }]);

@@ -141,7 +141,7 @@ pub(super) fn install_beside(machine: &Machine, interfere: impl Fn(usize)) -> Re
     let (index, authority) = (read_index(&pki.dir)?, pki.authority());
     let ca = &read_certificates(&pki.path("ca.crt"))[0];
     let servers = [VpnServer::read(&machine.servers[0]).unwrap()];
-    let places = CrlPlaces::read(&pki.dir, ca, &servers_of(&pki.dir, &servers))?;
+    let places = CrlPlaces::read(&pki.dir, ca, &servers_of(&pki.dir, &servers), NOW)?;
 
     let mut checks = 0;
     let check = || {

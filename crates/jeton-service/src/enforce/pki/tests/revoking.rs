@@ -6,6 +6,8 @@ use std::path::Path;
 
 use rcgen::ExtendedKeyUsagePurpose::{ClientAuth, CodeSigning, ServerAuth};
 
+use jeton_core::keyring::{self, Encryption};
+
 use super::{ADMINISTRATOR, Machine, assert_refused, assert_revoked, numbers, target};
 use crate::certificates::ca::CaError;
 use crate::enforce::pki::saved_requests::PkiRecords;
@@ -305,4 +307,24 @@ fn keeps_the_last_300_different_copies_of_the_index() {
         assert_eq!([1, 2, 300, 301].map(|number| copy(number).exists()), expected, "{index}");
     }
     assert_eq!(read(&copy(301)), "newer");
+}
+
+#[test]
+fn only_a_command_with_the_passphrase_signs_with_an_encrypted_key() {
+    let machine = Machine::new();
+    let file = machine.pki.path("private/ca.key");
+    let key = keyring::read_any_private(&file, None).unwrap();
+    let encryption = Encryption { passphrase: "sesame", salt: [1; 16], iv: [2; 16] };
+    fs::write(&file, &*keyring::encode_any_private(&key, Some(&encryption)).unwrap()).unwrap();
+    check_can_revoke(&machine.pki.dir, NOW).unwrap();
+
+    for by in [Authorization::Service, ADMINISTRATOR] {
+        let outcome = machine.revoke_at(&[target(1, "mira")], by, NOW);
+        assert_refused(&outcome, "passphrase");
+        assert!(outcome.obstacles[0].needs_passphrase);
+        machine.assert_unchanged();
+    }
+    let knowing = Authorization::Administrator(&|_| Ok(Some("sesame".to_owned().into())));
+    assert_eq!(machine.revoke_at(&[target(1, "mira")], knowing, NOW).obstacles, []);
+    assert_eq!(machine.refused(), [1]);
 }
