@@ -41,7 +41,7 @@ pub(crate) struct EnforcementClient {
 
 fn client(endpoint: Endpoint, credential: &str) -> AdminClient {
     let credential = Credential::Token(Zeroizing::new(credential.to_owned()));
-    AdminClient { agent: endpoint.agent(), endpoint, credential }
+    AdminClient::with_credential(endpoint, credential)
 }
 
 impl EnforcementClient {

@@ -140,13 +140,14 @@ impl AdminClient {
         let text =
             input::secret(file, input::KEY_MAX).map_err(Failure::cannot("read", file, hint))?;
         let token = Zeroizing::new(text.trim().to_owned());
-        let endpoint = Endpoint::Url(url);
-        let credential = Credential::Token(token);
-        Ok(Self { agent: endpoint.agent(), endpoint, credential, passphrase: Passphrase::none() })
+        Ok(Self::with_credential(Endpoint::Url(url), Credential::Token(token)))
     }
 
     pub(crate) fn new(endpoint: Endpoint, key: SigningKey) -> Self {
-        let credential = Credential::Key(Arc::new(key));
+        Self::with_credential(endpoint, Credential::Key(Arc::new(key)))
+    }
+
+    fn with_credential(endpoint: Endpoint, credential: Credential) -> Self {
         Self { agent: endpoint.agent(), endpoint, credential, passphrase: Passphrase::none() }
     }
 

@@ -95,7 +95,7 @@ pub(crate) fn survivor_backup(config: &Config) -> Result<Vec<u8>, Failure> {
 fn local_client(config: &Config) -> Result<AdminClient, Failure> {
     let endpoint = own_node(config)?;
     let credential = Credential::Token(Zeroizing::new(LOCAL_CREDENTIAL.to_owned()));
-    Ok(AdminClient { agent: endpoint.agent(), endpoint, credential })
+    Ok(AdminClient::with_credential(endpoint, credential))
 }
 
 fn ask_own_service<T: DeserializeOwned>(

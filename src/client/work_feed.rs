@@ -82,11 +82,7 @@ impl WorkFeed {
 }
 
 fn with_kept_connection(node: &AdminClient) -> AdminClient {
-    AdminClient {
-        agent: node.endpoint.keeping_agent(),
-        endpoint: node.endpoint.clone(),
-        credential: node.credential.clone(),
-    }
+    AdminClient { agent: node.endpoint.keeping_agent(), ..node.clone() }
 }
 
 struct Poller {
