@@ -11,6 +11,7 @@ use rustix::process::geteuid;
 use super::access_files::AccessFiles;
 use super::authority::{first_in, is_from_former_ca, replaced_certificates};
 use super::inspection::{FileObstacle, ServerInspection};
+use super::instance::too_old;
 use super::loading::LoadedServers;
 use super::missing_rows::MissingRows;
 use super::pair::Calendar;
@@ -63,6 +64,10 @@ pub struct ServerAdmission {
     pub lacks_ca_key: bool,
     /// The revocations that a new CRL of that PKI would undo.
     pub missing_rows: Option<MissingRows>,
+    /// Whether the server's files show certificates that the PKI does not know, as in an old copy.
+    pub has_outdated_index: bool,
+    /// Why the server may ignore a CRL in its file, with the remedy.
+    pub too_old: Option<String>,
     /// The names by which `easyrsa revoke` may find the server's own certificate.
     pub own_names: Vec<String>,
     /// The certificates of that PKI that the server refuses.
@@ -161,7 +166,7 @@ pub fn read_admission(
     facts
 }
 
-fn admission(
+pub(super) fn admission(
     inspection: &ServerInspection,
     own_ca: Option<&Certificate>,
     chains: &[Certificate],
@@ -191,6 +196,12 @@ fn admission(
         has_pki_of_user: inspection.pki_owner.is_some(),
         lacks_ca_key: inspection.has_ca_key == Some(false),
         missing_rows: inspection.missing_rows.clone(),
+        has_outdated_index: has_outdated_index(inspection, chains),
+        too_old: inspection
+            .old_version
+            .as_deref()
+            .map(too_old)
+            .map(|it| format!("{}; {}", it.cause, it.remedy)),
         own_names: own_names(inspection),
         crl: server.crl.as_ref().map(|line| line.value.clone()),
         crl_prerequisite: crl_prerequisite(inspection),
@@ -213,6 +224,13 @@ fn admission(
         }
     }
     admission
+}
+
+/// jeton's own CAs, which are among `chains`, are in no index until they are revoked there.
+fn has_outdated_index(inspection: &ServerInspection, chains: &[Certificate]) -> bool {
+    let own: BTreeSet<_> =
+        chains.iter().filter_map(|ca| PkiSerial::from_bytes(ca.serial())).collect();
+    !inspection.unknown_serials.is_subset(&own)
 }
 
 /// Returns the name of the server's certificate in the PKI, and its common name, which is the usual

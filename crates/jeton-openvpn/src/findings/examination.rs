@@ -12,6 +12,7 @@ use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_core::x509::KeyCurve;
 
+use super::ca_periods::RefusedCas;
 use super::comparison::ProfileComparison;
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
@@ -97,6 +98,8 @@ pub struct Examination {
     pub requires_tls_crypt_v2: bool,
     /// The rules for single users of each server that has a `client-config-dir`.
     pub user_rules: Vec<UserRules>,
+    /// The CAs of jeton that the servers refuse, if all servers are known.
+    pub refused_cas: RefusedCas,
     /// The result holds until one of these files changes, or until `due`.
     pub stamps: Vec<FileStamp>,
     pub due: Option<UnixSeconds>,
@@ -162,6 +165,12 @@ impl Examiner<'_> {
             let unlimited = authority::signs_servers(&issued.ca, terms.ca_file, calendar.now);
             result.findings.extend(unlimited);
             result.curve = negotiation::curve_for(&baseline.sides);
+            if servers.are_all_known {
+                let chains = ca_chains(terms.ca_file, self.published.as_deref());
+                let ca = (&issued.ca, terms.ca_file);
+                result.refused_cas =
+                    RefusedCas::find(&servers.inspections, ca, &chains, calendar.now);
+            }
         }
 
         let mut keys = baseline.sides.iter().flat_map(|side| &side.server.control_keys);

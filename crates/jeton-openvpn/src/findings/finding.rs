@@ -36,6 +36,7 @@ names! {
     ComparisonFailed "comparison-failed",
     ServerUnreadable "server-unreadable",
     ServerNotRestarted "server-not-restarted",
+    OpenVpnTooOld "openvpn-too-old",
     ProfilesUnreadable "profiles-unreadable",
     RemoteNoHost "remote-no-host",
     AddressDiffers "address-differs",

@@ -10,6 +10,7 @@ use jeton_core::os::file_version::FileStamp;
 use jeton_core::os::input;
 use jeton_core::profile::RevokedEntry;
 use jeton_core::token::UnixSeconds;
+use jeton_core::x509::PkiSerial;
 use jeton_core::x509::openssl::{certificates_in, crls_in, decimal_serial};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -115,6 +116,9 @@ pub struct ServerInspection {
     /// The limit on the tasks of the server's user, if it is too low for the gate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) low_task_limit: Option<usize>,
+    /// The version of the server's OpenVPN, if it reads only the first CRL of a file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) old_version: Option<String>,
     /// The PKI that the server trusts, if it is in a usual place or a setting names it.
     pub pki: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -140,6 +144,9 @@ pub struct ServerInspection {
     pub(super) pki_revocations: Option<PkiRevocations>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) missing_rows: Option<MissingRows>,
+    /// The certificates of the PKI's CA that the server's files show, and that the PKI does not know.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) unknown_serials: BTreeSet<PkiSerial>,
     /// Whether this user has found the PKI, but could not read its index.
     #[serde(skip)]
     pub(super) is_index_unread: bool,
@@ -199,6 +206,7 @@ impl ServerInspection {
             inspection.compare_with(&server, process);
         }
 
+        inspection.read_version(&server, process.as_ref());
         inspection.read_crls(&server);
         inspection.read_replaced_crls(&server);
         inspection.read_ignored_crls(&server);

@@ -21,10 +21,19 @@ pub(super) fn findings(
     [unknown_option(inspection), not_restarted(inspection), full_tmp_dir(inspection), socket]
         .into_iter()
         .flatten()
+        .chain(inspection.old_version.as_deref().map(too_old))
         .chain(inspection.low_task_limit.map(task_limit::too_low))
         .chain(fixed_addresses_in_pool(inspection))
         .chain(shared_fixed_addresses(inspection))
         .collect()
+}
+
+pub(super) fn too_old(version: &str) -> VpnFinding {
+    VpnFinding::fault(
+        FindingName::OpenVpnTooOld,
+        format!("OpenVPN {version} reads only the first CRL of a file, so it can miss revocations"),
+        "install OpenVPN 2.4.9 or newer, and restart the server",
+    )
 }
 
 fn unknown_option(inspection: &ServerInspection) -> Option<VpnFinding> {

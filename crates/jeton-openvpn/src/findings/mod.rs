@@ -5,6 +5,7 @@
 //!   inspection         a server's configuration, with the public content of the files that it names
 //!   server_pki         the part of that about the PKI which the server trusts
 //!   missing_rows       the revocations that a new CRL of that PKI would undo
+//!   outdated_index     the certificates which show that this PKI is an old copy
 //!   running, tmp_dir   the server's process, and the room in its temporary directory
 //!   unnamed            the running servers that trust the same CA, and that no setting names
 //!   user_files         what the files of users in `client-config-dir` do
@@ -24,6 +25,7 @@
 //!   revocation, gate   whether it refuses a device that jeton has revoked
 //!   lost_revocations   whether it refuses a certificate that the PKI has revoked
 //!   authority          what jeton's CA could certify, and the CRLs of former CAs
+//!   ca_periods         which devices date from a CA of jeton that is revoked
 //!   roots              which CAs lead to a root that it trusts
 //! results
 //!   comparison         one profile with all servers
@@ -40,6 +42,7 @@ mod access_files;
 mod addresses;
 mod admission;
 mod authority;
+mod ca_periods;
 mod comparison;
 mod crls;
 mod duty;
@@ -53,6 +56,7 @@ mod login;
 mod lost_revocations;
 mod missing_rows;
 mod negotiation;
+mod outdated_index;
 mod pair;
 mod permissions;
 mod published;
@@ -77,6 +81,7 @@ pub(crate) use access_files::AccessFiles;
 pub use access_files::EasyRsaRecipe;
 pub use addresses::fixed_addresses_in_pool;
 pub use admission::{Admissions, FormerCa, ServerAdmission, TrustedRoots, read_admission};
+pub use ca_periods::{CA_BACKDATED_S, RefusedCas};
 pub use comparison::check_profile;
 pub use examination::{Examination, Examiner, IssuedTerms, Sampling};
 pub use finding::{FindingName, VpnFinding};

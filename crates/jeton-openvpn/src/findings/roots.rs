@@ -9,20 +9,31 @@ use std::path::{Path, PathBuf};
 use jeton_core::os::durable;
 use jeton_core::x509::{Certificate, Crl, SignatureCheck};
 
+use super::authority::replaced_certificates;
 use crate::pki::read_certificates;
 
 /// Maximum number of entries that are looked at in one directory.
 const ENTRIES_MAX: usize = 100;
 
 /// Returns the CA certificates in `ca_file`, and in the files of that name in neighboring
-/// directories. Replacing jeton's CA leaves `ca/ca.crt` next to `ca2/ca.crt`.
+/// directories, each with the certificates from before its renewals. Replacing jeton's CA leaves
+/// `ca/ca.crt` next to `ca2/ca.crt`.
 pub(super) fn chains_around(ca_file: &Path) -> Vec<Certificate> {
     let above = fs::read_dir(durable::parent(ca_file).join("..")).into_iter().flatten().flatten();
     let name = ca_file.file_name().unwrap_or_default();
     let mut files: Vec<PathBuf> =
         above.take(ENTRIES_MAX).map(|entry| entry.path().join(name)).collect();
     files.sort();
-    files.iter().flat_map(|file| read_certificates(file)).filter(Certificate::is_ca).collect()
+    let mut all = Vec::new();
+    for file in &files {
+        let present = read_certificates(file);
+        if !present.is_empty() {
+            all.extend(present);
+            all.extend(replaced_certificates(file));
+        }
+    }
+    all.retain(Certificate::is_ca);
+    all
 }
 
 /// Returns the roots in `trusted`, and all CAs in `trusted` and `others` that lead to one of them.

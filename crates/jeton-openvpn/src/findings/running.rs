@@ -9,8 +9,9 @@ use jeton_core::x509::openssl::crls_in;
 use jeton_core::x509::{Certificate, Crl};
 
 use super::inspection::ServerInspection;
+use crate::probe::openvpn_program;
 use crate::server::process::ServerProcess;
-use crate::server::{Restart, VpnServer, remember_crls};
+use crate::server::{Restart, VpnServer, old_version, remember_crls};
 
 impl ServerInspection {
     /// Notes what has changed since the process started.
@@ -43,7 +44,19 @@ impl ServerInspection {
 
     /// Returns `true` if a part of this inspection holds only until the server is restarted.
     pub(super) const fn awaits_next_process(&self) -> bool {
-        self.is_older || self.low_task_limit.is_some() || !self.replaced_crls.is_empty()
+        self.is_older
+            || self.low_task_limit.is_some()
+            || self.old_version.is_some()
+            || !self.replaced_crls.is_empty()
+    }
+
+    /// Checks the binary of `process`, or else the one with which this machine would start the server.
+    pub(super) fn read_version(&mut self, server: &VpnServer, process: Option<&ServerProcess>) {
+        let binary = match process {
+            Some(process) => Some(process.entry.join("exe")),
+            None => openvpn_program().filter(|_| server.mounted_at.is_none()),
+        };
+        self.old_version = binary.as_deref().and_then(old_version);
     }
 
     pub(super) fn read_replaced_crls(&mut self, server: &VpnServer) {
@@ -74,6 +87,7 @@ impl ServerInspection {
         if server.process.is_some() && server.process != earlier.server.process {
             return;
         }
+        self.old_version.clone_from(&earlier.old_version);
         self.replaced_crls
             .extend(earlier.crls.iter().flatten().chain(&earlier.replaced_crls).cloned());
 

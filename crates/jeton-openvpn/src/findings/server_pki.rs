@@ -34,6 +34,7 @@ impl ServerInspection {
         self.name_in_pki = pki::issued_name(server, dir);
         self.stamps.push(FileStamp::new(&dir.join("issued")));
         self.read_index(dir);
+        self.find_unknown_serials(server, dir, named);
     }
 
     /// Reads the index of the PKI in `dir`, and compares it with the server's CRL.
@@ -68,6 +69,8 @@ impl ServerInspection {
         if self.trusted_cas != earlier.trusted_cas {
             return;
         }
+        // The service may not see each copy of the PKI, nor the revoked files.
+        self.unknown_serials = earlier.unknown_serials;
         // Root's count stays as it is: compared with root's older index, the revocations in a newer
         // CRL would seem to be missing.
         if self.pki.is_none() || self.is_index_unread {

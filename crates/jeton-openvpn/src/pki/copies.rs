@@ -68,7 +68,7 @@ fn with_ca_of<'a>(first: &Path, pkis: &'a [PathBuf]) -> Vec<&'a Path> {
 }
 
 /// Returns `true` if the CAs of two PKIs have the same key.
-pub(super) fn have_same_ca(left: &Path, right: &Path) -> bool {
+pub(crate) fn have_same_ca(left: &Path, right: &Path) -> bool {
     let own_ca = |pki: &Path| {
         let mut chain = read_certificates(&ca_certificate_file(pki));
         chain.truncate(1);

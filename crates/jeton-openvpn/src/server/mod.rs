@@ -31,6 +31,7 @@ mod tests;
 mod transport;
 mod tunnel_names;
 mod value;
+mod version;
 
 pub(crate) use client_list::listed_clients;
 pub use client_list::{ClientDetails, ListedClient, admitted_clients};
@@ -53,6 +54,7 @@ pub use value::{
     ControlChannelKey, ControlChannelKind, CrlVerify, DeviceType, IpFamily, ManagementAddress,
     NameRule, PemSource, VpnListener, VpnProtocol, VpnServer,
 };
+pub(crate) use version::old_version;
 
 pub use jeton_core::profile::server::option_list::ServerError;
 pub use jeton_core::profile::server::syntax::ConfigLine;

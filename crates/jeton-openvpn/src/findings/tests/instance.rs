@@ -4,7 +4,7 @@ use jeton_core::os::file_version::FileStamp;
 
 use super::{Case, Site, absent, fault, warning};
 use crate::findings::FindingName::{
-    GateTaskLimitLow, ManagementSocketExposed, ProfilesUnreadable, ServerNotRestarted,
+    GateTaskLimitLow, ManagementSocketExposed, OpenVpnTooOld, ProfilesUnreadable, ServerNotRestarted,
     ServerUnreadable,
 };
 use crate::server::Restart;
@@ -36,6 +36,11 @@ pub(super) const CASES: &[Case] = &[
         site.running();
         site.observe(|inspection| inspection.is_crl_newer = true);
     }),
+    fault(OpenVpnTooOld, "Debian 10", |site| {
+        site.observe(|inspection| inspection.old_version = Some("2.4.7".into()));
+    })
+    .saying("OpenVPN 2.4.7 reads"),
+    absent(OpenVpnTooOld, "a current version", |site| site.running()),
     warning(GateTaskLimitLow, "the limit of Debian's unit", |site| {
         site.observe(|inspection| inspection.low_task_limit = Some(10));
     })

@@ -1,6 +1,8 @@
 //! Tables of cases. Each case changes a healthy [`Site`], and says what becomes of one finding.
 
+mod ca_periods;
 mod loading;
+mod outdated_index;
 pub(crate) mod pki;
 mod running;
 mod site;

@@ -21,7 +21,7 @@ use super::signer::Signer;
 use super::{CaError, CertificateAuthority, CertificateChain, RequestError};
 
 /// How long before its creation a CA is valid, in seconds.
-const BACKDATED: u64 = 60 * 60;
+const BACKDATED: u64 = jeton_openvpn::findings::CA_BACKDATED_S;
 
 /// The most bytes of a name that certificates allow (RFC 5280, appendix A.1: `ub-common-name`).
 pub const NAME_LEN_MAX: usize = 64;

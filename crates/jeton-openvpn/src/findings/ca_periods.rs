@@ -1,0 +1,100 @@
+//! Finds the devices that no server admits because their CA is revoked.
+//!
+//! The ledger does not say which of jeton's CAs has signed a device. So each CA has a period in which
+//! it may have signed, and a device counts only if all CAs of its time are revoked.
+
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+use jeton_core::os::file_version::FileStamp;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::{Certificate, PkiSerial};
+
+use super::admission::{ServerAdmission, admission};
+use super::inspection::ServerInspection;
+
+/// How many seconds jeton dates the certificate of a new CA back.
+pub const CA_BACKDATED_S: u64 = 3_600;
+
+/// When a CA of jeton may have signed devices, and whether one server refuses that CA.
+#[derive(Clone, Debug, Eq, PartialEq)]
+struct CaPeriod {
+    time: RangeInclusive<UnixSeconds>,
+    is_refused: bool,
+}
+
+/// The periods of jeton's CAs at each server. The default refuses no device.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct RefusedCas(Vec<Vec<CaPeriod>>);
+
+impl RefusedCas {
+    /// `ca` is jeton's present CA, from `ca_file`, and `chains` also have its former CAs.
+    pub(super) fn find(
+        inspections: &[ServerInspection],
+        (ca, ca_file): (&Certificate, &Path),
+        chains: &[Certificate],
+        now: UnixSeconds,
+    ) -> Self {
+        let own: Vec<_> = chains.iter().filter(|one| one.has_same_key(ca)).chain([ca]).collect();
+        // Another tool may not have dated the certificate back, but its file is older than its use.
+        let installed_at = FileStamp::new(ca_file).changed_at().unwrap_or_default();
+        let since = installed_at.clamp(start(&own), start(&own).plus(CA_BACKDATED_S));
+
+        let mut servers = Vec::new();
+        for inspection in inspections {
+            let server = admission(inspection, Some(ca), chains, now);
+            let time = since..=UnixSeconds::new(u64::MAX);
+            let mut periods = vec![CaPeriod { time, is_refused: refuses(&server, &own, now) }];
+            for former in &server.former_cas {
+                let is_former = |one: &&Certificate| {
+                    one.common_name().as_ref() == Some(&former.name) && !one.has_same_key(ca)
+                };
+                let known: Vec<_> = chains.iter().filter(is_former).collect();
+                periods.push(CaPeriod {
+                    time: start(&known)..=former.used_until,
+                    is_refused: (former.is_revoked || !known.is_empty())
+                        && refuses(&server, &known, now),
+                });
+            }
+            servers.push(periods);
+        }
+        if servers.iter().flatten().any(|period| period.is_refused) {
+            Self(servers)
+        } else {
+            Self::default()
+        }
+    }
+
+    /// Returns the value for one server whose only CA is revoked, and signed `until` that time.
+    #[cfg(feature = "test-support")]
+    pub fn until(until: UnixSeconds) -> Self {
+        Self(vec![vec![CaPeriod { time: UnixSeconds::default()..=until, is_refused: true }]])
+    }
+
+    /// Returns `true` if every server refuses the CA of a device that was `created_at` that time.
+    pub fn include(&self, created_at: UnixSeconds) -> bool {
+        let refuses = |periods: &Vec<CaPeriod>| {
+            let mut possible = periods.iter().filter(|it| it.time.contains(&created_at)).peekable();
+            possible.peek().is_some() && possible.all(|period| period.is_refused)
+        };
+        !self.0.is_empty() && self.0.iter().all(refuses)
+    }
+}
+
+fn start(certificates: &[&Certificate]) -> UnixSeconds {
+    certificates.iter().map(|one| one.not_before()).min().unwrap_or_default()
+}
+
+/// Returns `true` if `server` needs a certificate, and refuses all `certificates` of one CA. After a
+/// renewal, a device may still send an earlier one.
+fn refuses(server: &ServerAdmission, certificates: &[&Certificate], now: UnixSeconds) -> bool {
+    let is_refused = |one: &&Certificate| {
+        PkiSerial::from_bytes(one.serial()).is_some_and(|serial| server.revoked.contains(&serial))
+    };
+    let mut unexpired = certificates.iter().filter(|one| now < one.not_after());
+    server.has_ca
+        && server.password_line.is_none()
+        && !server.restart.may_lack("crl-verify")
+        && (certificates.is_empty() || certificates.iter().any(is_refused))
+        && unexpired.all(is_refused)
+}
