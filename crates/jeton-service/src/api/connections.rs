@@ -32,6 +32,17 @@ pub struct ConnectionReport {
     /// The answers to [`Closing::identifies`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub certificates: Vec<PresentedCertificate>,
+    /// The latest gaps that the sender has ended in the server's CRL file.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub crl_gaps: Vec<CrlGap>,
+}
+
+/// The first and the last second in which a CRL file may have lacked revocations that it had before,
+/// in Unix time by the server's clock.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct CrlGap {
+    pub from: u64,
+    pub until: u64,
 }
 
 /// Why the management socket in a server's configuration does not lead to that server.

@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use jeton_core::failure::{Failure, NEWER};
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::durable;
-use jeton_core::os::file_version::FileWatch;
+use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_core::problem::Problem;
 use jeton_core::text::format_version::NewerFormat;
 use jeton_core::token::UnixSeconds;
@@ -21,12 +22,14 @@ use super::crl_readers::{CrlModeWatch, CrlReaders};
 use super::paths::{self, damaged_path, kept_path};
 use super::root_files;
 use super::shared_file::{ATTEMPTS, FileReading, ReplaceError, STABLE_AFTER, SharedFile};
+use crate::api::connections::CrlGap;
 use crate::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
 use crate::certificates::ca::crl_choice::Shortfall;
 use crate::certificates::ca::crl_file::{
     CrlFileState, CrlInputs, CrlPlan, KEPT_HEADER, plan_crl_file,
 };
 use crate::certificates::ca::{CaError, CertificateChain};
+use crate::people::connections::note_gap;
 
 /// After how many seconds without a change an incomplete file counts as abandoned. A program that
 /// appends in pieces does not hold the file open in between.
@@ -66,6 +69,8 @@ pub struct CrlWriter {
     /// The date of jeton's CRL after the last update.
     written_date: Option<UnixSeconds>,
     restorations: u64,
+    /// Since when the file may have lacked revocations, until it has them again.
+    gap_from: Option<UnixSeconds>,
 }
 
 #[derive(Debug)]
@@ -141,6 +146,7 @@ impl CrlWriter {
             revoked_suffixes: BTreeSet::new(),
             written_date: None,
             restorations: 0,
+            gap_from: None,
         }
     }
 
@@ -264,6 +270,9 @@ impl CrlWriter {
                 now,
             });
             self.crls_to_adopt.clone_from(&plan.to_adopt);
+            if plan.has_gap && plan.file.is_some() && self.gap_from.is_none() {
+                self.gap_from = Some(self.last_known_complete(now));
+            }
 
             match self.write(&plan, &reading, &readers, now, pause) {
                 Ok(WriteOutcome::Outdated) => continue,
@@ -379,8 +388,20 @@ impl CrlWriter {
         self.file.replace(reading, content, pause)
     }
 
+    /// Returns until when the file certainly had the revocations that it lacks now. It may have been
+    /// written several times while jeton was stopped, so at the start only jeton's copy shows that.
+    fn last_known_complete(&self, now: UnixSeconds) -> UnixSeconds {
+        let is_watching = self.written_date.is_some();
+        let file = if is_watching { self.path().to_owned() } else { kept_path(self.path()) };
+        FileStamp::new(&file).changed_at().unwrap_or(now)
+    }
+
     fn note_written(&mut self, plan: &CrlPlan, now: UnixSeconds) {
         self.late_writes.clear();
+        if let Some(from) = self.gap_from.take() {
+            // The write may have waited, so `now` is too early.
+            note_gap(self.path(), CrlGap { from: from.get(), until: SystemClock.now().get() });
+        }
 
         let date = plan.written.as_ref().map(|crl| crl.date);
         if plan.file.is_some() && date == self.written_date {

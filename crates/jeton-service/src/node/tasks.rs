@@ -11,7 +11,7 @@
 //! | `enforcing` | writes the files in `[gate]`; stands in for `jeton enforce` | `announcing`, its files | 5 s |
 //! | `ending_access` | revokes devices after a last day | the next last day, a change of access | 1 min |
 //! | `following_blocks` | requests PKI revocations for the blocks of other nodes | a change of access | |
-//! | `watching_intruders` | closes the tunnels of blocked users | a list of tunnels, a change of access | 1 min |
+//! | `watching_intruders` | closes the tunnels of blocked users and of revoked devices | a list of tunnels, a change of access | 1 min |
 //! | `recovering_devices` | adds the devices that the ledger has lost | a list of tunnels | |
 //! | `following_members` | records whether this member has a VPN server | a change of access, `comparing` | its timer, in a cluster |
 //! | `auditing_members` | logs automatic changes of the members | such a change | |

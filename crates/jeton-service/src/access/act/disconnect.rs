@@ -1,5 +1,5 @@
 //! Closes each connection of a user who must be out, however that user got in, and remembers those
-//! that began while the block was in effect.
+//! that began while the block was in effect. Also closes the tunnels of revoked devices.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -15,11 +15,11 @@ use crate::access::decide::files::FileEvidence;
 use crate::access::decide::intrusions::Intrusions;
 use crate::access::decide::owners::possible_owners;
 use crate::access::decide::servers::may_still_answer;
-use crate::access::decide::survey::{TunnelScope, TunnelSurvey};
+use crate::access::decide::survey::{SurveyedTunnel, TunnelScope, TunnelSurvey};
 use crate::access::state::{Access, NoteFile};
 use crate::api::connections::Closing;
 use crate::people::ViewScope;
-use crate::people::connections::ServerTunnels;
+use crate::people::connections::{Farewell, ServerTunnels};
 use crate::wake;
 
 /// The bounds of the pause after a round. Within them, it is this many times as long as the round.
@@ -93,7 +93,8 @@ impl Access {
         let state = self.state();
         let mut users = shut_out_users(&state);
         self.intrusions.lock().retain(|user| users.contains(user));
-        if users.is_empty() || connections.tunnels(None).is_empty() {
+        let has_revocations = state.access().last_real_position() != RevocationPosition::default();
+        if (users.is_empty() && !has_revocations) || connections.tunnels(None).is_empty() {
             return (Duration::ZERO, Duration::MAX);
         }
         let is_alert = is_alert(&state, &self.intrusions.lock(), self.ledger.now());
@@ -118,7 +119,8 @@ impl Access {
             && let Ok(owners) = self.view(ViewScope::Devices, possible_owners(&lists)).await
         {
             watch.seen = version;
-            closing = self.close_tunnels(&TunnelSurvey::new(&owners, &lists), &[]);
+            let survey = TunnelSurvey::new(&owners, &lists);
+            closing = self.close_tunnels(&survey, &[]) + self.close_revoked(&survey).await;
         }
         let took = began.elapsed();
         if closing > 0 {
@@ -126,10 +128,40 @@ impl Access {
             // Only this list may show them as closed, and a verdict counts what is noted here.
             let lists = connections.tunnels(None);
             if let Ok(owners) = self.view(ViewScope::Devices, possible_owners(&lists)).await {
-                self.close_tunnels(&TunnelSurvey::new(&owners, &lists), &[]);
+                let survey = TunnelSurvey::new(&owners, &lists);
+                self.close_tunnels(&survey, &[]);
+                self.close_revoked(&survey).await;
             }
         }
         (took, if is_alert || is_waiting { judge_every } else { Duration::MAX })
+    }
+
+    /// Orders the closing of the tunnels that revoked devices have got, and returns their number.
+    async fn close_revoked(&self, survey: &TunnelSurvey<'_>) -> usize {
+        let suspects = survey.suspects(self.last_plain_name());
+        if suspects.is_empty() {
+            return 0;
+        }
+        // That fails only if the node is stopping.
+        let Ok(mut facts) = self.machine_facts().await else { return 0 };
+        facts.add_pkis(survey.people);
+
+        let mut count = 0;
+        for suspect in suspects {
+            if let Some(farewell) = suspect.farewell(&facts) {
+                self.order_closing(suspect.found, farewell == Farewell::Stop);
+                count += 1;
+            }
+        }
+        count
+    }
+
+    fn order_closing(&self, found: &SurveyedTunnel<'_>, is_final: bool) {
+        // A list from a status file has no numbers. The next list is from the socket.
+        if let Some(tunnel) = found.tunnel.key() {
+            let closing = Closing { tunnel, is_final, identifies: false };
+            self.people.connections.close(&found.list.server, closing);
+        }
     }
 
     /// Forgets the connections of `user`, who has access again.
@@ -192,12 +224,7 @@ impl Access {
         to_close
             .retain(|(found, _)| !self.lost_devices.lock().awaits(found.tunnel, survey.people.now));
         for &(found, is_final) in &to_close {
-            // A list from a status file has no numbers. The next list is from the socket.
-            if let Some(tunnel) = found.tunnel.key() {
-                self.people
-                    .connections
-                    .close(&found.list.server, Closing { tunnel, is_final, identifies: false });
-            }
+            self.order_closing(found, is_final);
         }
         to_close.len()
     }

@@ -8,6 +8,7 @@
 //!   servers        what the running servers have confirmed, and which of them are stopped
 //!   owners         who owns a tunnel
 //!   survey         all tunnels with their owners, and which of them to close
+//!   revoked_tunnels  the tunnels that revoked devices have got while a CRL was missing
 //!   intrusions     the connections that blocked users have made
 //!   lost_devices   the devices that connect although the ledger has lost them
 //!   members        which other nodes may have a VPN server
@@ -41,6 +42,7 @@ pub(crate) mod owners;
 pub(crate) mod problems;
 pub(super) mod reasons;
 mod remedy;
+mod revoked_tunnels;
 mod roots;
 pub(super) mod servers;
 pub(crate) mod survey;

@@ -3,10 +3,11 @@
 use std::fs;
 use std::time::Duration;
 
-use jeton_ledger::{AccessChange, LastDayState, Ledger as _, NodeId, RegistryChange};
+use jeton_ledger::{AccessChange, DeviceRef, LastDayState, Ledger as _, NodeId, RegistryChange};
 use tokio::time::{Instant, timeout};
 
 use super::site::{PATIENCE, Site, add_pki, run_until};
+use crate::access::act::changes::revoke_device;
 use crate::access::decide::due::pending_last_days;
 use crate::access::{AccessSettings, Judged};
 use crate::api::connections::Tunnel;
@@ -215,4 +216,20 @@ async fn notices_without_an_event_that_an_older_block_has_come_into_effect() {
         assert_eq!(node.access.intrusions.lock().is_in_effect(&user("mira")), is_in_effect);
         node.files.lock().servers[0].revoked.insert("01".parse().unwrap());
     }
+}
+
+#[tokio::test]
+async fn stops_a_revoked_device_that_has_got_in_although_nobody_is_blocked() {
+    let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
+    let node = site.node().await;
+    let [phone, laptop] = [site.issue("mira").await, site.issue("mira").await];
+    revoke_device(&*node.access.ledger, DeviceRef::Jeton(phone)).await.unwrap();
+
+    site.clock.set(day(0).plus(5));
+    let [phone, laptop] = [phone, laptop].map(|id| id.common_name(&user("mira")));
+    node.connect(&laptop);
+    node.connect(&phone);
+    node.access.people.connections.refresh().await;
+    run_until(node.access.watch_intruders(dir.path()), || !node.closed().is_empty()).await;
+    assert_eq!(node.closed(), [(phone, true)]);
 }

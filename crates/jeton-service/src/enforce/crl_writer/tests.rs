@@ -407,3 +407,31 @@ fn keeps_a_damaged_file_only_for_its_owner() {
     assert_eq!(damaged_path(&site.file()).metadata().unwrap().mode() & 0o777, 0o600);
     assert!(writer.alarm(NOW.plus(3_599)).is_some() && writer.alarm(NOW.plus(3_600)).is_none());
 }
+
+#[test]
+fn notes_a_gap_only_if_the_file_has_lost_something_that_it_had() {
+    for (keeps_own, keeps_other, restarts, gaps) in [
+        (true, true, false, 0),
+        (true, true, true, 0),
+        (false, true, false, 1),
+        (false, true, true, 1),
+        (true, false, false, 1),
+    ] {
+        let site = Site::new();
+        let (mut writer, own) = (site.writer(), site.crl(9, &[1]));
+        site.write(OTHER);
+        writer.update(Some(&own), NOW).unwrap();
+
+        let [own, other] = [(keeps_own, &*own), (keeps_other, OTHER)]
+            .map(|(is_kept, text)| if is_kept { text } else { "" });
+        site.write(&format!("{own}{other}"));
+        if restarts {
+            writer = site.writer();
+        }
+        // A new revocation is no gap.
+        writer.update(Some(&site.crl(8, &[1, 2])), NOW).unwrap();
+        let found = crate::people::connections::gaps_of(&site.file());
+        assert_eq!(found.len(), gaps, "{keeps_own} {keeps_other} {restarts}");
+        assert!(found.iter().all(|gap| gap.from <= gap.until));
+    }
+}

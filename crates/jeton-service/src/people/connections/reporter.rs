@@ -16,11 +16,12 @@ use jeton_openvpn::server::process::ServerProcess;
 use jeton_openvpn::server::{ManagementSettings, TunnelNames, VpnServer, admitted_clients};
 
 use super::closer::{ConnectionFate, Farewell, TunnelCloser};
+use super::crl_gaps::gaps_of;
 use super::obstacle::explain;
 use super::table::CURRENT_FOR;
 use crate::api::connections::{
-    Closing, ConnectionOrders, ConnectionReport, RECONNECT_S, SocketLoss, SocketState, Tunnel,
-    TunnelKey,
+    Closing, ConnectionOrders, ConnectionReport, CrlGap, RECONNECT_S, SocketLoss, SocketState,
+    Tunnel, TunnelKey,
 };
 use crate::api::enforcement::RevokedBy;
 use crate::wake::{self, HELPER_RECHECK, Waiter};
@@ -53,6 +54,8 @@ pub struct ConnectionReporter {
     closer: TunnelCloser,
     /// The certificates for the next report.
     certificates: Vec<PresentedCertificate>,
+    /// The gaps in the last report.
+    crl_gaps: Vec<CrlGap>,
 }
 
 impl ConnectionReporter {
@@ -81,6 +84,7 @@ impl ConnectionReporter {
             loss: None,
             closer: TunnelCloser::default(),
             certificates: Vec::new(),
+            crl_gaps: Vec::new(),
         }
     }
 
@@ -123,6 +127,13 @@ impl ConnectionReporter {
         if tunnels.is_some() && self.loss.is_none() {
             self.ask_at = Instant::now() + 2 * ASK_EVERY;
         }
+        let crl_file = self.server.as_ref().and_then(VpnServer::crl_file);
+        let crl_gaps = crl_file.map(|file| gaps_of(file)).unwrap_or_default();
+        if crl_gaps != self.crl_gaps {
+            // A revoked device may have connected since the last list.
+            self.ask_at = Instant::now();
+            self.crl_gaps.clone_from(&crl_gaps);
+        }
         let mut socket = None;
         // Only the socket's list has the numbers that tell a closed tunnel from an open one.
         if orders.is_some() || self.ask_at <= Instant::now() || self.closer.has_just_closed() {
@@ -162,6 +173,7 @@ impl ConnectionReporter {
             loss,
             has_duplicate_cn,
             certificates,
+            crl_gaps,
         }
     }
 

@@ -12,8 +12,9 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+use super::crl_gaps::add_gaps;
 use crate::api::connections::{
-    Closing, ConnectionOrders, ConnectionReport, SocketLoss, SocketState, Tunnel, TunnelKey,
+    Closing, ConnectionOrders, ConnectionReport, CrlGap, SocketLoss, SocketState, Tunnel, TunnelKey,
 };
 use crate::people::ClientNames;
 use crate::wake;
@@ -75,6 +76,8 @@ struct ReportingServer {
     socket: Option<(SocketState, Instant)>,
     loss: Option<SocketLoss>,
     has_duplicate_cn: bool,
+    /// The service and `jeton enforce` both report, and each knows only the gaps that it has ended.
+    crl_gaps: Vec<CrlGap>,
 }
 
 /// What is known of the tunnels of one server.
@@ -87,6 +90,7 @@ pub(crate) struct ServerTunnels {
     pub(crate) socket: Option<SocketState>,
     pub(crate) loss: Option<SocketLoss>,
     pub(crate) has_duplicate_cn: bool,
+    pub(crate) crl_gaps: Vec<CrlGap>,
 }
 
 impl ReportingServer {
@@ -101,6 +105,7 @@ impl ReportingServer {
             socket: None,
             loss: None,
             has_duplicate_cn: false,
+            crl_gaps: Vec::new(),
         }
     }
 
@@ -183,6 +188,7 @@ impl ConnectionTable {
         certificates.truncate(NAMES_MAX);
         server.naming = report.naming;
         server.has_duplicate_cn = report.has_duplicate_cn;
+        add_gaps(&mut server.crl_gaps, &report.crl_gaps);
         server.is_wanted &= !report.is_answer || !server.orders.is_empty();
         if let Some(socket) = report.socket {
             (server.socket, server.loss) = (Some((socket, heard_at)), report.loss);
@@ -247,6 +253,7 @@ impl ConnectionTable {
                     socket: socket.map(|(state, _)| state.clone()),
                     loss: server.loss,
                     has_duplicate_cn: server.has_duplicate_cn,
+                    crl_gaps: server.crl_gaps.clone(),
                 });
             }
         }

@@ -12,6 +12,7 @@ mod older;
 mod older_profiles;
 mod problems;
 mod revocations;
+mod revoked_tunnels;
 mod roots;
 mod scene;
 mod tunnels;

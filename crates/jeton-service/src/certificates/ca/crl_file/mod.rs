@@ -50,6 +50,8 @@ pub(crate) struct CrlPlan {
     pub(crate) file: Option<Vec<u8>>,
     /// Whether the file already revokes all that its new content does.
     pub(crate) is_file_enough: bool,
+    /// Whether the file lacks a CRL or a revocation that jeton's copy had.
+    pub(crate) has_gap: bool,
     /// jeton's CRL in the file afterwards.
     pub(crate) written: Option<RevocationList>,
     /// The date of a CRL from the future that leaves the file.
@@ -132,6 +134,8 @@ pub(crate) fn plan_crl_file(inputs: &CrlInputs<'_>) -> CrlPlan {
         kept,
         file,
         is_file_enough: is_rest_complete && written.is_some_and(|crl| covers(&present, crl, now)),
+        has_gap: !others.restore.is_empty()
+            || in_copy.iter().filter_map(as_own).any(|kept| !covers(&present, kept.content, now)),
         written: written.cloned(),
         replaced_future: written.and_then(|crl| replaced_future(&present, crl, now)),
         to_adopt: own

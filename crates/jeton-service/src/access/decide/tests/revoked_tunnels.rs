@@ -1,0 +1,84 @@
+//! The tunnel of a revoked device whose user still has access.
+
+use jeton_openvpn::server::TunnelNames::Login;
+
+use super::scene::{Change, Scene, tunnel, unusable};
+use crate::api::connections::{CrlGap, Tunnel};
+use crate::people::connections::Farewell::{self, Reconnect, Stop};
+use crate::people::tests::{day, user};
+
+/// When the tunnel begins, a day after the revocations.
+const BEGAN_AT: u64 = day(1).get();
+
+const DEVICE: Change = |it| drop(it.revoke_olgas_device());
+const CERTIFICATE: Change = |it| drop(it.revoke_olgas_certificate());
+const PLAIN: Change = |it| it.office.has_plain_names = true;
+const LAPTOP: Change = |it| _ = it.office.issue("olga", 100);
+const GAP: Change = |it| it.lists[0].crl_gaps.push(CrlGap { from: BEGAN_AT, until: BEGAN_AT });
+const OTHER_GAPS: Change = |it| {
+    it.lists[0].crl_gaps.push(CrlGap { from: 0, until: BEGAN_AT - 1 });
+    it.lists[0].crl_gaps.push(CrlGap { from: BEGAN_AT + 1, until: u64::MAX });
+};
+
+fn farewell(scene: &Scene) -> Option<Farewell> {
+    scene.with_evidence(|it| it.survey.suspects(None).pop()?.farewell(&it.files.facts))
+}
+
+/// Returns what the client with this `name` is told. `DEVICE` stands for olga's first device.
+fn farewell_after(changes: &[Change], name: &str) -> Option<Farewell> {
+    let mut scene = Scene::after_all(changes);
+    let name = name.replace("DEVICE", &scene.olgas_device.common_name(&user("olga")));
+    scene.office.now = day(1);
+    scene.connect(Tunnel { since: Some(BEGAN_AT), ..tunnel(&name) });
+    farewell(&scene)
+}
+
+#[test]
+fn stops_a_client_only_if_no_working_device_can_have_its_name() {
+    let table: &[(&[Change], &str, Option<Farewell>)] = &[
+        (&[DEVICE, LAPTOP], "DEVICE", Some(Stop)),
+        (&[DEVICE, |it| it.facts.knows_pki = false], "DEVICE", Some(Stop)),
+        (&[GAP], "DEVICE", None),
+        (&[DEVICE, GAP], "olga", None),
+        (&[DEVICE, |it| it.lists[0].socket = unusable()], "DEVICE", None),
+        (&[DEVICE, PLAIN], "olga", Some(Stop)),
+        (&[DEVICE, CERTIFICATE], "olga", Some(Stop)),
+        (&[DEVICE, PLAIN, LAPTOP], "olga", None),
+        (&[DEVICE, PLAIN, LAPTOP, OTHER_GAPS], "olga", None),
+        (&[DEVICE, PLAIN, LAPTOP, GAP], "olga", Some(Reconnect)),
+        (&[CERTIFICATE, GAP], "olga", Some(Reconnect)),
+        (&[PLAIN, LAPTOP, GAP], "olga", None),
+        (&[DEVICE, |it| it.lists[0].naming = Login], "olga", None),
+        (&[DEVICE, GAP, |it| it.lists[0].naming = Login], "olga", Some(Reconnect)),
+    ];
+    for (row, (changes, name, expected)) in table.iter().enumerate() {
+        assert_eq!(farewell_after(changes, name), *expected, "row {row}");
+    }
+}
+
+#[test]
+fn stops_no_client_that_may_have_a_certificate_which_jeton_cannot_list() {
+    let blind_spots: [Change; 7] = [
+        |it| it.facts.knows_pki = false,
+        |it| it.facts.index_bypasses.push("ca.srl".into()),
+        |it| it.facts.servers[0].foreign_cas.push("Other".into()),
+        |it| it.facts.servers[0].has_outdated_index = true,
+        |it| it.facts.servers[0].password_line = Some("server.conf:9".into()),
+        |it| it.facts.servers.clear(),
+        Scene::touch,
+    ];
+    for (row, blind_spot) in blind_spots.into_iter().enumerate() {
+        assert_eq!(farewell_after(&[DEVICE, PLAIN, blind_spot], "olga"), None, "row {row}");
+        assert_eq!(farewell_after(&[DEVICE, PLAIN, GAP, blind_spot], "olga"), Some(Reconnect));
+    }
+}
+
+#[test]
+fn leaves_an_older_tunnel_to_the_revocation_at_first() {
+    for (seconds, expected) in [(29, None), (30, Some(Stop))] {
+        let mut scene = Scene::after_all(&[DEVICE, PLAIN]);
+        scene.connect(tunnel("olga"));
+        scene.office.now = day(0).plus(seconds);
+        assert_eq!(farewell(&scene), expected);
+    }
+}
