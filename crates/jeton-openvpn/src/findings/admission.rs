@@ -9,7 +9,7 @@ use jeton_core::x509::{Certificate, Crl, PkiSerial};
 use rustix::process::geteuid;
 
 use super::access_files::AccessFiles;
-use super::authority::{first_in, is_from_former_ca, replaced_certificates};
+use super::authority::{first_in, is_from_former_ca};
 use super::inspection::{FileObstacle, ServerInspection};
 use super::instance::too_old;
 use super::loading::LoadedServers;
@@ -17,7 +17,7 @@ use super::missing_rows::MissingRows;
 use super::pair::Calendar;
 use super::permissions::let_enter;
 use super::published;
-use super::roots::{accepted_cas, is_from_discarded_ca};
+use super::roots::{accepted_cas, is_from_discarded_ca, replaced_certificates};
 use super::unnamed::UnnamedServer;
 use crate::server::{CrlVerify, Restart};
 

@@ -1,15 +1,14 @@
 //! jeton's own CAs: what the present CA could certify, and what former CAs have left behind.
 
-use std::fs;
 use std::path::Path;
 
-use jeton_core::os::{durable, input};
+use jeton_core::os::input;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{Certificate, Crl, SERVER_AUTH, is_jeton_crl};
 
 use super::finding::{FindingName, VpnFinding};
 use super::pair::ServerSide;
-use super::roots::is_from_discarded_ca;
+use super::roots::{is_from_discarded_ca, replaced_certificates};
 
 /// The remedy for a CA that cannot stay.
 pub(super) const REPLACE: &str = "follow \"Replace the CA\" in the manual, and then send new profiles with `jeton device renew --all`";
@@ -57,18 +56,6 @@ pub(super) fn outdated_copy(side: &ServerSide<'_>, ca: &Certificate) -> Option<V
     let remedy = "run `jeton setup`, which updates its own copy; `jeton ca trust` updates \
                   a copy in the server's `ca` file; then restart the server";
     Some(VpnFinding::warning(FindingName::AuthorityCopyOutdated, cause, remedy))
-}
-
-/// Returns the certificates that renewals have kept beside `file`, as `ca-SERIAL.crt`.
-pub(super) fn replaced_certificates(file: &Path) -> Vec<Certificate> {
-    let Ok(entries) = fs::read_dir(durable::parent(file)) else { return Vec::new() };
-    entries
-        .flatten()
-        .filter(|entry| entry.file_name().to_string_lossy().starts_with("ca-"))
-        .map(|entry| entry.path())
-        .filter(|path| path.is_file())
-        .filter_map(|path| first_in(&path))
-        .collect()
 }
 
 /// Returns `true` if `crl` is from a CA of jeton other than the `present` CA.

@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use jeton_core::os::durable;
 use jeton_core::x509::{Certificate, Crl, SignatureCheck};
 
-use super::authority::replaced_certificates;
 use crate::pki::read_certificates;
 
 /// Maximum number of entries that are looked at in one directory.
@@ -34,6 +33,18 @@ pub(super) fn chains_around(ca_file: &Path) -> Vec<Certificate> {
     }
     all.retain(Certificate::is_ca);
     all
+}
+
+/// Returns the certificates that renewals have kept beside `file`, as `ca-SERIAL.crt`.
+pub(super) fn replaced_certificates(file: &Path) -> Vec<Certificate> {
+    let Ok(entries) = fs::read_dir(durable::parent(file)) else { return Vec::new() };
+    entries
+        .flatten()
+        .filter(|entry| entry.file_name().to_string_lossy().starts_with("ca-"))
+        .map(|entry| entry.path())
+        .filter(|path| path.is_file())
+        .filter_map(|path| read_certificates(&path).into_iter().next())
+        .collect()
 }
 
 /// Returns the roots in `trusted`, and all CAs in `trusted` and `others` that lead to one of them.

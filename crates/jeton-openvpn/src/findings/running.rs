@@ -9,9 +9,8 @@ use jeton_core::x509::openssl::crls_in;
 use jeton_core::x509::{Certificate, Crl};
 
 use super::inspection::ServerInspection;
-use crate::probe::openvpn_program;
 use crate::server::process::ServerProcess;
-use crate::server::{Restart, VpnServer, old_version, remember_crls};
+use crate::server::{Restart, VpnServer, old_version, openvpn_program, remember_crls};
 
 impl ServerInspection {
     /// Notes what has changed since the process started.

@@ -13,7 +13,7 @@ use std::os::fd::OwnedFd;
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -24,13 +24,11 @@ use tempfile::NamedTempFile;
 
 use super::configuration::{HandshakeStage, LOGIN, Probe, ProbeRemote};
 use super::relay::Relay;
+use crate::server::openvpn_program;
 
 /// The user and group of the client if root starts it. No account has this id, unlike that of
 /// `nobody`, so no other process can read the keys in the client's memory.
 const NO_ACCOUNT: u32 = 65_533;
-
-/// Where `openvpn` is, although only root's `PATH` may have it.
-const PLACES: [&str; 3] = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
 
 /// How long `openvpn` may take until it sends its first packet.
 const START: Duration = Duration::from_secs(10);
@@ -89,7 +87,7 @@ pub(super) fn shake(
     may_give_up: &dyn Fn() -> bool,
     has_sent_all: &AtomicBool,
 ) -> Handshake {
-    let Some(program) = program() else {
+    let Some(program) = openvpn_program() else {
         return Handshake::NotRun("`openvpn` is not installed".to_owned());
     };
     let mut relay = match Relay::open(address, remote.protocol, silence.max(CONNECTING)) {
@@ -149,16 +147,6 @@ fn login_file() -> io::Result<NamedTempFile> {
     file.write_all(LOGIN.as_bytes())?;
     file.as_file().set_permissions(Permissions::from_mode(0o444))?;
     Ok(file)
-}
-
-/// Returns the path of `openvpn`, if it is installed.
-pub fn program() -> Option<PathBuf> {
-    let path = env::var_os("PATH").unwrap_or_default();
-    let places = env::split_paths(&path).chain(PLACES.map(PathBuf::from));
-    places
-        .filter(|dir| dir.is_absolute())
-        .map(|dir| dir.join("openvpn"))
-        .find(|file| file.is_file())
 }
 
 /// A running `openvpn`. It is killed when this is dropped.

@@ -26,4 +26,4 @@ pub use leads_here::{LeadsHere, is_loopback_host};
 pub use outcome::{ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
 pub use remotes::RemoteAddress;
 
-pub use handshake::program as openvpn_program;
+pub use crate::server::openvpn_program;

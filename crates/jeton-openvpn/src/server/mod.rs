@@ -55,6 +55,7 @@ pub use value::{
     NameRule, PemSource, VpnListener, VpnProtocol, VpnServer,
 };
 pub(crate) use version::old_version;
+pub use version::openvpn_program;
 
 pub use jeton_core::profile::server::option_list::ServerError;
 pub use jeton_core::profile::server::syntax::ConfigLine;

@@ -1,12 +1,13 @@
-//! Recognizes an OpenVPN that is too old for jeton.
+//! Finds the OpenVPN binary, and recognizes one that is too old for jeton.
 //!
 //! The version comes from the text in the binary. Root must not run the program of a container, and a
 //! server need not have a management socket.
 
 use std::collections::BTreeMap;
+use std::env;
 use std::fs::File;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use jeton_core::os::input;
@@ -21,8 +22,21 @@ const BINARY_MAX: usize = 64 << 20;
 /// Maximum distance in bytes from the start of the title to the name of the TLS library.
 const TITLE_MAX: usize = 200;
 
+/// Where `openvpn` is, although only root's `PATH` may have it.
+const PLACES: [&str; 3] = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
+
 /// The device, the inode and the `ctime` of a file.
 type BinaryId = (u64, u64, i64, i64);
+
+/// Returns the path of `openvpn`, if it is installed.
+pub fn openvpn_program() -> Option<PathBuf> {
+    let path = env::var_os("PATH").unwrap_or_default();
+    let places = env::split_paths(&path).chain(PLACES.map(PathBuf::from));
+    places
+        .filter(|dir| dir.is_absolute())
+        .map(|dir| dir.join("openvpn"))
+        .find(|file| file.is_file())
+}
 
 /// Returns the version of the OpenVPN binary at `path`, if it is known to be too old.
 pub(crate) fn old_version(path: &Path) -> Option<String> {
