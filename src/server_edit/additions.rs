@@ -14,14 +14,15 @@ use jeton_core::os::{durable, input};
 use jeton_core::problem::{Problem, Topic};
 use jeton_openvpn::findings::FindingName;
 use jeton_openvpn::findings::ServerInspection;
-use jeton_openvpn::server::{ConfigLine, ControlChannelKind, GATE_SCRIPT, KeyHandover, VpnServer};
+use jeton_openvpn::server::{
+    ConfigLine, ControlChannelKind, GATE_SCRIPT, KeyHandover, ProgramTitle, VpnServer,
+};
 
 use super::confinement::{self, Confinement, StartingUser};
 use super::left_out::{LeftOut, OptionalLine, RUN, SHARED_MEMORY, unchangeable};
 use super::line_paths::{self, CRL, PEERS, home, plain};
 use super::named_file::NamedFile;
 use super::node_needs::NodeNeeds;
-use super::server_program::ProgramTitle;
 use super::{ca_directory, gate_script, own_lines};
 use crate::host::config_block::{LinePosition, ONLY_ROOT};
 use crate::host::plan::{RunPlan, problem_names};

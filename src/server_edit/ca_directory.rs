@@ -12,11 +12,10 @@ use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_core::x509::{Certificate, Crl, name_hash};
 use jeton_openvpn::pki::{ca_certificate_file, certificates_at, read_certificates, share_a_key};
-use jeton_openvpn::server::{OWN_CA_DIRECTORY, PemSource, VpnServer};
+use jeton_openvpn::server::{OWN_CA_DIRECTORY, PemSource, ProgramTitle, VpnServer};
 use jeton_service::node::config::Config;
 
 use super::server_file::WRITABLE;
-use super::server_program::ProgramTitle;
 use crate::init::openvpn_server::FoundServer;
 
 pub(crate) const NAME: &str = OWN_CA_DIRECTORY;

@@ -34,7 +34,6 @@ pub(crate) mod pool_move;
 mod rollback;
 pub(crate) mod server_file;
 pub(crate) mod server_plan;
-pub(crate) mod server_program;
 pub(crate) mod task_limit;
 #[cfg(test)]
 pub(crate) mod tests;

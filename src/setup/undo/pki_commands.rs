@@ -5,11 +5,10 @@ use std::path::{Path, PathBuf};
 use jeton_core::x509::Certificate;
 use jeton_openvpn::findings::read_missing_rows;
 use jeton_openvpn::pki::{self, CrlDestination, make_crl_by_hand, make_crl_elsewhere};
-use jeton_openvpn::server::VpnServer;
+use jeton_openvpn::server::{ProgramTitle, VpnServer};
 use jeton_service::node::config::Config;
 
 use crate::host::wording;
-use crate::server_edit::server_program::ProgramTitle;
 
 /// How to revoke, and to give the new CRL to the servers.
 pub(super) enum PkiSteps {

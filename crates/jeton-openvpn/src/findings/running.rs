@@ -10,7 +10,7 @@ use jeton_core::x509::{Certificate, Crl};
 
 use super::inspection::ServerInspection;
 use crate::server::process::ServerProcess;
-use crate::server::{Restart, VpnServer, old_version, openvpn_program, remember_crls};
+use crate::server::{ProgramTitle, Restart, VpnServer, openvpn_program, remember_crls};
 
 impl ServerInspection {
     /// Notes what has changed since the process started.
@@ -55,7 +55,7 @@ impl ServerInspection {
             Some(process) => Some(process.entry.join("exe")),
             None => openvpn_program().filter(|_| server.mounted_at.is_none()),
         };
-        self.old_version = binary.as_deref().and_then(old_version);
+        self.old_version = binary.and_then(|path| ProgramTitle::of_program(&path)?.old_version());
     }
 
     pub(super) fn read_replaced_crls(&mut self, server: &VpnServer) {

@@ -28,8 +28,8 @@ pub use self::commands::{
 };
 pub(crate) use self::commands::{PkiOwner, issued_name};
 pub use self::copies::PkiCopies;
-pub use self::fingerprints::{FingerprintNames, blank_fingerprint};
 pub(crate) use self::copies::have_same_ca;
+pub use self::fingerprints::{FingerprintNames, blank_fingerprint};
 pub use self::index::{PkiClient, PkiIndex};
 pub use self::older::OlderDetails;
 pub use self::renewed_root::RenewedRoot;

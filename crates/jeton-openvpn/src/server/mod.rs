@@ -21,6 +21,7 @@ mod management_settings;
 mod paths;
 mod pool;
 pub mod process;
+mod program;
 mod queries;
 mod read;
 mod restart;
@@ -31,7 +32,6 @@ mod tests;
 mod transport;
 mod tunnel_names;
 mod value;
-mod version;
 
 pub(crate) use client_list::listed_clients;
 pub use client_list::{ClientDetails, ListedClient, admitted_clients};
@@ -41,6 +41,7 @@ pub use key_digest::key_digest;
 pub use loaded::OWN_CA_DIRECTORY;
 pub use management_settings::{ManagementChoice, ManagementSettings};
 pub use pool::{AddressPool, FixedAddress, MovedPool, PoolObstacle};
+pub use program::{ProgramTitle, openvpn_program};
 pub(crate) use read::ROUTE_OPTIONS;
 pub use restart::Restart;
 pub use running::IMAGE_SETTINGS;
@@ -54,8 +55,6 @@ pub use value::{
     ControlChannelKey, ControlChannelKind, CrlVerify, DeviceType, IpFamily, ManagementAddress,
     NameRule, PemSource, VpnListener, VpnProtocol, VpnServer,
 };
-pub(crate) use version::old_version;
-pub use version::openvpn_program;
 
 pub use jeton_core::profile::server::option_list::ServerError;
 pub use jeton_core::profile::server::syntax::ConfigLine;

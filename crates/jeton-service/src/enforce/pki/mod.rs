@@ -34,7 +34,9 @@ mod tests;
 mod tunnels;
 
 pub use renewal::CrlRenewal;
-pub use revoker::{Authorization, PkiOutcome, PkiRevoker, check_can_edit, check_can_revoke, needs_passphrase};
+pub use revoker::{
+    Authorization, PkiOutcome, PkiRevoker, check_can_edit, check_can_revoke, needs_passphrase,
+};
 pub use runner::PkiService;
 pub use target::PkiTarget;
 pub use tunnels::disconnect_users;
