@@ -139,13 +139,10 @@ impl Device {
     /// Returns `true` if `name` may be the common name of the certificate. The ledger does not record
     /// that for a device from jeton, which may have its user's name if it dates from `plain_until`.
     pub(crate) fn may_have_name(&self, name: &str, plain_until: Option<UnixSeconds>) -> bool {
-        let is_plain = self.user.as_str() == name;
-        match self.id {
-            DeviceId::Jeton(_) => {
-                self.name() == name || (is_plain && self.created_at <= plain_until)
-            }
-            DeviceId::Pki(_) => is_plain,
+        if let Some(own) = self.older_common_name() {
+            return own == name;
         }
+        self.name() == name || (self.user.as_str() == name && self.created_at <= plain_until)
     }
 
     /// Returns the serial number as `openssl x509 -serial` prints it.

@@ -36,8 +36,15 @@ impl<'a> TunnelSurvey<'a> {
         let plain_until = if self.people.has_plain_names { Some(now) } else { plain_names_until };
         let mut suspects = Vec::new();
         for found in self.tunnels.iter().filter(|it| !it.tunnel.is_closed && can_close(it.list)) {
-            let owners = found.owners().iter().filter(|person| !person.must_be_out());
-            suspects.extend(owners.filter_map(|it| suspect(found, it, plain_until, now)).take(1));
+            // The tunnels of users who must be out are closed anyway.
+            if found.owners().iter().all(|person| person.must_be_out()) {
+                continue;
+            }
+            // Older certificates of several owners may have one name.
+            let older = self.people.older.called(found.tunnel.name.as_deref().unwrap_or_default());
+            let holders = older.filter_map(|one| self.people.user(&one.certificate.user));
+            let persons: Vec<_> = found.owners().iter().copied().chain(holders).collect();
+            suspects.extend(suspect(found, &persons, plain_until, now));
         }
         suspects
     }
@@ -45,14 +52,14 @@ impl<'a> TunnelSurvey<'a> {
 
 fn suspect<'s, 'a>(
     found: &'s SurveyedTunnel<'a>,
-    person: &Person,
+    persons: &[&Person],
     plain_until: Option<UnixSeconds>,
     now: UnixSeconds,
 ) -> Option<SuspectTunnel<'s, 'a>> {
     let (name, began_at) = (found.tunnel.name.as_deref()?, found.tunnel.since?);
     // A login stands for any device of its user.
     let is_login = !found.list.naming.is_exact(name);
-    let mut revoked = person.revoked_devices().filter(|device| {
+    let mut revoked = persons.iter().flat_map(|person| person.revoked_devices()).filter(|device| {
         let is_left = |at: UnixSeconds| at.get() < began_at || at.plus(DISCONNECTING_S) <= now;
         device.revoked_at.is_some_and(is_left)
             && began_at < device.expires_at.get()
@@ -66,7 +73,8 @@ fn suspect<'s, 'a>(
     let suspect = SuspectTunnel {
         found,
         is_unique: !is_login && device.created_at.is_some() && device.name() == name,
-        is_unshared: !is_login && !person.working_devices().any(may_be_tunnel),
+        is_unshared: !is_login
+            && !persons.iter().flat_map(|person| person.working_devices()).any(may_be_tunnel),
         began_in_gap: gaps.any(|gap| (gap.from..=gap.until).contains(&began_at)),
     };
     (suspect.is_unshared || suspect.began_in_gap).then_some(suspect)
