@@ -82,6 +82,7 @@ impl ServerPlan {
             additions::beside_own_key_check(&remaining, &confinement, needs, remarks)?;
         additions.extend(additions::missing(&remaining, &confinement, needs, remarks));
         remarks.problems.extend(password_only_warning(&facts.server, needs));
+        remarks.problems.extend(facts.too_old().map(|finding| finding.to_problem()));
 
         let mut plan = Self {
             has_block: block.is_some(),

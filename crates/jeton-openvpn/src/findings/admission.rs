@@ -11,7 +11,6 @@ use rustix::process::geteuid;
 use super::access_files::AccessFiles;
 use super::authority::{first_in, is_from_former_ca};
 use super::inspection::{FileObstacle, ServerInspection};
-use super::instance::too_old;
 use super::loading::LoadedServers;
 use super::missing_rows::MissingRows;
 use super::pair::Calendar;
@@ -197,11 +196,7 @@ pub(super) fn admission(
         lacks_ca_key: inspection.has_ca_key == Some(false),
         missing_rows: inspection.missing_rows.clone(),
         has_outdated_index: has_outdated_index(inspection, chains),
-        too_old: inspection
-            .old_version
-            .as_deref()
-            .map(too_old)
-            .map(|it| format!("{}; {}", it.cause, it.remedy)),
+        too_old: inspection.too_old().map(|it| format!("{}; {}", it.cause, it.remedy)),
         own_names: own_names(inspection),
         crl: server.crl.as_ref().map(|line| line.value.clone()),
         crl_prerequisite: crl_prerequisite(inspection),

@@ -21,19 +21,23 @@ pub(super) fn findings(
     [unknown_option(inspection), not_restarted(inspection), full_tmp_dir(inspection), socket]
         .into_iter()
         .flatten()
-        .chain(inspection.old_version.as_deref().map(too_old))
+        .chain(inspection.too_old())
         .chain(inspection.low_task_limit.map(task_limit::too_low))
         .chain(fixed_addresses_in_pool(inspection))
         .chain(shared_fixed_addresses(inspection))
         .collect()
 }
 
-pub(super) fn too_old(version: &str) -> VpnFinding {
-    VpnFinding::fault(
-        FindingName::OpenVpnTooOld,
-        format!("OpenVPN {version} reads only the first CRL of a file, so it can miss revocations"),
-        "install OpenVPN 2.4.9 or newer, and restart the server",
-    )
+impl ServerInspection {
+    /// Returns a fault if the server's OpenVPN is too old for jeton.
+    pub fn too_old(&self) -> Option<VpnFinding> {
+        let version = self.old_version.as_ref()?;
+        let cause = format!(
+            "OpenVPN {version} reads only the first CRL of a file, so it can miss revocations"
+        );
+        let remedy = "install OpenVPN 2.4.9 or newer, and restart the server";
+        Some(VpnFinding::fault(FindingName::OpenVpnTooOld, cause, remedy).at(&self.server.file))
+    }
 }
 
 fn unknown_option(inspection: &ServerInspection) -> Option<VpnFinding> {

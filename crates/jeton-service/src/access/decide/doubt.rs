@@ -152,6 +152,16 @@ pub(crate) enum Doubt {
     IndexIncomplete {
         file: PathBuf,
     },
+    /// The files of `server` show certificates of the CA that the index of `pki` does not know.
+    IndexOutdated {
+        server: String,
+        pki: PathBuf,
+    },
+    /// `problem` says why the server's OpenVPN may miss a revocation, and what to do.
+    ServerTooOld {
+        server: String,
+        problem: String,
+    },
     ServerElsewhere {
         server: String,
     },
@@ -324,6 +334,8 @@ impl Doubt {
             | Self::PkiNotListed { .. }
             | Self::UnknownLinks { .. }
             | Self::IndexIncomplete { .. }
+            | Self::IndexOutdated { .. }
+            | Self::ServerTooOld { .. }
             | Self::ServerElsewhere { .. }
             | Self::UnnamedServer { .. }
             | Self::NotRestarted { .. }
@@ -362,7 +374,9 @@ impl Doubt {
     pub(super) const fn limitation(&self) -> Option<Limitation> {
         Some(match self {
             Self::PkiUnreadable(_) | Self::PkiNotListed { .. } => Limitation::PkiUnreadable,
-            Self::IndexIncomplete { .. } => Limitation::IndexIncomplete,
+            Self::IndexIncomplete { .. } | Self::IndexOutdated { .. } => {
+                Limitation::IndexIncomplete
+            }
             Self::ServerElsewhere { .. } => Limitation::ServerElsewhere,
             Self::UnnamedServer { .. } => Limitation::ServerNotNamed,
             Self::SessionTokens { .. } => Limitation::SessionTokens,
@@ -381,6 +395,7 @@ impl Doubt {
             Self::NoServer
             | Self::Appliance
             | Self::ServerUnreadable(_)
+            | Self::ServerTooOld { .. }
             | Self::NotRestarted { .. }
             | Self::OldRootLoaded { .. }
             | Self::OlderProfile { .. }

@@ -47,7 +47,7 @@ impl FileEvidence<'_> {
     /// Returns the same for the revoked devices with these `records`.
     pub(super) fn download_reasons(&self, records: &[&DownloadRecord]) -> Reasons {
         let Some(first) = records.first() else {
-            return Reasons { doubts: self.facts.unnamed_doubts().collect(), ..Reasons::default() };
+            return Reasons { doubts: self.facts.general_doubts().collect(), ..Reasons::default() };
         };
         let mut holdings = Holdings::new(first.user.clone());
         for record in records {

@@ -44,7 +44,7 @@ impl AccessFacts {
         holdings: &Holdings,
         wanted: impl Fn(PkiSerial) -> bool,
     ) -> Reasons {
-        let doubts = self.unnamed_doubts().chain(self.old_root_doubts(holdings, &wanted)).collect();
+        let doubts = self.general_doubts().chain(self.old_root_doubts(holdings, &wanted)).collect();
         let mut open_ways = self.certificate_ways(holdings, &wanted);
         for key in holdings.fingerprints.iter().filter(|key| wanted(key.serial)) {
             open_ways.extend(self.fingerprint_ways(holdings, |_, entry| {
@@ -95,9 +95,16 @@ impl AccessFacts {
             .collect()
     }
 
-    /// Returns what jeton cannot check about any certificate, because it does not know a server.
-    pub(super) fn unnamed_doubts(&self) -> impl Iterator<Item = Doubt> {
-        self.unnamed.iter().map(|server| Doubt::UnnamedServer { label: server.label() })
+    /// Returns what jeton cannot check about any certificate, because a server is unknown or too old.
+    pub(super) fn general_doubts(&self) -> impl Iterator<Item = Doubt> {
+        let unnamed =
+            self.unnamed.iter().map(|server| Doubt::UnnamedServer { label: server.label() });
+        unnamed.chain(self.servers.iter().filter_map(|server| {
+            Some(Doubt::ServerTooOld {
+                server: server.name.clone(),
+                problem: server.too_old.clone()?,
+            })
+        }))
     }
 
     /// Returns why a server may accept a certificate of the PKI although its CRL lists it.
@@ -277,7 +284,7 @@ impl AccessFacts {
         for server in &self.servers {
             doubts.extend(self.server_doubts(server));
         }
-        doubts.extend(self.unnamed_doubts());
+        doubts.extend(self.general_doubts());
         doubts.extend(
             self.index_bypasses.iter().cloned().map(|file| Doubt::IndexIncomplete { file }),
         );
@@ -339,6 +346,13 @@ impl AccessFacts {
         }
         if server.pki.is_some() && !self.knows_pki {
             doubts.push(Doubt::PkiNotListed { server: name.clone() });
+        }
+        // One cause is one doubt: a CA that signs without its index explains a missing row, too.
+        if let Some(pki) = server.pki.clone()
+            && server.has_outdated_index
+            && self.index_bypasses.is_empty()
+        {
+            doubts.push(Doubt::IndexOutdated { server: name.clone(), pki });
         }
         doubts
     }

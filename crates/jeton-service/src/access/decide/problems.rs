@@ -310,6 +310,7 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         Doubt::NoServer
         | Doubt::NotRestarted { is_certain: false, .. }
         | Doubt::IndexIncomplete { .. }
+        | Doubt::IndexOutdated { .. }
         | Doubt::PkiNotListed { .. }
         | Doubt::ServerElsewhere { .. }
         | Doubt::SessionTokens { .. }
@@ -324,6 +325,7 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::UnknownTunnels { .. } => true,
         Doubt::Appliance
         | Doubt::ServerUnreadable(_)
+        | Doubt::ServerTooOld { .. }
         | Doubt::PkiUnreadable(_)
         | Doubt::UnnamedServer { .. }
         | Doubt::NotRestarted { is_certain: true, .. }

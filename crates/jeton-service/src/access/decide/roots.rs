@@ -19,7 +19,10 @@ impl AccessFacts {
             // trusted CAs must also be missing the certificate.
             let lists_all = self.knows_pki
                 && self.index_bypasses.is_empty()
-                && self.servers.iter().all(|server| server.foreign_cas.is_empty());
+                && self
+                    .servers
+                    .iter()
+                    .all(|it| it.foreign_cas.is_empty() && !it.has_outdated_index);
             if device.pki_dir.is_some() || !lists_all {
                 return false;
             }

@@ -53,6 +53,12 @@ impl Doubt {
                  all of them; find any other certificate of the user, and revoke it at that CA",
                 file.display()
             ),
+            Self::IndexOutdated { server, pki } => format!(
+                "the CRL or the certificate of {server} has a serial number that index.txt in {} \
+                 lacks, so that PKI may be an old copy; name the original with `jeton setup --pki \
+                 DIR`, or copy it again, and repeat the block",
+                pki.display()
+            ),
             Self::ServerElsewhere { server } => format!(
                 "{server} is on another machine, where jeton sees neither the PKI's CRL nor how \
                  clients log in; check there that no other certificate or password of the user works"
@@ -134,6 +140,7 @@ impl Doubt {
                 .to_owned(),
 
             Self::SocketUnusable { server, why: text }
+            | Self::ServerTooOld { server, problem: text }
             | Self::ServerRemark { server, remark: text } => format!("{server}: {text}"),
             Self::NoList { server } => format!(
                 "{server}: a tunnel may remain, because jeton has no fresh list of its connections; \

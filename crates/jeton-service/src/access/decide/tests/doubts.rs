@@ -23,6 +23,8 @@ fn a_permanent_doubt_is_accepted_by_its_own_name_only() {
         (Doubt::PkiUnreadable(text()), "pki-unreadable", Files),
         (Doubt::PkiNotListed { server: server() }, "pki-unreadable", Files),
         (Doubt::IndexIncomplete { file: "ca.srl".into() }, "index-incomplete", Files),
+        (Doubt::IndexOutdated { server: server(), pki: "/a".into() }, "index-incomplete", Files),
+        (Doubt::ServerTooOld { server: server(), problem: text() }, "", Files),
         (Doubt::NoProcess { server: server() }, "server-not-tested", Other),
         (not_tested(false), "server-not-tested", Other),
         (

@@ -15,5 +15,6 @@ mod revocations;
 mod revoked_tunnels;
 mod roots;
 mod scene;
+mod server_doubts;
 mod tunnels;
 mod verdicts;
