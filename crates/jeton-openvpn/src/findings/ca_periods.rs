@@ -50,10 +50,14 @@ impl RefusedCas {
                     one.common_name().as_ref() == Some(&former.name) && !one.has_same_key(ca)
                 };
                 let known: Vec<_> = chains.iter().filter(is_former).collect();
+                let is_revoked =
+                    (former.is_revoked || !known.is_empty()) && refuses(&server, &known, now);
+                let is_gone = former.is_discarded
+                    && needs_certificate(&server)
+                    && !server.restart.may_lack("ca");
                 periods.push(CaPeriod {
                     time: start(&known)..=former.used_until,
-                    is_refused: (former.is_revoked || !known.is_empty())
-                        && refuses(&server, &known, now),
+                    is_refused: is_gone || is_revoked,
                 });
             }
             servers.push(periods);
@@ -85,6 +89,10 @@ fn start(certificates: &[&Certificate]) -> UnixSeconds {
     certificates.iter().map(|one| one.not_before()).min().unwrap_or_default()
 }
 
+const fn needs_certificate(server: &ServerAdmission) -> bool {
+    server.has_ca && server.password_line.is_none()
+}
+
 /// Returns `true` if `server` needs a certificate, and refuses all `certificates` of one CA. After a
 /// renewal, a device may still send an earlier one.
 fn refuses(server: &ServerAdmission, certificates: &[&Certificate], now: UnixSeconds) -> bool {
@@ -92,8 +100,7 @@ fn refuses(server: &ServerAdmission, certificates: &[&Certificate], now: UnixSec
         PkiSerial::from_bytes(one.serial()).is_some_and(|serial| server.revoked.contains(&serial))
     };
     let mut unexpired = certificates.iter().filter(|one| now < one.not_after());
-    server.has_ca
-        && server.password_line.is_none()
+    needs_certificate(server)
         && !server.restart.may_lack("crl-verify")
         && (certificates.is_empty() || certificates.iter().any(is_refused))
         && unexpired.all(is_refused)

@@ -6,7 +6,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use jeton_core::token::UserName;
-use jeton_ledger::{DeviceId, PkiDevice, State, TokenRecord, TokenUse, UserSettings};
+use jeton_ledger::{
+    DeviceId, PkiDevice, ProfileChange, State, TokenRecord, TokenUse, UserSettings,
+};
 use jeton_openvpn::pki::{OlderDetails, PkiClient};
 
 use super::device::{DAY_S, Device};
@@ -230,6 +232,11 @@ fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
             device.outdated_by =
                 (evidence.profile_change)(&device.user, origin).or(device.outdated_by);
         }
+        // After a new root, the profile is outdated, which says more and leads to its renewal, too.
+        device.is_ca_refused = device.created_at.is_some_and(|at| evidence.refused_cas.include(at))
+            && device.revoked_at.is_none()
+            && now < device.expires_at
+            && device.outdated_by != Some(ProfileChange::RootCa);
         device.state = device.state_at(now);
         device.is_due = device.is_near_expiry(now)
             && !device.is_retired()

@@ -36,6 +36,8 @@ pub struct Device {
     /// The first second at which the certificate is no longer valid.
     pub expires_at: UnixSeconds,
     pub revoked_at: Option<UnixSeconds>,
+    /// Whether every server refuses the CA of jeton that has signed the certificate.
+    pub(crate) is_ca_refused: bool,
     pub state: DeviceState,
     pub(crate) outdated_by: Option<ProfileChange>,
     /// Whether the device expires soon or has just expired, and its user needs a successor.
@@ -87,6 +89,7 @@ impl Device {
             created_at: None,
             expires_at,
             revoked_at: None,
+            is_ca_refused: false,
             state: DeviceState::Valid,
             outdated_by: None,
             is_due: false,
@@ -204,6 +207,11 @@ impl Device {
         !matches!(self.state, DeviceState::Expired | DeviceState::Revoked)
     }
 
+    /// Returns `true` if the device works, or if only its CA was revoked, so that it needs a successor.
+    pub(crate) const fn is_in_use(&self) -> bool {
+        self.is_working() || (self.is_ca_refused && !self.is_replaced())
+    }
+
     /// Returns `true` if the device's renewal link was used, whatever its state is now.
     pub(crate) const fn is_replaced(&self) -> bool {
         self.details.replaced_at.is_some()
@@ -221,6 +229,8 @@ impl Device {
             DeviceState::Revoked
         } else if self.expires_at <= now {
             DeviceState::Expired
+        } else if self.is_ca_refused {
+            DeviceState::Revoked
         } else if self.details.replaced_at.is_some() {
             DeviceState::Replaced
         } else if self.outdated_by.is_some() {

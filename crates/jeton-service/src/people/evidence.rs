@@ -9,6 +9,7 @@ use jeton_ledger::{
     CertificateKey, DeviceOrigin, DownloadRecord, PkiRecord, PkiSerial, ProfileChange, State,
     TokenUse, UserSettings,
 };
+use jeton_openvpn::findings::RefusedCas;
 use jeton_openvpn::pki::PkiIndex;
 
 use super::older::OlderCertificates;
@@ -33,6 +34,7 @@ pub struct Evidence<'a> {
     pub serves_any_user: bool,
     /// Whether jeton's certificates have the user's name as their common name.
     pub(crate) has_plain_names: bool,
+    pub(crate) refused_cas: &'a RefusedCas,
     /// Returns why the profile of a user's device no longer fits the servers.
     pub(crate) profile_change: &'a dyn Fn(&UserName, &DeviceOrigin) -> Option<ProfileChange>,
     /// Returns the last connection that the node has saved from `gate.status`, by a device's name.

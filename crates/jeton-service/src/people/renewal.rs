@@ -155,9 +155,9 @@ impl Device {
         }
         match reason {
             RenewalReason::Due => self.is_due,
-            RenewalReason::Outdated => self.is_working() && self.outdated_by.is_some(),
+            RenewalReason::Outdated => self.is_in_use() && self.outdated_by.is_some(),
             RenewalReason::Pki => self.is_working() && self.source() == DeviceSource::Pki,
-            RenewalReason::All => self.is_working(),
+            RenewalReason::All => self.is_in_use(),
         }
     }
 
@@ -235,7 +235,10 @@ fn profile_obstacle(
 mod tests {
     use RenewalObstacle::{Idle, LiveLink, NoLaterExpiry, NoProfile, NotIssuing, Reminded};
     use RenewalReason::{Due, Outdated, Pki};
-    use jeton_ledger::{DeviceRef, ProfileChange, RegistryChange, RevocationCause};
+    use jeton_ledger::{
+        Command, DeviceRef, DownloadRule, ProfileChange, RegistryChange, RevocationCause,
+    };
+    use jeton_openvpn::findings::RefusedCas;
 
     use super::*;
     use crate::people::tests::{Office, day, user};
@@ -280,6 +283,25 @@ mod tests {
         assert_eq!(users(&office, Outdated), ["due", "valid"]);
         office.pki("installed", 900, None);
         assert_eq!(users(&office, Pki), ["installed"]);
+    }
+
+    #[test]
+    fn a_device_of_a_revoked_ca_is_revoked_and_still_gets_a_link() {
+        let mut office = Office::new();
+        office.issue("old", 900);
+        let id = office.issue("lost", 900);
+        let rule = DownloadRule::Download { token: id.token.nonce, number: id.number };
+        office.apply(Command::EndDownloads(rule));
+        office.pki("older", 900, None);
+        office.now = day(1);
+        office.issue("new", 900);
+        office.refused_cas = RefusedCas::until(day(0));
+
+        let people = office.view();
+        let working = people.devices().filter(|device| device.is_working());
+        assert!(working.map(|device| device.user.as_str()).eq(["new", "older"]));
+        let plan = planned(&office, RenewalReason::All, Some(LASTING));
+        assert!(plan.iter().map(|one| one.user.as_str()).eq(["new", "old", "older"]));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use arc_swap::ArcSwap;
 use jeton_core::profile::{Fingerprint, ProfileError};
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{DeviceOrigin, Ledger, ProfileChange, SeenParts, State, StateVersion};
-use jeton_openvpn::findings::{PublishedPkis, ServerNames, UserRules, VpnFinding};
+use jeton_openvpn::findings::{PublishedPkis, RefusedCas, ServerNames, UserRules, VpnFinding};
 use jeton_openvpn::pki::reader::{PkiPlaces, PkiReader};
 use jeton_openvpn::pki::{PkiClient, PkiIndex};
 use parking_lot::Mutex;
@@ -19,6 +19,7 @@ use super::evidence::SelectedUsers;
 use super::index::{IndexedSources, UserIndex, ViewSelection};
 use super::older::{OlderCertificates, OwnedPkis};
 use crate::activity::Activity;
+use crate::api::servers::node_beside;
 use crate::people::{ClientNames, Evidence, People, ViewOf, ViewScope};
 use crate::redeem::ProfileStore;
 
@@ -74,6 +75,8 @@ pub struct PeopleSettings {
     /// Whether it is certain that no server accepts a `tls-auth` or `tls-crypt` key.
     pub(crate) requires_tls_crypt_v2: bool,
     pub(crate) user_rules: Vec<UserRules>,
+    /// The CAs of jeton that the servers of this machine refuse.
+    pub(crate) refused_cas: RefusedCas,
     /// The names of the findings to leave out.
     pub ignore: Vec<String>,
 }
@@ -166,9 +169,17 @@ impl PeopleSources {
             profile_users: &profile_users,
             serves_any_user: self.profiles.serves_any_user(),
             has_plain_names: settings.has_plain_names,
+            refused_cas: &self.refused_cas(&settings, sources.state),
             profile_change: &profile_change,
             saved_sighting: &|name| self.activity.last_seen.of_name(name),
         }))
+    }
+
+    /// Returns the CAs that every server refuses. That is unknown if one is on another machine.
+    fn refused_cas(&self, settings: &PeopleSettings, state: &State) -> RefusedCas {
+        let own = Some(self.ledger.status().node_id);
+        let are_all_here = state.servers().keys().all(|name| node_beside(name.as_str()) == own);
+        if are_all_here { settings.refused_cas.clone() } else { RefusedCas::default() }
     }
 
     /// Returns the users whom a view covers, with their part of the PKIs; `None` for all users. A view

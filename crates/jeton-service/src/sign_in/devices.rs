@@ -125,7 +125,7 @@ impl Accounts {
             .map_err(SignInRefusal::unavailable)?
             .map_err(SignInRefusal::unavailable)?;
         let devices = people.user(user).into_iter().flat_map(|person| &person.devices);
-        Ok(devices.filter(|device| device.is_working() || device.is_due).cloned().collect())
+        Ok(devices.filter(|device| device.is_in_use() || device.is_due).cloned().collect())
     }
 
     fn view(&self, user: &UserName, devices: &[Device]) -> AccountView {

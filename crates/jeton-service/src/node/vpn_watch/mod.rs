@@ -353,6 +353,7 @@ fn configure_people(service: &Service, config: &Config, result: &Examination) {
         has_profile_files: matches!(profiles, Some(ProfilesConfig::Directory { .. })),
         requires_tls_crypt_v2: result.requires_tls_crypt_v2,
         user_rules: result.user_rules.clone(),
+        refused_cas: result.refused_cas.clone(),
         ignore: config.openvpn.ignore.clone(),
     }));
 }

@@ -10,6 +10,7 @@ use jeton_ledger::{
     ProfileChange, PublicKeyHash, RegistryChange, RequestId, SignInLimits, Spend, State,
     StateVersion, TokenRecord,
 };
+use jeton_openvpn::findings::RefusedCas;
 use jeton_openvpn::pki::{PkiClient, PkiIndex};
 
 use crate::people::evidence::SelectedUsers;
@@ -38,6 +39,7 @@ pub(crate) struct Office {
     pub(crate) change: Option<ProfileChange>,
     /// What the next downloads depend on.
     pub(crate) basis: Option<Arc<ProfileBasis>>,
+    pub(crate) refused_cas: RefusedCas,
     user_index: UserIndex,
     last_id: u128,
 }
@@ -53,6 +55,7 @@ impl Office {
             issues: true,
             change: None,
             basis: None,
+            refused_cas: RefusedCas::default(),
             user_index: UserIndex::default(),
             last_id: 0,
         };
@@ -252,6 +255,7 @@ impl Office {
             profile_users: &[],
             serves_any_user: self.issues,
             has_plain_names: self.has_plain_names,
+            refused_cas: &self.refused_cas,
             profile_change: &|_, _| self.change,
             saved_sighting: &|_| None,
         })

@@ -64,7 +64,7 @@ pub(super) async fn list(
     };
     devices.retain(|device| {
         // A server may still accept a certificate that its PKI has revoked.
-        let is_listed = with_ended || only_unassigned || device.is_working();
+        let is_listed = with_ended || only_unassigned || device.is_in_use();
         let has_state = if only_due { device.is_due } else { is_listed };
         has_state && user.as_ref().is_none_or(|user| device.user == *user)
     });

@@ -279,7 +279,8 @@ impl DeviceRow {
     pub(super) fn new(person: &Person, device: &Device, frame: &Frame) -> Self {
         let download = device.download_name().map(|name| format!(", download {name}"));
         let revoked_at = device.revoked_at.filter(|_| device.state == DeviceState::Revoked);
-        let is_renewable = !matches!(device.state, DeviceState::Revoked | DeviceState::Replaced);
+        let is_renewable = (device.is_ca_refused && device.is_in_use())
+            || !matches!(device.state, DeviceState::Revoked | DeviceState::Replaced);
         Self {
             name: device.name(),
             shown_name: safe_for_terminal(&device.name()).into_owned(),
@@ -333,7 +334,10 @@ fn device_remark(person: &Person, device: &Device, has_appliance: bool) -> Optio
     if device.is_temporary && !device.is_retired() && person.renewal_link(device).is_none() {
         return Some("Temporary: issued for less than a year");
     }
-    if !device.is_working() {
+    if device.is_ca_refused && person.renewal_link(device).is_none() {
+        return Some("Its CA is revoked");
+    }
+    if !device.is_in_use() {
         return None;
     }
     if device.revocation_request.is_some() {
