@@ -8,6 +8,7 @@ from fixtures import Case
 from processes import wait_until
 from sites import URL, Site, said
 from test_enforce import add_socket, confirms
+from test_grant import prepare
 
 RESTART = "server-not-restarted"
 
@@ -95,6 +96,35 @@ def without_a_record_a_probe_settles_only_devices_from_jeton(site: Site) -> None
     assert block(site, "noor") == "unchecked"
 
 
+def a_replaced_crl_counts_until_a_later_crl_or_a_restart(site: Site) -> None:
+    add_socket(site)
+    site.easy_rsa("gen-crl")
+    site.copy("crl.pem")
+    site.start_vpn()
+    site.init()
+    site.serve()
+    site.assign_as_named()
+    site.jeton("doctor")
+    site.easy_rsa("revoke", "noor")
+    site.easy_rsa("gen-crl", days_ago=1)
+    site.copy("crl.pem")
+    assert block(site, "noor") == "open"
+    site.start_vpn()
+    assert block(site, "noor") == "out"
+
+
+def the_entries_of_a_grant_need_no_restart(site: Site) -> None:
+    site.edit("key gateway", "")
+    site.add("<key>", (site.vpn / "gateway.key").read_text(), "</key>")
+    (site.vpn / "server.conf").chmod(0o644)
+    prepare(site, "issue")
+    site.start_vpn()
+    before = (site.vpn / "server.conf").stat().st_ctime_ns
+    site.jeton("config", "grant")
+    assert (site.vpn / "server.conf").stat().st_ctime_ns > before
+    assert RESTART not in said(site.jeton("doctor"))
+
+
 def a_missing_line_is_one_problem(site: Site) -> None:
     add_socket(site)
     site.edit("crl-verify ", "")
@@ -126,6 +156,8 @@ class PendingRestart(Case):
             a_declined_optional_restart_and_harmless_edits_cost_nothing,
             a_real_change_is_pending_until_it_is_loaded_or_undone,
             without_a_record_a_probe_settles_only_devices_from_jeton,
+            a_replaced_crl_counts_until_a_later_crl_or_a_restart,
+            the_entries_of_a_grant_need_no_restart,
             a_missing_line_is_one_problem,
             a_probe_leaves_no_client_in_the_status_file,
         ]
