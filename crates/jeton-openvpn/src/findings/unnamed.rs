@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::authority::first_in;
 use super::inspection::ServerInspection;
+use super::pair::is_same_file;
 use super::roots::chains_around;
 use crate::pki::share_a_key;
 use crate::server::process::ProcessId;
@@ -29,6 +30,9 @@ pub struct UnnamedServer {
     /// Whether jeton cannot read which CAs it trusts.
     #[serde(default)]
     pub has_unknown_cas: bool,
+    /// Whether it runs the configuration of a named server, as a second container may.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_twin: bool,
     /// The digest of its process, as a report of that server would have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<String>,
@@ -92,6 +96,7 @@ impl UnnamedServer {
         }
         accepts_clients_of(&trusted_cas(&inspection), cas).then(|| Self {
             refuses_only: own_revocations(&inspection, named),
+            is_twin: named.iter().any(|it| is_same_file(&it.file, &inspection.server.file)),
             file: inspection.server.file,
             pid: id.pid,
             has_unknown_cas: false,
@@ -101,7 +106,7 @@ impl UnnamedServer {
 
     fn with_unknown_cas(file: PathBuf, id: ProcessId) -> Self {
         let process = Some(id.digest());
-        Self { file, pid: id.pid, refuses_only: None, has_unknown_cas: true, process }
+        Self { file, pid: id.pid, has_unknown_cas: true, process, ..Self::default() }
     }
 
     /// Returns what a message calls the server.

@@ -168,6 +168,10 @@ pub(crate) enum Doubt {
     UnnamedServer {
         label: String,
     },
+    /// A second process with the configuration of a named server.
+    TwinServer {
+        label: String,
+    },
     /// `change` says what the process may not have loaded.
     NotRestarted {
         server: String,
@@ -338,6 +342,7 @@ impl Doubt {
             | Self::ServerTooOld { .. }
             | Self::ServerElsewhere { .. }
             | Self::UnnamedServer { .. }
+            | Self::TwinServer { .. }
             | Self::NotRestarted { .. }
             | Self::OldRootLoaded { .. }
             | Self::SessionTokens { .. }
@@ -396,6 +401,7 @@ impl Doubt {
             | Self::Appliance
             | Self::ServerUnreadable(_)
             | Self::ServerTooOld { .. }
+            | Self::TwinServer { .. }
             | Self::NotRestarted { .. }
             | Self::OldRootLoaded { .. }
             | Self::OlderProfile { .. }

@@ -65,9 +65,10 @@ impl AccessFacts {
 
     /// Drops the unnamed servers that do not count. `runs` are all servers that report to the ledger.
     pub(crate) fn sift_unnamed(&mut self, runs: &[ServerRun]) {
-        // A server that provably lacks a revocation stays a way in, whatever is ignored.
+        // A server that provably lacks a revocation stays a way in, whatever is ignored. A twin has
+        // the same users as its named server, so it is no unrelated server either.
         if Limitation::ServerNotNamed.is_among(&self.ignore) {
-            self.unnamed.retain(|server| server.refuses_only.is_some());
+            self.unnamed.retain(|server| server.refuses_only.is_some() || server.is_twin);
         }
         // Without a named server, the process may be that of a server for which another node or
         // `jeton enforce` reports. If none reports, the verdict says that jeton knows no server.

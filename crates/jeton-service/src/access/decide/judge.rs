@@ -97,8 +97,14 @@ impl AccessFacts {
 
     /// Returns what jeton cannot check about any certificate, because a server is unknown or too old.
     pub(super) fn general_doubts(&self) -> impl Iterator<Item = Doubt> {
-        let unnamed =
-            self.unnamed.iter().map(|server| Doubt::UnnamedServer { label: server.label() });
+        let unnamed = self.unnamed.iter().map(|server| {
+            let label = server.label();
+            if server.is_twin {
+                Doubt::TwinServer { label }
+            } else {
+                Doubt::UnnamedServer { label }
+            }
+        });
         unnamed.chain(self.servers.iter().filter_map(|server| {
             Some(Doubt::ServerTooOld {
                 server: server.name.clone(),

@@ -328,6 +328,7 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::ServerTooOld { .. }
         | Doubt::PkiUnreadable(_)
         | Doubt::UnnamedServer { .. }
+        | Doubt::TwinServer { .. }
         | Doubt::NotRestarted { is_certain: true, .. }
         | Doubt::OldRootLoaded { .. }
         | Doubt::OlderProfile { .. }

@@ -63,6 +63,10 @@ impl Doubt {
                 "{server} is on another machine, where jeton sees neither the PKI's CRL nor how \
                  clients log in; check there that no other certificate or password of the user works"
             ),
+            Self::TwinServer { label } => format!(
+                "jeton closes no tunnel at {label}, because another process runs the same file; \
+                 give each a file of its own, and pass both to `jeton setup --openvpn`"
+            ),
             Self::UnnamedServer { label } => {
                 format!("jeton neither checks nor disconnects at {label}; {NAME_IT}")
             }

@@ -1,4 +1,6 @@
-//! Verdicts at a server with an old OpenVPN, or with an old copy of its PKI.
+//! Verdicts at a server with an old OpenVPN, an old copy of its PKI, or a second process.
+
+use jeton_openvpn::findings::UnnamedServer;
 
 use super::scene::{Change, Scene, assert_verdicts};
 use crate::access::decide::cases::Judged;
@@ -26,4 +28,15 @@ fn an_old_copy_of_the_pki_is_a_doubt_about_a_user_but_not_about_a_device() {
         &[(&[OLD_COPY], Unchecked), (&[OLD_COPY, |it| it.ignore("index-incomplete")], Out)],
     );
     assert_verdicts(Scene::revoke_olgas_device, &[(&[OLD_COPY], Out)]);
+}
+
+#[test]
+fn a_second_process_of_a_named_file_cannot_be_ignored() {
+    for (is_twin, expected) in [(false, Out), (true, Unchecked)] {
+        let mut scene = Scene::new();
+        scene.facts.unnamed.push(UnnamedServer { is_twin, ..UnnamedServer::default() });
+        scene.ignore("server-not-named");
+        scene.facts.sift_unnamed(&[]);
+        assert_eq!(scene.mira().verdict, expected);
+    }
 }
