@@ -137,10 +137,15 @@ pub(crate) fn passwords(global: &Global) -> Passwords {
     profiles.map_or_else(Passwords::default, ProfilesConfig::passwords)
 }
 
-/// Does the same, but returns `None` if each exported file decides for itself.
+/// Does the same, but returns `None` if each user's file decides for itself: an export may ask for
+/// anything, and a key that jeton did not create may have a passphrase.
 pub(crate) fn passwords_of_all(global: &Global) -> Option<Passwords> {
     let profiles = global.loaded().ok().and_then(|config| config.profiles.as_ref());
-    (!profiles.is_some_and(ProfilesConfig::is_exported)).then(|| passwords(global))
+    let is_up_to_file = |profiles: &ProfilesConfig| {
+        let has_own_keys = matches!(profiles, ProfilesConfig::Issue { .. });
+        profiles.is_exported() || (!has_own_keys && profiles.passwords() == Passwords::None)
+    };
+    (!profiles.is_some_and(is_up_to_file)).then(|| passwords(global))
 }
 
 /// Says that a user has one device connected at a time, if that is so and a link has several uses.

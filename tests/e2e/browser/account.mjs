@@ -18,7 +18,7 @@ await runScenario(async (browser, options) => {
     const cookies = await page.context().cookies();
     for (const cookie of cookies.filter(({ name }) => name.includes('jeton'))) {
       assert.ok(cookie.secure && cookie.httpOnly, cookie.name);
-      secrets.add(cookie.value);
+      if (!cookie.name.includes('download')) secrets.add(cookie.value);
     }
     await page.context().close();
   }

@@ -1,4 +1,5 @@
 // Helpers for the pages of users who sign in at a provider of harness/real_providers.py.
+import { readFile } from 'node:fs/promises';
 import { devices } from 'playwright-core';
 import { newContext } from './chromium.mjs';
 
@@ -17,6 +18,13 @@ export async function signInAs(page, user) {
   await page.locator('[name=password]').fill(user);
   await page.locator('[name=password]').press('Enter');
   await page.waitForURL((url) => url.origin === origin);
+}
+
+/** Presses the button or link with the text *Download the file*, and returns the file's text. */
+export async function fetchProfile(page, role = 'button') {
+  const saved = page.waitForEvent('download');
+  await page.getByRole(role, { name: 'Download the file' }).click();
+  return readFile(await (await saved).path(), 'utf8');
 }
 
 /** Presses the button of the share page, saves the profile, and opens the list of devices. */

@@ -96,6 +96,7 @@ async function downloadFromSharePage(browser, { shareUrl }, { certificate, scree
   assert.ok(profile.includes(certificate), "the profile has alice's certificate");
   assert.match(profile, /^# OVPN_ACCESS_SERVER_AUTOLOGIN=1$/m);
   assert.doesNotMatch(profile, /^auth-user-pass/m);
+  await context.clearCookies();
   await page.goto(shareUrl);
   await page.getByRole('heading', { name: /used up/i }).waitFor();
   await page.screenshot({ path: `${screenshots}/share-used-up.png` });

@@ -23,18 +23,13 @@ SCREENSHOTS = E2E / "screenshots"
 SCENARIO_TIMEOUT_S = 1200
 
 
-class Browser(Case):
-    """Each test has its own node, because its scenario changes the node."""
-
-    def setUp(self):
-        self.world = self.enterContext(World().with_signing_key())
-        self.world.serve("--log-level", "info")
-        self.operator = Operator(self.world)
-        SCREENSHOTS.mkdir(exist_ok=True)
+class Scenarios(Case):
+    """Runs scenarios against `self.world`, or against a node that it is given."""
 
     def run_scenario(self, name, world=None, **options):
         """Runs a scenario in the browser with these options and returns its output."""
         world = world or self.world
+        SCREENSHOTS.mkdir(exist_ok=True)
         token = admin_token(world, name="olga")
         admin_url = f"http://{Operator(world).host}"
         defaults = {
@@ -52,6 +47,23 @@ class Browser(Case):
         done = run(["node", script], input=options, env=environment, timeout=SCENARIO_TIMEOUT_S)
         self.assertEqual(done.returncode, 0, f"{done.stdout}\n{done.stderr}")
         return done.stdout
+
+    def issuing_world(self, *staff):
+        """Returns a node that gives each device a certificate, beside a PKI that has `staff`."""
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="jeton-e2e-vpn-")))
+        installed = installers.angristan(directory, tls="tls-crypt")
+        for user in staff:
+            installed.add(user)
+        return self.enterContext(World(init=["--openvpn", directory, "--issue"]).with_signing_key())
+
+
+class Browser(Scenarios):
+    """Each test has its own node, because its scenario changes the node."""
+
+    def setUp(self):
+        self.world = self.enterContext(World().with_signing_key())
+        self.world.serve("--log-level", "info")
+        self.operator = Operator(self.world)
 
     def certificate(self, user):
         """Returns the user's certificate, which no other profile contains."""
@@ -165,14 +177,6 @@ class Browser(Case):
         valid = world.mint("alice")
         self.assert_profile(world.download(valid.token))
         self.run_scenario("downloads", world)
-
-    def issuing_world(self, *staff):
-        """Returns a node that gives each device a certificate, beside a PKI that has `staff`."""
-        directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="jeton-e2e-vpn-")))
-        installed = installers.angristan(directory, tls="tls-crypt")
-        for user in staff:
-            installed.add(user)
-        return self.enterContext(World(init=["--openvpn", directory, "--issue"]).with_signing_key())
 
     def test_an_admin_adds_edits_and_blocks_users(self):
         world = self.issuing_world("mira")

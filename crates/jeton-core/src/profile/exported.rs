@@ -26,10 +26,10 @@ const AUTH_FEDERATE: &str = "auth-federate";
 const NO_CERTIFICATE_NEEDED: &str = "client-cert-not-required";
 
 /// The options that make a client ask the user to sign in.
-const LOGINS: [&str; 2] = ["auth-user-pass", AUTH_FEDERATE];
+pub(super) const LOGINS: [&str; 2] = ["auth-user-pass", AUTH_FEDERATE];
 
 /// The options that take the certificate from the device or from a smart card.
-const KEY_STORES: [&str; 2] = ["cryptoapicert", "pkcs11-id"];
+pub(super) const KEY_STORES: [&str; 2] = ["cryptoapicert", "pkcs11-id"];
 
 /// An exported file that has been read, but not checked.
 #[doc(hidden)]
@@ -213,7 +213,7 @@ fn ca_without_root(document: &OvpnDocument<'_>, now: UnixSeconds) -> Option<usiz
     (!has_root).then_some(line)
 }
 
-fn has_any(document: &OvpnDocument<'_>, options: &[&str]) -> bool {
+pub(super) fn has_any(document: &OvpnDocument<'_>, options: &[&str]) -> bool {
     document.directives().any(|(_, line)| options.contains(&line.name()))
 }
 

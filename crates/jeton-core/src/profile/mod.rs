@@ -63,6 +63,7 @@ mod lint;
 mod network_manager;
 mod options;
 mod pem_damage;
+mod prompt;
 mod render;
 mod revoked;
 mod serial;
@@ -114,6 +115,8 @@ pub use issued::IssuedProfiles;
 pub use key_metadata::KeyMetadata;
 pub use kind::Passwords;
 pub use lint::{Subject, lint};
+#[doc(hidden)]
+pub use prompt::Prompt;
 #[doc(hidden)]
 pub use render::{dropped_lines, with_blank_tls_auth};
 pub use shared_files::SharedFiles;

@@ -334,6 +334,10 @@ impl Access {
         let mut devices = person.devices.iter();
         // A user revokes no certificate of the PKI.
         let device = devices.find(|one| one.name() == name && one.pki_certificate().is_none())?;
+        // A device that has merely expired is out, but the user must not read that it is revoked.
+        if !device.is_working() && device.revoked_at.is_none() {
+            return None;
+        }
         let judged = [Judged::Device(user.clone(), device.id)];
         let Ok(Judgment { cases, commands, .. }) = self.judge(&judged, None, deadline).await else {
             return Some(OwnDeviceVerdict::UNCHECKED);

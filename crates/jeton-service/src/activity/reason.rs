@@ -71,6 +71,8 @@ reasons! {
     NoToken = "no-token",
     /// A use was spent, but its certificate was not signed.
     NotIssued = "not-issued",
+    /// The key of a repeated download is gone, but the link has uses left.
+    NotRepeatable = "not-repeatable",
     /// The client has its own key, but this node signs no certificate requests.
     NotSigned = "not-signed",
     /// The token is not valid yet.

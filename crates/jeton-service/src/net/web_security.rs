@@ -2,7 +2,7 @@
 //! do, and the headers that show which page sent a request.
 
 use actix_web::HttpResponse;
-use actix_web::cookie::Cookie;
+use actix_web::cookie::{Cookie, SameSite};
 use actix_web::dev::{Service, ServiceRequest, ServiceResponse};
 use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use futures_util::TryFutureExt as _;
@@ -10,6 +10,9 @@ use futures_util::TryFutureExt as _;
 /// Sent by browsers, with the relation between the requesting page and the target. Older browsers
 /// send only `Origin`.
 pub(crate) const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
+
+/// The maximum length in bytes of a cookie's value that is read.
+const COOKIE_LEN_MAX: usize = 512;
 
 /// No caching, no content that the response does not allow, no referrer, no guessing of types.
 const SECURITY_HEADERS: [(HeaderName, HeaderValue); 4] = [
@@ -48,6 +51,30 @@ pub(crate) fn is_own_site(site: Option<&str>) -> bool {
 /// Returns each value of a header, with `None` for one that is not text.
 pub(crate) fn values(headers: &HeaderMap, name: HeaderName) -> Vec<Option<&str>> {
     headers.get_all(name).map(|value| value.to_str().ok()).collect()
+}
+
+/// Returns the names and values of a request's cookies. actix returns none at all if one is
+/// malformed, and any other site of the company's domain can set such a cookie.
+pub(crate) fn request_cookies(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
+    let lines = headers.get_all(header::COOKIE);
+    let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    pairs
+        .filter_map(|pair| str::from_utf8(pair).ok()?.trim_ascii().split_once('='))
+        .filter(|(_, value)| value.len() <= COOKIE_LEN_MAX)
+}
+
+/// Returns a cookie for this host alone. It is `Lax`, because a browser withholds a `Strict` cookie
+/// when it comes from an email, or back from the sign-in provider.
+pub(crate) fn host_cookie(name: String, value: String) -> Cookie<'static> {
+    let cookie = Cookie::build(name, value).path("/").secure(true).http_only(true);
+    cookie.same_site(SameSite::Lax).finish()
+}
+
+/// Returns the cookie that makes a browser forget the cookie `name`.
+pub(crate) fn removal_cookie(name: &str) -> Cookie<'static> {
+    let mut cookie = host_cookie(name.to_owned(), String::new());
+    cookie.make_removal();
+    cookie
 }
 
 /// Adds `cookie` to a response.

@@ -86,6 +86,12 @@ pub enum Refusal {
     /// A use was spent, and its certificate could not be issued.
     #[error("the certificate was not issued")]
     NotIssued(#[source] IssuingError),
+    /// The key of a repeated download is gone, as after a restart. The link allows a new download.
+    #[error("the download cannot be repeated")]
+    NotRepeatable {
+        /// The uses that remain; `None` if they are unlimited.
+        uses_left: Option<u32>,
+    },
 }
 
 impl Refusal {
@@ -116,13 +122,18 @@ impl Refusal {
             Self::LedgerOverloaded => Reason::LedgerOverloaded,
             Self::OutcomeUnknown(_) => Reason::OutcomeUnknown,
             Self::NotIssued(_) => Reason::NotIssued,
+            Self::NotRepeatable { .. } => Reason::NotRepeatable,
         }
     }
 
     /// Returns the refusal for a use that is spent and has no certificate.
-    pub(super) fn from_issuer(error: IssuingError) -> Self {
+    pub(super) fn from_issuer(error: IssuingError, uses_left: Option<u32>) -> Self {
         // No retry brings the key back.
-        if matches!(error, IssuingError::KeyGone) { Self::UsedUp } else { Self::NotIssued(error) }
+        match (matches!(error, IssuingError::KeyGone), uses_left) {
+            (true, Some(0)) => Self::UsedUp,
+            (true, _) => Self::NotRepeatable { uses_left },
+            (false, _) => Self::NotIssued(error),
+        }
     }
 
     /// Returns the refusal for one of the ledger.

@@ -107,8 +107,8 @@ impl Redeemer {
             number: grant.used(),
             authority: Some(authority),
         };
-        let issued =
-            self.issuing.certify(download, key, deadline).await.map_err(Refusal::from_issuer)?;
+        let issued = self.issuing.certify(download, key, deadline).await;
+        let issued = issued.map_err(|error| Refusal::from_issuer(error, checked.uses_left()))?;
         // A TLS key contains a date. Take it from the ledger, so that a retry gets the same key.
         let begun_at = if attempt.is_repeatable() && prepared.rendered.profile.has_tls_keys() {
             let download = DownloadId { token: token.id(), number: grant.used() };

@@ -289,17 +289,27 @@ impl Accounts {
             return Err(SignInRefusal::SessionEnded);
         }
 
-        let admitted = self.requests.admit(&session.user, self.opened.elapsed());
-        admitted.map_err(|_| SignInRefusal::TooOften)?;
+        self.admit_request(&session.user)?;
         Ok(session)
     }
 
-    /// Ends a session at all nodes, so that a copy of its cookie is worthless.
+    fn admit_request(&self, user: &UserName) -> Result<(), SignInRefusal> {
+        self.requests.admit(user, self.opened.elapsed()).map_err(|_| SignInRefusal::TooOften)
+    }
+
+    /// Ends a session and its links at all nodes, so that a copy of its cookie is worthless.
     pub(super) async fn sign_out(
         &self,
-        session: &UserSession,
+        text: &SessionText,
         client: IpAddr,
     ) -> Result<(), SignInRefusal> {
+        // A link can outlast its session, so an expired session is enough to revoke it.
+        let signed = text.verify(&*self.sources.keys.keyring());
+        let signed = signed.ok_or(SignInRefusal::SessionEnded)?;
+        self.admit_request(&signed.user)?;
+        self.revoke_links(&signed).await?;
+
+        let session = self.resume(text).await?;
         let expires_at = Some(session.expires_at());
         let revocation = Revocation::Token { nonce: session.id.nonce, expires_at };
         self.sources.ledger.revoke(revocation).await?;

@@ -1,9 +1,9 @@
 //! One attempt to sign in. The browser keeps its secret in a cookie, so the attempt stores nothing
 //! here, can end at any node, and ends only in the browser that began it.
 
+use actix_web::cookie::Cookie;
 use actix_web::cookie::time::Duration;
-use actix_web::cookie::{Cookie, SameSite};
-use actix_web::http::header::{self, HeaderMap};
+use actix_web::http::header::HeaderMap;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jeton_core::os::random::{self, NoRandomness};
@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::code::AccountCode;
+use crate::net::web_security::{host_cookie, removal_cookie, request_cookies};
 
 /// Begins the name of each attempt's cookie, so that two tabs do not disturb each other.
 const COOKIE_PREFIX: &str = "__Host-jeton-attempt-";
@@ -28,9 +29,6 @@ const ATTEMPTS_MAX: usize = 5;
 
 /// The most bytes of the text that an attempt carries.
 const MEMO_LEN_MAX: usize = 256;
-
-/// The most bytes of a cookie's value that are read.
-const VALUE_LEN_MAX: usize = 512;
 
 /// What a sign-in is for. An attempt for one target is worthless for the others.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -166,30 +164,6 @@ pub(super) fn labeled_hash(label: &str, secret: &[u8]) -> String {
     BASE64_URL_SAFE_NO_PAD.encode(hasher.chain_update(secret).finalize())
 }
 
-/// Returns the names and values of a request's cookies. actix returns none at all if one is
-/// malformed, and any other site of the company's domain can set such a cookie.
-pub(super) fn request_cookies(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
-    let lines = headers.get_all(header::COOKIE);
-    let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
-    pairs
-        .filter_map(|pair| str::from_utf8(pair).ok()?.trim_ascii().split_once('='))
-        .filter(|(_, value)| value.len() <= VALUE_LEN_MAX)
-}
-
 fn attempt_cookies(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
     request_cookies(headers).filter(|(name, _)| name.starts_with(COOKIE_PREFIX))
-}
-
-/// Returns a cookie for this host alone. It is `Lax`, because a browser withholds a `Strict` cookie
-/// when it comes back from the provider.
-pub(super) fn host_cookie(name: String, value: String) -> Cookie<'static> {
-    let cookie = Cookie::build(name, value).path("/").secure(true).http_only(true);
-    cookie.same_site(SameSite::Lax).finish()
-}
-
-/// Returns the cookie that makes a browser forget the cookie `name`.
-pub(super) fn removal_cookie(name: &str) -> Cookie<'static> {
-    let mut cookie = host_cookie(name.to_owned(), String::new());
-    cookie.make_removal();
-    cookie
 }

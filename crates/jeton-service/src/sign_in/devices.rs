@@ -3,18 +3,22 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use futures_util::future::try_join_all;
 use jeton_core::os::random;
 use jeton_core::token::url::SHARE_PATH;
-use jeton_core::token::{Lifetime, ProfileKind, UnixSeconds, UseLimit, UserName};
-use jeton_ledger::{DeviceId, DownloadRule, Note, RegistryChange};
+use jeton_core::token::{Lifetime, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
+use jeton_ledger::{
+    DeviceId, DownloadRule, Note, RegistryChange, Revocation, TokenRecord, TokenState,
+};
 use tokio::task::spawn_blocking;
 
 use super::accounts::Accounts;
 use super::refusal::SignInRefusal;
 use super::request::{AccountAnswer, AccountChange, AccountView, OwnDevice};
+use super::session::UserSession;
 use crate::activity::AccessEvent;
 use crate::mint::{Minted, Order, token_record};
-use crate::people::{Device, ViewOf, ViewScope};
+use crate::people::{Device, People, ViewOf, ViewScope};
 
 /// How long the link for a new device is valid, in seconds.
 const LINK_LIFETIME_S: u32 = 10 * 60;
@@ -26,14 +30,15 @@ impl Accounts {
 
     pub(super) async fn change(
         &self,
-        user: &UserName,
+        session: &UserSession,
         change: AccountChange,
         client: IpAddr,
     ) -> Result<AccountAnswer, SignInRefusal> {
-        let ledger = &self.sources.ledger;
+        let (ledger, user) = (&self.sources.ledger, &session.user);
         let devices = self.devices(user).await?;
         let find = |name: &str| {
-            devices.iter().find(|device| device.name() == name).ok_or(SignInRefusal::NoDevice)
+            let mut shown = devices.iter().filter(|device| is_shown(device));
+            shown.find(|device| device.name() == name).ok_or(SignInRefusal::NoDevice)
         };
 
         match change {
@@ -44,7 +49,7 @@ impl Accounts {
                     return Err(SignInRefusal::DeviceLimit);
                 }
                 self.admit_change(user)?;
-                let minted = self.mint(user, label, replaced).await?;
+                let minted = self.mint(session, label, replaced).await?;
 
                 let purpose = match replaces {
                     Some(name) => format!("to replace the device {name}"),
@@ -67,6 +72,10 @@ impl Accounts {
                 Ok(AccountAnswer::Done)
             }
             AccountChange::Revoke { device: name } => {
+                // A second tap on the button gets the answer of the first.
+                if devices.iter().any(|it| it.name() == name && it.revoked_at.is_some()) {
+                    return Ok(AccountAnswer::Done);
+                }
                 let DeviceId::Jeton(id) = find(&name)?.id else {
                     return Err(SignInRefusal::NoDevice);
                 };
@@ -79,13 +88,28 @@ impl Accounts {
         }
     }
 
+    /// Revokes the links of `session`, so that the next person at its browser gets no profile by
+    /// going back. That includes used links, whose download could be repeated. Their devices stay.
+    pub(super) async fn revoke_links(&self, session: &UserSession) -> Result<(), SignInRefusal> {
+        let people = self.people(&session.user, ViewScope::Everything).await?;
+        let links = people.user(&session.user).into_iter().flat_map(|person| &person.links);
+        let own = links.filter(|link| link.state != TokenState::Revoked).filter_map(|link| {
+            let TokenRecord { token: TokenId { nonce, .. }, expires_at, .. } = link.token.record;
+            let revocation = Revocation::Token { nonce, expires_at: Some(expires_at) };
+            (nonce.batch() == session.batch()).then(|| self.sources.ledger.revoke(revocation))
+        });
+        try_join_all(own).await?;
+        Ok(())
+    }
+
     /// Mints a link, and returns it once the ledger has its limits.
     async fn mint(
         &self,
-        user: &UserName,
+        session: &UserSession,
         note: Note,
         replaced: Option<&Device>,
     ) -> Result<Minted, SignInRefusal> {
+        let user = &session.user;
         let stays_autologin = replaced.and_then(|device| device.kind)
             == Some(ProfileKind::Autologin)
             && self.state()?.autologin_users().contains(user);
@@ -100,8 +124,9 @@ impl Accounts {
         if order.user.name() != user {
             return Err(SignInRefusal::NoLink);
         }
-        let minted = self.minter.mint_one(&order, self.now(), random::fill);
-        let minted = minted.map_err(SignInRefusal::unavailable)?;
+        let minted = self.minter.mint(&[order], session.batch(), self.now(), random::fill);
+        let minted = minted.map_err(SignInRefusal::unavailable)?.pop();
+        let minted = minted.ok_or(SignInRefusal::NoLink)?;
 
         let renews = replaced.map(Device::to_ref);
         let limits = Some(self.settings.limits);
@@ -116,25 +141,34 @@ impl Accounts {
         Ok(minted)
     }
 
-    /// Returns the devices of `user` that work, or that have just expired.
+    /// Returns all devices of `user`, including revoked devices.
     async fn devices(&self, user: &UserName) -> Result<Vec<Device>, SignInRefusal> {
+        let people = self.people(user, ViewScope::Devices).await?;
+        Ok(people.user(user).map(|person| person.devices.clone()).unwrap_or_default())
+    }
+
+    async fn people(&self, user: &UserName, scope: ViewScope) -> Result<People, SignInRefusal> {
         let sources = Arc::clone(&self.sources.people);
         let of = ViewOf::users([user]);
-        let people = spawn_blocking(move || sources.view(ViewScope::Devices, &of))
+        spawn_blocking(move || sources.view(scope, &of))
             .await
             .map_err(SignInRefusal::unavailable)?
-            .map_err(SignInRefusal::unavailable)?;
-        let devices = people.user(user).into_iter().flat_map(|person| &person.devices);
-        Ok(devices.filter(|device| device.is_in_use() || device.is_due).cloned().collect())
+            .map_err(SignInRefusal::unavailable)
     }
 
     fn view(&self, user: &UserName, devices: &[Device]) -> AccountView {
+        let shown = devices.iter().filter(|device| is_shown(device));
         AccountView {
             user: user.clone(),
-            devices: devices.iter().map(|device| own_device(device, self.now())).collect(),
+            devices: shown.map(|device| own_device(device, self.now())).collect(),
             device_limit: self.settings.limits.devices,
         }
     }
+}
+
+/// Returns `true` if `device` works, or has just expired.
+fn is_shown(device: &Device) -> bool {
+    device.is_in_use() || device.is_due
 }
 
 fn own_device(device: &Device, now: UnixSeconds) -> OwnDevice {

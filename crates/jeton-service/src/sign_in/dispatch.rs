@@ -302,10 +302,10 @@ async fn carry_out(accounts: &Accounts, request: &AccountRequest, client: IpAddr
         }
         AccountRequest::Change(session, change) => {
             let session = accounts.resume(session).await?;
-            accounts.change(&session.user, change.clone(), client).await
+            accounts.change(&session, change.clone(), client).await
         }
         AccountRequest::SignOut(session) => {
-            accounts.sign_out(&accounts.resume(session).await?, client).await?;
+            accounts.sign_out(session, client).await?;
             Ok(AccountAnswer::Done)
         }
     }

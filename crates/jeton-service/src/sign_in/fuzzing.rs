@@ -11,7 +11,7 @@ use jeton_core::token::{AdminRole, KeyPurpose, SigningKey, TrustedKey, UnixSecon
 use jeton_ledger::SignInLimits;
 use serde_json::{Value, json};
 
-use super::attempt::{SignInAttempt, request_cookies};
+use super::attempt::SignInAttempt;
 use super::code::AccountCode;
 use super::names::plain_name;
 use super::oidc::Callback;
@@ -20,6 +20,7 @@ use super::oidc::messages::{Discovery, ProviderResponse, ProviderTokens, add_use
 use super::provider_identity::ProviderAccount;
 use super::session::SessionText;
 use super::settings::{AccountRule, SignInSettings};
+use crate::net::web_security::request_cookies;
 
 pub(super) const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
 

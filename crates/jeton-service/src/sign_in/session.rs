@@ -8,14 +8,16 @@ use aws_lc_rs::constant_time::verify_slices_are_equal;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jeton_core::token::{
-    CLOCK_ALLOWANCE, KeyPurpose, TokenId, TrustedKeys, UnixSeconds, UserName, session_message,
+    Batch, CLOCK_ALLOWANCE, KeyPurpose, TokenId, TrustedKeys, UnixSeconds, UserName,
+    session_message,
 };
 use jeton_ledger::{AccountHash, State};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::attempt::{host_cookie, labeled_hash, removal_cookie, request_cookies};
+use super::attempt::labeled_hash;
 use crate::mint::Minter;
+use crate::net::web_security::{host_cookie, removal_cookie, request_cookies};
 
 const COOKIE: &str = "__Host-jeton-account";
 
@@ -41,6 +43,11 @@ impl UserSession {
         let mut bytes = postcard::to_stdvec(self)?;
         bytes.extend(minter.sign_session(&bytes));
         Ok(SessionText(BASE64_URL_SAFE_NO_PAD.encode(bytes).into()))
+    }
+
+    /// Returns the batch of all links that the user gets in this session.
+    pub(super) fn batch(&self) -> Batch {
+        self.id.nonce.batch()
     }
 
     pub(super) fn expires_at(&self) -> UnixSeconds {

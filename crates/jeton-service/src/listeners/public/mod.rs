@@ -3,6 +3,7 @@
 //! ```text
 //! profile          GET and HEAD of a profile; attachment is the response
 //! share            the page for people, and its download button
+//! begun_download   the cookie with which a browser repeats that download
 //! account_page     the pages of users who sign in
 //! connect          the page for people who type only the host into OpenVPN Connect
 //! crl              the certificates of ended downloads
@@ -23,6 +24,7 @@ mod account_page;
 mod agent;
 mod attachment;
 mod attempt;
+mod begun_download;
 mod connect;
 mod crl;
 mod dispatch;

@@ -115,12 +115,20 @@ fn refusal_notice(refusal: &Refusal, language: Language, now: UnixSeconds) -> No
         }
         Refusal::ClockUncertain => notice("later", "later-text").unspent().try_again(),
         Refusal::OutsideNetwork(_) => notice("network", "network-text").unspent(),
-        Refusal::Revoked => notice("revoked", "revoked-text"),
+        Refusal::Revoked => notice("revoked", "ask-for-new"),
         Refusal::BeforeLedger => notice("invalid", "before-ledger-text"),
         Refusal::AutologinDenied => notice("not-permitted", "not-permitted-text").unspent(),
         Refusal::NoProfile(_) => notice("no-profile", "no-profile-text").unspent(),
         Refusal::NotSigned => notice("bad-request", "bad-request-text").unspent(),
         Refusal::UsedUp => notice("used-up", "used-up-text"),
+        Refusal::NotRepeatable { uses_left } => {
+            let left = language.message("mail-fact").part("label", language.text("uses-left"));
+            let count = uses_left.map_or_else(|| language.text("unlimited"), |it| it.to_string());
+            let when = Some(left.part("value", count).html());
+            // A browser is at `/t/T/R/profile.ovpn`, so this leads to the page of the link.
+            Notice { when, ..notice("not-repeatable", "not-repeatable-text") }
+                .leading_to("../".to_owned(), "paste-continue")
+        }
         Refusal::DeviceLimit => notice("limit-title", "limit-link-text").unspent(),
         Refusal::AccessEnded => notice("invalid", "access-ended-text"),
         Refusal::ClaimsMismatch => notice("invalid", "ask-for-new"),

@@ -12,14 +12,14 @@ use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use askama::Template;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use jeton_core::profile::Passwords;
+use jeton_core::profile::{Passwords, Prompt};
 use jeton_core::token::ProfileKind;
 use jeton_ledger::Platform;
 use sha2::{Digest as _, Sha256};
 
 use super::listener::PublicListener;
 use super::notice::Notice;
-use super::platform::ClientApp;
+use super::platform::{ClientApp, ClientSystem};
 use crate::redeem::cache::QrCode;
 use crate::texts::share::{Html, Language, LocalizedTime, Sender};
 
@@ -63,7 +63,8 @@ pub(super) struct SharePage<'a> {
     pub(super) site: Site<'a>,
     pub(super) language: Language,
     pub(super) user: &'a str,
-    pub(super) kind: KindTexts,
+    /// `None` if jeton cannot tell what the profile asks for.
+    pub(super) kind: Option<KindTexts>,
     /// Uses left; `None` if unlimited.
     pub(super) uses_left: Option<u32>,
     pub(super) uses_unit: String,
@@ -90,9 +91,19 @@ pub(super) struct SharePage<'a> {
     pub(super) address: Vec<&'a str>,
     /// The path to which the download form is sent.
     pub(super) action: &'a str,
+    /// The path of the file whose download this browser has begun, and can repeat.
+    pub(super) begun_file: Option<String>,
     pub(super) qr: Option<Arc<QrCode>>,
     /// The path of the reader's devices, if the reader has signed in.
     pub(super) devices: Option<String>,
+}
+
+/// When the page with the instructions downloads the file.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(super) enum DownloadStart {
+    AtOnce,
+    /// The reader has come back, and may already have the file.
+    OnRequest,
 }
 
 /// The page that begins a download.
@@ -101,8 +112,8 @@ pub(super) struct SharePage<'a> {
 struct InstructionsPage<'a> {
     site: Site<'a>,
     language: Language,
-    /// What the browser runs on.
-    platform: Platform,
+    system: ClientSystem,
+    start: DownloadStart,
     /// The path of the file.
     file: &'a str,
     /// The path of the reader's devices, if the reader has signed in.
@@ -156,15 +167,18 @@ impl<'a> Site<'a> {
     /// Returns the page that begins the download of `file`.
     pub(super) fn download(
         self,
-        platform: Platform,
+        system: ClientSystem,
         file: &str,
+        start: DownloadStart,
         devices: Option<String>,
     ) -> HttpResponse {
         let mut head = HttpResponse::Ok();
-        head.insert_header((header::REFRESH, format!("0; url={file}")));
+        if start == DownloadStart::AtOnce {
+            head.insert_header((header::REFRESH, format!("0; url={file}")));
+        }
         self.render(
             head,
-            &InstructionsPage { site: self, language: self.language, platform, file, devices },
+            &InstructionsPage { site: self, language: self.language, system, start, file, devices },
         )
     }
 
@@ -196,26 +210,31 @@ impl<'a> Site<'a> {
 }
 
 impl KindTexts {
-    /// Returns the messages for an exported file that behaves like a profile of `kind`.
-    pub(super) const fn for_export(kind: ProfileKind) -> Self {
-        Self { name: None, ..Self::for_kind(kind, Passwords::Asked) }
-    }
-
-    /// Returns the messages for a kind of profile of a server that asks for passwords or does not.
-    pub(super) const fn for_kind(kind: ProfileKind, passwords: Passwords) -> Self {
-        let (name, asks, about) = match kind {
-            ProfileKind::UserLocked if passwords.are_asked_by(kind) => {
-                ("kind-user-locked", "asks-password", "about-password")
-            }
-            ProfileKind::UserLocked => ("kind-user-locked", "asks-nothing", "about-nothing"),
-            ProfileKind::Autologin => ("kind-autologin", "asks-nothing", "about-nothing"),
-            ProfileKind::ServerLocked => ("kind-server-locked", "asks-name", "about-name"),
+    /// Returns the messages for a profile of `kind` whose text has this `prompt`, or `None` if the
+    /// profile may or may not ask for something.
+    pub(super) fn new(kind: ProfileKind, prompt: Prompt, passwords: Passwords) -> Option<Self> {
+        let (asks, about) = match prompt {
+            _ if kind == ProfileKind::ServerLocked => ("asks-name", "about-name"),
+            _ if passwords.are_asked_by(kind) => ("asks-password", "about-password"),
+            Prompt::Login => ("asks-password", "about-password"),
+            Prompt::Passphrase => ("asks-passphrase", "about-passphrase"),
+            Prompt::Nothing => ("asks-nothing", "about-nothing"),
+            Prompt::Unknown => return None,
         };
-        Self {
-            name: if matches!(passwords, Passwords::None) { None } else { Some(name) },
-            asks,
-            about,
-        }
+        let name = match kind {
+            ProfileKind::UserLocked => "kind-user-locked",
+            ProfileKind::Autologin => "kind-autologin",
+            ProfileKind::ServerLocked => "kind-server-locked",
+        };
+        Some(Self { name: (passwords != Passwords::None).then_some(name), asks, about })
+    }
+}
+
+impl InstructionsPage<'_> {
+    /// Returns the step with the message `id`, which links to OpenVPN Connect and to Tunnelblick.
+    fn install(&self, id: &str) -> Html {
+        let step = self.language.message(id).markup("app", ClientApp::TUNNELBLICK.link()).html();
+        step.linking(ClientApp::connect_for(self.system).address)
     }
 }
 
@@ -227,4 +246,26 @@ fn command() -> Html {
 /// Returns the end of the name of a profile.
 fn ending() -> Html {
     Html::element("b", &[("dir", "ltr")], ".ovpn")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn says_that_no_password_is_needed_only_if_nothing_asks_for_one() {
+        use ProfileKind::{Autologin, ServerLocked, UserLocked};
+        for (kind, prompt, passwords, asks) in [
+            (UserLocked, Prompt::Nothing, Passwords::None, Some("asks-nothing")),
+            (UserLocked, Prompt::Passphrase, Passwords::None, Some("asks-passphrase")),
+            (UserLocked, Prompt::Login, Passwords::None, Some("asks-password")),
+            (UserLocked, Prompt::Unknown, Passwords::None, None),
+            (UserLocked, Prompt::Nothing, Passwords::Asked, Some("asks-password")),
+            (Autologin, Prompt::Nothing, Passwords::Asked, Some("asks-nothing")),
+            (ServerLocked, Prompt::Login, Passwords::Asked, Some("asks-name")),
+        ] {
+            let texts = KindTexts::new(kind, prompt, passwords);
+            assert_eq!(texts.map(|texts| texts.asks), asks, "{kind} {prompt:?} {passwords:?}");
+        }
+    }
 }

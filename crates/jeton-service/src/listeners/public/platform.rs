@@ -21,33 +21,62 @@ const WORDS: [(&str, Platform); 9] = [
 
 const CONNECT: &str = "OpenVPN Connect";
 
+/// What a browser runs on, as far as the steps to connect differ.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum ClientSystem {
+    /// A Chromebook, which counts as Linux in the list of devices, but runs Android's apps.
+    ChromeOs,
+    Other(Platform),
+}
+
 /// A VPN app, and where to get it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) struct ClientApp {
     name: &'static str,
-    address: &'static str,
+    pub(super) address: &'static str,
+}
+
+impl ClientSystem {
+    pub(super) fn from_request(request: &HttpRequest) -> Self {
+        Self::from_agent(UserAgent::from_request(request).name())
+    }
+
+    fn from_agent(agent: &str) -> Self {
+        if agent.contains("CrOS") { Self::ChromeOs } else { Self::Other(platform_in(agent)) }
+    }
 }
 
 impl ClientApp {
-    /// Returns the app to recommend on `platform`. OpenVPN Connect does not exist for Linux.
-    pub(super) const fn for_platform(platform: Platform, connect_accepts: bool) -> Option<Self> {
-        let (name, address) = match (platform, connect_accepts) {
-            (Platform::Android, true) => {
-                (CONNECT, "https://play.google.com/store/apps/details?id=net.openvpn.openvpn")
+    pub(super) const TUNNELBLICK: Self =
+        Self { name: "Tunnelblick", address: "https://tunnelblick.net/" };
+
+    pub(super) const COMMUNITY: Self =
+        Self { name: "OpenVPN", address: "https://openvpn.net/community-downloads/" };
+
+    /// Returns the app to recommend on `system`. OpenVPN Connect does not exist for Linux.
+    pub(super) const fn for_system(system: ClientSystem, connect_accepts: bool) -> Option<Self> {
+        use ClientSystem::{ChromeOs, Other};
+        match system {
+            Other(Platform::Linux) => Some(Self::COMMUNITY),
+            _ if connect_accepts => Some(Self::connect_for(system)),
+            Other(Platform::Macos) => Some(Self::TUNNELBLICK),
+            Other(Platform::Windows | Platform::Unknown) => Some(Self::COMMUNITY),
+            ChromeOs | Other(Platform::Android | Platform::Ios) => None,
+        }
+    }
+
+    /// Returns OpenVPN Connect in the store of `system`.
+    pub(super) const fn connect_for(system: ClientSystem) -> Self {
+        let address = match system {
+            ClientSystem::ChromeOs | ClientSystem::Other(Platform::Android) => {
+                "https://play.google.com/store/apps/details?id=net.openvpn.openvpn"
             }
-            (Platform::Ios, true) => {
-                (CONNECT, "https://apps.apple.com/app/openvpn-connect/id590379981")
+            ClientSystem::Other(Platform::Ios) => {
+                "https://apps.apple.com/app/openvpn-connect/id590379981"
             }
-            (Platform::Windows | Platform::Macos | Platform::Unknown, true) => {
-                (CONNECT, "https://openvpn.net/client/")
-            }
-            (Platform::Macos, false) => ("Tunnelblick", "https://tunnelblick.net/"),
-            (Platform::Linux, _) | (Platform::Windows | Platform::Unknown, false) => {
-                ("OpenVPN", "https://openvpn.net/community-downloads/")
-            }
-            (Platform::Android | Platform::Ios, false) => return None,
+            ClientSystem::Other(_) => "https://openvpn.net/client/",
         };
-        Some(Self { name, address })
+        Self { name: CONNECT, address }
     }
 
     pub(super) fn is_connect(self) -> bool {
@@ -83,11 +112,12 @@ mod tests {
             (Platform::Windows, false, "openvpn.net/community", false),
             (Platform::Macos, false, "tunnelblick.net", false),
         ] {
-            let app = ClientApp::for_platform(platform, connect_accepts).unwrap();
+            let app =
+                ClientApp::for_system(ClientSystem::Other(platform), connect_accepts).unwrap();
             assert!(app.link().to_string().contains(&format!("href=\"https://{host}")), "{app:?}");
             assert_eq!(app.is_connect(), is_connect, "{app:?}");
         }
-        assert_eq!(ClientApp::for_platform(Platform::Ios, false), None);
+        assert_eq!(ClientApp::for_system(ClientSystem::Other(Platform::Ios), false), None);
     }
 
     #[test]

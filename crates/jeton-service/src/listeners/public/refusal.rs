@@ -84,6 +84,8 @@ const TOKEN_NOT_FOUND: &str = "AUTH ERROR: token not found";
 const AT_DEVICE_LIMIT: &str =
     "you have reached your limit of devices; revoke one and try again, nothing was used up";
 
+const KEY_GONE: &str = "this download cannot be repeated; open the link again, which has uses left";
+
 /// When to retry if the ledger cannot decide. Elections and restarts take a few seconds.
 const LEDGER_RETRY_S: u64 = 5;
 
@@ -97,6 +99,13 @@ impl Denial {
     /// Returns `true` if all uses of the link are spent.
     pub(super) const fn is_used_up(&self) -> bool {
         matches!(self, Self::Redemption(RefusedAttempt { refusal: Refusal::UsedUp, .. }))
+    }
+
+    /// Returns `true` if repeating the download would get this refusal again, although a new
+    /// download might succeed or be refused for another reason.
+    pub(super) fn ends_download(&self) -> bool {
+        use Reason::{DeviceLimit, NotRepeatable, Revoked, UsedUp};
+        matches!(self.row().reason, DeviceLimit | NotRepeatable | Revoked | UsedUp)
     }
 
     /// Returns the row.
@@ -249,6 +258,7 @@ fn redemption_row(refusal: &Refusal) -> RefusalRow {
         }
         // If another person took the profile, the intended user will ask.
         Refusal::UsedUp => row(StatusCode::GONE, "this link is used up", Severity::Warn, reason),
+        Refusal::NotRepeatable { .. } => row(StatusCode::GONE, KEY_GONE, Severity::Info, reason),
         Refusal::DeviceLimit => row(StatusCode::CONFLICT, AT_DEVICE_LIMIT, Severity::Info, reason),
         Refusal::ClaimsMismatch => {
             let text = "this link is no longer valid; ask your administrator for a new one";
@@ -324,6 +334,7 @@ mod tests {
             (Refusal::KeyMissing("01020304".parse().unwrap()), 503, "nothing was used up"),
             (Refusal::NoIssuer(IssuingError::NoIssuer), 503, "nothing was used up"),
             (Refusal::UsedUp, 410, "used up"),
+            (Refusal::NotRepeatable { uses_left: Some(2) }, 410, "has uses left"),
             (Refusal::DeviceLimit, 409, "limit of devices"),
             (Refusal::ClaimsMismatch, 410, "no longer valid"),
             (Refusal::LedgerUnavailable(down), 503, "try again shortly; nothing was used up"),

@@ -41,8 +41,10 @@ pub(super) fn refusal(
     }
     let notice = |language| {
         let notice = Notice::for_denial(denial, language, listener.now());
-        let needs_new_link =
-            matches!(row.reason, Reason::DeviceLimit | Reason::Expired | Reason::UsedUp);
+        let needs_new_link = matches!(
+            row.reason,
+            Reason::DeviceLimit | Reason::Expired | Reason::Revoked | Reason::UsedUp
+        );
         if !needs_new_link || !listener.admits_users() {
             return notice;
         }

@@ -12,7 +12,8 @@
 //!
 //! R is the id of the download. Browsers hand downloads to other programs, which ask again, and
 //! transfers break: who asks again with R within two minutes gets the same download, and no further
-//! use is spent, on any node. After that, R leads back to the page.
+//! use is spent, on any node. After that, R leads back to the page. For those two minutes, the page
+//! and its button lead to the same R in the browser that has pressed the button.
 //!
 //! R needs no secret that all nodes share: anyone who invents an R has the link, and gets no more
 //! by it than by the button.
@@ -21,21 +22,20 @@ use actix_web::dev::Payload;
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::Bytes;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse};
-use jeton_core::profile::Clients;
+use jeton_core::profile::{Clients, Passwords};
 use jeton_core::text::percent::{self, Plus};
-use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::{REST_PATH, SHARE_PATH, token_in_path};
 use jeton_ledger::{Platform, RequestId};
 
 use super::agent::UserAgent;
 use super::listener::{PublicListener, WorkerListener};
-use super::page::{KindTexts, SharePage, Site};
-use super::platform::{ClientApp, client_platform};
+use super::page::{DownloadStart, KindTexts, SharePage, Site};
+use super::platform::{ClientApp, ClientSystem};
 use super::refusal::Denial;
 use crate::certificates::ca::{ClientPublicKey, REQUEST_LEN_MAX};
-use crate::listeners::public::{attachment, attempt, intent, request_id, response};
+use crate::listeners::public::{attachment, attempt, begun_download, intent, request_id, response};
 use crate::net::http_server::body;
-use crate::net::web_security::{SEC_FETCH_SITE, values};
+use crate::net::web_security::{SEC_FETCH_SITE, set_cookie, values};
 use crate::redeem::{Delivery, Intent};
 use crate::texts::share::Language;
 
@@ -47,10 +47,6 @@ const FILE: &str = "/profile.ovpn";
 
 /// The bytes in a piece of the address for *Import from URL*: less than `https://`.
 const PIECE_LEN: usize = 6;
-
-/// How far the clocks of two nodes may differ, in seconds: the one that made the id of a download,
-/// and the one that delivers it. A verdict is kept for longer than this and the id's time together.
-const CLOCKS_DIFFER: u64 = 10;
 
 /// Answers `GET` and `HEAD`.
 pub(super) async fn view(
@@ -79,11 +75,17 @@ pub(super) async fn show(
     token: Result<&str, Denial>,
 ) -> HttpResponse {
     let text = token.as_ref().ok().copied().unwrap_or_default();
-    let delivery = attempt::redeem(request, listener, id, Intent::Look, token).await;
-    match delivery.and_then(|delivery| render(request, listener, text, &delivery)) {
-        Ok(page) => page,
-        Err(denial) => response::refusal(request, listener, &denial),
-    }
+    let begun = begun_download::find(request.headers(), text, listener.now());
+    let file = begun.map(|begun| format!("{}{FILE}", download_path(listener, text, begun)));
+    let page = match (attempt::redeem(request, listener, id, Intent::Look, token).await, &file) {
+        (Ok(delivery), _) => render(request, listener, text, &delivery, file),
+        // The browser's own download may have had the last use.
+        (Err(denial), Some(file)) if denial.is_used_up() => {
+            Ok(instructions(request, listener, file, DownloadStart::OnRequest))
+        }
+        (Err(denial), _) => Err(denial),
+    };
+    page.unwrap_or_else(|denial| response::refusal(request, listener, &denial))
 }
 
 /// Answers the button: leads to the download, unless the link would give none.
@@ -101,20 +103,31 @@ pub(super) async fn press(
         Err(denial) => Err(denial),
     };
     let token = asked.and_then(|()| parts(request, listener).0);
+    let text = token.as_ref().ok().copied().unwrap_or_default();
+    let begun = begun_download::find(request.headers(), text, listener.now());
     match attempt::redeem(request, listener, id, Intent::Look, token).await {
-        Ok(_) => {
-            // The address of the download is a secret, and the id of this request is in the log.
-            let Ok(secret) = listener.request_ids.next() else {
-                return response::unavailable(request, listener);
-            };
-            let begun = request_id::to_hex(secret.repeatable(listener.now()));
-            response::see_other(&format!(
-                "{}/{begun}",
-                listener.public_path(listener.own_path(request))
-            ))
-        }
-        Err(denial) => response::refusal(request, listener, &denial),
+        Ok(_) => {}
+        Err(denial) if denial.is_used_up() && begun.is_some() => {}
+        Err(denial) => return response::refusal(request, listener, &denial),
     }
+    // After Back, a browser may show the page from its cache, so the button must be free, too.
+    if let Some(begun) = begun {
+        return response::see_other(&download_path(listener, text, begun));
+    }
+
+    // The address of the download is a secret, and the id of this request is in the log.
+    let Ok(secret) = listener.request_ids.next() else {
+        return response::unavailable(request, listener);
+    };
+    let begun = secret.repeatable(listener.now());
+    let mut response = response::see_other(&download_path(listener, text, begun));
+    // A program that presses the button twice wants two profiles, even if it keeps cookies.
+    if UserAgent::from_request(request).reads_pages() {
+        for cookie in begun_download::remember(request.headers(), text, begun) {
+            set_cookie(&mut response, &cookie);
+        }
+    }
+    response
 }
 
 /// Returns `true` if the body is a certificate request (RFC 5967).
@@ -147,11 +160,7 @@ async fn download(
     token: Result<&str, Denial>,
     begun: RequestId,
 ) -> HttpResponse {
-    let now = listener.now();
-    let is_fresh = |made_at: UnixSeconds| {
-        made_at <= now.plus(CLOCKS_DIFFER) && now < made_at.plus(RequestId::REPEATABLE)
-    };
-    if !begun.made_at().is_some_and(is_fresh) {
+    if !begun_download::is_repeatable(begun, listener.now()) {
         let link = token.map_or_else(|_| "/".to_owned(), |token| format!("{SHARE_PATH}/{token}"));
         return response::see_other(&listener.public_path(&link));
     }
@@ -163,12 +172,9 @@ async fn download(
     }
     let path = listener.public_path(listener.own_path(request));
     if !path.ends_with(FILE) && *request.method() == Method::GET && agent.reads_pages() {
-        return Site::for_request(request, listener).download(
-            client_platform(request),
-            &format!("{path}{FILE}"),
-            listener.devices_path(request),
-        );
+        return instructions(request, listener, &format!("{path}{FILE}"), DownloadStart::AtOnce);
     }
+    let text = token.as_ref().ok().copied().unwrap_or_default();
     let is_head = *request.method() == Method::HEAD;
     let intent = if is_head { Intent::Look } else { Intent::Spend(begun) };
     let mut delivery = attempt::redeem(request, listener, id, intent, token).await;
@@ -177,7 +183,32 @@ async fn download(
         let token = parts(request, listener).0;
         delivery = attempt::redeem(request, listener, id, Intent::Spend(begun), token).await;
     }
-    attachment::respond(request, listener, delivery)
+    let is_over = delivery.as_ref().is_err_and(Denial::ends_download);
+    let mut response = attachment::respond(request, listener, delivery);
+    if is_over && begun_download::find(request.headers(), text, listener.now()) == Some(begun) {
+        set_cookie(&mut response, &begun_download::forget(text));
+    }
+    response
+}
+
+/// Returns the page that says what to do with `file`.
+fn instructions(
+    request: &HttpRequest,
+    listener: &PublicListener,
+    file: &str,
+    start: DownloadStart,
+) -> HttpResponse {
+    let system = ClientSystem::from_request(request);
+    Site::for_request(request, listener).download(
+        system,
+        file,
+        start,
+        listener.devices_path(request),
+    )
+}
+
+fn download_path(listener: &PublicListener, token: &str, begun: RequestId) -> String {
+    listener.public_path(&format!("{SHARE_PATH}/{token}/{}", request_id::to_hex(begun)))
 }
 
 /// Returns the token in the path as it was sent, not as actix decoded it, and the id of the
@@ -193,12 +224,14 @@ fn parts<'a>(
     (token_in_path(link, SHARE_PATH).map_err(Denial::Link), begun)
 }
 
-/// Returns the page of the link that `delivery` describes.
+/// Returns the page of the link that `delivery` describes. `begun_file` is the path of the download
+/// that the browser can repeat.
 fn render(
     request: &HttpRequest,
     listener: &PublicListener,
     token: &str,
     delivery: &Delivery,
+    begun_file: Option<String>,
 ) -> Result<HttpResponse, Denial> {
     let import = listener.public_url().import_by_path_of(token).map_err(Denial::Link)?;
     let claims = delivery.token.claims();
@@ -213,8 +246,8 @@ fn render(
     let site = Site::for_request(request, listener);
     let language = site.language;
     let uses = delivery.uses_left.unwrap_or_default().into();
-    let app = ClientApp::for_platform(client_platform(request), import.is_some())
-        .filter(|_| !fits_no_usual_app);
+    let system = ClientSystem::from_request(request);
+    let app = ClientApp::for_system(system, import.is_some()).filter(|_| !fits_no_usual_app);
     let page = SharePage {
         site,
         language,
@@ -229,7 +262,7 @@ fn render(
             (clients != Clients::ALL && !has_rejected_option).then(|| names(clients, language))
         }),
         warns_of_network_manager: delivery.profile.is_refused_by_network_manager()
-            && matches!(client_platform(request), Platform::Linux | Platform::Unknown),
+            && matches!(system, ClientSystem::Other(Platform::Linux | Platform::Unknown)),
         needs_tap,
         has_rejected_option,
         is_in_app: UserAgent::from_request(request).is_in_app(),
@@ -238,18 +271,20 @@ fn render(
         import,
         address: pieces.filter_map(|piece| str::from_utf8(piece).ok()).collect(),
         action: &listener.public_path(&format!("{SHARE_PATH}/{token}")),
+        begun_file,
         qr: import.and_then(|import| listener.qr_codes.of(import)),
         devices: listener.devices_path(request),
     };
     Ok(site.render(HttpResponse::Ok(), &page))
 }
 
-/// Returns the messages that say what the profile asks for when the user connects.
-fn kind_texts(listener: &PublicListener, delivery: &Delivery) -> KindTexts {
+/// Returns the messages that say what the profile asks for when the user connects, if that is known.
+fn kind_texts(listener: &PublicListener, delivery: &Delivery) -> Option<KindTexts> {
+    let Delivery { profile, kind, .. } = delivery;
     if listener.delivers_exports() {
-        return KindTexts::for_export(delivery.profile.exported_kind());
+        return KindTexts::new(profile.exported_kind(), profile.prompt(), Passwords::None);
     }
-    KindTexts::for_kind(delivery.kind, listener.passwords())
+    KindTexts::new(*kind, profile.prompt(), listener.passwords())
 }
 
 /// Returns the names of clients, such as `OpenVPN Connect or OpenVPN 2 on Windows`.

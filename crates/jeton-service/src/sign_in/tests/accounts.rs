@@ -217,3 +217,36 @@ async fn a_user_neither_sees_nor_changes_the_device_of_another_user() {
         assert!(world.change(&mira, change).await.is_ok());
     }
 }
+
+#[tokio::test]
+async fn signing_out_revokes_the_links_of_that_session_even_after_it_has_expired() {
+    for signs_out_after in [899, 900] {
+        let world = world();
+        let session = world.sign_in(&member("1", "mira")).await.unwrap();
+        world.clock.set(NOW.plus(1));
+        let elsewhere = world.sign_in(&member("1", "mira")).await.unwrap();
+        world.clock.set(NOW.plus(899));
+        assert!(world.download(&world.link(&session, None).await.unwrap()).await.is_ok());
+        let unused = world.link(&session, None).await.unwrap();
+        let other = world.link(&elsewhere, None).await.unwrap();
+
+        world.clock.set(NOW.plus(signs_out_after));
+        drop(world.ask(AccountRequest::SignOut(session)).await);
+        assert!(matches!(world.download(&unused).await, Err(Refusal::Revoked)));
+        assert!(world.download(&other).await.is_ok());
+        assert_eq!(world.device_names(&elsewhere).await.len(), 2);
+    }
+}
+
+#[tokio::test]
+async fn revoking_a_device_twice_succeeds_twice() {
+    let world = world();
+    let session = world.sign_in(&member("1", "mira")).await.unwrap();
+    assert!(world.download(&world.link(&session, None).await.unwrap()).await.is_ok());
+    let device = world.device_names(&session).await.remove(0);
+    for _ in 0..2 {
+        let revoke = AccountChange::Revoke { device: device.clone() };
+        assert!(matches!(world.change(&session, revoke).await, Ok(AccountAnswer::Done)));
+    }
+    assert_eq!(world.link(&session, Some(&device)).await, Err(SignInRefusal::NoDevice));
+}

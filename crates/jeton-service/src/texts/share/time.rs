@@ -12,7 +12,7 @@ const MINUTE_S: u64 = 60;
 /// A time on a page.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct LocalizedTime {
-    /// A `<time>` with the date in UTC, to the minute.
+    /// A `<time>` with the date to the minute, in this machine's zone as in emails.
     pub date: Html,
     /// Such as `in 57 minutes` or `3 hours ago`.
     pub relative: String,
@@ -54,7 +54,7 @@ impl Language {
     }
 
     fn time(self, at: UnixSeconds, shown: UnixSeconds, id: &str, seconds: u64) -> LocalizedTime {
-        let date = self.date(shown, &TimeZone::UTC);
+        let date = self.date(shown, &TimeZone::system());
         LocalizedTime {
             date: Html::element("time", &[("datetime", &at.to_string())], &date),
             relative: self.message(id).part("span", self.span(seconds)).plain(),

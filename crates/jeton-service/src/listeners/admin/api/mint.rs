@@ -215,6 +215,7 @@ fn unusable(refusal: Refusal) -> AdminError {
         | Refusal::NotSigned
         | Refusal::NoIssuer(_)
         | Refusal::NotIssued(_)
+        | Refusal::NotRepeatable { .. }
         | Refusal::ClaimsMismatch => AdminError::Dead(refusal),
     }
 }

@@ -142,6 +142,7 @@ const fn refused(reason: Reason) -> &'static str {
         Reason::KeyMissing => "This node does not trust the link's key yet",
         Reason::NoIssuer => "The CA was not available: see the log",
         Reason::NotIssued => "A use was spent, but its certificate was not signed: see the log",
+        Reason::NotRepeatable => "The download could not be repeated, but the link has uses left",
         Reason::BodyTooLarge => "The request was too large",
         Reason::BodyIncomplete => "The request was incomplete",
     }

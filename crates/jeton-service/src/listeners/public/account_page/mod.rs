@@ -45,8 +45,10 @@ struct AccountQuery {
     label: String,
     /// What the last form has done.
     done: Option<FormAction>,
-    /// The device that it has revoked.
+    /// The device that it has revoked or renamed.
     device: String,
+    /// The label that it has given to that device.
+    name: String,
     /// Whether the person wants to sign in with another account.
     other: bool,
     /// Whether the browser was sent here from another host name.
@@ -117,18 +119,23 @@ fn admit(request: &HttpRequest, listener: &PublicListener) -> Result<IpAddr, Den
 
 impl AccountVisit<'_> {
     async fn show(&self) -> Result<HttpResponse, SignInRefusal> {
-        let AccountQuery { label, done, device, .. } = self.query();
+        let AccountQuery { label, done, device, name, .. } = self.query();
         let Some(session) = SessionText::find(self.request.headers()) else {
             let remark = (done == Some(FormAction::SignOut)).then_some("signed-out");
-            return Ok(self.pages.welcome(StatusCode::OK, remark));
+            return Ok(self.pages.welcome(StatusCode::OK, remark.as_slice()));
         };
         let form_token = session.form_token();
         let AccountAnswer::Devices(view) = self.ask(AccountRequest::Show(session)).await? else {
             return Err(other_answer());
         };
         let mut older = Vec::new();
+        // Anyone can write the query, so it is only believed as far as the list confirms it.
+        let listed = view.devices.iter().find(|listed| listed.name == device);
         let remark = match done {
-            Some(FormAction::Rename) => Some("device-renamed"),
+            Some(FormAction::Rename) => {
+                listed.is_some_and(|it| it.label.as_str() == name).then_some("device-renamed")
+            }
+            Some(FormAction::Revoke) if listed.is_some() => None,
             Some(FormAction::Revoke) => {
                 self.listener.device_verdict(&view.user, &device).await.map(|judged| {
                     older = judged.older;
@@ -210,6 +217,14 @@ impl AccountVisit<'_> {
             Ok(form) => form,
             Err(status) => return Ok(self.pages.foreign_form(status)),
         };
+        let action = form.action;
+        match self.submit(form).await {
+            Err(refusal) if action == FormAction::Revoke => Ok(self.pages.not_revoked(refusal)),
+            answered => answered,
+        }
+    }
+
+    async fn submit(&self, form: AccountForm) -> Result<HttpResponse, SignInRefusal> {
         let session = SessionText::find(self.request.headers());
         let session = session.ok_or(SignInRefusal::SessionEnded)?;
         if !session.has_form_token(&form.form_token) {
@@ -219,12 +234,17 @@ impl AccountVisit<'_> {
 
         let device = form.device;
         let revoked = format!("revoke&device={}", percent::encode(&device));
+        let renamed = format!(
+            "rename&device={}&name={}",
+            percent::encode(&device),
+            percent::encode(label.as_str())
+        );
         let (change, done) = match form.action {
             FormAction::Add => (AccountChange::Add { label, replaces: None }, "add"),
             FormAction::Replace => {
                 (AccountChange::Add { label, replaces: Some(device) }, "replace")
             }
-            FormAction::Rename => (AccountChange::Rename { device, label }, "rename"),
+            FormAction::Rename => (AccountChange::Rename { device, label }, renamed.as_str()),
             FormAction::Revoke => (AccountChange::Revoke { device }, revoked.as_str()),
             FormAction::SignOut => return Ok(self.sign_out(session).await),
         };

@@ -28,8 +28,8 @@ pub(super) struct AccountPages<'a> {
 struct WelcomePage<'a> {
     site: Site<'a>,
     language: Language,
-    /// The message that says why the person is not signed in.
-    remark: Option<&'static str>,
+    /// The messages that say why the person is not signed in, and what was therefore not done.
+    remarks: &'a [&'static str],
     sign_in: String,
 }
 
@@ -58,10 +58,13 @@ impl OwnDevicesPage<'_> {
         self.language.message(id).markup("date", date).html()
     }
 
+    /// Says how many devices count for the limit, and what to do if there is no room for another.
     fn usage(&self) -> String {
-        let used = self.view.devices_in_use() as u64;
-        let message = self.language.message("add-count").count("used", used);
-        message.count("limit", self.view.device_limit.into()).plain()
+        let (used, limit) = (self.view.devices_in_use() as u64, self.view.device_limit.into());
+        // An administrator's links are not limited, and the limit may have been lowered.
+        let id = if used > limit { "over-limit" } else { "add-count" };
+        let usage = self.language.message(id).count("used", used).count("limit", limit).plain();
+        if used == limit { format!("{usage} {}", self.language.text("limit-text")) } else { usage }
     }
 }
 
@@ -70,10 +73,10 @@ impl<'a> AccountPages<'a> {
         Self { site: Site::for_request(request, listener), listener }
     }
 
-    pub(super) fn welcome(&self, status: StatusCode, remark: Option<&'static str>) -> HttpResponse {
+    pub(super) fn welcome(&self, status: StatusCode, remarks: &[&'static str]) -> HttpResponse {
         let site = self.site;
         let sign_in = self.path(Route::SignIn);
-        let page = WelcomePage { site, language: site.language, remark, sign_in };
+        let page = WelcomePage { site, language: site.language, remarks, sign_in };
         site.render(HttpResponse::build(status), &page)
     }
 
@@ -118,6 +121,26 @@ impl<'a> AccountPages<'a> {
         self.refused(&refusal.into())
     }
 
+    /// Returns the page for a revocation that was refused. The device may be a lost phone, so the page
+    /// must say that it still works.
+    pub(super) fn not_revoked(&self, refusal: SignInRefusal) -> HttpResponse {
+        if refusal == SignInRefusal::SessionEnded {
+            return self.session_ended(&["not-revoked", "session-ended"]);
+        }
+        if !matches!(refusal, SignInRefusal::Unavailable(_) | SignInRefusal::TooOften) {
+            return self.refusal(refusal);
+        }
+        let mut notice = self.about_devices("change-refused", "sign-in-unavailable-text");
+        notice.when = Some(self.site.language.html("not-revoked"));
+        self.show(refusal.status(), &notice)
+    }
+
+    fn session_ended(&self, remarks: &[&'static str]) -> HttpResponse {
+        let mut response = self.welcome(SignInRefusal::SessionEnded.status(), remarks);
+        set_cookie(&mut response, &SessionText::removal());
+        response
+    }
+
     /// Returns the page of a refusal. It names the account and offers another, because the provider
     /// would send the same account again without asking.
     pub(super) fn refused(&self, refused: &RefusedSignIn) -> HttpResponse {
@@ -129,11 +152,7 @@ impl<'a> AccountPages<'a> {
             notice.leading_to(self.path(Route::Account), "try-again")
         };
         let mut notice = match refusal {
-            SignInRefusal::SessionEnded => {
-                let mut response = self.welcome(refusal.status(), Some("session-ended"));
-                set_cookie(&mut response, &SessionText::removal());
-                return response;
-            }
+            SignInRefusal::SessionEnded => return self.session_ended(&["session-ended"]),
             SignInRefusal::Unavailable(_) => later("sign-in-unavailable"),
             SignInRefusal::TooOften => later("too-many"),
             SignInRefusal::AttemptLost => failed("sign-in-lost-text"),

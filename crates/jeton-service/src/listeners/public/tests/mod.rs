@@ -1,5 +1,6 @@
 //! Tests of the public listener from outside: over TCP, byte by byte.
 
+mod begun_download;
 mod connect;
 mod connection;
 mod fixture;

@@ -3,14 +3,21 @@
 use jeton_core::token::url::REST_PATH;
 use jeton_core::token::{Claims, Lifetime, ProfileKind, Purpose, Token, UserName};
 use jeton_ledger::{Ledger, LedgerError, OutcomeUnknown, Revocation, Unavailable};
+use jiff::tz::TimeZone;
 
 use super::fixture::{Fixture, NOW, PUBLIC_URL, Response, Server, limits, profile_of, wait_for};
 use crate::listeners::public::{PublicLimits, Rate};
+use crate::texts::share::Language;
 
-const BROWSER: &str = "Accept: text/html,application/xhtml+xml,*/*;q=0.8";
+pub(super) const BROWSER: &str = "Accept: text/html,application/xhtml+xml,*/*;q=0.8";
 
-fn page_of(token: &Token) -> String {
+pub(super) fn page_of(token: &Token) -> String {
     format!("/t/{}", token.as_str())
+}
+
+/// Formats the time that is `seconds` after the start of the test.
+fn as_in_emails(seconds: u64) -> String {
+    Language::english().date(NOW.plus(seconds), &TimeZone::system())
 }
 
 fn import_of(token: &Token) -> String {
@@ -97,7 +104,7 @@ fn the_page_describes_the_link_and_how_to_use_it() {
         "3 <small>imports or downloads</small>",
         "<dt>Link expires</dt><dd>in 57 minutes",
         "start=\"3\">\n<li>Switch the VPN on in the app.</li>",
-        "<time datetime=\"2027-01-15T09:00:00Z\">15 January 2027, 09:00 UTC</time>",
+        &format!("<time datetime=\"2027-01-15T09:00:00Z\">{}</time>", as_in_emails(3_600)),
         "role=\"img\" aria-label=\"QR code",
         "<span>vpn.example.com</span>",
         &format!("href=\"{}\"", import_of(&token)),
@@ -221,7 +228,11 @@ fn a_browser_shows_what_to_do_with_the_file_while_it_is_downloaded() {
     let pressed = server.ask("POST", &page_of(&token), &[BROWSER]);
     let download = pressed.header("location").unwrap();
     for (agent, said) in [
-        ("User-Agent: Mozilla/5.0 (Linux; Android 10; K)", "from Google Play"),
+        ("User-Agent: Mozilla/5.0 (Linux; Android 10; K)", "href=\"https://play.google.com/"),
+        ("User-Agent: Mozilla/5.0 (X11; CrOS x86_64)", "href=\"https://play.google.com/"),
+        ("User-Agent: Mozilla/5.0 (X11; CrOS x86_64)", "Open the app, choose"),
+        ("User-Agent: Mozilla/5.0 (X11; Linux x86_64)", "network settings"),
+        ("User-Agent: Mozilla/5.0 (Macintosh)", "href=\"https://tunnelblick.net/"),
         ("User-Agent: Mozilla/5.0 (iPhone; CPU iPhone OS 18_5)", "from the App Store"),
         ("User-Agent: Mozilla/5.0 (Windows NT 10.0)", "Double-click the file"),
         ("User-Agent: x", "Open the file with it"),
@@ -306,7 +317,7 @@ fn a_refusal_page_shows_the_reason_and_the_time() {
         403,
         "this link is not valid before 2027-01-15T08:00:30Z",
         "This link is not valid yet",
-        "15 January 2027, 08:01 UTC</time>, in 1 minute.",
+        &format!("{}</time>, in 1 minute.", as_in_emails(60)),
     );
 
     let token = fixture.mint(1);
@@ -318,7 +329,7 @@ fn a_refusal_page_shows_the_reason_and_the_time() {
     let revocation = Revocation::Token { nonce: token.id().nonce, expires_at: None };
     wait_for(fixture.ledger.revoke(revocation)).unwrap();
     let line = "this link was revoked";
-    assert_refused(&fixture, &token, 410, line, "This link was revoked", "withdrawn");
+    assert_refused(&fixture, &token, 410, line, "This link was revoked", "for a new one");
 
     let token = fixture.mint(1);
     fixture.clock.set(NOW.plus(3_600 + 7_260));
@@ -328,7 +339,7 @@ fn a_refusal_page_shows_the_reason_and_the_time() {
         410,
         "this link expired at 2027-01-15T09:00:00Z",
         "This link has expired",
-        "15 January 2027, 09:00 UTC</time>, 2 hours 1 minute ago.",
+        &format!("{}</time>, 2 hours 1 minute ago.", as_in_emails(3_600)),
     );
 }
 

@@ -1,0 +1,73 @@
+//! A browser that comes back to a link's page gets the download that it has begun.
+
+use jeton_core::token::Token;
+use jeton_ledger::{Ledger, Revocation};
+
+use super::fixture::{Fixture, NOW, Server, wait_for};
+use super::share::{BROWSER, page_of};
+
+/// Presses the button. Returns the path of the file, and the header with the browser's cookie.
+fn begin(server: &Server, token: &Token) -> (String, String) {
+    let pressed = server.ask("POST", &page_of(token), &[BROWSER]);
+    let cookie = pressed.header("set-cookie").unwrap();
+    for part in ["__Host-", "HttpOnly", "Secure", "Max-Age=120"] {
+        assert!(cookie.contains(part), "{cookie}");
+    }
+    assert!(!cookie.contains(token.as_str()));
+    let file = format!("{}/profile.ovpn", pressed.header("location").unwrap());
+    (file, format!("Cookie: {}", cookie.split(';').next().unwrap()))
+}
+
+#[test]
+fn the_page_and_its_button_lead_to_the_same_download_for_two_minutes() {
+    for (uses, status_for_others) in [(1, 410), (3, 200)] {
+        let (fixture, server, token) = Fixture::with_token(uses);
+        let (file, cookie) = begin(&server, &token);
+        assert_eq!(server.ask("GET", &file, &[BROWSER, &cookie]).status, 200);
+
+        fixture.clock.set(NOW.plus(119));
+        let page = server.ask("GET", &page_of(&token), &[BROWSER, &cookie]);
+        assert_eq!((page.status, page.header("refresh")), (200, None));
+        assert!(page.body.contains(&format!("href=\"{file}\"")), "{}", page.body);
+        let pressed = server.ask("POST", &page_of(&token), &[BROWSER, &cookie]);
+        assert_eq!(pressed.header("location"), file.strip_suffix("/profile.ovpn"));
+        assert_eq!(server.ask("GET", &file, &[BROWSER, &cookie]).status, 200);
+        assert_eq!(fixture.used(&token), 1);
+
+        let other = server.ask("GET", &page_of(&token), &[BROWSER]);
+        assert_eq!((other.status, other.body.contains(&file)), (status_for_others, false));
+        fixture.clock.set(NOW.plus(120));
+        let late = server.ask("GET", &page_of(&token), &[BROWSER, &cookie]);
+        assert_eq!((late.status, late.body.contains(&file)), (status_for_others, false));
+    }
+}
+
+#[test]
+fn the_cookie_is_for_one_link_and_outlasts_no_revocation() {
+    let (fixture, server, token) = Fixture::with_token(1);
+    let (_, cookie) = begin(&server, &token);
+    let other = server.ask("GET", &page_of(&fixture.mint(1)), &[BROWSER, &cookie]);
+    assert!(!other.body.contains("profile.ovpn"), "{}", other.body);
+
+    let revocation = Revocation::Token { nonce: token.id().nonce, expires_at: None };
+    wait_for(fixture.ledger.revoke(revocation)).unwrap();
+    for method in ["GET", "POST"] {
+        assert_eq!(server.ask(method, &page_of(&token), &[BROWSER, &cookie]).status, 410);
+    }
+}
+
+#[test]
+fn a_browser_forgets_a_download_that_another_has_beaten_to_the_last_use() {
+    let (_fixture, server, token) = Fixture::with_token(1);
+    let ((file, cookie), (faster, _)) = (begin(&server, &token), begin(&server, &token));
+    assert_eq!(server.get(&faster).header("set-cookie"), None);
+    let refused = server.ask("GET", &file, &[BROWSER, &cookie]);
+    assert_eq!(refused.status, 410);
+    assert!(refused.header("set-cookie").unwrap().contains("Max-Age=0"));
+}
+
+#[test]
+fn a_program_gets_no_cookie() {
+    let (_fixture, server, token) = Fixture::with_token(2);
+    assert_eq!(server.ask("POST", &page_of(&token), &[]).header("set-cookie"), None);
+}

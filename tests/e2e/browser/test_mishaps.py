@@ -1,0 +1,90 @@
+"""What the pages say and leave behind when a reader goes back, cancels or mistypes."""
+
+import threading
+
+from accounts import SESSION, SignInCase, text_of
+from mail_servers import ScriptedServer, configure
+from operators import Operator
+from test_browser import Scenarios
+from web import request
+
+BROWSER = ["Accept: text/html"]
+
+
+class Downloads(Scenarios):
+    def setUp(self):
+        self.world = self.issuing_world()
+        self.world.serve()
+
+    def test_a_download_survives_back(self):
+        links = [Operator(self.world).mint("mira", uses=uses) for uses in (1, 3)]
+        self.run_scenario("going_back", shareUrls=[link.share_url for link in links])
+        listed = Operator(self.world).must("GET", "users/mira")["links"]
+        self.assertEqual([link["used"] for link in listed], [1, 1])
+
+    def test_a_retry_after_a_restart_tells_what_is_left(self):
+        world, files = self.world, []
+        for uses in 3, 1:
+            pressed = world.send(request(f"/t/{world.mint(uses=uses).token}", "POST", BROWSER))
+            files.append(request(f"{pressed.header('Location')}/profile.ovpn", "GET", BROWSER))
+            self.assert_profile(world.send(files[-1]))
+        self.stop(world)
+        world.serve()
+        with_uses, without = (text_of(world.send(file)) for file in files)
+        self.assertIn("Uses left: 2", with_uses)
+        self.assertNotIn("used up", with_uses)
+        self.assertIn("This link is used up", without)
+
+
+class Accounts(Scenarios, SignInCase):
+    def test_back_repeats_a_replacement_but_gives_nothing_after_signing_out(self):
+        self.serve()
+        alice = self.signed_in("alice")
+        alice.add("phone")
+        self.run_scenario("signing_out", cookie={"name": SESSION, "value": alice.cookies[SESSION]})
+        self.assertEqual(list(self.signed_in("alice").devices().values()), ["phone"])
+
+    def test_the_page_claims_only_revocations_that_have_happened(self):
+        self.serve()
+        alice = self.signed_in("alice")
+        device = alice.add()
+        for query in f"revoke&device={device}", f"rename&device={device}&name=x", "rename":
+            self.assertNotIn(b'role="status"', alice.send(f"/account?done={query}").body)
+
+        cookies, alice.cookies = alice.cookies, {}
+        self.assertIn("NOT revoked", text_of(alice.submit("revoke", device=device)))
+        alice.cookies = cookies
+        for _ in range(2):
+            answer = alice.submit("revoke", device=device)
+            self.assert_says(alice.send(answer.header("Location")), 200, "device-revoked")
+
+    def test_a_user_above_the_limit_is_not_told_to_revoke_one_device(self):
+        self.serve(devices=1)
+        alice = self.signed_in("alice")
+        alice.add()
+        self.assert_says(alice.send("/account"), 200, "limit-text")
+        self.assert_profile(self.world.download(self.world.mint("alice").token))
+        self.assert_says(alice.send("/account"), 200, "over-limit")
+
+
+class Dialogs(Scenarios):
+    def test_a_dialog_that_is_canceled_or_fails_leaves_nothing_behind(self):
+        second_email = threading.Event()
+
+        def script(command):
+            if command.startswith("RCPT") and "slow@" in command:
+                second_email.wait(60)
+            elif command.startswith("RCPT") and "ben@" in command:
+                second_email.set()
+            return "451 try later" if command.startswith("RCPT") and "down@" in command else None
+
+        world = self.issuing_world("anna", "ben")
+        configure(world, self.enterContext(ScriptedServer(script)).port)
+        world.serve()
+        self.run_scenario("canceling", world)
+
+        operator = Operator(world)
+        self.assertEqual(operator.must("GET", "tokens?user=anna")["tokens"], [])
+        users = {one["user"]: one.get("email") for one in operator.must("GET", "users")["users"]}
+        self.assertEqual(sorted(users), ["anna", "ben", "carla"])
+        self.assertEqual(users["carla"], "down@example.com")
