@@ -46,8 +46,11 @@ export async function shownLinks(dialog) {
   };
 }
 
+/** Closes a dialog, even if it shows a link that was not copied. */
 export async function close(dialog) {
   await dialog.getByRole('button', { name: /^done$/i }).click();
+  const discard = dialog.page().getByRole('button', { name: 'Close without copying' });
+  if (await discard.isVisible()) await discard.click();
   await dialog.waitFor({ state: 'hidden' });
 }
 

@@ -1,10 +1,31 @@
 // Requests to /api/v1.
 
+/** What to do on the pages, for the errors whose hint is about the API or the command line. */
+const HINTS = {
+  access_ended: "an admin can change the last day with Edit settings on the user's page",
+  blocked: "an admin can choose Unblock on the user's page",
+  no_address: "an admin can add one with Edit settings on the user's page",
+  no_access: "the user's page says why",
+  no_device: "reload the page",
+  no_profile: "the user's page says why",
+  no_user: "reload the page",
+  request: "",
+  role: "ask an admin",
+};
+
 export class ApiError extends Error {
   constructor(message, hint, code) {
     super(message);
     this.hint = hint;
     this.code = code;
+  }
+}
+
+/** An error that a form shows beside its `field`, which has the name that it has in the API. */
+export class FieldError extends ApiError {
+  constructor(field, message, hint, code) {
+    super(message[0].toUpperCase() + message.slice(1), hint, code);
+    this.field = field;
   }
 }
 
@@ -25,7 +46,8 @@ export async function api(method, path, body) {
   if (response.status === 401) return signIn();
   if (response.ok) return result;
   const error = result.error ?? {};
-  throw new ApiError(error.message ?? `jeton returned status ${response.status}`, error.hint, error.code);
+  if (error.field) throw new FieldError(error.field.name, error.field.message, undefined, error.code);
+  throw new ApiError(error.message ?? `jeton returned status ${response.status}`, HINTS[error.code] ?? error.hint, error.code);
 }
 
 /** Goes to the sign-in page. The promise never settles, so callers stop there. */

@@ -23,8 +23,9 @@ export function compareStaff(button) {
 
   forgetQuestions();
   $("#staff-names").oninput = forgetQuestions;
-  openForm(dialog, button, async (form) => {
+  openForm(dialog, button, async (form, { isOpen }) => {
     const { staff, disabled, addresses, remarks, leaving_rows: rows } = await readStaff(form);
+    if (!isOpen()) return;
     const plan = await api("POST", "staff-plans", {
       staff,
       disabled,
@@ -33,6 +34,7 @@ export function compareStaff(button) {
       include_pki: form.pki.checked,
       at_most: form.most.value ? form.most.valueAsNumber : undefined,
     });
+    if (!isOpen()) return;
     if (plan.refusal) throw refusalError(plan);
     dialog.close();
     showStaffPlan(button, plan, remarks, rowFinder(rows));

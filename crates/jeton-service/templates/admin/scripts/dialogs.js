@@ -1,5 +1,5 @@
 // Opens dialogs, and sends their forms.
-import { $, $$, busy, message, showError } from "./dom.js";
+import { $, $$, asSentence, busy, errorLines, message, showError, showToast } from "./dom.js";
 import { finder } from "./lists.js";
 
 /** Opens `dialog`. When it closes, the browser returns the focus to `opener`. If that button was
@@ -13,33 +13,67 @@ export function open(dialog, opener) {
   dialog.showModal();
 }
 
-/** Opens a dialog with an empty form, and returns the form. The dialog shows the errors of `submit`. */
+/** Opens a dialog with an empty form, and returns the form. The dialog shows the errors of `submit`.
+ *
+ * The reader may close the dialog while `submit` waits, and open it for something else. So after an
+ * `await`, `submit` must not read the form, and must reach the dialog only through its second argument:
+ * `isOpen` says whether the dialog still shows this form, and `close` closes it only then. */
 export function openForm(dialog, opener, submit) {
   const form = $("form", dialog);
-  const problem = $("[data-problem]", dialog);
-  const clearErrors = () => {
-    problem.hidden = true;
-    for (const input of $$("[aria-invalid]", form)) input.removeAttribute("aria-invalid");
-  };
+  const title = $("h2", dialog).textContent;
+  // Each opening has a button of its own, because that of an earlier opening may still be busy.
+  const earlier = $("[type=submit]", form);
+  const button = Object.assign(message("button", earlier.className, earlier.textContent), { type: "submit" });
+  earlier.replaceWith(button);
+  const isOpen = () => dialog.open && button.isConnected;
+  const opening = { isOpen, close: () => isOpen() && dialog.close() };
 
   form.reset();
-  clearErrors();
+  clearErrors(form);
   form.onsubmit = (event) => {
     event.preventDefault();
-    busy($("[type=submit]", form), async () => {
-      clearErrors();
+    busy(button, async () => {
+      clearErrors(form);
       try {
-        await submit(form);
+        await submit(form, opening);
       } catch (error) {
-        // The reader may have closed the dialog while the request was under way.
-        if (!dialog.open) open(dialog, opener);
-        showError(problem, error);
-        problem.scrollIntoView({ block: "nearest" });
+        // The form comes back with what the reader has entered, unless another has taken its place.
+        if (button.isConnected && !$("dialog[open]")) open(dialog, opener);
+        if (isOpen()) showFormError(form, error);
+        else showToast(`Failed: ${title}`, errorLines(error).filter(Boolean).join(" "), true);
       }
     });
   };
   open(dialog, opener);
   return form;
+}
+
+function clearErrors(form) {
+  $("[data-problem]", form).hidden = true;
+  for (const input of $$("[aria-invalid]", form)) {
+    input.removeAttribute("aria-invalid");
+    input.removeAttribute("aria-errormessage");
+  }
+  $("#field-error")?.remove();
+}
+
+/** Shows `error` below the field that it is about, or else at the top of the form. */
+function showFormError(form, error) {
+  const fields = $$("input:enabled", form).filter((input) => !input.closest("[hidden]"));
+  const field = fields.find(({ name, dataset }) => (dataset.sentAs ?? name) === error.field);
+  if (!field) {
+    const problem = $("[data-problem]", form);
+    showError(problem, error);
+    problem.scrollIntoView({ block: "nearest" });
+    return;
+  }
+  const text = message("p", "field-error", asSentence(error.message), error.hint && asSentence(error.hint));
+  field.closest(".field, [data-part], form").append(Object.assign(text, { id: "field-error", role: "alert" }));
+  field.setAttribute("aria-invalid", "true");
+  field.setAttribute("aria-errormessage", text.id);
+  field.closest("details")?.setAttribute("open", "");
+  field.focus();
+  text.scrollIntoView({ block: "nearest" });
 }
 
 /** Asks a question. If the reader agrees, runs `send`, and then `report` with its result. */
@@ -48,15 +82,11 @@ export function ask(opener, { title, text, details = [], action, isHarmless = fa
   $("h2", dialog).textContent = title;
   $("[data-text]", dialog).textContent = text;
   $("[data-details]", dialog).replaceChildren(...details);
-  // Each question has a button of its own, because that of a closed question may still be busy.
-  const button = message("button", isHarmless ? "button main" : "button danger solid", action);
-  button.type = "submit";
-  $("[type=submit]", dialog).replaceWith(button);
+  Object.assign($("[type=submit]", dialog), { className: isHarmless ? "button main" : "button danger solid", textContent: action });
 
-  openForm(dialog, opener, async () => {
+  openForm(dialog, opener, async (_, opening) => {
     const result = await send();
-    // The dialog may show another question by now.
-    if (button.isConnected) dialog.close();
+    opening.close();
     report(result);
   });
   $("[data-task=close]", dialog).focus();

@@ -35,10 +35,14 @@ export function byReason(titles, entries) {
   return [...reasons].flatMap((reason) => listed(titles[reason] ?? reason, namesWith(reason)));
 }
 
-/** Shows a message for a while. Screen readers read it out. */
+/** Shows a message for a while, in front of any dialog. Screen readers read it out. */
 export function showToast(text, hint = "", isBad = false) {
   const toast = message("div", isBad ? "toast bad" : "toast", text, hint);
-  $("#toasts")?.append(toast);
+  const toasts = $("#toasts");
+  // What was shown last is in front.
+  toasts?.togglePopover?.(false);
+  toasts?.togglePopover?.(true);
+  toasts?.append(toast);
   setTimeout(() => toast.remove(), isBad ? 20_000 : 6_000);
 }
 

@@ -1,5 +1,5 @@
 // The dialogs that create a link, for a user, a new user or a renewal, and show it once.
-import { api, ApiError, userPath } from "./api.js";
+import { api, ApiError, FieldError, userPath } from "./api.js";
 import { open, openForm } from "./dialogs.js";
 import { $, $$, deviceName, message, showError, showToast, subject, withUnit } from "./dom.js";
 import { finder, swap } from "./lists.js";
@@ -28,7 +28,7 @@ export async function chooseUser(button) {
   openForm(dialog, button, (form) => {
     const name = form.user.value.trim();
     const known = users.find(({ user }) => user === name);
-    if (!known) throw invalid(form.user, `There is no user ${name}`, "Choose a name from the list, or use Add user on the Users page");
+    if (!known) throw new FieldError("user", `There is no user ${name}`, "Choose a name from the list, or use Add user on the Users page");
     dialog.close();
     openForUser(button, { user: name, shown: name, email: known.email ?? "", mayAutologin: known.autologin });
   });
@@ -37,7 +37,7 @@ export async function chooseUser(button) {
 function openForUser(button, { user, shown, email, mayAutologin }) {
   const title = `New Token URL for ${shown}`;
   const parts = hasPasswords() || mayAutologin ? ["email", "kind"] : ["email"];
-  openCreateDialog(button, { title, email, parts, mayAutologin }, () => ({ user }));
+  openCreateDialog(button, { title, email, parts, mayAutologin }, { identify: () => ({ user }) });
 }
 
 /** Returns `false` if the server asks for no password, so that all kinds of profile work alike. */
@@ -67,7 +67,7 @@ export async function sendAgain(pressed) {
 
   const parts = ["email", "resending", ...(network === undefined ? ["unknown-network"] : [])];
   const settings = { title: `Send again to ${shown}`, email, parts, hours: INVITATION_HOURS, replaced: earlier.map(({ dataset }) => dataset.id) };
-  openCreateDialog(button, settings, () => ({ user, profile_type: kind }), (token) => revokeEarlier(earlier, token));
+  openCreateDialog(button, settings, { identify: () => ({ user, profile_type: kind }), finish: (token) => revokeEarlier(earlier, token) });
   createForm.uses.value = uses;
   createForm.note.value = note;
   createForm.network.value = network ?? "";
@@ -92,35 +92,66 @@ export function renew(button) {
   const isGuest = button.dataset.isGuest === "true";
   const parts = ["email", "renewal", ...(isGuest ? ["guest"] : [])];
   const settings = { title: `Renew ${deviceName(device)}`, email: device.email, parts, hours: INVITATION_HOURS };
-  openCreateDialog(button, settings, () => {
+  const identify = () => {
     const { lasting } = createForm;
-    if (isGuest && !lasting.checked) throw invalid(lasting, "This is a guest's device", "Set a last day first, or select Renew for the full lifetime");
+    if (isGuest && !lasting.checked) throw new FieldError("lasting", "This is a guest's device", "Set a last day first, or select Renew for the full lifetime");
     return { user: device.user, renews: device.id, include_guests: isGuest };
-  });
+  };
+  openCreateDialog(button, settings, { identify });
 }
 
 export function addUser(button) {
-  // The user whom a failed attempt has added already.
+  // The user whose settings are stored, but who has no link yet.
   let added;
-  // The existing user whose name is nearly the new one.
-  let similar;
+  // The address in the form, and the existing user whose name is nearly the new one.
+  let address, similar;
   const parts = hasPasswords() ? ["user", "kind"] : ["user"];
   const identify = async () => {
     const user = createForm.user.value.trim();
+    const until = createForm.until ? untilFrom(createForm.until) : null;
+    address = createForm.address?.value.trim() || null;
     if (user !== added) similar = await checkNewName(user);
 
-    // Emailing a link stores the address, so it needs a request of its own only without a mail server.
-    const email = createForm.email ? undefined : createForm.address?.value.trim() || null;
-    // No link may exist before the last day is stored.
-    if (createForm.until?.value || email || user === added) {
-      await api("POST", userPath(user, "settings"), { until: untilFrom(createForm.until), email });
+    // No link may exist before the last day is stored. Emailing a link stores the address.
+    const email = createForm.email ? null : address;
+    if (until || email || user === added) {
+      await api("POST", userPath(user, "settings"), { until, email });
       added = user;
     }
     return { user };
   };
-  const warn = ({ user }) => similar && similarNameWarning(user, similar);
-  openCreateDialog(button, { title: "Add user", parts, hours: INVITATION_HOURS }, identify, warn);
+  const undo = async () => {
+    if (added && (await removeUser(added))) added = undefined;
+  };
+  const finish = async ({ user, mail }) => {
+    const notSaved = mail?.sent === false ? await saveAddress(user, address) : undefined;
+    return similar ? similarNameWarning(user, similar) : notSaved;
+  };
+  openCreateDialog(button, { title: "Add user", parts, hours: INVITATION_HOURS }, { identify, undo, finish });
   createForm.user.focus();
+}
+
+/** Removes the settings of a new user who got no link. Returns `true` if that has worked. */
+async function removeUser(user) {
+  try {
+    // A request that seemed to fail may have created a link, and then the last day must stay.
+    if ((await workingLinks(user)).length > 0) throw new ApiError("a link was created");
+    await api("POST", userPath(user, "settings"), { until: null, email: null });
+    return true;
+  } catch (error) {
+    showToast(`${user} stays in the list of users.`, `That is because ${error.message}.`, true);
+    return false;
+  }
+}
+
+/** Stores the address of a new user whose email has failed. Returns a warning if that fails, too. */
+async function saveAddress(user, email) {
+  try {
+    await api("POST", userPath(user, "settings"), { email });
+    return undefined;
+  } catch (error) {
+    return message("p", "remark", `The address ${email} is not saved.`, error.message);
+  }
 }
 
 function similarNameWarning(user, similar) {
@@ -139,16 +170,16 @@ async function checkNewName(name) {
   const known = users.find(({ user }) => user.toLowerCase() === name.toLowerCase());
   if (!known) return meant?.user;
   const hint = "Choose another name. If this is the same person, use New Token URL in the list of users";
-  throw invalid(createForm.user, `The user ${known.user} already exists`, hint);
+  throw new FieldError("user", `The user ${known.user} already exists`, hint);
 }
 
 // The lifetime of a link that is not emailed; `undefined` once the reader has entered a lifetime.
 let usualHours;
 
 /** Opens the form with the optional `parts`. `identify` returns the fields that say whose link it is, and
- * `finish` runs once the link is shown, and may return a paragraph to show with it. It also deals with
- * the links whose IDs are in `replaced`. */
-function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAutologin = false, replaced = [] }, identify, finish) {
+ * `undo` takes back what it has stored if no link comes of it. `finish` runs once the link is shown, and
+ * may return a paragraph to show with it. It also deals with the links whose IDs are in `replaced`. */
+function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAutologin = false, replaced = [] }, { identify, undo, finish }) {
   $("h2", createDialog).textContent = title;
   for (const part of $$("[data-part]", createDialog)) {
     part.hidden = !parts.includes(part.dataset.part);
@@ -158,15 +189,15 @@ function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAuto
   $("[data-permission]", createDialog).disabled = !mayAutologin;
   $("#why-not").hidden = mayAutologin;
 
-  openForm(createDialog, opener, async () => {
-    const request = { ...readForm(), ...(await identify()) };
-    const earlier = request.email ? await workingLinks(request.user) : [];
-    const token = await api("POST", "tokens", request);
-    showLinks(token, opener, earlier.filter((id) => !replaced.includes(id)));
-    const remark = await finish?.(token);
-    if (remark && linksDialog.open) $("[data-remarks]", linksDialog).replaceChildren(remark);
-    // The reader has closed the dialog already.
-    else if (remark) showToast(remark.firstChild.textContent, "", remark.className !== "good");
+  openForm(createDialog, opener, async (_, { isOpen }) => {
+    const { token, earlier } = await createLink(identify, undo, isOpen);
+    if (token) {
+      showLinks(token, opener, earlier.filter((id) => !replaced.includes(id)));
+      const remark = await finish?.(token);
+      if (remark && $("[data-link]", linksDialog).value === token.share_url) $("[data-remarks]", linksDialog).replaceChildren(remark);
+      // The reader has closed the dialog already.
+      else if (remark) showToast(remark.firstChild.textContent, "", remark.className !== "good");
+    }
     swap();
   });
   usualHours = hours;
@@ -174,6 +205,42 @@ function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAuto
   updateForm();
   createForm.hours.focus();
   createForm.hours.select();
+}
+
+// How many links are being created. Leaving the page would hide whether they exist.
+let underWay = 0;
+
+/** Creates the link that the form describes, and returns it with the IDs of its user's `earlier` links.
+ * Returns no `token`, and leaves no working link, if the reader has canceled meanwhile. */
+async function createLink(identify, undo, isWanted) {
+  const fields = readForm();
+  underWay += 1;
+  try {
+    const request = { ...fields, ...(await identify()) };
+    const earlier = request.email ? await workingLinks(request.user) : [];
+    const token = isWanted() ? await api("POST", "tokens", request) : undefined;
+    if (isWanted()) return { token, earlier };
+    if (token) await withdraw(token);
+  } catch (error) {
+    await undo?.();
+    throw error;
+  } finally {
+    underWay -= 1;
+  }
+  await undo?.();
+  return {};
+}
+
+/** Revokes a link whose dialog was canceled too late to stop it, and says so. */
+async function withdraw({ id, user, expires_at, mail, stored_email: stored }) {
+  const emailed = mail?.sent || mail?.failure?.may_arrive ? `The email to ${mail.to} was already on its way.` : "";
+  try {
+    await api("POST", "revocations", { token: id, expires_at });
+  } catch (error) {
+    throw new ApiError(`the canceled link of ${user} still works, because ${error.message}. ${emailed}`.trim(), "revoke it on the user's page");
+  }
+  const address = stored && stored === mail?.to ? " That is also the user's stored address." : "";
+  showToast(`Canceled: the new link of ${user} is revoked.`, emailed + address, emailed !== "");
 }
 
 /** Returns the IDs of the links of `user` that still work. */
@@ -205,14 +272,6 @@ function updateForm(event) {
   uses.disabled = unlimited.checked;
 }
 
-/** Marks a field as invalid, and returns the error. */
-function invalid(field, text, hint) {
-  field.setAttribute("aria-invalid", "true");
-  field.closest("details")?.setAttribute("open", "");
-  field.focus();
-  return new ApiError(text, hint);
-}
-
 /** Returns the request for the form, without the user. Throws if a field is invalid. */
 function readForm() {
   const { user, until, hours, uses, unlimited } = createForm;
@@ -222,7 +281,7 @@ function readForm() {
     [hours, `The hours must be a number from ${hours.min} to ${hours.max}`],
     [uses, "The uses must be a whole number, at least 1"],
   ]) {
-    if (field && !field.checkValidity()) throw invalid(field, text);
+    if (field && !field.checkValidity()) throw new FieldError(field.dataset.sentAs ?? field.name, text);
   }
 
   const values = new FormData(createForm);
@@ -323,6 +382,9 @@ if (createForm) {
   const names = new Intl.DisplayNames("en", { type: "language" });
   for (const option of $$("#language option")) option.textContent = names.of(option.value);
   createForm.addEventListener("input", updateForm);
+  addEventListener("beforeunload", (event) => {
+    if (underWay > 0 || (linksDialog.open && !isCopied)) event.preventDefault();
+  });
   linksDialog.addEventListener("copy", () => {
     isCopied = true;
   });

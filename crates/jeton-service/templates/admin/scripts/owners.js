@@ -18,15 +18,16 @@ const send = (assignments, dryRun = false) => api("POST", "devices/owners", { as
 export function assign(button) {
   const dialog = $("#owner");
   $("h2", dialog).textContent = `Who has ${subject(button).id}?`;
-  const form = openForm(dialog, button, async () => {
+  const form = openForm(dialog, button, async (_, opening) => {
     const assignments = [{ device: button.dataset.certificate, user: form.user.value.trim() }];
     const { devices: [planned], warnings } = await send(assignments, true);
+    if (!opening.isOpen()) return undefined;
     if (!planned) throw new Error("enter the name of a user");
     const { user, common_name: name } = planned.device;
     const done = `The certificate ${name} now belongs to ${user}.`;
     if (!planned.revokes && warnings.length === 0) {
       const result = await send(assignments);
-      dialog.close();
+      opening.close();
       return report(button, result, done);
     }
     dialog.close();

@@ -23,7 +23,7 @@ export function editSettings(button) {
   const wasClosed = closedElsewhere === "true";
   const dialog = $("#settings");
 
-  const form = openForm(dialog, button, async () => {
+  const form = openForm(dialog, button, async (_, opening) => {
     // Only changes are sent: a last day may end at another time than this browser's midnight.
     const changes = {};
     if (form.email.value.trim() !== email) changes.email = form.email.value.trim() || null;
@@ -37,7 +37,7 @@ export function editSettings(button) {
     const isReplaced = email && "email" in changes && email.toLowerCase() !== changes.email?.toLowerCase();
     const warnings = isReplaced ? await warnOfEarlierLinks(user, email, changes.email) : [];
     await swap();
-    dialog.close();
+    opening.close();
     return reportSettings(button, `Saved the settings for ${shown}`, saved, "until" in changes, warnings);
   });
   form.email.value = email;
@@ -98,10 +98,10 @@ export function editLabel(button) {
   const dialog = $("#label");
   $("h2", dialog).textContent = `Label for ${deviceName(subject(button))}`;
 
-  const form = openForm(dialog, button, async () => {
+  const form = openForm(dialog, button, async (_, opening) => {
     await api("POST", "devices/labels", { name: id, label: form.text.value.trim() });
     await swap();
-    dialog.close();
+    opening.close();
   });
   form.text.value = label;
   form.text.select();
