@@ -29,8 +29,7 @@ pub(crate) fn find(config: &Config) -> Vec<Problem> {
         let mut found = of_server(&server, config, &Confinement::detect(&server));
         found.extend(missing_address(&server));
         if !found.iter().any(prevents_start) && config.openvpn.probe && is_down(&server) {
-            found
-                .push(server_not_running(format!("the VPN server {} does not run", server.name())));
+            found.push(server_not_running(&server.name(), true));
         }
         problems.extend(found);
     }

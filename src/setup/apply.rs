@@ -250,7 +250,7 @@ impl ServiceState {
                 let mut text = format!("Start jeton, and keep it running: jeton serve{option}\n");
                 if !needs_no_server(config) {
                     text += &format!(
-                        "It needs the right to write the VPN server's files, or `jeton enforce{option}` as root.\n"
+                        "Also start this as root, and keep it running, because blocks and revocations need it: jeton enforce{option}\n"
                     );
                 }
                 PlanStep::new(TaskKind::StartService, text + &check)

@@ -62,7 +62,7 @@ async function search(page) {
 async function editUser(page, options) {
   const dialog = page.getByRole('dialog');
   await page.getByRole('link', { name: 'dora' }).click();
-  await page.getByText(`1 Feb ${YEAR}, 00:00 CET`).first().waitFor();
+  await page.getByText(`31 Jan ${YEAR}, 24:00 CET`).first().waitFor();
   await row(page, 'iOS').getByRole('button', { name: /^label/i }).click();
   await dialog.getByRole('textbox').fill('work phone');
   await page.keyboard.press('Enter');

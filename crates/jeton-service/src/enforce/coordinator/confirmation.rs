@@ -18,8 +18,8 @@ use crate::wake::{self, POLL};
 /// missing.
 pub(super) const SILENT_AFTER_S: u64 = 30;
 
-const CHECK_ENFORCE: &str = "check `jeton enforce` on that machine (systemctl status jeton-enforce), \
-                             or, if the server is gone, `jeton enforce remove NAME`";
+const CHECK_ENFORCE: &str = "start `jeton enforce` as root on that machine: `systemctl start \
+    jeton-enforce`. If it runs, read its log; if the server is gone, run `jeton enforce remove NAME`";
 
 const UNKNOWN_USERS: &str = "a revoked device whose user jeton no longer knows may still be \
                              connected; `jeton revoke --downloads --user NAME` disconnects it";
@@ -173,7 +173,10 @@ fn judge(
 
     let mut info = match verdict(&facts, last) {
         _ if silence > SILENT_AFTER_S => {
-            let cause = format!("it has not reported for {silence} s");
+            let cause = format!(
+                "`jeton enforce` has stopped or cannot reach jeton, so no new block or revocation \
+                 takes effect there (no report for {silence} s)"
+            );
             unconfirmed(name, ServerState::Silent, &cause, CHECK_ENFORCE)
         }
         ServerVerdict::NotInEffect { fault, is_settled } => ServerInfo {

@@ -3,7 +3,10 @@
 //! That handshake is the evidence that new profiles connect. A server may refuse only the test
 //! device, though. So a real device that has connected since the server changed outweighs it.
 
+use std::path::Path;
+
 use jeton_core::problem::{Level, Problem};
+use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_openvpn::probe::{ControlFailure, FailureStage};
 use jeton_openvpn::server::TunnelNames;
@@ -39,6 +42,13 @@ impl Service {
             problems.extend(judge(&label, &failure, clients));
         }
         problems
+    }
+
+    /// Returns a problem for each program that has to run, and has stopped.
+    pub(crate) fn outages(&self) -> Vec<Problem> {
+        let mut outages = self.test_device_problems();
+        outages.retain(|problem| problem.name == Some(SERVER_NOT_RUNNING));
+        outages
     }
 
     /// Remembers when a device from jeton last began a connection at each server.
@@ -83,11 +93,22 @@ fn devices_named<'a>(people: &'a People, name: &str) -> Vec<&'a Device> {
     devices.filter(|device| device.name() == name).collect()
 }
 
-/// Returns the warning about a VPN server that has stopped or fails to start.
+/// Returns the warning about a VPN server that has stopped or fails to start. `server` ends in the name
+/// of its file.
 #[must_use]
-pub fn server_not_running(cause: String) -> Problem {
-    let remedy =
-        "start the VPN server, and read its log if that fails; or remove it from `openvpn.config`";
+pub fn server_not_running(server: &str, is_certain: bool) -> Problem {
+    let cause = if is_certain {
+        format!("the VPN server {server} is not running, so nobody can connect to it")
+    } else {
+        format!("the VPN server {server} seems to have stopped: it has no process, and is silent")
+    };
+    let name = Path::new(server).file_stem().unwrap_or_default().to_string_lossy();
+    let remedy = format!(
+        "start it with `systemctl start {}`, or `{}` if its file is directly in /etc/openvpn. If \
+         you no longer use it, remove it from `openvpn.config`",
+        shell::word(&format!("openvpn-server@{name}")),
+        shell::word(&format!("openvpn@{name}")),
+    );
     Problem::warning(cause).named(SERVER_NOT_RUNNING).with_remedy(remedy)
 }
 
@@ -98,12 +119,7 @@ fn judge(server: &str, failure: &ControlFailure, clients: RealClients) -> Option
         clients.count.is_none_or(|count| max as usize <= 2 * count + HANDSHAKE_SLOTS)
     });
     let (level, how) = match failure.stage {
-        FailureStage::Absent => {
-            let cause = format!(
-                "jeton finds no process of the VPN server {server}, and nothing answers at {address}"
-            );
-            return Some(server_not_running(cause));
-        }
+        FailureStage::Absent => return Some(server_not_running(server, failure.proves_absence())),
         FailureStage::Silent | FailureStage::Dropped if may_be_full => {
             (Level::Warning, "it may have reached `max-clients`")
         }

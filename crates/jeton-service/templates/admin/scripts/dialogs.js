@@ -1,6 +1,7 @@
 // Opens dialogs, and sends their forms.
 import { $, $$, asSentence, busy, errorLines, message, showError, showToast } from "./dom.js";
 import { finder } from "./lists.js";
+import { updateTimes } from "./times.js";
 
 /** Opens `dialog`. When it closes, the browser returns the focus to `opener`. If that button was
  * replaced meanwhile, its successor gets the focus. */
@@ -64,6 +65,7 @@ function showFormError(form, error) {
   if (!field) {
     const problem = $("[data-problem]", form);
     showError(problem, error);
+    updateTimes(form);
     problem.scrollIntoView({ block: "nearest" });
     return;
   }
@@ -97,6 +99,7 @@ export function showOutcome(opener, title, paragraphs) {
   const dialog = $("#outcome");
   $("h2", dialog).textContent = title;
   $("[data-details]", dialog).replaceChildren(...paragraphs);
+  updateTimes(dialog);
   if (dialog.open) return;
   open(dialog, opener);
   $("h2", dialog).focus();

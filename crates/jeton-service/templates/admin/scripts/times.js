@@ -10,8 +10,35 @@ const toHour = format(hour);
 const toMinute = format({ ...day, ...hour, timeZoneName: "short" });
 const toSecond = format({ ...day, ...hour, second: "2-digit", timeZoneName: "short" });
 
-/** Returns a time such as `24 Nov 2026, 13:00 CET`. */
-export const formatDate = (date) => toMinute.format(date);
+// A last day ends at midnight: in the browser's zone if it was set here, and else in the server's.
+const zones = [undefined, $("#main")?.dataset.zone].flatMap((timeZone) => {
+  try {
+    return [format({ ...day, ...hour, second: "2-digit", timeZoneName: "short", timeZone })];
+  } catch {
+    // This browser does not know the server's zone.
+    return [];
+  }
+});
+
+const partsOf = (formatter, date) => Object.fromEntries(formatter.formatToParts(date).map(({ type, value }) => [type, value]));
+
+/** Returns the formatter of the zone in which a day ends at `date`, if there is one. */
+function zoneOfMidnight(date) {
+  return zones.find((zone) => {
+    const { hour, minute, second } = partsOf(zone, date);
+    // The command line ends a day at its last second.
+    return ["000000", "235959"].includes(hour + minute + second);
+  });
+}
+
+/** Returns a time such as `24 Nov 2026, 13:00 CET`. Midnight is `24:00` of the day that it ends, so
+ * that a last day is shown as the day that was entered. */
+export function formatDate(date) {
+  const zone = zoneOfMidnight(date);
+  if (!zone) return toMinute.format(date);
+  const { day, month, year, timeZoneName } = partsOf(zone, date.getTime() - 1_000);
+  return `${day} ${month} ${year}, 24:00 ${timeZoneName}`;
+}
 
 /** Returns the midnight that ends the day in a date field. */
 export function endOfDay(value) {
@@ -21,8 +48,10 @@ export function endOfDay(value) {
 
 /** Returns the day of the last second before `end`, as the value of a date field. */
 export function lastDayBefore(end) {
-  const last = new Date(end.getTime() - 1_000);
-  return new Date(last.getTime() - last.getTimezoneOffset() * MINUTE_MS).toISOString().slice(0, 10);
+  const { timeZone } = (zoneOfMidnight(end) ?? toMinute).resolvedOptions();
+  const digits = format({ year: "numeric", month: "2-digit", day: "2-digit", timeZone });
+  const { year, month, day } = partsOf(digits, end.getTime() - 1_000);
+  return `${year}-${month}-${day}`;
 }
 
 /** Returns the `until` of the API for a date field; `null` if the field is empty. */
@@ -46,9 +75,9 @@ function formatDuration(milliseconds) {
   return minutes ? withUnit(minutes, "minute") : "less than a minute";
 }
 
-/** Turns the times in the text of a problem into `time` elements. Commands stay as they are. */
-function markTimes(problem) {
-  for (const text of [...problem.childNodes].filter((node) => node instanceof Text)) {
+/** Turns the times in a text from the service into `time` elements. Commands stay as they are. */
+function markTimes(element) {
+  for (const text of [...element.childNodes].filter((node) => node instanceof Text)) {
     const parts = text.data.split(/(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ)/);
     const toTime = (dateTime) => Object.assign(document.createElement("time"), { dateTime, textContent: dateTime });
     if (parts.length > 1) text.replaceWith(...parts.map((part, index) => (index % 2 ? toTime(part) : part)));
@@ -57,7 +86,7 @@ function markTimes(problem) {
 
 /** Writes all times in the reader's zone, and the relative times beside them. */
 export function updateTimes(root = document) {
-  $$("main :is(.problem, .remark, .alarms li)", root).forEach(markTimes);
+  $$(":is(.problem, .remark), :is(.problem, .remark) :is(span, small), .alarms li, .activity .what, .field-error", root).forEach(markTimes);
   for (const time of $$("time[datetime]", root)) {
     const date = new Date(time.dateTime);
     if (Number.isNaN(date.getTime())) continue;

@@ -54,6 +54,7 @@ pub(super) enum ShownDevices {
     Valid,
     Due,
     Outdated,
+    Replaced,
     Pki,
     Unassigned,
     All,
@@ -151,14 +152,22 @@ fn is_from_link(device: &Device, link: Nonce) -> bool {
 }
 
 impl ShownDevices {
-    const ALL: [Self; 6] =
-        [Self::Valid, Self::Due, Self::Outdated, Self::Pki, Self::Unassigned, Self::All];
+    const ALL: [Self; 7] = [
+        Self::Valid,
+        Self::Due,
+        Self::Outdated,
+        Self::Replaced,
+        Self::Pki,
+        Self::Unassigned,
+        Self::All,
+    ];
 
     const fn as_str(self) -> &'static str {
         match self {
             Self::Valid => "valid",
             Self::Due => "expiring",
             Self::Outdated => "outdated",
+            Self::Replaced => "replaced",
             Self::Pki => "pki",
             Self::Unassigned => "unassigned",
             Self::All => "all",
@@ -170,6 +179,7 @@ impl ShownDevices {
             Self::Valid => "Valid",
             Self::Due => "Due for renewal",
             Self::Outdated => "Outdated",
+            Self::Replaced => "Replaced",
             Self::Pki => "From your PKI",
             Self::Unassigned => "Without an owner",
             Self::All => "All",
@@ -186,6 +196,7 @@ impl ShownDevices {
             Self::Valid => device.is_working(),
             Self::Due => device.is_due,
             Self::Outdated => device.state == DeviceState::Outdated,
+            Self::Replaced => device.state == DeviceState::Replaced,
             Self::Pki => device.is_working() && is_from_pki(device),
             Self::Unassigned => device.older.key.is_some() && !device.older.has_owner(),
             Self::All => true,
@@ -199,7 +210,7 @@ impl ShownDevices {
             Self::Outdated => Some("outdated"),
             Self::Pki => Some("pki"),
             Self::Valid => Some("all"),
-            Self::Unassigned | Self::All => None,
+            Self::Replaced | Self::Unassigned | Self::All => None,
         }
     }
 }

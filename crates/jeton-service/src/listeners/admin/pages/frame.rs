@@ -2,8 +2,10 @@
 //! this server.
 
 use actix_web::HttpRequest;
+use jeton_core::problem::Problem;
 use jeton_core::profile::Passwords;
 use jeton_core::token::{AdminRole, ProfileKind, UnixSeconds};
+use jiff::tz::TimeZone;
 
 use super::error::PageError;
 use super::link::{NODES, OVERVIEW, SECTIONS, SERVER, Section, own_address};
@@ -26,6 +28,10 @@ pub(super) struct Frame {
     pub(super) has_passwords: bool,
     /// Whether jeton delivers exported profiles, which it cannot revoke.
     pub(super) has_appliance: bool,
+    /// The name of this machine's time zone, in which the command line sets last days.
+    pub(super) zone: String,
+    /// The programs that have stopped. Every page shows them first.
+    pub(super) outages: Vec<Problem>,
     /// The most urgent problem, unless the page lists the problems itself.
     pub(super) notice: Option<ProblemInfo>,
 }
@@ -74,6 +80,8 @@ impl Frame {
         let notice = if lists_problems { None } else { listener.service.urgent_problem() };
         Ok(Self {
             notice: notice.map(ProblemInfo::from),
+            outages: listener.service.outages(),
+            zone: TimeZone::system().iana_name().unwrap_or("UTC").to_owned(),
             section: if is_alone && section == NODES { SERVER } else { section },
             name: name.to_string(),
             role: *role,

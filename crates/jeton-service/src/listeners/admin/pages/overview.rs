@@ -85,7 +85,8 @@ pub(super) async fn show(
     listener.service.links.refresh(LinkInquiry::InPassing).await;
     let people = listener.service.people_live().await?;
 
-    let Overview { problems, sign_in, .. } = listener.service.overview(&people).await;
+    let Overview { mut problems, sign_in, .. } = listener.service.overview(&people).await;
+    problems.retain(|problem| frame.outages.iter().all(|outage| outage.cause != problem.cause));
     let mut problems: Vec<_> =
         problems.into_iter().map(|it| ProblemRow::with_link(it, &frame)).collect();
     let more_problems = problems.len().saturating_sub(PROBLEMS);

@@ -251,6 +251,8 @@ fn user_badge(person: &Person, has_profile: bool, has_way_in: bool, now: UnixSec
         ("unused", "Invited")
     } else if !has_device && !person.devices.is_empty() {
         ("", "No valid device")
+    } else if !has_device && !person.is_connected {
+        ("", "No known device")
     } else {
         ("ready", "Has access")
     };
@@ -281,6 +283,8 @@ impl DeviceRow {
         let revoked_at = device.revoked_at.filter(|_| device.state == DeviceState::Revoked);
         let is_renewable = (device.is_ca_refused && device.is_in_use())
             || !matches!(device.state, DeviceState::Revoked | DeviceState::Replaced);
+        // A tunnel outlasts its certificate until the next renegotiation.
+        let has_tunnel = device.is_connected && device.revoked_at.is_none();
         Self {
             name: device.name(),
             shown_name: safe_for_terminal(&device.name()).into_owned(),
@@ -307,7 +311,8 @@ impl DeviceRow {
                 && person.has_access(frame.now),
             is_temporary: device.is_temporary,
             has_self_service_user: person.is_self_service(),
-            can_revoke: device.is_working() && (frame.is_admin() || !is_from_pki(device)),
+            can_revoke: (device.is_working() || has_tunnel)
+                && (frame.is_admin() || !is_from_pki(device)),
             assignable: device
                 .older
                 .key
@@ -422,6 +427,18 @@ impl From<ProblemInfo> for ProblemRow {
 mod tests {
     use super::*;
     use crate::people::tests::{Office, day, user};
+
+    #[test]
+    fn a_user_has_access_only_with_a_device() {
+        let mut office = Office::new();
+        office.issue("alice", 100);
+        office.bind("bob");
+        let people = office.view();
+        for (name, class) in [("alice", "ready"), ("bob", "")] {
+            let badge = user_badge(people.user(&user(name)).unwrap(), true, false, people.now);
+            assert_eq!(badge.class, class, "{name}: {}", badge.text);
+        }
+    }
 
     #[test]
     fn marks_the_certificate_of_a_guest_for_as_long_as_it_can_be_renewed() {

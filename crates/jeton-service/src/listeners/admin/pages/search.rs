@@ -44,9 +44,15 @@ impl Search {
     }
 }
 
-/// Returns `text` in lower case and without accents.
+/// Returns `text` in lower case, without accents, and with the quotation marks of ASCII, which a
+/// phone's keyboard replaces by curly ones.
 pub(super) fn folded(text: &str) -> String {
-    if text.is_ascii() { text.to_ascii_lowercase() } else { plain_letters(&text.to_lowercase()) }
+    if text.is_ascii() {
+        return text.to_ascii_lowercase();
+    }
+    plain_letters(&text.to_lowercase())
+        .replace(['\u{2018}', '\u{2019}', '\u{2bc}'], "'")
+        .replace(['\u{201c}', '\u{201d}', '\u{201e}'], "\"")
 }
 
 #[cfg(test)]
@@ -56,7 +62,7 @@ mod tests {
     #[test]
     fn finds_parts_of_texts_and_starts_of_ids() {
         let row = || SearchedRow {
-            texts: vec!["Joanna.P\u{e9}rez".to_owned(), "work phone".to_owned()],
+            texts: vec!["Joanna.P\u{e9}rez".to_owned(), "O'Neil\u{2019}s phone".to_owned()],
             ids: vec!["Xy7Qbob3".to_owned()],
         };
         for (typed, expected) in [
@@ -65,6 +71,7 @@ mod tests {
             ("PEREZ", true),
             ("P\u{c9}r", true),
             ("phone anna", true),
+            ("o\u{2019}neil's", true),
             ("anna laptop", false),
             ("Xy7Q", true),
             ("Xy7", false),

@@ -50,6 +50,7 @@ pub(super) enum ShownUsers {
     Connected,
     Invited,
     Leaving,
+    Left,
     Idle,
     Blocked,
 }
@@ -108,8 +109,15 @@ fn searched(person: &Person, frame: &Frame) -> SearchedRow {
 }
 
 impl ShownUsers {
-    const ALL: [Self; 6] =
-        [Self::All, Self::Connected, Self::Invited, Self::Leaving, Self::Idle, Self::Blocked];
+    const ALL: [Self; 7] = [
+        Self::All,
+        Self::Connected,
+        Self::Invited,
+        Self::Leaving,
+        Self::Left,
+        Self::Idle,
+        Self::Blocked,
+    ];
 
     const fn as_str(self) -> &'static str {
         match self {
@@ -117,6 +125,7 @@ impl ShownUsers {
             Self::Connected => "connected",
             Self::Invited => "invited",
             Self::Leaving => "leaving",
+            Self::Left => "left",
             Self::Idle => "idle",
             Self::Blocked => "blocked",
         }
@@ -128,6 +137,7 @@ impl ShownUsers {
             Self::Connected => "Connected",
             Self::Invited => "Invited",
             Self::Leaving => "With a last day",
+            Self::Left => "Past the last day",
             Self::Idle => "Not seen for 90 days",
             Self::Blocked => "Blocked",
         }
@@ -144,6 +154,7 @@ impl ShownUsers {
             Self::Connected => person.is_connected,
             Self::Invited => person.is_invited(),
             Self::Leaving => person.has_access(people.now) && person.until().is_some(),
+            Self::Left => person.until().is_some_and(|until| until <= people.now),
             Self::Idle => people.is_idle(person, IDLE_S),
             Self::Blocked => person.is_blocked,
         })
@@ -155,5 +166,26 @@ impl FromStr for ShownUsers {
 
     fn from_str(word: &str) -> Result<Self, String> {
         parse_choice(word, &Self::ALL, Self::as_str)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jeton_ledger::RegistryChange;
+
+    use super::*;
+    use crate::people::tests::{Office, day, user};
+
+    #[test]
+    fn a_last_day_moves_its_user_from_leaving_to_left() {
+        let mut office = Office::new();
+        office.register(RegistryChange::SetLastDay { user: user("gus"), until: Some(day(9)) });
+        for (today, expected) in [(8, [1, 0]), (9, [0, 1])] {
+            office.now = day(today);
+            let people = office.view();
+            let counts =
+                [ShownUsers::Leaving, ShownUsers::Left].map(|it| it.select(&people).count());
+            assert_eq!(counts, expected, "{today}");
+        }
     }
 }
