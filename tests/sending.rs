@@ -2,6 +2,10 @@
 
 use std::fs;
 
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::UnixSeconds;
+use jeton_mint::time::local_time;
+
 use crate::guests::ServerWithGuest;
 use crate::support::process::{fetch, jeton, link_in, text};
 
@@ -46,6 +50,20 @@ impl MailingServer {
         (text(&output.stdout), text(&output.stderr))
     }
 
+    /// Emails a link, and returns it with the remarks.
+    fn email(&self, user: &str, address: &str) -> (String, String) {
+        let (link, notes) =
+            self.run(&format!("mint --user {user} --mail {address} --format text"), 0);
+        (link_in(&link), notes)
+    }
+
+    /// Emails a table whose `rows` are separated by spaces.
+    #[track_caller]
+    fn send_table(&self, rows: &str, options: &str, code: i32) -> (String, String) {
+        self.write("staff.csv", &format!("user,email\n{}\n", rows.replace(' ', "\n")));
+        self.run(&format!("mint --csv staff.csv --mail{options}"), code)
+    }
+
     fn add_device(&self, user: &str) {
         let link = link_in(&self.run(&format!("mint --user {user}"), 0).0);
         assert_eq!(fetch(&self.0.node(), &link).0, 200);
@@ -56,6 +74,16 @@ impl MailingServer {
             self.run(&format!("user set {user} --email {user}@example.com"), 0);
         }
     }
+}
+
+fn in_days(days: u64) -> UnixSeconds {
+    SystemClock.now().plus(days * 86_400)
+}
+
+/// Returns `true` if `text` contains the day of `at`, in any form that jeton writes.
+fn has_day(text: &str, at: UnixSeconds) -> bool {
+    let forms = [at.to_string(), local_time::day(at).to_string(), local_time::on_paper(at)];
+    forms.iter().any(|form| text.contains(form))
 }
 
 #[test]
@@ -147,24 +175,102 @@ fn a_renewal_of_all_does_not_take_an_email_that_may_have_arrived_for_a_missing_o
 }
 
 #[test]
-fn the_warning_about_another_address_says_how_to_revoke_only_the_earlier_link() {
+fn the_warning_about_another_address_has_a_command_that_revokes_only_the_earlier_link() {
     let server = MailingServer::new();
-    let mint = |address: &str| {
-        let (link, notes) =
-            server.run(&format!("mint --user maria --mail {address} --format text"), 0);
-        (link_in(&link), notes)
-    };
-    let (wrong, _) = mint("mario@example.com");
-    assert!(!server.run("mint --user bob --mail bob@example.com", 0).1.contains("earlier"));
-    let (right, notes) = mint("maria@example.com");
-    assert!(notes.contains("an earlier link for maria still works"), "{notes}");
-
-    let (_, command) = notes.split_once("was wrong: jeton ").unwrap();
-    server.run(command.lines().next().unwrap(), 0);
+    let (wrong, _) = server.email("maria", "mario@example.com");
+    let (right, notes) = server.email("maria", "maria@example.com");
+    let (_, command) = notes.split_once("went there: jeton ").unwrap();
+    let (_, notes) = server.run(command.lines().next().unwrap(), 0);
+    assert!(notes.contains("for maria that went to mario@example.com."), "{notes}");
     assert_ne!(fetch(&server.0.node(), &wrong).0, 200);
     assert_eq!(fetch(&server.0.node(), &right).0, 200);
-    let (_, notes) = mint("maria@example.com");
-    assert!(notes.contains("still go to") && !notes.contains("earlier link"), "{notes}");
+}
+
+#[test]
+fn a_correction_first_names_the_device_of_a_used_link_and_keeps_it() {
+    for correction in [
+        "user set maria --email maria@example.com --yes",
+        "mint --csv staff.csv --mail",
+        "mint --csv staff.csv --mail --without-device",
+    ] {
+        let server = MailingServer::new();
+        let (wrong, _) = server.email("maria", "mario@example.com");
+        assert_eq!(fetch(&server.0.node(), &wrong).0, 200);
+        server.write("staff.csv", "user,email\nmaria,maria@example.com\n");
+        let (_, notes) = server.run(correction, 0);
+        let first = notes.lines().find(|line| !line.starts_with("Copied to the output"));
+        let (_, device) = first.unwrap().split_once("was used, and ").unwrap();
+        let device = device.strip_suffix(" can connect").unwrap();
+        assert!(server.run("device list --user maria", 0).0.contains(device), "{notes}");
+        assert!(server.run("user show maria", 0).0.contains("  maria@example.com\n"));
+    }
+}
+
+#[test]
+fn lists_show_a_failed_email_and_a_refused_link() {
+    let server = MailingServer::new();
+    server.write("refuse-gone@example.com", NO_SUCH_USER);
+    server.run("mint --user maria --mail gone@example.com", 1);
+    server.run("user allow-autologin maria", 0);
+    let link = link_in(&server.run("mint --user maria --profile-type autologin", 0).0);
+    server.run("user deny-autologin maria", 0);
+    for command in ["list --state all", "user show maria"] {
+        let (text, _) = server.run(command, 0);
+        assert!(text.contains("FAILED: gone@example.com at 20"), "{text}");
+        assert!(text.contains("refused: autologin-denied"), "{text}");
+    }
+    assert!(!server.run("list", 0).0.contains("autologin"));
+    assert!(server.run(&format!("inspect {link}"), 0).0.contains("refused by the service"));
+}
+
+#[test]
+fn no_output_and_no_email_promises_a_day_after_the_last() {
+    let server = MailingServer::new();
+    let (last, expiry) = (in_days(100), in_days(300));
+    server.run(&format!("user set maria --until {last}"), 0);
+    let mint = format!("mint --user maria --expires {expiry}");
+    let (link, notes) = server.run(&format!("{mint} --mail maria@example.com --format text"), 0);
+    server.run(&format!("{mint} --sheet cards.html"), 0);
+    let [list, user] = ["list", "user show maria"].map(|command| server.run(command, 0).0);
+    let [email, sheet] = ["mail-maria@example.com", "cards.html"].map(|file| server.read(file));
+    let valid_until = email.lines().find(|line| line.starts_with("Valid until")).unwrap();
+    for text in [&link, &notes, &list, &user, valid_until, &sheet] {
+        assert!(has_day(text, last) && !has_day(text, expiry), "{text}");
+    }
+}
+
+#[test]
+fn renewal_emails_name_their_device_and_keep_the_language() {
+    let server = MailingServer::new();
+    let mint = "mint --user maria --uses 2 --mail maria@example.com --language de --format text";
+    let link = link_in(&server.run(mint, 0).0);
+    for _ in 0..2 {
+        assert_eq!(fetch(&server.0.node(), &link).0, 200);
+    }
+    server.write("mail-maria@example.com", "");
+    server.run("device renew --all --user maria --mail", 0);
+    let emails = server.read("mail-maria@example.com");
+    assert_eq!(emails.matches("Content-Language: de").count(), 2, "{emails}");
+    let (devices, _) = server.run("device list --user maria --format csv", 0);
+    for device in devices.lines().skip(1).map(|row| row.split(',').next().unwrap()) {
+        assert!(emails.contains(device), "{device}: {emails}");
+    }
+}
+
+#[test]
+fn revoking_a_device_names_the_links_that_still_work() {
+    let server = MailingServer::new();
+    server.add_device("maria");
+    server.email("maria", "maria@example.com");
+    let first_cell = |command| {
+        let (rows, _) = server.run(command, 0);
+        rows.lines().nth(1).unwrap().split(',').next().unwrap().to_owned()
+    };
+    let device = first_cell("device list --user maria --format csv");
+    let id = first_cell("list --format csv");
+    let revoke = jeton(&server.0.node(), &["device", "revoke", &device, "--wait", "0"]).output();
+    let notes = text(&revoke.unwrap().stderr);
+    assert!(notes.contains(&format!("To revoke: jeton revoke {id}\n")), "{notes}");
 }
 
 #[test]
@@ -208,36 +314,67 @@ fn sacli_names_the_block_of_a_user() {
 }
 
 #[test]
-fn a_corrected_table_of_many_users_names_the_earlier_link_of_each() {
+fn a_corrected_table_of_many_users_revokes_the_earlier_link_of_each() {
     const USERS: usize = 17;
     let server = MailingServer::new();
     for (table, expected) in [("wrong", 0), ("right", USERS)] {
         let rows = (0..USERS).map(|number| format!("pc{number},{table}{number}@example.com"));
         server.write(table, &format!("user,email\n{}\n", Vec::from_iter(rows).join("\n")));
         let (_, notes) = server.run(&format!("mint --csv {table} --mail"), 0);
-        assert_eq!(notes.matches("an earlier link for pc").count(), expected, "{notes}");
+        assert_eq!(notes.matches("Revoked the link").count(), expected, "{notes}");
     }
 }
 
 #[test]
-fn a_corrected_row_names_the_link_at_its_former_address_and_no_other() {
-    // A refused address makes the second run resume the first one, in the same batch.
-    for other_address in ["bob@example.com", "gone@example.com"] {
-        let server = MailingServer::new();
-        server.write("refuse-gone@example.com", NO_SUCH_USER);
-        let send = |maria: &str, bob: &str| {
-            server.write("staff.csv", &format!("user,email\nmaria,{maria}\nbob,{bob}\n"));
-            let code = i32::from(bob.starts_with("gone"));
-            let (report, notes) = server.run("mint --csv staff.csv --mail", code);
-            let row = report.lines().find(|row| row.starts_with("maria,")).unwrap();
-            (row.split(',').nth(3).unwrap().to_owned(), notes)
-        };
-        let (wrong, _) = send("mario@example.com", other_address);
-        let (right, notes) = send("maria@example.com", "bob@example.com");
-        assert!(notes.contains(&format!("was wrong: jeton revoke {wrong}\n")), "{notes}");
-        assert!(!notes.contains(&right) && !notes.contains("link for bob"), "{notes}");
-        assert!(notes.contains("Renewal emails for bob go to bob@example.com."), "{notes}");
+fn a_table_revokes_only_for_an_address_that_it_has_lost_once_the_new_email_is_accepted() {
+    let server = MailingServer::new();
+    server.write("refuse-gone@x", NO_SUCH_USER);
+    for (rows, code, working) in [
+        ("maria,typo@x maria,home@x bob,bob@x", 0, "bob@x home@x typo@x"),
+        ("maria,gone@x maria,home@x bob,bob@x", 1, "bob@x home@x typo@x"),
+        ("maria,work@x maria,home@x bob,bob@x", 0, "bob@x home@x work@x"),
+        // The journal has this row, but its link is revoked.
+        ("maria,typo@x maria,home@x bob,bob@x", 0, "bob@x home@x typo@x"),
+        ("maria,typo@x bob,home@x bob,bob@x", 0, "bob@x home@x home@x typo@x"),
+    ] {
+        let (_, notes) = server.send_table(rows, "", code);
+        let (list, _) = server.run("list --format csv", 0);
+        let sent = list.lines().filter(|row| row.ends_with(",sent"));
+        let mut found: Vec<_> = sent.map(|row| row.rsplit(',').nth(2).unwrap()).collect();
+        found.sort_unstable();
+        assert_eq!(found.join(" "), working, "{rows}: {notes}");
+        assert_eq!(notes.contains("for another user"), rows.contains("bob,home"), "{notes}");
     }
+}
+
+#[test]
+fn a_second_run_states_the_dates_of_the_links_that_were_sent() {
+    let server = MailingServer::new();
+    let (first, second) = (in_days(100), in_days(300));
+    server.send_table("maria,maria@x", &format!(" --expires {first}"), 0);
+    let (_, notes) = server.send_table("maria,maria@x", &format!(" --expires {second}"), 0);
+    assert!(has_day(&notes, first) && !has_day(&notes, second), "{notes}");
+}
+
+#[test]
+fn without_device_emails_only_those_who_have_neither_a_device_nor_a_link() {
+    let server = MailingServer::new();
+    let rows = "dora,dora@x emil,emil@x finn,finn@x gail,gail@x";
+    server.write("refuse-gail@x", NO_SUCH_USER);
+    server.send_table(rows, "", 1);
+    server.add_device("dora");
+    for user in ["dora", "emil"] {
+        server.run(&format!("revoke --user {user}"), 0);
+    }
+    fs::remove_file(server.0.node().join("refuse-gail@x")).unwrap();
+
+    let (report, _) = server.send_table(rows, " --without-device", 0);
+    let sent = report.lines().skip(1).map(|row| Vec::from_iter(row.split(',').take(3)).join(","));
+    assert_eq!(Vec::from_iter(sent), ["emil,emil@x,sent", "gail,gail@x,sent"]);
+    assert!(server.send_table(rows, " --without-device", 0).1.contains("Skipped 4 users"));
+    assert!(
+        server.send_table(rows, " --without-device --offline", 1).1.contains("running service")
+    );
 }
 
 #[test]
@@ -255,28 +392,4 @@ fn the_remark_on_renewal_emails_names_its_user_even_if_a_table_yields_only_one_l
     server.write("staff.csv.mail-journal", &format!("{before}\"issued_at\":\"2020{}", &after[4..]));
     let (_, notes) = server.run("mint --csv staff.csv --mail", 0);
     assert!(notes.contains("Renewal emails for bob go to bob@example.com."), "{notes}");
-}
-
-#[test]
-fn replacing_a_stored_address_counts_the_links_that_still_work() {
-    let server = MailingServer::new();
-    let set = |address: &str| server.run(&format!("user set maria --email {address}"), 0);
-    server.run("mint --user maria", 0);
-    assert!(!set("mario@example.com").1.contains("still work"), "no address was stored");
-    server.run("mint --user maria --mail", 0);
-    assert!(!set("Mario@example.com").1.contains("still work"));
-
-    for (address, former) in [("maria@example.com", "Mario@"), ("none", "maria@")] {
-        let (result, notes) = set(address);
-        assert!(
-            notes.contains("2 links for maria still work") && notes.contains(former),
-            "{notes}"
-        );
-        assert_eq!(notes.contains("already sent to the new address"), address != "none", "{notes}");
-        assert!(!notes.contains("jeton revoke") && result.lines().count() == 1, "{result}{notes}");
-    }
-
-    set("maria@example.com");
-    server.run("revoke --user maria", 0);
-    assert!(!set("holt@example.com").1.contains("still work"));
 }

@@ -4,7 +4,6 @@
 //! `terminal/` for output. A command writes its result to stdout and remarks for people to stderr.
 //! It fails with a [`Failure`](jeton_core::failure::Failure).
 
-mod address_change;
 mod choice;
 mod command;
 mod confirmation;

@@ -84,6 +84,9 @@ const RESPONSE_LEN_MAX: u64 = 2 << 30;
 /// How long a backup may take: the longest response at 5 Mbit/s.
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(3_600);
 
+/// How long a command waits for the first answer of a service that it does not need.
+pub(crate) const FIRST_ANSWER_TIME: Duration = Duration::from_secs(1);
+
 /// The number of tokens or downloads in one request, the most that a node returns.
 const PAGE_LEN: u32 = 1_000;
 
@@ -165,7 +168,8 @@ impl AdminClient {
         filter: &TokenFilter,
     ) -> impl Iterator<Item = Result<TokenList, ClientError>> {
         let path = format!("tokens?limit={PAGE_LEN}{}", filter.to_text());
-        self.pages(path, Cursor::gt)
+        // A viewer would get no email addresses.
+        self.pages(AdminRole::Operator, path, Cursor::gt)
     }
 
     /// Returns the link with the id `nonce`, if the node lists it.
@@ -191,13 +195,14 @@ impl AdminClient {
         filter: &DownloadFilter,
     ) -> impl Iterator<Item = Result<DownloadList, ClientError>> {
         let path = format!("downloads?limit={PAGE_LEN}{}", filter.to_text());
-        self.pages(path, DownloadCursor::lt)
+        self.pages(AdminRole::Viewer, path, DownloadCursor::lt)
     }
 
     /// Requests a list page by page, and parses each while the node makes the next. `is_after`
     /// returns whether a cursor is after another one.
     fn pages<T: DeserializeOwned, C: Copy + DeserializeOwned + Display>(
         &self,
+        role: AdminRole,
         path: String,
         is_after: fn(&C, &C) -> bool,
     ) -> impl Iterator<Item = Result<T, ClientError>> {
@@ -205,7 +210,7 @@ impl AdminClient {
         struct PageEnd<C> {
             next: Option<C>,
         }
-        let mut waiting = Some(self.get_bytes(AdminRole::Viewer, &path));
+        let mut waiting = Some(self.get_bytes(role, &path));
         let mut after = None;
         iter::from_fn(move || {
             let page = waiting.take()?.and_then(|body| {
@@ -219,7 +224,7 @@ impl AdminClient {
                 }
                 let next = format!("{path}&after={cursor}");
                 thread::scope(|scope| {
-                    scope.spawn(|| waiting = Some(self.get_bytes(AdminRole::Viewer, &next)));
+                    scope.spawn(|| waiting = Some(self.get_bytes(role, &next)));
                     self.parse(&body)
                 })
             });

@@ -6,7 +6,7 @@ use std::thread;
 use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::token::{AdminRole, Token};
-use jeton_ledger::Note;
+use jeton_ledger::{EmailOutcome, Note};
 use jeton_service::api::inspection::Forecast;
 use jeton_service::api::tokens::{
     LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX, RecordedToken,
@@ -101,6 +101,22 @@ impl Recorder {
                 format!("To revoke all: jeton revoke --batch {}", first.id().nonce.batch());
             Failure::say(failure.reason(), format!("{}. {revoke}", failure.hint()))
         })
+    }
+
+    /// Records one link with its email.
+    pub(crate) fn record_email(&self, link: LinkRecord) -> Result<Vec<RecordedToken>, ClientError> {
+        let post = |link| {
+            self.node.post(AdminRole::Operator, "records", &NewLinkRecords { links: vec![link] })
+        };
+        match post(link.clone()) {
+            // During a rolling upgrade, the node may know only emails that were sent.
+            Err(ClientError::Refused { status: 400, .. }) if link.outcome.is_some() => {
+                let LinkRecord { token, note, mailed_to, outcome, .. } = link;
+                let mailed_to = mailed_to.filter(|_| outcome == Some(EmailOutcome::Sent));
+                post(LinkRecord { token, note, mailed_to, ..LinkRecord::default() })
+            }
+            answer => answer,
+        }
     }
 
     /// Records links with their details, and returns the answers in any order. Stops at the first

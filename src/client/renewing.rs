@@ -25,7 +25,7 @@ pub(crate) struct RenewalRecords<'a> {
     /// The device that each link renews.
     devices: HashMap<Nonce, &'a str>,
     passed_over: HashSet<Nonce>,
-    /// Why the service does not know that a link was mailed.
+    /// Why the service does not know what has become of an email.
     pub(crate) unconfirmed: Option<Failure>,
 }
 
@@ -73,6 +73,12 @@ impl<'a> RenewalRecords<'a> {
         Failure::say(cause.reason(), format!("{}. {state}", cause.hint()))
     }
 
+    fn record_email(&mut self, link: LinkRecord) {
+        if let Err(error) = self.recorder.record_email(link) {
+            self.unconfirmed = Some(error.into());
+        }
+    }
+
     fn revoke(&self, link: &Minted) -> Result<(), Failure> {
         let id = link.claims.nonce;
         let revocation = NewRevocation::token(id, Some(link.claims.expires_at()));
@@ -89,25 +95,30 @@ impl<'a> RenewalRecords<'a> {
 }
 
 impl LinkKeeper for RenewalRecords<'_> {
-    fn reserve(&mut self, link: &Minted) -> Result<bool, Failure> {
-        if let Err(failure) = self.record(std::slice::from_ref(link)) {
+    fn reserve(&mut self, posting: &Posting) -> Result<bool, Failure> {
+        let link = &posting.minted;
+        if !posting.may_have_arrived
+            && let Err(failure) = self.record(std::slice::from_ref(link))
+        {
             // The service may have recorded the link without answering. The next run names a link
             // that is left.
             drop(self.revoke(link));
             return Err(failure);
         }
-        Ok(!self.is_passed_over(link))
-    }
-
-    fn confirm(&mut self, posting: &Posting) {
-        let mailed_to = Some(posting.to.address.clone());
-        let record = LinkRecord { mailed_to, ..LinkRecord::new(&posting.minted.token) };
-        if let Err(failure) = self.recorder.record_links(&[record], &ProgressBar::hidden()) {
-            self.unconfirmed = Some(failure);
+        if self.is_passed_over(link) {
+            return Ok(false);
         }
+        self.record_email(posting.announcement());
+        Ok(true)
     }
 
-    fn withdraw(&mut self, link: &mut Minted) -> Result<(), Failure> {
+    /// Replaces a link that has certainly not arrived, so that the device has none until the next try.
+    fn settle(&mut self, posting: &mut Posting) -> Result<(), Failure> {
+        self.record_email(posting.result());
+        if posting.mailed().is_some() {
+            return Ok(());
+        }
+        let link = &mut posting.minted;
         self.revoke(link)?;
 
         let revoked = link.claims.nonce;

@@ -158,10 +158,9 @@ impl<'a> SetupRun<'a> {
 /// Returns `true` if `user` has downloaded an export that has not expired, or has a link that works.
 fn has_device_or_link(state: &State, user: &UserName, now: UnixSeconds) -> bool {
     let mut certificates = state.registry().pki_devices().map(|record| &record.certificate);
-    let mut links =
-        state.links().filter(|it| it.record.user == *user && now < it.record.expires_at);
+    let mut links = state.links().filter(|it| it.record.user == *user);
     certificates.any(|certificate| certificate.user == *user && now < certificate.not_after)
-        || links.any(|link| state.state_of(&link).is_live())
+        || links.any(|link| state.answer(&link, now).refusal.is_none())
 }
 
 /// Adds the `restart` of the VPN servers to `plan` if an option `is_given` for it. Otherwise returns

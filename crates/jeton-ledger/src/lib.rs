@@ -105,12 +105,13 @@ pub use state::downloads::{
     DownloadCursor, DownloadId, DownloadIndex, DownloadPage, DownloadQuery, DownloadRecord,
     PublicKeyHash,
 };
+pub use state::emails::{EmailOutcome, EmailUpdate, Emails, InvitationTerms, LinkEmail};
 pub use state::mentions::Mention;
 pub use state::nodes::NodeRecords;
 pub use state::owners::Owners;
 pub use state::registry::Registry;
 pub use state::seen_parts::SeenParts;
-pub use state::standing::Standing;
+pub use state::standing::{LinkAnswer, LinkRefusal, Standing};
 pub use state::verdicts::VERDICT_MEMORY;
 pub use state_version::{StateVersion, UnknownStateVersion};
 pub use time_range::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};
@@ -214,7 +215,7 @@ pub trait Ledger: fmt::Debug + Send + Sync {
     /// [`LedgerError::Unavailable`] if the state is damaged.
     fn last_known_standing(&self, token: &VerifiedToken) -> Result<Standing, LedgerError>;
 
-    /// Lists the known tokens that match `query` and have not expired at `now`.
+    /// Lists the known tokens that match `query` at `now`.
     fn tokens(&self, query: &TokenQuery, now: UnixSeconds) -> TokenPage;
 
     /// Returns which downloads are ended. It is another `Arc` after each change.

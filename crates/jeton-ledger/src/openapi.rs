@@ -4,7 +4,10 @@ use jeton_core::openapi::{class_of, text};
 use jeton_core::schemas;
 use jeton_core::text::plain_text::STEERING;
 
-use crate::{Cursor, DownloadCursor, MemberRole, NodeId, Note, StateFilter, TokenState};
+use crate::{
+    Cursor, DownloadCursor, EmailOutcome, LinkRefusal, MemberRole, NodeId, Note, StateFilter,
+    TokenState,
+};
 
 schemas! {
     NodeId, "NodeId": text("The id of a node among those that share its ledger.")
@@ -16,6 +19,12 @@ schemas! {
         .enum_values(Some(MemberRole::ALL.map(MemberRole::as_str)));
     TokenState, "TokenState": text("The state of a token.")
         .enum_values(Some(TokenState::ALL.map(TokenState::as_str)));
+    LinkRefusal, "LinkRefusal": text("Why a link is refused.")
+        .enum_values(Some(LinkRefusal::ALL.map(LinkRefusal::as_str)));
+    EmailOutcome, "EmailOutcome": text(
+            "Whether the mail server has accepted an email. One that is `unknown` may arrive.",
+        )
+        .enum_values(Some(EmailOutcome::ALL.map(EmailOutcome::as_str)));
     StateFilter, "StateFilter": text("The states of the tokens to list.")
         .enum_values(Some(StateFilter::ALL.map(StateFilter::as_str)));
     Cursor, "Cursor": text("A position in a list. Clients should not interpret it.")

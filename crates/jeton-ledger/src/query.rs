@@ -11,7 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use thiserror::Error;
 
 use super::state::token_table::PackedToken;
-use super::{CursorError, State, TokenUse};
+use super::{CursorError, LinkAnswer, LinkEmail, State, TokenUse};
 
 /// The most digits of the seconds in a cursor. Such a number always fits into 64 bits.
 const SECONDS_LEN_MAX: usize = 19;
@@ -39,7 +39,7 @@ pub struct TokenQuery {
     pub scan_limit: usize,
 }
 
-/// The state of a token that has not expired.
+/// How far a token is used. [`LinkAnswer`] says whether it delivers a profile.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TokenState {
@@ -57,12 +57,12 @@ pub enum TokenState {
 /// Which states to list.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub enum StateFilter {
-    /// Those that can still deliver a profile: unused and in use.
+    /// Those that deliver a profile now.
     #[default]
     Live,
-    /// This one.
+    /// Those in this state that have not expired.
     Only(TokenState),
-    /// All four.
+    /// All, including those that have expired and are not yet forgotten.
     All,
 }
 
@@ -90,6 +90,10 @@ pub struct ListedToken {
     pub token: TokenUse,
     /// Its state.
     pub state: TokenState,
+    /// Whether it delivers a profile, and until when.
+    pub answer: LinkAnswer,
+    /// Its latest email.
+    pub email: Option<LinkEmail>,
 }
 
 impl TokenQuery {
@@ -121,12 +125,16 @@ impl Default for TokenQuery {
 }
 
 impl State {
-    /// Lists the known tokens that match `query`, without those that have expired at `now` or by
-    /// the log's time, and those issued before this ledger began.
+    /// Lists the known tokens that match `query` at `now`, or at the log's time if that is later,
+    /// without those issued before this ledger began.
     #[must_use]
     pub fn tokens(&self, query: &TokenQuery, now: UnixSeconds) -> TokenPage {
-        let last_expired = Cursor { expires_at: now.max(self.log_time()), token: LAST_TOKEN };
-        let after = query.after.map_or(last_expired, |after| after.max(last_expired));
+        let expires_at = match query.state {
+            StateFilter::All => UnixSeconds::new(0),
+            StateFilter::Live | StateFilter::Only(_) => now.max(self.log_time()),
+        };
+        let start = Cursor { expires_at, token: LAST_TOKEN };
+        let after = query.after.map_or(start, |after| after.max(start));
         let shows_doctor = query.user.is_some() || query.batch.is_some();
         let mut page = TokenPage::default();
         let tokens = self.known_tokens().after(after.expires_at, after.token);
@@ -138,17 +146,28 @@ impl State {
             if !query.may_match(packed) {
                 continue;
             }
-            let token = packed.unpack();
-            let state = self.state_of(&token);
-            if self.born_at() <= token.record.issued_at
-                && (shows_doctor || !token.record.user.is_doctor())
-                && query.kind.is_none_or(|kind| token.record.kind == kind)
-                && query.state.admits(state)
+            let listed = self.listed(packed.unpack(), now);
+            let record = &listed.token.record;
+            if self.born_at() <= record.issued_at
+                && (shows_doctor || !record.user.is_doctor())
+                && query.kind.is_none_or(|kind| record.kind == kind)
+                && query.state.admits(&listed)
             {
-                page.tokens.push(ListedToken { token, state });
+                page.tokens.push(listed);
             }
         }
         TokenPage { next: None, ..page }
+    }
+
+    /// Returns all that a list says about `token` at `now`.
+    #[must_use]
+    pub fn listed(&self, token: TokenUse, now: UnixSeconds) -> ListedToken {
+        ListedToken {
+            state: self.state_of(&token),
+            answer: self.answer(&token, now),
+            email: self.emails().of_link(&token.record).cloned(),
+            token,
+        }
     }
 
     /// Returns whether `token` is revoked, or how much of it is used.
@@ -168,9 +187,9 @@ impl State {
 }
 
 impl TokenState {
-    /// Returns `true` if the token can still deliver a profile.
+    /// Returns `true` if the token has uses left and is not revoked. It may still be refused.
     #[must_use]
-    pub const fn is_live(self) -> bool {
+    pub const fn has_uses(self) -> bool {
         matches!(self, Self::Unused | Self::InUse)
     }
 
@@ -210,10 +229,10 @@ impl StateFilter {
         }
     }
 
-    fn admits(self, state: TokenState) -> bool {
+    fn admits(self, listed: &ListedToken) -> bool {
         match self {
-            Self::Live => state.is_live(),
-            Self::Only(wanted) => state == wanted,
+            Self::Live => listed.answer.refusal.is_none(),
+            Self::Only(wanted) => listed.state == wanted,
             Self::All => true,
         }
     }
@@ -452,11 +471,16 @@ mod tests {
     }
 
     #[test]
-    fn omits_tokens_that_have_expired_or_are_older_than_the_ledger() {
+    fn lists_expired_tokens_only_among_all_and_none_that_is_older_than_the_ledger() {
         let mut state = ten();
         let all = TokenQuery { state: StateFilter::All, ..TokenQuery::default() };
-        let page = state.tokens(&all, UnixSeconds::new(BORN + 1_000 - 2));
-        assert_eq!(numbers(&page), [2, 3, 0, 1]);
+        let now = UnixSeconds::new(BORN + 1_000 - 2);
+        let is_expired = |it: &&ListedToken| it.answer.refusal == Some(crate::LinkRefusal::Expired);
+        assert_eq!(state.tokens(&all, now).tokens.iter().filter(is_expired).count(), 6);
+        for filter in [StateFilter::Live, StateFilter::Only(TokenState::Unused)] {
+            let query = TokenQuery { state: filter, ..TokenQuery::default() };
+            assert_eq!(numbers(&state.tokens(&query, now)), [0]);
+        }
         let old = TokenRecord { issued_at: UnixSeconds::new(BORN - 1), ..record(20, 1) };
         apply(&mut state, Command::Record { record: old, note: Note::default() });
         assert_eq!(list(&state, &all).len(), 10);

@@ -7,8 +7,9 @@ use jeton_core::token::{TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AccountHash, CertificateKey, DeviceId, DeviceRef, DownloadSerial, MachineCredential, NodeId,
-    Note, PkiDevice, RevocationCause, ServerName, StateVersion, TokenRecord,
+    AccountHash, CertificateKey, DeviceId, DeviceRef, DownloadSerial, EmailUpdate,
+    MachineCredential, NodeId, Note, PkiDevice, RevocationCause, ServerName, StateVersion,
+    TokenRecord,
 };
 
 /// One change. A change whose conditions do not hold does nothing.
@@ -134,6 +135,8 @@ pub enum RegistryChange {
     SetOwner(Assignment),
     /// Notes that the PKI has carried out a requested revocation, which makes the request final.
     RevokedInPki(PkiDevice),
+    /// Stores the email of a recorded link. One that was sent also counts as [`Self::LinkMailed`].
+    RecordEmail(EmailUpdate),
 }
 
 /// A certificate of which only the user and the serial number are known.
@@ -169,6 +172,7 @@ impl RegistryChange {
             | Self::Reminded(_) => StateVersion::REGISTRY,
             Self::InvitationExpired(_) => StateVersion::INVITATIONS,
             Self::RecoverDevice(_) => StateVersion::RECOVERED_DEVICES,
+            Self::RecordEmail(_) => StateVersion::EMAILS,
             Self::SetOwner(_) => StateVersion::OWNERS,
             Self::RevokedInPki(_) => StateVersion::FINISHED_REVOCATIONS,
             Self::SetHostsVpn { .. } | Self::StartPlainNames(_) | Self::EndPlainNames { .. } => {

@@ -11,6 +11,7 @@
 //!           10 Registry: postcard of state/registry.rs, from state version 5 on
 //!           11 Nodes: postcard of state/nodes.rs, from state version 6 on
 //!           12 Owners: postcard of state/owners.rs, from state version 7 on
+//!           13 Emails: postcard of state/emails.rs, from state version 7 on
 //!            7 Downloads: postcard of a list of downloads with certificates, from state version 3 on
 //!            8 Table: tokens with their uses, see state/token_table/mod.rs, from state version 3 on
 //!            2 Tokens: postcard of a list of the same, before that
@@ -48,6 +49,7 @@ const TAG_ACCESS: u8 = 9;
 const TAG_REGISTRY: u8 = 10;
 const TAG_NODES: u8 = 11;
 const TAG_OWNERS: u8 = 12;
+const TAG_EMAILS: u8 = 13;
 const HEAD_LEN: usize = 13;
 
 /// The bytes of a long section that are in memory at once. Tests have short sections.
@@ -137,6 +139,9 @@ fn write_parts(parts: Parts, sink: &mut dyn FnMut(&[u8])) {
     }
     if parts.version >= StateVersion::OWNERS {
         write_long_section(TAG_OWNERS, &parts.owners, sink);
+    }
+    if parts.version >= StateVersion::EMAILS {
+        write_long_section(TAG_EMAILS, &parts.emails, sink);
     }
     drop(parts);
 }
@@ -321,6 +326,9 @@ impl<'a> Reader<'a> {
         }
         if version >= StateVersion::OWNERS {
             parts.owners = self.section(TAG_OWNERS)?;
+        }
+        if version >= StateVersion::EMAILS {
+            parts.emails = self.section(TAG_EMAILS)?;
         }
         let has_downloads = version >= StateVersion::CERTIFICATES;
         let downloads: Vec<DownloadRecord> =

@@ -13,7 +13,7 @@
 //! | 4 | the commands `RevokeWithDownloads` and `ChangeAccess`, and what VPN servers need to know of revocations |
 //! | 5 | the commands `Register` and `SpendOnDevice`, the change `RevokeProbe`, and the registry of users, devices and machines; certificates stay in the index for 400 days after their expiry |
 //! | 6 | the commands `Admit` and `ClockReading`, the changes `SetHostsVpn`, `StartPlainNames`, `EndPlainNames`, `InvitationExpired` and `RecoverDevice`, and the records of nodes |
-//! | 7 | the changes `SetOwner` and `RevokedInPki`, and the owners of older certificates |
+//! | 7 | the changes `SetOwner`, `RevokedInPki` and `RecordEmail`, the owners of older certificates, and the emails of links |
 //!
 //! Version 4 stores a machine's credential as the report of a server, and the upgrade moves it to the
 //! registry. While a member lacks version 5, a node refuses `Register`, and sends `Spend` or `Issue`
@@ -66,6 +66,8 @@ impl StateVersion {
     pub const OWNERS: Self = Self(7);
     /// The ledger notes that the PKI has revoked a certificate from this version on.
     pub const FINISHED_REVOCATIONS: Self = Self(7);
+    /// The ledger records the emails of links from this version on.
+    pub const EMAILS: Self = Self(7);
     /// The highest version that this jeton supports.
     pub const NEWEST: Self = Self::OWNERS;
 

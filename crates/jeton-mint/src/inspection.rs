@@ -26,6 +26,8 @@ pub struct Inspection {
     claims: Claims,
     signature: Signature,
     now: UnixSeconds,
+    /// When the link stops working; `None` if the service refuses it.
+    ends_at: Option<UnixSeconds>,
 }
 
 /// What is known about the signature of a token.
@@ -45,7 +47,18 @@ impl Inspection {
         } else {
             verify(token, keys).map_or_else(Signature::Fails, |_| Signature::Holds)
         };
-        Ok(Self { key_id: untrusted.untrusted_key_id(), claims, signature, now })
+        let ends_at = Some(claims.expires_at());
+        Ok(Self { key_id: untrusted.untrusted_key_id(), claims, signature, now, ends_at })
+    }
+
+    /// Returns the claims, which are only as trustworthy as the signature.
+    pub const fn claims(&self) -> &Claims {
+        &self.claims
+    }
+
+    /// Takes the service's word for when the link stops working, or `None` if it is refused.
+    pub const fn set_end(&mut self, ends_at: Option<UnixSeconds>) {
+        self.ends_at = ends_at;
     }
 
     /// Fails if the signature was checked and is not valid.
@@ -102,9 +115,11 @@ impl Inspection {
     }
 
     fn validity(&self) -> String {
-        let expires_at = self.claims.expires_at();
         match self.claims.validate_time(self.now) {
-            Ok(()) => format!("valid, expires {}", Moment::end(expires_at, self.now).relative),
+            Ok(()) => match self.ends_at {
+                Some(at) => format!("valid, expires {}", Moment::end(at, self.now).relative),
+                None => "refused by the service".to_owned(),
+            },
             Err(TimeError::Expired(at)) => {
                 format!("expired {}", Moment::end(at, self.now).relative)
             }
@@ -153,6 +168,7 @@ mod tests {
             claims: minted[0].claims.clone(),
             signature,
             now,
+            ends_at: Some(minted[0].claims.expires_at()),
         }
     }
 

@@ -94,7 +94,8 @@ pub struct LinkContext<'a> {
 
 /// Returns a sentence about a link, and its share link. Every command shows links like this on a
 /// terminal, because the other forms of a link must not be emailed.
-pub fn brief(Minted { kind, claims, links, .. }: &Minted, context: LinkContext<'_>) -> String {
+pub fn brief(minted: &Minted, context: LinkContext<'_>) -> String {
+    let Minted { kind, claims, links, .. } = minted;
     let LinkContext { renews } = context;
     let device = match renews {
         None => String::new(),
@@ -108,7 +109,7 @@ pub fn brief(Minted { kind, claims, links, .. }: &Minted, context: LinkContext<'
         None => "any number of times".to_owned(),
     };
     let network = claims.network.map(|network| format!(" from {network}")).unwrap_or_default();
-    let expiry = local_time::on_paper(claims.expires_at());
+    let expiry = local_time::on_paper(minted.ends_at());
     format!(
         "The {kind}link for {}{device} works {uses}{network}, and expires on {expiry}:\n{}\n",
         claims.user, links.share
@@ -118,7 +119,7 @@ pub fn brief(Minted { kind, claims, links, .. }: &Minted, context: LinkContext<'
 /// Returns the lines of one link. On a terminal the share link leads, because it is the one to
 /// send. Scripts rely on the other order.
 fn block(minted: &Minted, is_terminal: bool) -> String {
-    let Minted { kind, claims, token, links } = minted;
+    let Minted { kind, claims, token, links, .. } = minted;
     let mut facts = Facts::default();
     if is_terminal {
         facts.add("share", &links.share);
@@ -136,7 +137,7 @@ fn block(minted: &Minted, is_terminal: bool) -> String {
     if let Some(network) = claims.network {
         facts.add("network", network.to_string());
     }
-    facts.add("expires", local_time::both(claims.expires_at()));
+    facts.add("expires", local_time::both(minted.ends_at()));
     facts.to_text()
 }
 

@@ -38,6 +38,16 @@ pub struct Minted {
     pub token: Token,
     /// The links that carry the token.
     pub links: Links,
+    /// The end of the user's last day, if the service has one.
+    pub access_until: Option<UnixSeconds>,
+}
+
+impl Minted {
+    /// Returns the date to promise: the link's expiry, or the end of its user's last day.
+    #[must_use]
+    pub fn ends_at(&self) -> UnixSeconds {
+        self.access_until.into_iter().fold(self.claims.expires_at(), Ord::min)
+    }
 }
 
 /// The links of one token. They contain the token, so there is no `Debug`.
@@ -160,7 +170,7 @@ impl Minter {
         };
         let token = self.sign(&claims)?;
         let links = Links::new(&self.public_url, &token);
-        Ok(Minted { kind: order.kind, claims, token, links })
+        Ok(Minted { kind: order.kind, claims, token, links, access_until: None })
     }
 }
 

@@ -115,6 +115,8 @@ pub struct Delivery {
     pub device: Option<DeviceId>,
     /// The uses left, after the one that was spent, if any; `None` if unlimited.
     pub uses_left: Option<u32>,
+    /// When the link stops working: at its expiry, or after the user's last day.
+    pub ends_at: UnixSeconds,
     /// The time by which the token was judged.
     pub judged_at: UnixSeconds,
     /// When the profile stops working: at its certificate's expiry, or after the user's last day.
@@ -251,16 +253,8 @@ impl Redeemer {
         check_time_and_network(claims, time, attempt.client)?;
 
         let standing = self.ledger.standing(token)?;
-        check_standing(standing, time)?;
-        // Counts only grow, so a token that is used up here is used up on every node. Let a retry
-        // through, because its first attempt may have spent the last use.
-        if standing.uses_left(claims.uses) == Some(0) && !attempt.is_repeatable() {
-            return Err(Refusal::UsedUp);
-        }
-        if kind == ProfileKind::Autologin && !standing.autologin_permitted {
-            return Err(Refusal::AutologinDenied);
-        }
-        Ok(CheckedAttempt { attempt, presence, token, kind, standing, now: time.latest })
+        let ends_at = check_standing(standing, kind, claims, time, attempt.is_repeatable())?;
+        Ok(CheckedAttempt { attempt, presence, token, kind, standing, ends_at, now: time.latest })
     }
 
     /// Loads the profile and plans the device's keys. Rejects a profile that could not connect.
@@ -347,6 +341,7 @@ impl Redeemer {
             name: download.name,
             device: prepared.device(id),
             uses_left: spent.uses_left,
+            ends_at: checked.ends_at,
             judged_at: now,
             valid_until: prepared.valid_until(checked),
         })

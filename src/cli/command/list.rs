@@ -6,9 +6,10 @@ use jeton_core::failure::Failure;
 use jeton_core::os::processors;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, ProfileKind, UserName};
-use jeton_ledger::{StateFilter, TokenState};
-use jeton_service::api::tokens::{TokenInfo, TokenList};
+use jeton_ledger::{EmailOutcome, LinkRefusal, StateFilter, TokenState};
+use jeton_service::api::tokens::{EmailInfo, TokenInfo, TokenList};
 use jeton_service::texts::humanize::local_time;
+use serde_json::json;
 
 use crate::cli::choice::one_of;
 use crate::cli::global::Global;
@@ -31,7 +32,8 @@ Examples:
 A link is listed at once if `jeton mint` could reach the service. A link that was minted
 offline is listed only from its first counted use on. The uses of an unlimited link are
 counted only if jeton issues a certificate for each device, so other unlimited offline links
-are never listed. You can still revoke them. Expired links are not listed.
+are never listed. You can still revoke them. Only --state all lists expired links, for a day
+or two.
 
 The default output is a table for people, even in a pipe; in scripts, use --format json or
 csv. The expiry is in UTC and in local time.";
@@ -143,7 +145,7 @@ fn none(query: &TokenFilter) -> &'static str {
     }
 }
 
-/// Omits the state where all tokens are live, and the notes if there are none in the whole list.
+/// Omits the state where all tokens are live, and emails and notes if the whole list has none.
 fn for_people(tokens: &[TokenInfo], state: StateFilter, is_whole: bool) -> Table {
     let mut table = Table::from_items(
         tokens,
@@ -152,14 +154,18 @@ fn for_people(tokens: &[TokenInfo], state: StateFilter, is_whole: bool) -> Table
             ("user", |token| token.user.to_string().into()),
             ("kind", |token| token.profile_type.as_str().into()),
             ("uses left", |token| uses_left(token).into()),
-            ("state", |token| token.state.as_str().into()),
-            ("expires", |token| token.expires_at.to_string().into()),
-            ("local time", |token| local_time::local(token.expires_at).into()),
+            ("state", |token| state_text(token).into()),
+            ("expires", |token| token.end().to_string().into()),
+            ("local time", |token| local_time::local(token.end()).into()),
+            ("email", |token| token.email.as_ref().map(email_text).into()),
             ("note", |token| note(token).into()),
         ],
     );
     if state == StateFilter::Live {
         table = table.without("state");
+    }
+    if is_whole && tokens.iter().all(|token| token.email.is_none()) {
+        table = table.without("email");
     }
     if is_whole && tokens.iter().all(|token| token.note.is_empty()) {
         table = table.without("note");
@@ -183,8 +189,33 @@ fn for_programs(tokens: &[TokenInfo]) -> Table {
             ("note", |token| note(token).into()),
             ("issued_at", |token| token.issued_at.to_string().into()),
             ("expires_at", |token| token.expires_at.to_string().into()),
+            ("refusal", |token| json!(token.refusal)),
+            ("ends_at", |token| json!(token.end())),
+            ("mailed_to", |token| json!(token.email.as_ref().map(|email| &email.to))),
+            ("mailed_at", |token| json!(token.email.as_ref().map(|email| email.at))),
+            ("mail_outcome", |token| json!(token.email.as_ref().map(|email| email.outcome))),
         ],
     )
+}
+
+/// Returns the state of a link for people, to whom `unused` would mean that it works.
+pub(crate) fn state_text(token: &TokenInfo) -> String {
+    match token.hidden_refusal() {
+        None => token.state.as_str().to_owned(),
+        Some(LinkRefusal::Expired) => LinkRefusal::Expired.as_str().to_owned(),
+        Some(refusal) => format!("refused: {}", refusal.as_str()),
+    }
+}
+
+/// Returns the recipient, the time, and the outcome unless the email was sent.
+pub(crate) fn email_text(email: &EmailInfo) -> String {
+    let outcome = match email.outcome {
+        EmailOutcome::Sent => "",
+        EmailOutcome::Unknown => "unconfirmed: ",
+        EmailOutcome::Failed => "FAILED: ",
+    };
+    let to = email.to.as_ref().map(|to| format!("{to} ")).unwrap_or_default();
+    format!("{outcome}{to}at {}", email.at)
 }
 
 fn note(token: &TokenInfo) -> Option<&str> {
@@ -201,12 +232,12 @@ fn uses_left(token: &TokenInfo) -> String {
 
 fn describe_filter(filter: StateFilter) -> PossibleValue {
     let help = match filter {
-        StateFilter::Live => "Unused or in use",
+        StateFilter::Live => "Those that deliver a profile now",
         StateFilter::Only(TokenState::Unused) => "Never used",
         StateFilter::Only(TokenState::InUse) => "Used, with uses left",
         StateFilter::Only(TokenState::UsedUp) => "No uses left",
         StateFilter::Only(TokenState::Revoked) => "Revoked",
-        StateFilter::All => "Every link that has not expired",
+        StateFilter::All => "Every link, even if it is refused or has just expired",
     };
     PossibleValue::new(filter.as_str()).help(help)
 }
@@ -256,7 +287,7 @@ mod tests {
             csv.lines().nth(2),
             Some(
                 "AQEBAQMDAwMDAwMDAwMDAw,3f2a9c01,01010101,bob,autologin,unlimited,0,unlimited,unused,,\
-                 2026-11-23T12:00:00Z,2026-11-23T13:00:00Z"
+                 2026-11-23T12:00:00Z,2026-11-23T13:00:00Z,,2026-11-23T13:00:00Z,,,"
             )
         );
     }

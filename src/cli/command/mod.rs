@@ -2,6 +2,7 @@
 //! function `run`. What they share is in the modules beside this one. Each command also needs a
 //! group in `cli/help.rs`.
 
+mod address_change;
 mod admin_link;
 mod backup;
 mod ca;
@@ -92,7 +93,7 @@ impl CliCommand {
             Self::Mint(args) => mint::run(&args, global),
             Self::Mail(args) => mail::run(&args, global),
             Self::SignIn(args) => sign_in::run(&args, global),
-            Self::Inspect(args) => inspect::run(args, global),
+            Self::Inspect(args) => inspect::run(&args, global),
             Self::List(args) => list::run(args, global),
             Self::Revoke(args) => revoke::run(args, global),
             Self::Status(args) => status::run(&args, global),

@@ -82,49 +82,36 @@ async function correctAnAddress(page, options) {
   await email.fill('maria@example.com');
   await make(dialog);
   await dialog.getByRole('alert').filter({ hasText: 'still go to mario@example.com' }).waitFor();
-  await dialog.getByRole('alert').filter({ hasText: 'An earlier link still works' }).waitFor();
   await auditState(page, options, 'link-to-another-address');
   await dialog.getByRole('link', { name: 'Change the stored address' }).click();
   await dialog.getByLabel('Email address').fill('maria@example.com');
   await dialog.getByRole('button', { name: 'Save' }).click();
-  await dialog.getByText('2 links still work, and may have gone to the former address mario@example.com').waitFor();
-  await dialog.getByText('already sent to the new address, so keep that one').waitFor();
+  await dialog.getByText('Revoked 1 earlier link. Emailed to mario@example.com').waitFor();
   await auditState(page, options, 'replaced-address');
-  await followToLinks(page);
+  await close(dialog);
 
   // No email leaves here, and the page is told that it has failed.
   await page.route('**/api/v1/tokens', async (route) => {
-    const { email: to, language, ...request } = route.request().postDataJSON();
+    const { email: to, language, replaces, ...request } = route.request().postDataJSON();
     const response = await route.fetch({ postData: JSON.stringify(request) });
     await route.fulfill({ response, json: { ...(await response.json()), mail: { to, sent: false, problem: 'refused' } } });
   }, { times: 1 });
   await sendAgain.click();
   await make(dialog);
-  await dialog.getByText('Not revoked: 2 earlier links').waitFor();
+  await dialog.getByText('Not revoked: 1 earlier link').waitFor();
   await close(dialog);
 
   await sendAgain.click();
   assert.equal(await email.inputValue(), 'maria@example.com');
-  assert.equal(await dialog.getByRole('listitem').count(), 3);
+  assert.equal(await dialog.getByRole('listitem').count(), 2);
   await auditState(page, options, 'send-again');
   await make(dialog);
-  await dialog.getByText('Revoked 3 earlier links').waitFor();
+  await dialog.getByText('Revoked 2 earlier links').waitFor();
   assert.equal(await dialog.getByRole('alert').count(), 0);
   await close(dialog);
 }
 
-/** Follows the link of a warning on a user's own page. */
-async function followToLinks(page) {
-  await page.setViewportSize({ width: 360, height: 400 });
-  await page.getByRole('dialog').getByRole('link', { name: /the user.s links/ }).click();
-  await page.getByRole('dialog').waitFor({ state: 'hidden' });
-  await page.waitForFunction(() => document.activeElement.id === 'links');
-  const { y } = await page.locator('#links').boundingBox();
-  assert.ok(y > -1 && y < 400, `the list is at ${y}`);
-  await page.setViewportSize({ width: 1280, height: 900 });
-}
-
-/** The settings are saved even if the links cannot be listed, and a change of case is no change. */
+/** A change of case is no change, and removing the address revokes its link. */
 async function editAnAddress(page, options) {
   const dialog = page.getByRole('dialog');
   const save = async (address) => {
@@ -136,19 +123,8 @@ async function editAnAddress(page, options) {
   await save('Carol@example.com');
   await page.locator('#toasts').getByText('Saved the settings').waitFor();
 
-  await page.route('**/api/v1/tokens?*', (route) => route.fulfill({ json: {} }), { times: 1 });
-  await save('c@example.com');
-  await dialog.getByText('Links may still work, and may have gone to the former address Carol@').waitFor();
-  await close(dialog);
-
-  await page.getByRole('button', { name: 'New Token URL' }).click();
-  await dialog.getByLabel(/^email to/i).fill('carol@example.com');
-  await make(dialog);
-  await followToLinks(page);
-
   await save('');
-  await dialog.getByText('may have gone to the former address c@example.com').waitFor();
-  assert.equal(await dialog.getByText('new address').count(), 0);
+  await dialog.getByText('Revoked 1 earlier link. Emailed to carol@example.com').waitFor();
   await close(dialog);
 }
 

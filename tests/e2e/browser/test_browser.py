@@ -208,10 +208,34 @@ class Browser(Scenarios):
         operator.mint("maria", email="mario@example.com")
         self.run_scenario("invitations", world)
         recipients = sorted(mail["To"].partition("@")[0] for mail in server.mails())
-        self.assertEqual(recipients, ["carol", "carol", "maria", "maria", "mario"])
+        self.assertEqual(recipients, ["carol", "maria", "maria", "mario"])
         links = operator.must("GET", "users/maria")["links"]
         self.assertEqual(sorted(link["state"] for link in links), ["revoked"] * 3 + ["unused"])
-        self.assertEqual(expired(), [])
+        self.assertEqual(expired(), ["carol"], "her link went with her address")
+
+    def test_the_pages_tell_what_has_become_of_a_link(self):
+        def script(command):
+            return "550 5.1.1 no such user" if command.startswith("RCPT TO:<gone") else None
+
+        world = self.issuing_world()
+        configure(world, self.enterContext(ScriptedServer(script)).port)
+        world.serve()
+        operator = Operator(world)
+        operator.mint("eve", lifetime=2, uses=3, note="three tablets")
+        links = {
+            user: operator.mint(user, email=f"{user}@exmaple.com")
+            for user in ("anna", "bert", "beth")
+        }
+        links["finn"] = operator.mint("finn")
+        world.must("user", "allow-autologin", "cleo")
+        operator.mint("cleo", profile_type="autologin")
+        world.must("user", "deny-autologin", "cleo")
+        world.must("user", "set", "dana", "--until", "2d")
+        urls = {
+            user: f"{world.url}/rest/GetProfileViaToken?token={link.token}"
+            for user, link in links.items()
+        }
+        self.run_scenario("link_truth", world, operator=admin_token(world, "operator"), urls=urls)
 
     def test_renewal_links_are_mailed_once_even_after_a_failure(self):
         world = self.issuing_world("mira", "noah")

@@ -14,7 +14,7 @@ NAME_BYTES_MAX = 128
 BODY_BYTES_MAX = 16 * 1024
 WAIT_MAX_S = 30
 NAME_FIELDS = {"user", "username", "users", "staff", "disabled", "addresses", "keep"}
-ADDRESS_FIELDS = {"email", "mailed_to"}
+ADDRESS_FIELDS = {"email", "mailed_to", "corrects"}
 INVISIBLE = re.compile("[\U0001bca0-\U0001bca3\U0001d173-\U0001d17a\U000e0000-\U000e0fff]")
 
 

@@ -44,6 +44,18 @@ impl MailAddress {
         &self.0
     }
 
+    /// Returns `true` if the addresses differ at most in letter case, which mail servers ignore.
+    #[must_use]
+    pub fn is_same(&self, other: &Self) -> bool {
+        self.mailbox() == other.mailbox()
+    }
+
+    /// Returns a key that is equal for addresses that are [the same](Self::is_same).
+    #[must_use]
+    pub fn mailbox(&self) -> String {
+        self.0.to_lowercase()
+    }
+
     /// Returns the parts before and after the `@`.
     #[must_use]
     pub fn parts(&self) -> (&str, &str) {

@@ -38,6 +38,7 @@ impl State {
             registry,
             access,
             owners,
+            emails,
             ..
         } = self.parts;
         let access =
@@ -50,6 +51,7 @@ impl State {
             registry,
             access,
             owners,
+            emails,
             ..Default::default()
         };
         self
@@ -71,6 +73,7 @@ impl State {
         self.parts.verdicts.set_time_back(to);
         self.parts.access.set_time_back(to);
         self.parts.registry.set_time_back(to);
+        self.parts.emails.set_time_back(to);
         let users: Vec<_> = self.registry().last_days().map(|(user, _)| user.clone()).collect();
         for user in &users {
             self.restore_access(user);
@@ -133,6 +136,7 @@ impl State {
         registry.edit_users(|settings| {
             settings.invited_at.take_if(|at| is_past(*at, INVITATIONS_KEPT));
         });
+        self.parts.emails.sweep(&self.tokens, &registry.users);
     }
 }
 

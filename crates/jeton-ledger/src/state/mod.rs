@@ -10,6 +10,7 @@ pub(super) mod accounts;
 mod assigning;
 mod devices;
 pub(super) mod downloads;
+pub(super) mod emails;
 mod event_time;
 mod forgetting;
 mod machines;
@@ -40,6 +41,7 @@ use jeton_core::token::{
 use serde::{Deserialize, Serialize};
 
 use self::access_state::AccessState;
+use self::emails::Emails;
 use self::nodes::NodeRecords;
 use self::owners::Owners;
 use self::registry::Registry;
@@ -100,6 +102,9 @@ pub(super) struct Parts {
     /// Has a section of its own in snapshots.
     #[serde(skip)]
     pub(super) owners: Owners,
+    /// Has a section of its own in snapshots.
+    #[serde(skip)]
+    pub(super) emails: Emails,
 }
 
 /// All revocations.
@@ -140,7 +145,9 @@ impl State {
         parts.access.restart();
         parts.nodes = Arc::new(parts.nodes.without_members(born_at));
         let is_kept = |token: &TokenUse| born_at <= token.record.issued_at;
-        Self::from_parts(parts, self.tokens.iter().filter(is_kept).collect(), self.downloads)
+        let tokens: TokenTable = self.tokens.iter().filter(is_kept).collect();
+        parts.emails.sweep(&tokens, &parts.registry.users);
+        Self::from_parts(parts, tokens, self.downloads)
     }
 
     /// Applies one entry and returns an outcome for each of its commands.

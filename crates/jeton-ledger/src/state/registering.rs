@@ -5,7 +5,10 @@ use jeton_core::token::TokenId;
 
 use super::State;
 use super::registry::Registry;
-use crate::{DeviceRef, LinkDetails, RegistryChange, SignInLimits, TokenRecord, TokenUse};
+use crate::{
+    DeviceRef, EmailOutcome, EmailUpdate, Emails, InvitationTerms, LinkDetails, RegistryChange,
+    SignInLimits, StateVersion, TokenRecord, TokenUse,
+};
 
 /// The address to which state version 5 noted an expired invitation as mailed.
 const PLACEHOLDER: &str = "no-address@jeton.invalid";
@@ -15,6 +18,12 @@ impl State {
     #[must_use]
     pub const fn registry(&self) -> &Registry {
         &self.parts.registry
+    }
+
+    /// Returns the emails of links.
+    #[must_use]
+    pub const fn emails(&self) -> &Emails {
+        &self.parts.emails
     }
 
     /// Returns all links that were recorded or used, including links that have just expired.
@@ -32,6 +41,9 @@ impl State {
             }
             RegistryChange::SetEmail { user, email } => {
                 registry.edit_user(user, |settings| settings.email.clone_from(email));
+                if email.is_none() {
+                    self.parts.emails.forget_language(user);
+                }
             }
             RegistryChange::SetClosedElsewhere { user, is_closed } => {
                 registry.edit_user(user, |settings| settings.closed_elsewhere = *is_closed);
@@ -41,6 +53,7 @@ impl State {
                 self.record_purpose(record, renews.as_ref(), *limits);
             }
             RegistryChange::LinkMailed { token, to } => self.record_mail(*token, to),
+            RegistryChange::RecordEmail(update) => self.record_email(update),
             RegistryChange::SetLabel { device, label } => self.set_label(device, label),
             RegistryChange::Seen { user, device, at } => {
                 self.record_connection(user, device.as_ref(), *at);
@@ -94,6 +107,15 @@ impl State {
         }
     }
 
+    fn record_email(&mut self, update: &EmailUpdate) {
+        let Some(link) = self.token(update.token) else { return };
+        if update.outcome == EmailOutcome::Sent {
+            self.record_mail(update.token, &update.to);
+        }
+        let now = self.event_time();
+        self.parts.emails.record(&link.record.user, update.clone(), now);
+    }
+
     fn record_mail(&mut self, token: TokenId, to: &MailAddress) {
         let Some(link) = self.token(token) else { return };
         let now = self.event_time();
@@ -110,9 +132,13 @@ impl State {
         // The ledger may never learn of the use of an unlimited link.
         if let Some(link) = self.token(token)
             && link.used == 0
-            && link.uses_left().is_some()
+            && let Some(uses) = link.uses_left()
         {
             self.parts.registry.edit_user(&link.record.user, |user| user.invited_at = Some(now));
+            if self.version() >= StateVersion::EMAILS && self.link_details(token).renews.is_none() {
+                let terms = InvitationTerms { kind: link.record.kind, uses, note: link.note };
+                self.parts.emails.set_invitation(&link.record.user, terms);
+            }
         }
     }
 

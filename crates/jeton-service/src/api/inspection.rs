@@ -51,6 +51,10 @@ pub struct Forecast {
     /// When the token expires; `null` if this is not a token.
     #[schema(required = true)]
     pub expires_at: Option<UnixSeconds>,
+    /// When the link stops working, which is before `expires_at` if its user's last day is; `null` if
+    /// it would be refused.
+    #[schema(required = true)]
+    pub ends_at: Option<UnixSeconds>,
     /// When the profile would stop working; `null` if it never expires, or if it would be refused.
     #[schema(required = true)]
     pub profile_valid_until: Option<UnixSeconds>,

@@ -13,6 +13,7 @@ use super::links::{LinkOverview, ProfileOverview};
 use super::plain_note;
 use super::servers::ServerState;
 use super::sign_in::SignInOverview;
+use super::tokens::EarlierLink;
 
 /// A list of devices.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
@@ -169,7 +170,8 @@ pub struct NewUserSettings {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<UnixSeconds>)]
     pub until: Option<Option<UnixSeconds>>,
-    /// The address for renewal emails, or `null` for none.
+    /// The address for renewal emails, or `null` for none. The links that were emailed to any other
+    /// address, or to the removed one, are revoked.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<MailAddress>)]
     pub email: Option<Option<MailAddress>>,
@@ -223,6 +225,9 @@ pub struct ChangedUserSettings {
     /// The code of the user's account at the sign-in provider; missing if none is bound.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
     pub account: Option<String>,
+    /// After a change of `email`: the links that went to a wrong address; missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_links: Vec<EarlierLink>,
     /// Whether jeton did not know the user before.
     pub is_new: bool,
     /// The other users who may be the same person, such as `Mira` for `mira`.

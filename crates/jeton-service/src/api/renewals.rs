@@ -73,15 +73,24 @@ pub struct PlannedRenewal {
     pub user: UserName,
     #[serde(deserialize_with = "plain_note")]
     pub label: Note,
+    /// The operating system that downloaded the profile, as people call it; missing if unknown.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub platform: Option<String>,
     /// When the certificate of the device expires.
     pub expires_at: UnixSeconds,
     pub profile_type: ProfileKind,
     /// The network limit of the device's first link.
     #[schema(required = true)]
     pub network: Option<IpNetwork>,
+    /// The first second at which the user has no access; missing without a last day.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_until: Option<UnixSeconds>,
     /// The stored address of the user.
     #[schema(required = true)]
     pub email: Option<MailAddress>,
+    /// The language that was last chosen for an email to the user; missing if none was.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub language: Option<String>,
     /// Why the device gets no link now; `null` if it gets one.
     #[schema(required = true)]
     pub skipped: Option<RenewalObstacle>,

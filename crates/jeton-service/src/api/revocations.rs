@@ -103,6 +103,12 @@ pub struct RevocationInfo {
     /// If devices with certificates were revoked, how many valid ones it covers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub downloads: Option<usize>,
+    /// For one link that jeton knows: how often it was used.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub used: Option<u32>,
+    /// For one link: the devices from it that can still connect; missing if there are none.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Vec::is_empty")]
+    pub devices: Vec<String>,
 }
 
 /// Which devices the VPN server has to refuse.

@@ -1,11 +1,12 @@
 //! Tokens: listed, recorded and minted.
 
 use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{
     Batch, IpNetwork, KeyId, Lifetime, NewUserName, Nonce, ProfileKind, Token, UnixSeconds,
     UseLimit, UserName,
 };
-use jeton_ledger::{Cursor, Note, TokenState};
+use jeton_ledger::{Cursor, EmailOutcome, LinkRefusal, Note, TokenState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -56,6 +57,71 @@ pub struct TokenInfo {
     pub note: Note,
     pub issued_at: UnixSeconds,
     pub expires_at: UnixSeconds,
+    /// Why a download would be refused now, whatever the `state` is; `null` if it would not.
+    #[schema(required = true)]
+    pub refusal: Option<LinkRefusal>,
+    /// When the link stops working: at `expires_at`, or earlier after its user's last day.
+    #[schema(value_type = UnixSeconds)]
+    pub ends_at: Option<UnixSeconds>,
+    /// The link's latest email; `null` if jeton has recorded none.
+    #[schema(required = true)]
+    pub email: Option<EmailInfo>,
+}
+
+impl TokenInfo {
+    /// Returns when the link stops working. A node of 0.9.2 sends only the expiry.
+    pub fn end(&self) -> UnixSeconds {
+        self.ends_at.unwrap_or(self.expires_at)
+    }
+
+    /// Returns the refusal of a link whose `state` does not show it.
+    pub fn hidden_refusal(&self) -> Option<LinkRefusal> {
+        self.refusal.filter(|_| self.state.has_uses())
+    }
+}
+
+/// An email with a link.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+#[schema(as = LinkEmail)]
+pub struct EmailInfo {
+    /// The recipient; `null` for a viewer.
+    #[schema(required = true)]
+    pub to: Option<MailAddress>,
+    /// When the email was last tried.
+    pub at: UnixSeconds,
+    pub outcome: EmailOutcome,
+    /// The error of that attempt; `null` if there was none, and for a viewer.
+    #[serde(deserialize_with = "plain")]
+    #[schema(required = true)]
+    pub problem: Option<String>,
+}
+
+/// A link that a new one replaces, or that went to an address that has been corrected.
+#[derive(Clone, Debug, Deserialize, Serialize, ToSchema)]
+pub struct EarlierLink {
+    pub id: Nonce,
+    /// Where the link was emailed; `null` if jeton has no record of that.
+    #[schema(required = true)]
+    pub mailed_to: Option<MailAddress>,
+    pub fate: LinkFate,
+    /// How often the link was used; 0 if all its devices have been revoked or have expired.
+    pub used: u32,
+    /// The devices from this link that can still connect. jeton has not revoked them, because the
+    /// mailbox may have been the user's own.
+    #[serde(deserialize_with = "plain")]
+    pub devices: Vec<String>,
+}
+
+/// What has become of an earlier link.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum LinkFate {
+    /// This request has revoked the link.
+    Revoked,
+    /// The link was already used up, expired or revoked.
+    Ended,
+    /// The link still works: its revocation has failed, or jeton does not know where it went.
+    Works,
 }
 
 /// The most tokens in one request to record them. So many fit into a body, however long they are.
@@ -83,8 +149,12 @@ pub(crate) struct NewRecord {
     pub(crate) note: Option<Note>,
 }
 
-/// The most links with details in one request. So many fit into a body, however long they are.
+/// The most links with details in one request. So many fit into a body, unless they have a `problem`
+/// or `corrects`.
 pub const LINK_RECORDS_MAX: usize = 8;
+
+/// The most addresses that one email corrects.
+pub const CORRECTED_MAX: usize = 8;
 
 /// Tokens to record, each with its own details.
 #[derive(Serialize, ToSchema)]
@@ -104,8 +174,25 @@ pub struct LinkRecord {
     pub note: Option<Note>,
     /// The listed name of the user's device that a download with the token replaces.
     pub renews: Option<String>,
-    /// The address that the link was sent to. It is stored unless the user has an address.
+    /// The address that the link is emailed to. Once it is sent, the address is stored unless the
+    /// user has one.
     pub mailed_to: Option<MailAddress>,
+    /// With `mailed_to`: what has become of the email; the default is `sent`. Record `unknown` before
+    /// you send it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outcome: Option<EmailOutcome>,
+    /// With `mailed_to`: the error of an attempt that has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub problem: Option<Note>,
+    /// With `mailed_to`: the language of the email, which renewal emails then use, too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Language>)]
+    pub language: Option<String>,
+    /// If the link's email is `sent`, in this request or an earlier one: the wrong addresses that its
+    /// recipient replaces. The user's links that went there are revoked.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 8)]
+    pub corrects: Vec<MailAddress>,
     /// With `renews`: only if the device has no other renewal link that works, is neither replaced
     /// nor revoked, and its user has access. Of several such requests, at most one succeeds.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -161,6 +248,12 @@ pub struct RecordedToken {
     /// The address that the user's renewal emails go to, if this link was emailed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stored_email: Option<MailAddress>,
+    /// When the link stops working: at `expires_at`, or earlier after its user's last day.
+    #[schema(value_type = UnixSeconds)]
+    pub(crate) ends_at: Option<UnixSeconds>,
+    /// The links that this one replaces; missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_links: Vec<EarlierLink>,
 }
 
 /// A token to mint.
@@ -184,10 +277,12 @@ pub(crate) struct NewToken {
     /// The address to send its share link to, if the node has `[mail]`. It is stored unless the
     /// user has an address.
     pub(crate) email: Option<MailAddress>,
-    /// The language of that email; the default is the first of `share.languages`.
+    /// The language of that email; the default is the one that was last chosen for the user, or else
+    /// the first of `share.languages`.
     pub(crate) language: Option<Language>,
     /// The listed name of the user's device that a download with the token replaces. The device's
-    /// first link gives the defaults of `profile_type` and `network`.
+    /// first link gives the defaults of `profile_type` and `network`. Its other unused renewal links
+    /// are revoked, unless the email fails.
     pub(crate) renews: Option<String>,
     /// With `renews`: only if the device has no other renewal link that works, is neither replaced
     /// nor revoked, and its user has access. Of several such requests, at most one succeeds.
@@ -197,6 +292,10 @@ pub(crate) struct NewToken {
     /// user has no last day. The new profile has the full lifetime.
     #[schema(required = false)]
     pub(crate) include_guests: bool,
+    /// Whether to revoke the user's unused invitations, unless the email fails. An `email` then also
+    /// corrects the user's address, as `POST /api/v1/users/{user}/settings` does.
+    #[schema(required = false)]
+    pub(crate) replaces: bool,
 }
 
 /// A new token, and the links that carry it. This is the only response that has them.

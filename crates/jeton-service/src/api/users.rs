@@ -48,6 +48,9 @@ pub struct UserInfo {
     pub until: Option<UnixSeconds>,
     /// The address for renewal emails; always `null` for a viewer.
     pub email: Option<MailAddress>,
+    /// The language that was last chosen for an email to the user; missing if none was.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub language: Option<String>,
     /// Whether the user is connected; `null` if no VPN server reports that to this node.
     pub connected: Option<bool>,
     /// When the user was last connected; `null` if never, or if that is unknown.
@@ -118,6 +121,9 @@ pub struct UserDetails {
     pub until: Option<UnixSeconds>,
     /// The address for renewal emails; always `null` for a viewer.
     pub email: Option<MailAddress>,
+    /// The language that was last chosen for an email to the user; missing if none was.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub language: Option<String>,
     /// Whether the user is connected; `null` if no VPN server reports that to this node.
     pub connected: Option<bool>,
     /// When the user was last connected; `null` if never, or if that is unknown.

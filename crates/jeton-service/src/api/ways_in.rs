@@ -1,7 +1,7 @@
 //! The ways in that a user still has, and the requests that close them.
 
 use jeton_core::text::plain_fields::plain;
-use jeton_core::token::UserName;
+use jeton_core::token::{Nonce, UserName};
 use jeton_ledger::{CertificateKey, IndexGap, PkiDevice, PkiSerial, RevocationPosition};
 use jeton_openvpn::pki::OlderDetails;
 use serde::{Deserialize, Serialize};
@@ -226,6 +226,9 @@ pub struct DeviceRevocation {
     /// With `position`: the `since` from which its tunnels are counted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<u64>,
+    /// The user's links that still work. A lost phone may have them in its mailbox.
+    #[serde(default)]
+    pub links: Vec<Nonce>,
     /// Why the device can still connect.
     pub open_ways: Vec<WayIn>,
     /// What jeton cannot see.

@@ -1,7 +1,8 @@
 //! Why a mail was not sent, and what follows from that for a run.
 
 use jeton_core::failure::Failure;
-use jeton_core::text::plain_text::one_line;
+use jeton_core::text::plain_text::{one_line, steers};
+use jeton_ledger::{EmailOutcome, Note};
 
 /// The most characters that are shown of what a server or a program said.
 const QUOTE_LEN_MAX: usize = 400;
@@ -60,6 +61,13 @@ impl MailError {
     /// Fits the hint to a sender that tries each mail once.
     pub(super) fn without_retries(self) -> Self {
         Self { hint: self.hint_without_retries.map_or(self.hint, str::to_owned), ..self }
+    }
+
+    /// Returns what the ledger records of this failure. A long error loses its end.
+    pub(crate) fn for_ledger(&self) -> (EmailOutcome, Note) {
+        let outcome = if self.is_in_doubt { EmailOutcome::Unknown } else { EmailOutcome::Failed };
+        let text: String = self.what.chars().filter(|c| !steers(*c)).take(Note::LEN_MAX).collect();
+        (outcome, Note::new(text).unwrap_or_default())
     }
 
     /// Marks the mail as one that may arrive.

@@ -36,7 +36,7 @@ const LEN_MAX: usize = 256 << 20;
 
 /// The place of a mail in a table. It stays the same if lines are added, corrected or sorted.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
-pub(super) struct Addressee {
+pub struct Addressee {
     user: UserName,
     /// In lower case.
     email: String,
@@ -105,7 +105,7 @@ enum JournalError {
 
 impl Addressee {
     pub(super) fn new(user: &UserName, address: &MailAddress) -> Self {
-        Self { user: user.clone(), email: address.as_str().to_lowercase(), repeat: 0 }
+        Self { user: user.clone(), email: address.mailbox(), repeat: 0 }
     }
 }
 
@@ -190,6 +190,16 @@ impl Journal {
     /// Returns the batch of the run that this one continues, so that one revocation covers both.
     pub fn batch(&self, now: UnixSeconds) -> Option<Batch> {
         self.open_batch.filter(|(_, expires_at)| now < *expires_at).map(|(batch, _)| batch)
+    }
+
+    /// Returns `true` unless an earlier run has sent a link, or may have.
+    pub fn is_empty(&self) -> bool {
+        self.links.is_empty()
+    }
+
+    /// Lets this run replace the links that are stale, given their user, ID and whether they were sent.
+    pub fn forget(&mut self, is_stale: impl Fn(&UserName, Nonce, bool) -> bool) {
+        self.links.retain(|to, (link, is_sent)| !is_stale(&to.user, link.id, *is_sent));
     }
 
     /// Returns the path, if the file exists.

@@ -72,7 +72,7 @@ impl Mailer {
         to: &Destination,
         now: UnixSeconds,
     ) -> Result<Letter, MailError> {
-        self.letterhead.link(to, &minted.claims, &minted.links.share, now)
+        self.letterhead.link(to, minted, now)
     }
 
     /// Writes the mail that asks a user to sign in at `page` and replace a device. It has no token.

@@ -17,6 +17,7 @@ use zeroize::Zeroizing;
 use super::error::{MailEffect, MailError};
 use super::settings::MailConfig;
 use crate::api::renewals::RenewalReason;
+use crate::mint::Minted;
 use crate::texts::share::{Language, Sender};
 
 /// The id by which the HTML refers to the logo.
@@ -31,7 +32,7 @@ pub struct Destination {
     pub address: MailAddress,
     name: Option<String>,
     /// `None` for the sender's first language.
-    language: Option<Language>,
+    pub language: Option<Language>,
     renewal: Option<RenewalNotice>,
 }
 
@@ -40,7 +41,11 @@ pub struct Destination {
 pub struct RenewalNotice {
     pub reason: RenewalReason,
     pub expires_at: UnixSeconds,
+    /// The listed name of the device.
+    pub device: String,
     pub label: Note,
+    /// The operating system, as people call it.
+    pub platform: Option<String>,
 }
 
 /// What all mails of one sender have in common.
@@ -90,6 +95,15 @@ impl Destination {
 }
 
 impl RenewalNotice {
+    /// Returns words that differ for each device of a user, even if the labels do not.
+    fn device_title(&self) -> String {
+        let label = Some(self.label.as_str()).filter(|label| !label.is_empty());
+        match label.or(self.platform.as_deref()) {
+            Some(title) => format!("{title} ({})", self.device),
+            None => self.device.clone(),
+        }
+    }
+
     fn text(&self, language: Language, now: UnixSeconds) -> String {
         let id = match self.reason {
             RenewalReason::Due if now < self.expires_at => "renewal-expiring",
@@ -117,16 +131,15 @@ impl Letterhead {
         self.sender.languages.first()
     }
 
-    /// Writes the mail with the share `link` of a token that has `claims`.
+    /// Writes the mail with the share link of `minted`.
     pub(super) fn link(
         &self,
         to: &Destination,
-        claims: &Claims,
-        link: &str,
+        minted: &Minted,
         now: UnixSeconds,
     ) -> Result<Letter, MailError> {
         // With the id of the token, a mail that is sent again is the same mail to a mailbox.
-        self.write(to, Some(claims), link, claims.nonce, now)
+        self.write(to, Some(minted), &minted.links.share, minted.claims.nonce, now)
     }
 
     /// Writes the mail that asks a user to sign in at `page` and replace a device.
@@ -142,7 +155,7 @@ impl Letterhead {
     fn write(
         &self,
         to: &Destination,
-        claims: Option<&Claims>,
+        minted: Option<&Minted>,
         link: &str,
         id: Nonce,
         now: UnixSeconds,
@@ -150,18 +163,17 @@ impl Letterhead {
         let language = to.language.unwrap_or_else(|| self.language());
         // Mail programs show no SVG.
         let logo = self.sender.logo.as_ref().filter(|logo| logo.media_type() != "image/svg+xml");
-        let mut facts = claims.map(|claims| token_facts(claims, language)).unwrap_or_default();
-        if let Some(renewal) = &to.renewal
-            && !renewal.label.is_empty()
-        {
-            facts.insert(0, (language.text("renewal-device"), renewal.label.as_str().to_owned()));
+        let mut facts = minted.map(|minted| token_facts(minted, language)).unwrap_or_default();
+        let device = to.renewal.as_ref().map(RenewalNotice::device_title);
+        if let Some(device) = &device {
+            facts.insert(0, (language.text("renewal-device"), device.clone()));
         }
 
         let mail = LinkMail {
             language,
             name: &self.name,
             person: to.name.as_deref(),
-            claims,
+            claims: minted.map(|minted| &minted.claims),
             link,
             renewal: to.renewal.as_ref().map(|renewal| renewal.text(language, now)),
             facts,
@@ -182,6 +194,8 @@ impl Letterhead {
 
         let subject = if to.renewal.is_some() { "renewal-subject" } else { "mail-subject" };
         let subject = language.message(subject).with("name", &self.name).plain();
+        // Mail programs fold emails with the same subject into one thread.
+        let subject = [Some(subject), device].into_iter().flatten().collect::<Vec<_>>().join(" - ");
         let head = self.head(to, id, now);
         let head = head.subject(subject.replace(steers, ""));
         let head = head.raw_header(header("Content-Language", language.tag()));
@@ -228,9 +242,10 @@ impl Letterhead {
 }
 
 /// Returns the limits of a token, as labels and their values.
-fn token_facts(claims: &Claims, language: Language) -> Vec<(String, String)> {
+fn token_facts(minted: &Minted, language: Language) -> Vec<(String, String)> {
+    let claims = &minted.claims;
     let mut facts = vec![
-        (language.text("valid-until"), language.date(claims.expires_at(), &TimeZone::system())),
+        (language.text("valid-until"), language.date(minted.ends_at(), &TimeZone::system())),
         (language.text("valid-for"), language.uses(claims.uses.count())),
     ];
     facts.extend(claims.network.map(|network| (language.text("works-from"), network.to_string())));

@@ -5,10 +5,12 @@ use std::collections::HashMap;
 use jeton_core::failure::Failure;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{Nonce, UnixSeconds};
+use jeton_ledger::EmailOutcome;
 
 use super::error::{MailEffect, MailError};
 use super::journal::Addressee;
 use super::message::Destination;
+use crate::api::tokens::LinkRecord;
 use crate::mint::Minted;
 use crate::tables::Recipient;
 use crate::texts::share::Language;
@@ -24,11 +26,13 @@ pub struct Posting {
     pub minted: Minted,
     pub to: Destination,
     pub state: PostingState,
-    pub(super) addressee: Addressee,
+    pub addressee: Addressee,
     /// Whether the journal has this link.
     pub(super) is_journaled: bool,
+    /// Whether the journal had this link before this run.
+    pub(super) is_restored: bool,
     /// Whether an attempt, of this run or an earlier one, may have delivered this link.
-    pub(super) may_have_arrived: bool,
+    pub may_have_arrived: bool,
 }
 
 pub enum PostingState {
@@ -88,7 +92,15 @@ pub fn postings(links: Vec<Minted>, destinations: Vec<Destination>) -> Vec<Posti
         let mut addressee = Addressee::new(&minted.claims.user, &to.address);
         addressee.repeat = *repeats.entry(addressee.clone()).and_modify(|n| *n += 1).or_insert(0);
         let state = PostingState::Unsent;
-        Posting { minted, to, state, addressee, is_journaled: false, may_have_arrived: false }
+        Posting {
+            minted,
+            to,
+            state,
+            addressee,
+            is_journaled: false,
+            is_restored: false,
+            may_have_arrived: false,
+        }
     };
     links.into_iter().zip(destinations).map(posting).collect()
 }
@@ -121,6 +133,31 @@ impl Posting {
     /// Returns `true` if the posting's own link is the one that was mailed.
     pub const fn has_sent_link(&self) -> bool {
         self.is_sent() && self.is_journaled
+    }
+
+    /// Returns `true` if the link that counts for this posting comes from the journal.
+    pub const fn is_from_earlier_run(&self) -> bool {
+        self.is_restored || matches!(self.state, PostingState::SentBefore { .. })
+    }
+
+    /// Returns the record that precedes each attempt.
+    pub fn announcement(&self) -> LinkRecord {
+        LinkRecord {
+            mailed_to: Some(self.to.address.clone()),
+            outcome: Some(EmailOutcome::Unknown),
+            ..LinkRecord::new(&self.minted.token)
+        }
+    }
+
+    /// Returns the record of the attempts so far.
+    pub fn result(&self) -> LinkRecord {
+        let (outcome, problem) = self.error().map(MailError::for_ledger).unzip();
+        let outcome = match outcome {
+            _ if self.is_sent() => EmailOutcome::Sent,
+            Some(outcome) if !self.may_have_arrived => outcome,
+            Some(_) | None => EmailOutcome::Unknown,
+        };
+        LinkRecord { outcome: Some(outcome), problem, ..self.announcement() }
     }
 
     pub const fn error(&self) -> Option<&MailError> {

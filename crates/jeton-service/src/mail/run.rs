@@ -13,7 +13,7 @@ use super::journal::Journal;
 use super::mailer::{Courier, Mailer};
 use super::queue::{AfterFailure, EQUAL_REFUSALS_MAX, MailQueue};
 use super::recipients::{Posting, PostingState};
-use crate::mint::{Links, Minted, Minter};
+use crate::mint::{Links, Minter};
 
 /// What a run reports while it goes on.
 pub enum RunEvent<'a> {
@@ -25,16 +25,14 @@ pub enum RunEvent<'a> {
     Retrying(&'a MailError),
 }
 
-/// Is told which links may have arrived. Its errors stop the run.
+/// Is told of each attempt. Its errors stop the run.
 pub trait LinkKeeper {
-    /// Runs before `link` can first arrive. Returns `false` if it is not to be mailed.
-    fn reserve(&mut self, link: &Minted) -> Result<bool, Failure>;
+    /// Runs before each attempt. Returns `false` if the link is not to be mailed.
+    fn reserve(&mut self, posting: &Posting) -> Result<bool, Failure>;
 
-    /// Runs after the mail server has taken the mail.
-    fn confirm(&mut self, posting: &Posting);
-
-    /// Runs if `link` has certainly not arrived, and replaces it for the next attempt.
-    fn withdraw(&mut self, link: &mut Minted) -> Result<(), Failure>;
+    /// Runs after each attempt, whose result is the posting's state. It may replace a link that has
+    /// certainly not arrived.
+    fn settle(&mut self, posting: &mut Posting) -> Result<(), Failure>;
 }
 
 /// One run over a list of postings.
@@ -111,7 +109,8 @@ impl<'a> MailRun<'a> {
             minted.token = minter.sign(&minted.claims).map_err(|error| Failure::bug(&error))?;
             minted.links = Links::new(minter.public_url(), &minted.token);
             minted.kind = link.profile_type;
-            (posting.is_journaled, posting.may_have_arrived) = (true, true);
+            (posting.is_journaled, posting.is_restored, posting.may_have_arrived) =
+                (true, true, true);
         }
         Ok(())
     }
@@ -135,8 +134,7 @@ impl<'a> MailRun<'a> {
             let Some(posting) = unsent.get_mut(mail.place) else { continue };
             thread::sleep(mail.due.saturating_sub(started.elapsed()));
             if let Some(keeper) = &mut keeper
-                && !posting.may_have_arrived
-                && !keeper.reserve(&posting.minted)?
+                && !keeper.reserve(posting)?
             {
                 posting.state = PostingState::Unsent;
                 (self.report)(RunEvent::Handled);
@@ -148,16 +146,14 @@ impl<'a> MailRun<'a> {
                 posting.state = PostingState::Sent;
                 self.journal.sent(&posting.addressee)?;
                 if let Some(keeper) = &mut keeper {
-                    keeper.confirm(posting);
+                    keeper.settle(posting)?;
                 }
                 (self.report)(RunEvent::Handled);
                 continue;
             };
             posting.state = PostingState::Failed(error.clone());
-            if let Some(keeper) = &mut keeper
-                && !posting.may_have_arrived
-            {
-                keeper.withdraw(&mut posting.minted)?;
+            if let Some(keeper) = &mut keeper {
+                keeper.settle(posting)?;
             }
             match queue.fail(mail, &error, started.elapsed()) {
                 AfterFailure::Retry => (self.report)(RunEvent::Retrying(&error)),

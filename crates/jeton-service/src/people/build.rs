@@ -105,7 +105,9 @@ impl PersonsByName {
         for (name, stored) in evidence.settings() {
             let settings = invitation::visible_settings(state, name, stored, evidence.now);
             if settings != UserSettings::default() {
-                self.person(name).settings = settings;
+                let person = self.person(name);
+                person.settings = settings;
+                person.language = state.emails().language(name).and_then(|tag| tag.parse().ok());
             }
         }
     }
@@ -119,13 +121,8 @@ impl PersonsByName {
                 expired.add(token, evidence);
                 continue;
             }
-            let details = state.registry().link(token.record.token);
-            self.person(&token.record.user).links.push(UserLink {
-                state: state.state_of(&token),
-                mailed_at: details.and_then(|details| details.mailed_at),
-                renews: details.and_then(|details| details.renews),
-                token,
-            });
+            let links = &mut self.person(&token.record.user).links;
+            links.push(UserLink::new(token, state, evidence.now));
         }
 
         for (name, link) in expired.missed {

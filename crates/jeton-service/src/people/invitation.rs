@@ -69,14 +69,16 @@ impl Person {
             return None;
         }
 
-        let live_until = self.live_links().map(|link| link.token.record.expires_at).max();
+        let live_until = self.live_links().map(|link| link.answer.ends_at).max();
         if let Some(expires_at) = live_until {
             let is_invited =
-                self.links.iter().any(UserLink::is_waiting) || self.expired_at().is_some();
+                self.live_links().any(UserLink::is_waiting) || self.expired_at().is_some();
             return is_invited.then_some(Invitation { expired: false, expires_at });
         }
         let has_connected = self.devices.is_empty() && self.last_seen.time().is_some();
-        let expires_at = self.expired_at().filter(|_| !has_connected)?;
+        // An unused link that is refused needs a successor, just as an expired one does.
+        let refused_at = self.waiting_links().map(|link| link.token.record.issued_at).max();
+        let expires_at = self.expired_at().or(refused_at).filter(|_| !has_connected)?;
         Some(Invitation { expired: true, expires_at })
     }
 
@@ -103,8 +105,8 @@ impl Person {
     /// Returns `true` if the invitation has ended, and may have been revoked. Emailing a link leaves
     /// the same note as an expiry does, so only a link that the ledger still has proves an expiry.
     pub(crate) fn may_have_revoked_invitation(&self) -> bool {
-        let has_revoked_link = self.links.iter().any(|link| link.state == TokenState::Revoked);
-        self.has_expired_invitation() && (self.missed_link.is_none() || has_revoked_link)
+        let has_refused_link = self.links.iter().any(|link| link.state != TokenState::UsedUp);
+        self.has_expired_invitation() && (self.missed_link.is_none() || has_refused_link)
     }
 
     pub(crate) fn has_expired_invitation(&self) -> bool {

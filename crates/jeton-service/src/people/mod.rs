@@ -29,6 +29,7 @@ mod build;
 mod connected;
 pub mod connections;
 mod device;
+pub(crate) mod earlier_links;
 mod evidence;
 pub(crate) mod findings;
 mod index;

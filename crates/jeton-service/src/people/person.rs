@@ -2,11 +2,13 @@
 
 use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use jeton_ledger::{
-    DeviceId, LastDayState, State, TokenRecord, TokenState, TokenUse, UserSettings,
+    DeviceId, LastDayState, LinkAnswer, LinkEmail, ListedToken, State, TokenRecord, TokenState,
+    TokenUse, UserSettings,
 };
 
 use super::device::{Device, Sighting};
 use crate::api::people::{DeviceSource, DeviceState};
+use crate::texts::share::Language;
 
 /// Anyone with a profile, a device, a recorded link or a setting.
 #[derive(Clone, Debug)]
@@ -17,6 +19,8 @@ pub struct Person {
     pub(crate) may_autologin: bool,
     pub is_blocked: bool,
     pub settings: UserSettings,
+    /// The language that was last chosen for an email to the user.
+    pub(crate) language: Option<Language>,
     /// The recorded links that have not expired.
     pub links: Vec<UserLink>,
     /// The latest link that has expired unused, unless the user has downloaded a profile since.
@@ -34,15 +38,23 @@ pub struct Person {
 pub struct UserLink {
     pub token: TokenUse,
     pub state: TokenState,
+    pub answer: LinkAnswer,
+    pub email: Option<LinkEmail>,
     pub mailed_at: Option<UnixSeconds>,
     /// The device that a download replaces.
     pub renews: Option<DeviceId>,
 }
 
 impl UserLink {
-    /// Returns `true` if the link has uses left and is not revoked.
+    pub(super) fn new(token: TokenUse, state: &State, now: UnixSeconds) -> Self {
+        let details = state.registry().link(token.record.token).copied().unwrap_or_default();
+        let ListedToken { token, state, answer, email } = state.listed(token, now);
+        Self { token, state, answer, email, mailed_at: details.mailed_at, renews: details.renews }
+    }
+
+    /// Returns `true` if the link delivers a profile now.
     pub(crate) const fn is_live(&self) -> bool {
-        self.state.is_live()
+        self.answer.refusal.is_none()
     }
 }
 
@@ -75,6 +87,7 @@ impl Person {
             may_autologin: false,
             is_blocked: false,
             settings: UserSettings::default(),
+            language: None,
             links: Vec::new(),
             missed_link: None,
             devices: Vec::new(),

@@ -126,10 +126,13 @@ fn entry(person: &Person, device: &Device, skipped: Option<RenewalObstacle>) -> 
         device: device.name(),
         user: person.name.clone(),
         label: device.details.label.clone(),
+        platform: device.details.platform().title().map(str::to_owned),
         expires_at: device.expires_at,
         profile_type: device.renewal_kind(),
         network: device.renewal_network(),
+        access_until: person.until(),
         email: person.settings.email.clone(),
+        language: person.language.map(|language| language.to_string()),
         skipped,
         profile_valid_until: None,
     }

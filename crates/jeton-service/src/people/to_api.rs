@@ -17,6 +17,7 @@ impl Person {
             ready: None,
             until: self.until(),
             email,
+            language: self.language.map(|language| language.to_string()),
             invitation: self.invitation(),
             links: self.live_links().count(),
             devices: self.working_devices().count(),

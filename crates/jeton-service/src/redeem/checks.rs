@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use jeton_core::profile::{Profile, ProfileError};
 use jeton_core::token::{Claims, ProfileKind, UnixSeconds, UserName};
-use jeton_ledger::{Standing, TimeRange};
+use jeton_ledger::{LinkAnswer, LinkRefusal, Standing, TimeRange};
 use jeton_openvpn::findings::Stops;
 
 use super::refusal::Refusal;
@@ -37,21 +37,31 @@ pub(super) fn check_time_and_network(
     outside.map_or(Ok(()), |network| Err(Refusal::OutsideNetwork(network)))
 }
 
-/// Checks that the token is not revoked or older than the ledger, and that its user has access.
-pub(super) fn check_standing(standing: Standing, time: TimeRange) -> Result<(), Refusal> {
-    if standing.revoked {
-        return Err(Refusal::Revoked);
-    }
-    if standing.before_ledger {
+/// Checks that the link delivers a profile according to its `standing`, and returns until when.
+pub(super) fn check_standing(
+    standing: Standing,
+    kind: ProfileKind,
+    claims: &Claims,
+    time: TimeRange,
+    is_repeatable: bool,
+) -> Result<UnixSeconds, Refusal> {
+    let LinkAnswer { refusal, ends_at } =
+        standing.answer(kind, claims.uses, claims.expires_at(), time.latest);
+    let Some(refusal) = refusal else { return Ok(ends_at) };
+    Err(match refusal {
+        // Counts only grow, so a token that is used up here is used up on every node. Let a retry
+        // through, because its first attempt may have spent the last use.
+        LinkRefusal::UsedUp if is_repeatable && standing.permits(kind) => return Ok(ends_at),
         // A ledger may have been created while the clock was ahead.
-        let is_certain = time.earliest == time.latest;
-        return Err(if is_certain { Refusal::BeforeLedger } else { Refusal::ClockUncertain });
-    }
-    match standing.access_until {
-        Some(until) if until <= time.earliest => Err(Refusal::AccessEnded),
-        Some(until) if until <= time.latest => Err(Refusal::ClockUncertain),
-        Some(_) | None => Ok(()),
-    }
+        LinkRefusal::BeforeLedger if time.earliest != time.latest => Refusal::ClockUncertain,
+        LinkRefusal::AccessEnded if time.earliest < ends_at => Refusal::ClockUncertain,
+        LinkRefusal::Expired => Refusal::Expired(claims.expires_at()),
+        LinkRefusal::Revoked => Refusal::Revoked,
+        LinkRefusal::BeforeLedger => Refusal::BeforeLedger,
+        LinkRefusal::AccessEnded => Refusal::AccessEnded,
+        LinkRefusal::UsedUp => Refusal::UsedUp,
+        LinkRefusal::AutologinDenied => Refusal::AutologinDenied,
+    })
 }
 
 /// Refuses a profile that cannot connect.

@@ -21,6 +21,8 @@ pub(super) struct CheckedAttempt<'a> {
     pub(super) token: &'a Arc<VerifiedToken>,
     pub(super) kind: ProfileKind,
     pub(super) standing: Standing,
+    /// When the link stops working.
+    pub(super) ends_at: UnixSeconds,
     /// The time at which the token was checked. All later steps use it, too.
     pub(super) now: UnixSeconds,
 }

@@ -1,9 +1,9 @@
 //! Records links, and lets only one of several runs renew a device.
 
-use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{IpNetwork, TokenId};
 use jeton_ledger::{
-    DeviceRef, Ledger, LedgerError, Note, RegistryChange, Revocation, TokenRecord, Unavailable,
+    DeviceRef, EmailOutcome, EmailUpdate, Ledger, LedgerError, Note, RegistryChange, Revocation,
+    TokenRecord, Unavailable,
 };
 use moka::policy::EvictionPolicy;
 use moka::sync::Cache;
@@ -129,16 +129,18 @@ async fn store_renewal(
     ledger.register(vec![change]).await
 }
 
-/// Notes that a recorded link was mailed, and returns the address that its user has now. Does
-/// nothing until all nodes can store addresses.
-pub(crate) async fn store_mailing(
+/// Records an email of a link. Until all nodes can do that, stores only that one was sent.
+pub(crate) async fn store_email(
     ledger: &dyn Ledger,
-    link: &TokenRecord,
-    to: MailAddress,
-) -> Result<Option<MailAddress>, LedgerError> {
-    match ledger.register(vec![RegistryChange::LinkMailed { token: link.token, to }]).await {
-        Err(LedgerError::Unavailable(Unavailable::OldMember)) => return Ok(None),
-        stored => stored?,
+    update: EmailUpdate,
+) -> Result<(), LedgerError> {
+    let sent = RegistryChange::LinkMailed { token: update.token, to: update.to.clone() };
+    let sent = (update.outcome == EmailOutcome::Sent).then_some(sent);
+    for change in [RegistryChange::RecordEmail(update)].into_iter().chain(sent) {
+        match ledger.register(vec![change]).await {
+            Err(LedgerError::Unavailable(Unavailable::OldMember)) => {}
+            stored => return stored,
+        }
     }
-    Ok(ledger.copy().state.registry().user(&link.user).and_then(|user| user.email.clone()))
+    Ok(())
 }

@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 
 use jeton_core::token::{Nonce, TokenId, TrustedKeys as _, UserName};
-use jeton_ledger::{DownloadRecord, DownloadRule, State, StateFilter, TokenQuery};
+use jeton_ledger::{
+    DownloadRecord, DownloadRule, State, StateFilter, TokenQuery, TokenRecord, TokenUse,
+};
 use tokio::task::spawn_blocking;
 
 use super::Service;
@@ -37,13 +39,33 @@ impl Service {
         };
         let matched = downloads > 0 || self.names_known(new, &state).await;
 
+        let link = match new {
+            NewRevocation::Token(RevokeToken { token, .. }) => self.find_link(&state, *token),
+            NewRevocation::Batch(_)
+            | NewRevocation::User(_)
+            | NewRevocation::Key(_)
+            | NewRevocation::Download(_) => None,
+        };
+        let devices = match link.as_ref().filter(|link| link.used > 0) {
+            Some(link) => self.working_devices_from(&link.record).await,
+            None => Vec::new(),
+        };
+
         RevocationInfo {
+            used: link.map(|link| link.used),
+            devices,
             position: new.ends_downloads().then(|| state.access().position().0),
             matched: Some(matched),
             did_you_mean: if matched { None } else { self.similar(new, &state).await },
             downloads: (has_index && new.ends_downloads()).then_some(downloads),
             ..info
         }
+    }
+
+    async fn working_devices_from(&self, link: &TokenRecord) -> Vec<String> {
+        let people = self.people_around(std::slice::from_ref(&link.user)).await.ok();
+        let person = people.as_ref().and_then(|people| people.user(&link.user));
+        person.map(|person| person.working_devices_from(link.token.nonce)).unwrap_or_default()
     }
 
     /// Returns `true` if the revocation names a link, batch, user or key that this node knows.
@@ -91,7 +113,7 @@ impl Service {
         let state = self.ledger.copy().state;
         let rule = DownloadRule::Token(nonce);
         let of_device = state.downloads().named_by(&rule).next().map(|one| one.user.clone());
-        of_device.or_else(|| self.user_of_link(&state, nonce))
+        of_device.or_else(|| Some(self.find_link(&state, nonce)?.record.user))
     }
 
     /// Returns the name of the device, if the revocation is of one download that is listed as a device.
@@ -102,15 +124,12 @@ impl Service {
     }
 
     fn knows_link(&self, state: &State, nonce: Nonce) -> bool {
-        self.user_of_link(state, nonce).is_some()
+        self.find_link(state, nonce).is_some()
     }
 
-    fn user_of_link(&self, state: &State, nonce: Nonce) -> Option<UserName> {
+    fn find_link(&self, state: &State, nonce: Nonce) -> Option<TokenUse> {
         let keys = self.redeemer.keys.keyring();
-        let link = keys
-            .iter()
-            .find_map(|(_path, key)| state.token(TokenId { key_id: key.key.id(), nonce }));
-        link.map(|link| link.record.user)
+        keys.iter().find_map(|(_path, key)| state.token(TokenId { key_id: key.key.id(), nonce }))
     }
 
     async fn lists_user(&self, user: &UserName) -> bool {

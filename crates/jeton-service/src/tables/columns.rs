@@ -287,7 +287,7 @@ impl Columns {
         OrderRow { order, other_cells, recipient: self.recipient(line, options.note) }
     }
 
-    fn recipient(&self, line: &TableLine<'_>, note: Option<Note>) -> Recipient {
+    pub(super) fn recipient(&self, line: &TableLine<'_>, note: Option<Note>) -> Recipient {
         let cell = |at| Some(without_apostrophe(line.cell(at))).filter(|cell| !cell.is_empty());
         let email = if self.email.is_some() {
             cell(self.email)

@@ -13,6 +13,7 @@ use std::mem;
 use std::path::Path;
 
 use jeton_core::failure::Failure;
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{NewUserName, UnixSeconds, UserName};
 
@@ -107,6 +108,16 @@ impl Orders<'_> {
         let rows = given.chain(self.table.iter().flat_map(|table| table.rows()));
         rows.filter(|row| {
             !row.as_ref().is_ok_and(|it| self.left_out.contains(it.order.user.name()))
+        })
+    }
+
+    /// Returns the user and the address in each row of the table, even in those that get no link.
+    pub fn addresses(&self) -> impl Iterator<Item = (UserName, MailAddress)> {
+        self.table.iter().flat_map(|table| {
+            table.people.people().flatten().filter_map(|(person, line)| {
+                let cell = table.columns.recipient(&line, None).email?;
+                Some((person.user.into(), MailAddress::with_name(&cell).ok()?.1))
+            })
         })
     }
 

@@ -170,7 +170,7 @@ impl<'a> Card<'a> {
             site: site(links),
             batch: claims.nonce.batch().to_string(),
             last_step: last_step(*kind, design.passwords),
-            expires: language.date(claims.expires_at(), zone),
+            expires: language.date(minted.ends_at(), zone),
             uses: language.uses(claims.uses.count()),
             network: claims.network.map(|network| language.isolated(&network.to_string())),
             qr: QrDrawing::for_paper(&links.scan)?,

@@ -12,6 +12,7 @@ mod revoke;
 use clap::{Args, Subcommand};
 use jeton_core::failure::Failure;
 
+pub(super) use self::revoke::revoke_named;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::notice;

@@ -75,7 +75,7 @@ pub(super) struct RenewArgs {
     #[arg(long)]
     mail: bool,
 
-    /// Language of the emails, such as de [default: the first of `share.languages`]
+    /// Language of the emails, such as de [default: each user's, or the first of `share.languages`]
     #[arg(long, value_name = "LANG", requires = "mail")]
     language: Option<Language>,
 
@@ -183,7 +183,10 @@ fn mint(
     let orders = renewals.iter().map(|renewal| order(renewal, lifetime));
     let orders = orders.collect::<Result<Vec<_>, _>>()?;
     let batch = Batch(random::bytes()?);
-    let links = minter.mint(&orders, batch, now, random::fill)?;
+    let mut links = minter.mint(&orders, batch, now, random::fill)?;
+    for (link, renewal) in links.iter_mut().zip(renewals) {
+        link.access_until = renewal.access_until;
+    }
     check_that_one_works(&links, recorder)?;
     Ok(RenewalLinks { links, batch, minter })
 }
@@ -242,9 +245,12 @@ impl RenewArgs {
         let notice = RenewalNotice {
             reason: self.selection.reason(),
             expires_at: renewal.expires_at,
+            device: renewal.device.clone(),
             label: renewal.label.clone(),
+            platform: renewal.platform.clone(),
         };
-        Some(Destination::new(renewal.email.clone()?, None, self.language).renewing(Some(notice)))
+        let language = self.language.or_else(|| renewal.language.as_deref()?.parse().ok());
+        Some(Destination::new(renewal.email.clone()?, None, language).renewing(Some(notice)))
     }
 
     fn reminder(&self, renewal: &PlannedRenewal) -> Option<Reminder> {
@@ -385,7 +391,7 @@ impl RenewArgs {
             .unzip();
         renew_report::overtaken(renewals.len() - postings.len());
         if let Some(failure) = &records.unconfirmed {
-            output::warn(format!("an emailed link is not listed as sent: {}", failure.reason()));
+            output::warn(format!("an email is not recorded: {}", failure.reason()));
         }
         results.append(mailing::table(&postings).with_others(&["device".to_owned()], &devices));
         self.with_resumption(mailing::conclude(&postings, &journal, sent))

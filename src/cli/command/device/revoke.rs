@@ -1,6 +1,8 @@
 //! `jeton device revoke`: revokes one device, from jeton or from the PKI.
 
+use clap::{Args as _, FromArgMatches as _};
 use jeton_core::failure::Failure;
+use jeton_core::text::counted;
 use jeton_service::api::verdict::VerdictQuery;
 use jeton_service::node::config::Config;
 
@@ -25,8 +27,8 @@ still connect, or the revocation failed.";
 
 /// Revoke one device, such as a lost phone, and disconnect it
 ///
-/// This cannot be undone. The user's other devices and links keep working. jeton lists the user's
-/// replaced and outdated profiles, because the lost phone may hold them, too.
+/// This cannot be undone. The user's other devices and links keep working. jeton lists those links,
+/// and the user's replaced and outdated profiles, because the lost phone may hold them, too.
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct RevokeDeviceArgs {
@@ -39,6 +41,18 @@ pub(super) struct RevokeDeviceArgs {
     /// Output format
     #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
     format: ChangeFormat,
+}
+
+/// Does what `jeton device revoke NAME` does without options.
+pub(in crate::cli) fn revoke_named(
+    name: &str,
+    node: &AdminClient,
+    config: &Config,
+) -> Result<(), Failure> {
+    let command = RevokeDeviceArgs::augment_args(clap::Command::new("revoke"));
+    let matches = command.try_get_matches_from(["revoke", "--", name]);
+    let args = matches.and_then(|matches| RevokeDeviceArgs::from_arg_matches(&matches));
+    run(&args.map_err(|error| Failure::bug(&error))?, node, config)
 }
 
 pub(super) fn run(
@@ -62,5 +76,13 @@ pub(super) fn run(
     })?;
     let json = result.to_json([&recorded]).pop();
     output::show_change(args.format, result.text().trim_end(), &json)?;
+    if !recorded.links.is_empty() {
+        let ids = Vec::from_iter(recorded.links.iter().map(ToString::to_string)).join(" ");
+        output::remark(&format!(
+            "{} still has {} that a lost device may find in its mailbox. To revoke: jeton revoke {ids}",
+            recorded.user,
+            counted(recorded.links.len(), "working link")
+        ));
+    }
     result.conclude()
 }

@@ -18,7 +18,7 @@ use jeton_service::texts::share::Sender;
 
 use super::blocked::BlockedOrders;
 use super::mailing::{Mailed, Mailing};
-use super::service::{MintService, SentLinks};
+use super::service::{MintService, ShownLinks};
 use super::{MintArgs, sheet_file, show};
 use crate::cli::global::Global;
 use crate::cli::minting;
@@ -52,7 +52,7 @@ impl MintArgs {
         orders.remarks.iter().for_each(|remark| output::remark(remark));
         minting::remark_on_devices(global, orders);
         minting::remark_on_certificate(global);
-        service.map_or(Ok(()), |service| service.record(&shown).map(drop))
+        service.map_or(Ok(()), |service| service.record(&shown))
     }
 
     /// Shows each part of the links while the next one is minted. Returns the tokens and their
@@ -63,9 +63,9 @@ impl MintArgs {
         count: usize,
         other_columns: &[String],
         are_kept: bool,
-    ) -> Result<SentLinks, Failure> {
+    ) -> Result<ShownLinks, Failure> {
         let mut is_first = true;
-        let mut kept = SentLinks::default();
+        let mut kept = ShownLinks::default();
         let bar = if output::is_to_file() {
             progress::bar(count, "minting")
         } else {
@@ -97,8 +97,8 @@ impl MintArgs {
         Ok(kept)
     }
 
-    /// Mails the links. Shows and records each mailed link, even if other mails failed. Returns a
-    /// remark on the stored addresses.
+    /// Mails the links, and shows each mailed link even if other mails failed. Returns a remark on the
+    /// stored addresses.
     pub(super) fn mail(
         &self,
         mailing: Mailing,
@@ -109,18 +109,14 @@ impl MintArgs {
         service: Option<&MintService>,
     ) -> Result<Option<String>, Failure> {
         orders.remarks.iter().for_each(|remark| output::remark(remark));
-        let Mailed { part, addresses, result } =
-            mailing.send(minter, parts, self.format.is_some(), blocked)?;
+        let Mailed { part, remark, result } =
+            mailing.send(minter, parts, self.format.is_some(), blocked, service)?;
         let count = part.links.len();
-        let parts = Box::new(iter::once(Ok(part)));
-        let shown = self.show(parts, count, &orders.other_columns, true)?;
+        self.show(Box::new(iter::once(Ok(part))), count, &orders.other_columns, false)?;
         if self.shows_download_links() {
             minting::remind_of_share_link();
         }
-        let mailed = SentLinks { addresses, has_several_orders: orders.count > 1, ..shown };
-
-        let recorded = service.map_or(Ok(None), |service| service.record(&mailed));
-        result.and(recorded)
+        result.map(|()| remark)
     }
 
     /// Returns how the sheet looks. A machine that only mints may have no configuration.

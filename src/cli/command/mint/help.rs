@@ -12,6 +12,7 @@ Examples:
   jeton mint --user alice --mail alice@example.com     # email the share link
   jeton mint --user alice --mail                       # to her stored address
   jeton mint --csv people.csv --mail                   # to each address in the column email
+  jeton mint --csv people.csv --mail --without-device  # a week later, to those who still need one
   jeton mint --csv people.csv > links.csv              # a link for each line, in one batch
   jeton mint --csv export.xlsx --dry-run               # who would get what
   jeton mint --csv entra.csv --user-column mail        # name the column of the users

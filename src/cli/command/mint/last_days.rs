@@ -7,6 +7,7 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_service::api::people::{ChangedUserSettings, LAST_DAYS_MAX, NewLastDay, NewUserSettings};
 use jeton_service::mint::access_end::AccessEnd;
 use jeton_service::tables::orders_csv::Orders;
+use jeton_service::tables::{MintedPart, MintedParts};
 use jeton_service::texts::humanize::local_time;
 
 use crate::cli::command::user::set::{revoked_then, warnings};
@@ -60,6 +61,19 @@ fn name(stored: ChangedUserSettings, until: UnixSeconds) {
 
     // A first link makes a new user, which is no sign of a typing error here.
     warnings(&ChangedUserSettings { is_new: false, ..stored }).iter().for_each(output::report);
+}
+
+/// Tells each link of `parts` the last day of its user, so that nothing promises a later date.
+pub(super) fn limit<'a>(
+    parts: impl Iterator<Item = Result<MintedPart, Failure>> + Send + 'a,
+    last_days: &'a BTreeMap<UserName, UnixSeconds>,
+) -> MintedParts<'a> {
+    Box::new(parts.map(|mut part| {
+        for link in part.iter_mut().flat_map(|part| &mut part.links) {
+            link.access_until = last_days.get(&link.claims.user).copied();
+        }
+        part
+    }))
 }
 
 /// Says what [`store`] would do.

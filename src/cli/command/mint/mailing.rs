@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use clap::{Args, ValueHint};
 use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
-use jeton_core::os::clock::SystemClock;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::durable;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::safe_for_terminal;
@@ -25,7 +25,10 @@ use jeton_service::texts::humanize::local_time;
 use jeton_service::texts::share::Language;
 
 use super::blocked::BlockedOrders;
+use super::email_records::EmailRecords;
+use super::known_links::KnownLinks;
 use super::service::MintService;
+use super::stored_addresses;
 use crate::cli::global::Global;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::table::Table;
@@ -57,6 +60,10 @@ pub(super) struct MailingArgs {
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     #[arg(requires = "mail", conflicts_with = "users")]
     journal: Option<PathBuf>,
+
+    /// Ask nothing, and keep a device that came from a link to an address that the table has corrected
+    #[arg(long, requires = "mail")]
+    yes: bool,
 }
 
 /// The addresses of a run, which have passed their check.
@@ -65,14 +72,17 @@ pub(super) struct Mailing {
     destinations: Vec<Destination>,
     /// `None` for the users on the command line.
     journal: Option<Journal>,
+    /// `None` unless the run is for a table, and the service has listed its links.
+    known: Option<KnownLinks>,
+    may_ask: bool,
 }
 
 /// What a run has sent, and how it ended.
 pub(super) struct Mailed {
     /// The links that were sent, in this run or an earlier one.
     pub(super) part: MintedPart,
-    /// The address of each of these links.
-    pub(super) addresses: Vec<MailAddress>,
+    /// Says where renewal emails go.
+    pub(super) remark: Option<String>,
     pub(super) result: Result<(), Failure>,
 }
 
@@ -114,7 +124,13 @@ impl MailingArgs {
                 (destinations, Some(Journal::open(&path)?))
             }
         };
-        Ok(Some(Mailing { config, destinations, journal }))
+        let known = service.filter(|_| journal.is_some()).and_then(|service| {
+            let known = KnownLinks::fetch(orders, service.recorder.node());
+            known
+                .map_err(|error| output::warn(format!("addresses are not corrected: {error}")))
+                .ok()
+        });
+        Ok(Some(Mailing { config, destinations, journal, known, may_ask: !self.yes }))
     }
 }
 
@@ -134,10 +150,10 @@ fn stored_destinations(
     let mut destinations = Vec::new();
     for row in orders.rows() {
         let user = UserName::from(row?.order.user);
-        let stored = match service.recorder.node().user(&user) {
-            Ok(details) => details.email,
+        let (stored, own_language) = match service.recorder.node().user(&user) {
+            Ok(details) => (details.email, details.language.and_then(|tag| tag.parse().ok())),
             // A first link is for a name that the service does not know yet.
-            Err(ClientError::Refused { status: 404, .. }) => None,
+            Err(ClientError::Refused { status: 404, .. }) => (None, None),
             Err(error) => return Err(error.into()),
         };
         let address = stored.ok_or_else(|| {
@@ -149,7 +165,7 @@ fn stored_destinations(
                 ),
             )
         })?;
-        destinations.push(Destination::new(address, None, language));
+        destinations.push(Destination::new(address, None, language.or(own_language)));
     }
     Ok(destinations)
 }
@@ -182,6 +198,20 @@ impl Mailing {
         self.journal.as_ref()?.batch(now)
     }
 
+    /// Drops from the journal the links that have to be replaced, which are all that were sent if the
+    /// run `starts_over`. Returns `true` if some are left.
+    pub(super) fn continue_journal(&mut self, starts_over: bool) -> bool {
+        let Some(journal) = &mut self.journal else { return false };
+        if let Some(known) = &self.known {
+            journal.forget(|user, id, is_sent| {
+                // A revocation by hand stands. One by a correction that is now undone does not.
+                let needs_link = !is_sent || known.has_misdirected_link(user);
+                (is_sent && starts_over) || (needs_link && known.is_revoked(user, id))
+            });
+        }
+        !journal.is_empty()
+    }
+
     /// Mails the links of `parts`, except to blocked users. Shows what became of each, unless the
     /// links `are_shown` instead.
     pub(super) fn send(
@@ -190,6 +220,7 @@ impl Mailing {
         parts: MintedParts<'_>,
         are_shown: bool,
         blocked: &BlockedOrders,
+        service: Option<&MintService>,
     ) -> Result<Mailed, Failure> {
         let mailer = self.config.mailer(minter.public_url())?;
         let mut all = MintedPart::default();
@@ -207,7 +238,14 @@ impl Mailing {
         let is_table = self.journal.is_some();
         let mut journal = self.journal.unwrap_or_default();
         let advice = is_table.then_some(HOW_TO_RESUME);
-        let result = send(&mailer, minter, &mut journal, &mut postings, None, advice)?;
+        let notes = postings.iter().zip(&all.recipients);
+        let notes = notes.filter_map(|(it, row)| Some((it.addressee.clone(), row.note.clone()?)));
+        let mut records = service.map(|service| EmailRecords::new(service, notes.collect()));
+        let keeper = records.as_mut().map(|records| records as &mut dyn LinkKeeper);
+        let result = send(&mailer, minter, &mut journal, &mut postings, keeper, advice)?;
+        let recorded = records.as_mut().map_or(Ok(()), |records| {
+            records.complete(&postings, self.known.as_ref(), self.may_ask.then_some(&self.config))
+        });
         // The table of results, if there is one, lists these as unsent.
         if are_shown || !is_table {
             report_untried(&postings);
@@ -221,19 +259,18 @@ impl Mailing {
             output::show(&if is_table { table(&postings).to_csv()? } else { facts(&postings) })?;
         }
 
+        let remark = records.and_then(|it| stored_addresses::compare(&postings, &it.stored));
         let mut part = MintedPart::default();
-        let mut addresses = Vec::new();
         for ((posting, cells), recipient) in
             postings.into_iter().zip(all.other_cells).zip(all.recipients)
         {
             if posting.has_sent_link() {
-                addresses.push(posting.to.address);
                 part.links.push(posting.minted);
                 part.other_cells.push(cells);
                 part.recipients.push(recipient);
             }
         }
-        Ok(Mailed { part, addresses, result })
+        Ok(Mailed { part, remark, result: result.and(recorded) })
     }
 }
 
@@ -350,6 +387,10 @@ pub(in crate::cli) fn conclude(
     };
     output::remark(&format!("Emailed {sent} of {}{before}.", counted(postings.len(), "link")));
 
+    if let Some(remark) = dates_of_repeat(postings, SystemClock.now()) {
+        output::remark(&remark);
+    }
+
     let batches: BTreeSet<_> =
         postings.iter().filter_map(Posting::mailed).map(|(id, _)| id.batch()).collect();
     for batch in batches {
@@ -362,7 +403,8 @@ pub(in crate::cli) fn conclude(
     {
         let path = shell::path(path);
         output::remark(&format!(
-            "These people are not emailed again. To send them new links, first: rm {path}"
+            "These people are not emailed again. --without-device invites those who still need a \
+             link. To send everyone a new one, first: rm {path}"
         ));
     }
 
@@ -375,6 +417,22 @@ pub(in crate::cli) fn conclude(
         (Ok(()), Some(first)) => Err(Failure::say(format!("{left} not emailed"), first.hint())),
         (Ok(()), None) => Ok(()),
     }
+}
+
+/// Says when the emailed links stop working, if some are from an earlier run with other options.
+fn dates_of_repeat(postings: &[Posting], now: UnixSeconds) -> Option<String> {
+    postings.iter().find(|posting| posting.is_from_earlier_run())?;
+    let ends = postings.iter().filter(|posting| posting.is_sent()).filter_map(|posting| {
+        Some(posting.minted.access_until.into_iter().fold(posting.mailed()?.1, Ord::min))
+    });
+    let (first, last) = (ends.clone().min()?, ends.max()?);
+    let verb = if last <= now { "expired" } else { "expire" };
+    let [first, last] = [first, last].map(local_time::on_paper);
+    Some(if first == last {
+        format!("The emailed links {verb} on {last}.")
+    } else {
+        format!("The emailed links {verb} between {first} and {last}.")
+    })
 }
 
 /// Adds to the hint of a run's `failure` that a repeat continues the run.
@@ -390,7 +448,7 @@ fn facts(postings: &[Posting]) -> String {
         facts.add("mailed", to.address.as_str());
         facts.add("id", minted.claims.nonce.to_string());
         facts.add("batch", minted.claims.nonce.batch().to_string());
-        facts.add("expires", local_time::both(minted.claims.expires_at()));
+        facts.add("expires", local_time::both(minted.ends_at()));
     }
     facts.to_text()
 }

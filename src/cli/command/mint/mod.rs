@@ -2,8 +2,10 @@
 
 mod blocked;
 mod dry_run;
+mod email_records;
 mod handing_out;
 mod help;
+mod known_links;
 mod last_days;
 pub(super) mod mailing;
 mod outlook;
@@ -32,7 +34,7 @@ use jeton_service::mint::permission::Permissions;
 use jeton_service::node::config::{Config, source};
 use jeton_service::tables::orders_csv::Orders;
 use jeton_service::tables::staff_table::StaffColumns;
-use jeton_service::tables::{MintedParts, TableOptions, mint_in_parts, orders_csv};
+use jeton_service::tables::{TableOptions, mint_in_parts, orders_csv};
 use jeton_service::texts::share::Language;
 
 use self::blocked::BlockedOrders;
@@ -59,7 +61,7 @@ const CARDS_MAX: usize = 100_000;
 pub(crate) struct MintArgs {
     /// User of the profile; repeat the option to mint a link for each
     #[arg(long = "user", value_name = "USER", value_parser = link_args::user_name)]
-    #[arg(conflicts_with_all = ["TableArgs", "LeaverArgs", "include_disabled"])]
+    #[arg(conflicts_with_all = ["TableArgs", "LeaverArgs", "include_disabled", "without_device"])]
     users: Vec<NewUserName>,
 
     /// CSV file or .xlsx workbook with one person on each line, or `-` for stdin; see below
@@ -75,6 +77,10 @@ pub(crate) struct MintArgs {
     /// Also mint for accounts that the table calls disabled, such as those that start later
     #[arg(long)]
     include_disabled: bool,
+
+    /// Skip the users who have a working device or link, and email the others again
+    #[arg(long)]
+    without_device: bool,
 
     /// Check everything and show who would get what, but mint nothing
     #[arg(long)]
@@ -175,13 +181,9 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     let has_lost_key = service.is_some_and(|service| service.warn_of_lost_keys(&orders));
     let blocked = args.withhold(&mut orders, &mut last_days, service, now)?;
     let csv = args.csv.as_deref();
-    let mailing = args.mailing.open(csv, &orders, args.language, service, global)?;
+    let mut mailing = args.mailing.open(csv, &orders, args.language, service, global)?;
     if args.dry_run {
-        let has_appliance = match service {
-            Some(service) => service.limits.ends_only_links,
-            None => global.loaded().is_ok_and(Config::has_appliance),
-        };
-        last_days::preview(&last_days, has_appliance);
+        last_days::preview(&last_days, ends_only_links(service, global));
         return dry_run::show(&orders, args.format, now).and_then(|()| blocked.conclude());
     }
 
@@ -193,10 +195,14 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
         }
     }
 
+    let is_repeat = mailing.as_mut().is_some_and(|it| it.continue_journal(args.without_device));
     let resumed = mailing.as_ref().and_then(|mailing| mailing.batch(now));
     let batch = resumed.unwrap_or(Batch(random::bytes()?));
+    for stored in service.iter().flat_map(|service| &service.limits.last_days) {
+        last_days.entry(stored.user.clone()).or_insert(stored.until);
+    }
     let mint_at =
-        |at| Box::new(mint_in_parts(&minter, orders.rows(), batch, at)) as MintedParts<'_>;
+        |at| last_days::limit(mint_in_parts(&minter, orders.rows(), batch, at), &last_days);
     let (parts, CheckedLink { outlook, dates }) = match service.filter(|_| !args.unchecked) {
         Some(service) => service.mint_checked(mint_at, now, &blocked, has_permissions)?,
         None => (mint_at(now), CheckedLink::default()),
@@ -214,8 +220,8 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     if let Some(config) = args.own_config(global).filter(|_| args.qr) {
         refused::warn_of_codes(&orders, config, now);
     }
-    // A resumed run keeps its earlier links, which have other dates.
-    let dates = dates.filter(|_| resumed.is_none() && args.save.is_none() && !args.is_brief());
+    // A repeated run keeps its earlier links, and has stated their dates.
+    let dates = dates.filter(|_| !is_repeat && args.save.is_none() && !args.is_brief());
     let remarks: Vec<_> = dates.into_iter().chain(addresses).collect();
     if !remarks.is_empty() {
         output::remark(&remarks.join(" "));
@@ -226,6 +232,13 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
         service.warn(&outlook, url, has_lost_key);
     }
     blocked.conclude()
+}
+
+fn ends_only_links(service: Option<&MintService>, global: &Global) -> bool {
+    match service {
+        Some(service) => service.limits.ends_only_links,
+        None => global.loaded().is_ok_and(Config::has_appliance),
+    }
 }
 
 impl MintArgs {
@@ -368,6 +381,9 @@ impl MintArgs {
             None => Orders::given(self.users.iter().map(order).collect(), check)?,
         };
 
+        if self.without_device {
+            known_links::keep_without_device(&mut orders, service)?;
+        }
         if self.sheet.is_some() && orders.count > CARDS_MAX {
             let error = format!("{} cards are more than the limit of {CARDS_MAX}", orders.count);
             return Err(Failure::say(error, "split the table; nothing was minted"));

@@ -6,7 +6,7 @@ use jeton_core::failure::Failure;
 use jeton_core::token::NewUserName;
 use jeton_service::tables::MintedParts;
 
-use super::service::{MintService, SentLinks};
+use super::service::{MintService, ShownLinks};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::client::saving::ProfileFile;
@@ -32,8 +32,7 @@ pub(super) fn run(
     for part in parts {
         for link in part?.links {
             let file = ProfileFile::reserve(path)?;
-            let sent = SentLinks { tokens: vec![link.token.clone()], ..SentLinks::default() };
-            service.record(&sent)?;
+            service.record(&ShownLinks { tokens: vec![link.token.clone()], notes: Vec::new() })?;
             file.download(&link.token, global.loaded()?)?;
             let (user, path) = (link.claims.user, path.display());
             output::show(&format!("Saved the profile for {user} as {path}. Keep it private.\n"))?;

@@ -10,7 +10,6 @@ use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
-use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Token, UnixSeconds, UserName};
@@ -21,7 +20,6 @@ use jeton_service::api::inspection::Forecast;
 use jeton_service::api::notice::ServiceNotice;
 use jeton_service::api::people::ProblemInfo;
 use jeton_service::api::problem_names::WAY_IN_OPEN;
-use jeton_service::api::tokens::LinkRecord;
 use jeton_service::api::users::{UserInfo, UserList};
 use jeton_service::mint::Minted;
 use jeton_service::mint::order_check::OrderCheck;
@@ -33,31 +31,25 @@ use jeton_service::texts::humanize::local_time;
 
 use super::blocked::BlockedOrders;
 use super::outlook::LinkOutlook;
-use super::stored_addresses;
 use crate::cli::terminal::{output, progress};
 use crate::cli::{minting, notice};
 use crate::client::recording::Recorder;
-use crate::client::{AdminClient, ClientError, START_HINT};
+use crate::client::{AdminClient, ClientError, FIRST_ANSWER_TIME, START_HINT};
 
-/// How long `mint` waits for the first answer of a service that it does not need.
-const FIRST_ANSWER_TIME: Duration = Duration::from_secs(1);
-
-/// How long it waits for each later answer, which may follow a write to the disk.
+/// How long `mint` waits for each answer but the first, which may follow a write to the disk.
 const ANSWER_TIME: Duration = Duration::from_secs(10);
 
 /// Recording more links takes long enough to be interrupted.
 const QUICK_RECORDS_MAX: usize = 1_000;
 
 /// The most names for which the service is asked one by one, which spares it a list of all users.
-const SINGLE_QUESTIONS_MAX: usize = 16;
+pub(super) const SINGLE_QUESTIONS_MAX: usize = 16;
 
 /// A service that has answered.
 pub(super) struct MintService {
     pub(super) recorder: Recorder,
     /// Whether a failure of the service fails the command.
     pub(super) is_required: bool,
-    /// `false` for jeton 0.2.0 and older, which stores no addresses.
-    knows_users: bool,
     pub(super) limits: AccessLimits,
 }
 
@@ -69,15 +61,11 @@ pub(super) struct CheckedLink {
     pub(super) dates: Option<String>,
 }
 
-/// The links that were shown or mailed.
+/// The links that were shown.
 #[derive(Default)]
-pub(super) struct SentLinks {
+pub(super) struct ShownLinks {
     pub(super) tokens: Vec<Token>,
     pub(super) notes: Vec<Option<Note>>,
-    /// Empty unless the links were mailed.
-    pub(super) addresses: Vec<MailAddress>,
-    /// Whether the run is for more links than one, however many of them it has emailed.
-    pub(super) has_several_orders: bool,
 }
 
 /// Returns `true` if `name` has a profile on this machine, or is a user whom the service knows.
@@ -112,12 +100,7 @@ impl MintService {
     }
 
     fn new(recorder: Recorder, is_required: bool, limits: Option<AccessLimits>) -> Self {
-        Self {
-            recorder,
-            is_required,
-            knows_users: limits.is_some(),
-            limits: limits.unwrap_or_default(),
-        }
+        Self { recorder, is_required, limits: limits.unwrap_or_default() }
     }
 
     /// Returns the users whom `names` may mean, or all users if there are no names.
@@ -223,9 +206,8 @@ impl MintService {
         }
     }
 
-    /// Records the links, and the addresses that they were mailed to. Returns a remark on these.
-    pub(super) fn record(&self, links: &SentLinks) -> Result<Option<String>, Failure> {
-        let SentLinks { tokens, notes, addresses, has_several_orders } = links;
+    /// Records links that were shown.
+    pub(super) fn record(&self, ShownLinks { tokens, notes }: &ShownLinks) -> Result<(), Failure> {
         let bar = if tokens.len() > QUICK_RECORDS_MAX {
             output::remark(
                 "Recording the links. If this is interrupted, all links still work, but \
@@ -236,32 +218,14 @@ impl MintService {
             ProgressBar::hidden()
         };
 
-        let recorded = if self.knows_users && !addresses.is_empty() {
-            let mailed = tokens.iter().zip(notes).zip(addresses);
-            let records = mailed.map(|((token, note), address)| LinkRecord {
-                note: note.as_ref().or_else(|| self.recorder.note()).cloned(),
-                mailed_to: Some(address.clone()),
-                ..LinkRecord::new(token)
-            });
-            self.recorder.record_links(&records.collect::<Vec<_>>(), &bar)
-        } else {
-            self.recorder.record(tokens, notes, &bar).map(|()| Vec::new())
-        };
+        let recorded = self.recorder.record(tokens, notes, &bar);
         bar.finish_and_clear();
-
         match recorded {
-            Ok(answers) => Ok(stored_addresses::compare(
-                tokens,
-                addresses,
-                *has_several_orders,
-                &answers,
-                self.recorder.node(),
-            )),
             Err(failure) if !self.is_required => {
                 remark_unrecorded(&failure);
-                Ok(None)
+                Ok(())
             }
-            Err(failure) => Err(failure),
+            recorded => recorded,
         }
     }
 }
@@ -281,7 +245,7 @@ pub(super) fn remark_unrecorded(cause: &Failure) {
 
 fn dates_remark(link: &Minted, profile_valid_until: Option<UnixSeconds>) -> String {
     let claims = &link.claims;
-    let expiry = local_time::on_paper(claims.expires_at());
+    let expiry = local_time::on_paper(link.ends_at());
     let remark = format!("The link for {} expires on {expiry}.", claims.user);
     let Some(until) = profile_valid_until else { return remark };
 

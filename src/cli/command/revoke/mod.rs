@@ -153,6 +153,10 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
         output::remark(&format!("If this machine signs with it, also run: jeton key retire {key}"));
     }
     let Some(judged) = judged else {
+        let devices: Vec<_> = done.iter().flat_map(|(_, info)| info.devices.clone()).collect();
+        if !devices.is_empty() {
+            output::remark(&format!("Already downloaded, and still valid: {}", devices.join(", ")));
+        }
         if may_have_devices(&done, &node, &config.keys.trusted) {
             output::remark(&devices_remark(which.user.as_ref(), node.has_appliance()));
         }

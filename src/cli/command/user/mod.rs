@@ -103,7 +103,7 @@ fn dispatch(command: UserCommand, node: &AdminClient, config: &Config) -> Result
     match command {
         UserCommand::List(args) => list::run(&args, node),
         UserCommand::Show(args) => show::run(&args, node),
-        UserCommand::Set(args) => set::run(args, node),
+        UserCommand::Set(args) => set::run(args, node, config),
         UserCommand::Block(args) => match &args.csv {
             Some(path) => block_table::run(path, &args, node, config),
             None => block::block(&args, node, config),

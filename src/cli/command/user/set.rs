@@ -9,10 +9,11 @@ use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_service::api::people::{ChangedUserSettings, NewUserSettings};
 use jeton_service::mint::access_end::{AccessEnd, AccessEndError};
+use jeton_service::node::config::Config;
 use jeton_service::sign_in::AccountCode;
 use jeton_service::texts::humanize::local_time;
 
-use crate::cli::address_change::FormerAddress;
+use crate::cli::command::address_change;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
@@ -46,7 +47,7 @@ pub(super) struct UserSetArgs {
     #[arg(long, value_name = "WHEN", group = "setting", value_parser = parse_until)]
     until: Option<Removable<AccessEnd>>,
 
-    /// The address for renewal emails, or `none`
+    /// The address for renewal emails, or `none`. Revokes the links that were emailed elsewhere
     #[arg(long, value_name = "ADDRESS", group = "setting", value_parser = parse_email)]
     email: Option<Removable<MailAddress>>,
 
@@ -62,6 +63,10 @@ pub(super) struct UserSetArgs {
     /// Remove the binding to a company account; the user's devices stay valid
     #[arg(long, group = "setting", conflicts_with = "adopt")]
     unbind: bool,
+
+    /// Ask nothing, and keep a device that came from a link to another address
+    #[arg(long)]
+    yes: bool,
 
     /// Output format
     #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
@@ -81,7 +86,7 @@ fn parse_email(text: &str) -> Result<Removable<MailAddress>, NotAnAddress> {
     Ok(Removable(if is_none { None } else { Some(MailAddress::pasted(text)?) }))
 }
 
-pub(super) fn run(args: UserSetArgs, node: &AdminClient) -> Result<(), Failure> {
+pub(super) fn run(args: UserSetArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
     let until = args.until.map(|Removable(until)| until.as_ref().map(moment).transpose());
     let new = NewUserSettings {
         until: until.transpose()?,
@@ -102,8 +107,8 @@ pub(super) fn run(args: UserSetArgs, node: &AdminClient) -> Result<(), Failure> 
     }
 
     for user in &args.user {
-        let former_address = new.email.as_ref().and_then(|_| FormerAddress::look_up(user, node));
         let mut changed = node.set_user(user, &new)?;
+        address_change::warn_of_use(user, &changed.earlier_links);
         output::show_change(args.format, describe(&new, &changed), &changed)?;
         if args.unbind {
             output::remark(&format!(
@@ -116,8 +121,9 @@ pub(super) fn run(args: UserSetArgs, node: &AdminClient) -> Result<(), Failure> 
             changed.ends_only_links = false;
         }
         warnings(&changed).iter().for_each(output::report);
-        if let Some(warning) = former_address.and_then(|it| it.warning(changed.email.as_ref())) {
-            output::report(&warning);
+        address_change::report(user, &changed.earlier_links)?;
+        if !args.yes && args.format == ChangeFormat::Text {
+            address_change::offer_revocation(&changed.earlier_links, node, config)?;
         }
     }
     Ok(())

@@ -9,7 +9,7 @@ use jeton_service::api::users::{Invitation, UserConnection, UserDetails, UserLin
 use jeton_service::texts::humanize::{byte_size, local_time};
 use serde_json::json;
 
-use crate::cli::command::device;
+use crate::cli::command::{device, list};
 use crate::cli::terminal::format::InspectFormat;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::output;
@@ -88,7 +88,7 @@ fn for_people(user: &UserDetails) -> String {
 
     let links = match user.links.as_slice() {
         [] => "No recorded links.\n".to_owned(),
-        links => links_table(links).to_text(),
+        links => links_table(links).to_text() + &email_problems(links),
     };
     let devices = match user.devices.as_slice() {
         [] => "No devices.\n".to_owned(),
@@ -117,15 +117,26 @@ fn connections_table(connections: &[UserConnection]) -> Table {
     )
 }
 
+/// Returns a line for each email that has failed. The errors are too long for the table.
+fn email_problems(links: &[UserLinkInfo]) -> String {
+    let problems = links.iter().filter_map(|UserLinkInfo { token, .. }| {
+        Some(format!("The email of {}: {}\n", token.id, token.email.as_ref()?.problem.as_ref()?))
+    });
+    problems.collect()
+}
+
 fn links_table(links: &[UserLinkInfo]) -> Table {
     let table = Table::from_items(
         links,
         &[
             ("link", |link| json!(link.token.id)),
-            ("state", |link| json!(link.token.state)),
+            ("state", |link| json!(list::state_text(&link.token))),
             ("uses_left", |link| json!(link.token.uses_left)),
-            ("expires", |link| json!(link.token.expires_at)),
-            ("mailed", |link| json!(link.mailed_at)),
+            ("expires", |link| json!(link.token.end())),
+            ("mailed", |link| match &link.token.email {
+                Some(email) => json!(list::email_text(email)),
+                None => json!(link.mailed_at),
+            }),
             ("renews", |link| json!(link.renews)),
             ("note", |link| json!(link.token.note)),
         ],

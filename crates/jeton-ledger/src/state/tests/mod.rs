@@ -2,6 +2,7 @@
 
 mod access;
 mod devices;
+mod emails;
 mod event_time;
 mod nodes;
 mod owners;

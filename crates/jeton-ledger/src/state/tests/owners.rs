@@ -118,6 +118,13 @@ fn commands_and_snapshots_of_version_7_keep_their_bytes() {
         request(RevocationCause::Block),
         RegistryChange::RevokedInPki(pki_device(1)),
         assign("alice", "anna"),
+        RegistryChange::RecordLink {
+            record: link(1),
+            note: "phone".parse().unwrap(),
+            renews: None,
+            limits: None,
+        },
+        emails::email(crate::EmailOutcome::Sent, Some("de")),
     ];
     let mut ledger = TestLedger::new();
     let changes =

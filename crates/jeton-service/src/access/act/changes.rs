@@ -142,6 +142,7 @@ impl Access {
             user: device.user.clone(),
             since,
             position,
+            links: Vec::new(),
             open_ways: Vec::new(),
             doubts: Vec::new(),
             verdict: None,

@@ -56,7 +56,7 @@ pub(super) fn respond(
 fn head(delivery: &Delivery) -> HttpResponse {
     profile_head(delivery)
         .append_header((USES_LEFT, delivery.uses_left_text()))
-        .append_header((EXPIRES, delivery.token.claims().expires_at().to_string()))
+        .append_header((EXPIRES, delivery.ends_at.to_string()))
         .body(body::None::new())
 }
 

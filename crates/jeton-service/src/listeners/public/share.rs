@@ -255,7 +255,7 @@ fn render(
         kind: kind_texts(listener, delivery),
         uses_left: delivery.uses_left,
         uses_unit: language.message("uses-unit").count("count", uses).plain(),
-        expires: language.end(claims.expires_at(), listener.now()),
+        expires: language.end(delivery.ends_at, listener.now()),
         profile_end: delivery.valid_until.map(|until| language.end(until, listener.now())),
         network: claims.network.map(|network| language.isolated(&network.to_string())),
         needs: vendor_client.map(str::to_owned).or_else(|| {

@@ -9,6 +9,8 @@ const PAGE: &str = "https://vpn.example.com/account";
 
 fn reminder(user: &str) -> Reminder {
     let notice = RenewalNotice {
+        device: "alice.4f3c2a10".to_owned(),
+        platform: None,
         reason: RenewalReason::Due,
         expires_at: UnixSeconds::new(THEN + 86_400),
         label: "phone".parse().unwrap(),

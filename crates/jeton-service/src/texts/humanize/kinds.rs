@@ -1,7 +1,7 @@
 //! The kinds of profile and the states of links, in words for operators.
 
 use jeton_core::token::ProfileKind;
-use jeton_ledger::TokenState;
+use jeton_ledger::{LinkRefusal, TokenState};
 
 /// A profile kind in words.
 #[derive(Clone, Copy, Debug)]
@@ -54,6 +54,19 @@ impl Titled for TokenState {
             Self::InUse => "In use",
             Self::UsedUp => "Used up",
             Self::Revoked => "Revoked",
+        }
+    }
+}
+
+impl Titled for LinkRefusal {
+    fn title(self) -> &'static str {
+        match self {
+            Self::Expired => "The link has expired",
+            Self::Revoked => "The link is revoked",
+            Self::BeforeLedger => "The link is older than this ledger",
+            Self::AccessEnded => "The user's last day has passed",
+            Self::UsedUp => "The link is used up",
+            Self::AutologinDenied => "The user is not allowed autologin",
         }
     }
 }

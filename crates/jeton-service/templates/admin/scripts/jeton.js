@@ -7,7 +7,7 @@ import { compareStaff } from "./bulk.js";
 import { open } from "./dialogs.js";
 import { $, busy, errorLines, showToast } from "./dom.js";
 import { refresh } from "./lists.js";
-import { addUser, chooseUser, closeLinks, copy, discardLinks, newLink, renew, sendAgain, showUserLinks } from "./new_link.js";
+import { addUser, chooseUser, closeLinks, copy, discardLinks, newLink, renew, sendAgain } from "./new_link.js";
 import * as owners from "./owners.js";
 import { mailRenewals, remind } from "./renewals.js";
 import * as revoking from "./revoking.js";
@@ -44,11 +44,6 @@ document.addEventListener("click", async (event) => {
   } catch (error) {
     showToast(...errorLines(error), true);
   }
-});
-
-document.addEventListener("click", (event) => {
-  const link = event.target.closest("dialog a[data-to-links]");
-  if (link) showUserLinks(event, link);
 });
 
 updateTimes();

@@ -1,7 +1,8 @@
 // The dialogs that create a link, for a user, a new user or a renewal, and show it once.
 import { api, ApiError, FieldError, userPath } from "./api.js";
-import { open, openForm } from "./dialogs.js";
+import { open, openForm, showOutcome } from "./dialogs.js";
 import { $, $$, deviceName, message, showError, showToast, subject, withUnit } from "./dom.js";
+import { describeEarlier, usedLink } from "./earlier_links.js";
 import { finder, swap } from "./lists.js";
 import { formatDate, MINUTE_MS, untilFrom, updateTimes } from "./times.js";
 
@@ -37,7 +38,7 @@ export async function chooseUser(button) {
 function openForUser(button, { user, shown, email, mayAutologin }) {
   const title = `New Token URL for ${shown}`;
   const parts = hasPasswords() || mayAutologin ? ["email", "kind"] : ["email"];
-  openCreateDialog(button, { title, email, parts, mayAutologin }, { identify: () => ({ user }) });
+  openCreateDialog(button, { title, user, email, parts, mayAutologin }, { identify: () => ({ user }) });
 }
 
 /** Returns `false` if the server asks for no password, so that all kinds of profile work alike. */
@@ -51,23 +52,32 @@ export async function sendAgain(pressed) {
   if (!(await swap())) return;
   const button = findButton();
   if (!button) {
-    showToast("That invitation is no longer waiting.", "The page is now up to date.");
+    await explainEndedInvitation(pressed);
     return;
   }
 
   const { user, shown, email } = subject(button);
-  const { kind, kindTitle, network, uses, note } = button.dataset;
+  const { kind, kindTitle, lostAutologin, network, uses, note } = button.dataset;
   const earlier = $$("li", $("template", button).content.cloneNode(true));
   const replaces = earlier.length
     ? `The new link replaces ${earlier.length === 1 ? "this unused link" : "these unused links"}, which jeton then revokes:`
     : "The new link replaces the one that no longer works.";
-  $("[data-replaces]", createDialog).textContent = kindTitle ? `The profile type stays ${kindTitle}. ${replaces}` : replaces;
+  const sentences = [
+    lostAutologin === undefined ? kindTitle && `The profile type stays ${kindTitle}.` : `${shown} may no longer have autologin, so the profile type is now User-locked.`,
+    createForm.email && email && "Another address also corrects the stored one.",
+    replaces,
+  ];
+  $("[data-replaces]", createDialog).textContent = sentences.filter(Boolean).join(" ");
   $("[data-replaced]", createDialog).replaceChildren(...earlier);
   updateTimes(createDialog);
 
   const parts = ["email", "resending", ...(network === undefined ? ["unknown-network"] : [])];
-  const settings = { title: `Send again to ${shown}`, email, parts, hours: INVITATION_HOURS, replaced: earlier.map(({ dataset }) => dataset.id) };
-  openCreateDialog(button, settings, { identify: () => ({ user, profile_type: kind }), finish: (token) => revokeEarlier(earlier, token) });
+  const settings = { title: `Send again to ${shown}`, user, email, parts, hours: INVITATION_HOURS };
+  const finish = ({ mail }) => {
+    const kept = `Not revoked: ${withUnit(earlier.length, "earlier link")}. You can revoke links on the user's page.`;
+    return mail?.sent === false && earlier.length > 0 && message("p", "remark", kept, "jeton keeps them if the new link was not emailed.");
+  };
+  openCreateDialog(button, settings, { identify: () => ({ user, profile_type: kind, replaces: true }), finish });
   createForm.uses.value = uses;
   createForm.note.value = note;
   createForm.network.value = network ?? "";
@@ -75,23 +85,26 @@ export async function sendAgain(pressed) {
   createForm.email?.focus();
 }
 
-/** Revokes the `earlier` links, unless the email with the new `token` has failed. Returns what to tell the reader. */
-async function revokeEarlier(earlier, token) {
-  if (earlier.length === 0) return undefined;
-  const notRevoked = (count, why) => message("p", "remark", `Not revoked: ${withUnit(count, "earlier link")}. You can revoke links on the user's page.`, why);
-  if (token.mail?.sent === false) return notRevoked(earlier.length, "jeton keeps them if the new link was not emailed.");
-
-  const revoke = ({ dataset }) => api("POST", "revocations", { token: dataset.id, expires_at: dataset.expires });
-  const failures = (await Promise.allSettled(earlier.map(revoke))).filter(({ status }) => status === "rejected");
-  if (failures.length) return notRevoked(failures.length, failures[0].reason.message);
-  return message("p", "good", `Revoked ${withUnit(earlier.length, "earlier link")}.`);
+/** Says why the invitation of the outdated button `pressed` is gone. A stranger may have used it. */
+async function explainEndedInvitation(pressed) {
+  const { user } = subject(pressed);
+  const ids = $$("li", $("template", pressed).content).map(({ dataset }) => dataset.id);
+  const { links, devices } = await api("GET", `users/${encodeURIComponent(user)}`);
+  const used = links.filter(({ id, used: count }) => count > 0 && ids.includes(id));
+  const warnings = used.flatMap(({ id, email }) => {
+    const own = devices.filter(({ download, state }) => download?.startsWith(`${id}/`) && state !== "revoked");
+    return own.length ? [usedLink(user, { mailed_to: email?.to, devices: own.map(({ name }) => name) })] : [];
+  });
+  const title = "That invitation is no longer waiting";
+  if (warnings.length) showOutcome(pressed, title, warnings);
+  else showToast(`${title}.`, "The page is now up to date.");
 }
 
 export function renew(button) {
   const device = subject(button);
   const isGuest = button.dataset.isGuest === "true";
   const parts = ["email", "renewal", ...(isGuest ? ["guest"] : [])];
-  const settings = { title: `Renew ${deviceName(device)}`, email: device.email, parts, hours: INVITATION_HOURS };
+  const settings = { title: `Renew ${deviceName(device)}`, user: device.user, email: device.email, parts, hours: INVITATION_HOURS };
   const identify = () => {
     const { lasting } = createForm;
     if (isGuest && !lasting.checked) throw new FieldError("lasting", "This is a guest's device", "Set a last day first, or select Renew for the full lifetime");
@@ -178,8 +191,8 @@ let usualHours;
 
 /** Opens the form with the optional `parts`. `identify` returns the fields that say whose link it is, and
  * `undo` takes back what it has stored if no link comes of it. `finish` runs once the link is shown, and
- * may return a paragraph to show with it. It also deals with the links whose IDs are in `replaced`. */
-function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAutologin = false, replaced = [] }, { identify, undo, finish }) {
+ * may return a paragraph to show with it. */
+function openCreateDialog(opener, { title, user, parts, email = "", hours = 1, mayAutologin = false }, { identify, undo, finish }) {
   $("h2", createDialog).textContent = title;
   for (const part of $$("[data-part]", createDialog)) {
     part.hidden = !parts.includes(part.dataset.part);
@@ -190,17 +203,18 @@ function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAuto
   $("#why-not").hidden = mayAutologin;
 
   openForm(createDialog, opener, async (_, { isOpen }) => {
-    const { token, earlier } = await createLink(identify, undo, isOpen);
+    const token = await createLink(identify, undo, isOpen);
     if (token) {
-      showLinks(token, opener, earlier.filter((id) => !replaced.includes(id)));
+      showLinks(token, opener);
       const remark = await finish?.(token);
-      if (remark && $("[data-link]", linksDialog).value === token.share_url) $("[data-remarks]", linksDialog).replaceChildren(remark);
+      if (remark && $("[data-link]", linksDialog).value === token.share_url) $("[data-remarks]", linksDialog).append(remark);
       // The reader has closed the dialog already.
       else if (remark) showToast(remark.firstChild.textContent, "", remark.className !== "good");
     }
     swap();
   });
   usualHours = hours;
+  lookUpLastDay(user);
   if (createForm.email) createForm.email.value = email;
   updateForm();
   createForm.hours.focus();
@@ -210,16 +224,15 @@ function openCreateDialog(opener, { title, parts, email = "", hours = 1, mayAuto
 // How many links are being created. Leaving the page would hide whether they exist.
 let underWay = 0;
 
-/** Creates the link that the form describes, and returns it with the IDs of its user's `earlier` links.
- * Returns no `token`, and leaves no working link, if the reader has canceled meanwhile. */
+/** Creates the link that the form describes, and returns it. Returns nothing, and leaves no new link,
+ * if the reader has canceled meanwhile. */
 async function createLink(identify, undo, isWanted) {
   const fields = readForm();
   underWay += 1;
   try {
     const request = { ...fields, ...(await identify()) };
-    const earlier = request.email ? await workingLinks(request.user) : [];
     const token = isWanted() ? await api("POST", "tokens", request) : undefined;
-    if (isWanted()) return { token, earlier };
+    if (isWanted()) return token;
     if (token) await withdraw(token);
   } catch (error) {
     await undo?.();
@@ -228,11 +241,18 @@ async function createLink(identify, undo, isWanted) {
     underWay -= 1;
   }
   await undo?.();
-  return {};
+  return undefined;
 }
 
 /** Revokes a link whose dialog was canceled too late to stop it, and says so. */
-async function withdraw({ id, user, expires_at, mail, stored_email: stored }) {
+async function withdraw({ id, user, expires_at, mail, stored_email: stored, earlier_links: earlier = [] }) {
+  // The earlier links are gone by now, so this email is all that the user has.
+  if (mail?.sent && earlier.length > 0) {
+    const devices = earlier.flatMap((link) => link.devices);
+    const used = devices.length ? ` An earlier link was used, and ${devices.join(" and ")} can connect.` : "";
+    showToast(`Too late to cancel: the new link of ${user} has replaced the earlier ones.`, `It was emailed to ${mail.to}.${used}`, true);
+    return;
+  }
   const emailed = mail?.sent || mail?.failure?.may_arrive ? `The email to ${mail.to} was already on its way.` : "";
   try {
     await api("POST", "revocations", { token: id, expires_at });
@@ -240,11 +260,12 @@ async function withdraw({ id, user, expires_at, mail, stored_email: stored }) {
     throw new ApiError(`the canceled link of ${user} still works, because ${error.message}. ${emailed}`.trim(), "revoke it on the user's page");
   }
   const address = stored && stored === mail?.to ? " That is also the user's stored address." : "";
-  showToast(`Canceled: the new link of ${user} is revoked.`, emailed + address, emailed !== "");
+  const hint = earlier.length ? "So are the links that it had already replaced." : emailed + address;
+  showToast(`Canceled: the new link of ${user} is revoked.`, hint, hint !== "");
 }
 
 /** Returns the IDs of the links of `user` that still work. */
-export async function workingLinks(user) {
+async function workingLinks(user) {
   const { tokens } = await api("GET", `tokens?${new URLSearchParams({ user })}`).catch((error) => {
     // The request that creates the link says what is wrong with the name.
     if (error.code !== "request") throw error;
@@ -259,6 +280,28 @@ function recipient() {
   return (email && (email.value || address.value).trim()) || undefined;
 }
 
+// The last day of the dialog's user. Its `until` is `undefined` while unknown, and `null` if there is none.
+let lastDay;
+
+/** Finds out when the access of `user` ends, because no link works longer. A new user has no stored day. */
+async function lookUpLastDay(user) {
+  const asked = { until: user ? undefined : null };
+  lastDay = asked;
+  if (!user) return;
+  const limits = await api("GET", "access-limits").catch(() => undefined);
+  if (limits) asked.until = limits.last_days.find((end) => end.user === user)?.until ?? null;
+  updateForm();
+}
+
+/** Returns the words for when the link in the form would stop working. */
+function describeEnd() {
+  const { hours, until: field } = createForm;
+  const until = field?.value && field.checkValidity() ? untilFrom(field) : lastDay.until;
+  if (!hours.validity.valid || until === undefined) return "";
+  const expiry = new Date(Date.now() + hours.valueAsNumber * 60 * MINUTE_MS);
+  return until && new Date(until) < expiry ? `Until ${formatDate(new Date(until))}, when the user's last day ends` : `Until ${formatDate(expiry)}`;
+}
+
 /** Shows until when the link will be valid, and whether it will be mailed. */
 function updateForm(event) {
   const { hours, uses, unlimited } = createForm;
@@ -266,8 +309,7 @@ function updateForm(event) {
   // An email may be read days later, so the lifetime follows the address until the reader chooses one.
   if (usualHours !== undefined) hours.value = recipient() ? INVITATION_HOURS : usualHours;
 
-  const end = new Date(Date.now() + hours.valueAsNumber * 60 * MINUTE_MS);
-  $("#hours-hint").textContent = hours.validity.valid ? `Until ${formatDate(end)}` : "";
+  $("#hours-hint").textContent = describeEnd();
   $("[type=submit]", createForm).textContent = recipient() ? "Create and email" : "Create";
   uses.disabled = unlimited.checked;
 }
@@ -306,23 +348,8 @@ export function closeLinks() {
   else $("#leave").showModal();
 }
 
-/** Follows a `link` in a dialog to the list of a user's links, if that list is on this page. */
-export function showUserLinks(event, link) {
-  if (link.pathname !== location.pathname) return;
-  event.preventDefault();
-  const dialog = link.closest("dialog");
-  const reveal = () => {
-    $("#links").focus({ preventScroll: true });
-    $("#links").scrollIntoView();
-  };
-  // Closing returns the focus to the button that has opened the dialog, so this has to come after it.
-  dialog.addEventListener("close", reveal, { once: true });
-  if (dialog === linksDialog) closeLinks();
-  else dialog.close();
-}
-
-/** Shows the links of a new token. They are not shown again. `earlier` has the IDs of its user's other links. */
-function showLinks(token, opener, earlier) {
+/** Shows the links of a new token. They are not shown again. */
+function showLinks(token, opener) {
   const fact = (name, text) => {
     $(`[data-fact=${name}]`, linksDialog).textContent = text;
   };
@@ -334,7 +361,7 @@ function showLinks(token, opener, earlier) {
   fact("kind", $(`[value="${token.profile_type}"]`, createDialog).parentElement.querySelector("strong").textContent);
   $("[data-fact=kind]", linksDialog).parentElement.hidden = !hasPasswords() && token.profile_type === "user-locked";
   fact("uses", token.uses === 1 ? "once" : `${token.uses ?? "any number of"} times`);
-  fact("expires", formatDate(new Date(token.expires_at)));
+  fact("expires", formatDate(new Date(token.ends_at)));
   fact("profile", token.profile_valid_until ? formatDate(new Date(token.profile_valid_until)) : "Unknown");
   fact("id", token.id);
   const image = new DOMParser().parseFromString(token.qr_svg, "image/svg+xml").documentElement;
@@ -343,8 +370,8 @@ function showLinks(token, opener, earlier) {
   $("[data-qr]", linksDialog).replaceChildren(document.adoptNode(image));
   $("details", linksDialog).open = false;
   $("[data-lost-key]", linksDialog).hidden = !token.delivers_lost_key;
-  $("[data-remarks]", linksDialog).replaceChildren();
-  showMail(token, earlier);
+  $("[data-remarks]", linksDialog).replaceChildren(...describeEarlier(token));
+  showMail(token);
   // A link that was mailed is not lost when the dialog closes.
   isCopied = token.mail?.sent === true;
   createDialog.close();
@@ -353,7 +380,7 @@ function showLinks(token, opener, earlier) {
 }
 
 /** Says what became of the mail of a new token, if there was one. */
-function showMail({ id, user, mail, stored_email: stored }, earlier) {
+function showMail({ user, mail, stored_email: stored }) {
   const mailed = $("[data-mailed]", linksDialog);
   const problem = $("[data-not-mailed]", linksDialog);
   mailed.hidden = !mail?.sent;
@@ -362,14 +389,7 @@ function showMail({ id, user, mail, stored_email: stored }, earlier) {
   const warning = $("[data-other-address]", linksDialog);
   warning.hidden = !stored || isStored;
   $("[data-fact=stored]", warning).textContent = stored ?? "";
-  const userPage = `/users/${encodeURIComponent(user)}`;
-  $("a", warning).href = `${userPage}?settings`;
-  // If the stored address is wrong, those links are in a stranger's mailbox.
-  const others = $("[data-earlier]", warning);
-  others.hidden = earlier.length === 0;
-  $("[data-fact=earlier]", others).textContent = earlier.length === 1 ? "An earlier link still works" : `${earlier.length} earlier links still work`;
-  $("[data-fact=kept]", others).textContent = id;
-  $("a", others).href = `${userPage}#links`;
+  $("a", warning).href = `/users/${encodeURIComponent(user)}?settings`;
   const renewals = isStored ? " Renewal emails go there, too." : "";
   mailed.textContent = mail?.sent ? `The mail server has accepted the email to ${mail.to}.${renewals}` : "";
   problem.hidden = true;
@@ -380,7 +400,9 @@ function showMail({ id, user, mail, stored_email: stored }, earlier) {
 
 if (createForm) {
   const names = new Intl.DisplayNames("en", { type: "language" });
-  for (const option of $$("#language option")) option.textContent = names.of(option.value);
+  for (const option of $$("#language option")) {
+    option.textContent = option.value ? names.of(option.value) : `As last time, or else ${names.of(option.dataset.usual)}`;
+  }
   createForm.addEventListener("input", updateForm);
   addEventListener("beforeunload", (event) => {
     if (underWay > 0 || (linksDialog.open && !isCopied)) event.preventDefault();

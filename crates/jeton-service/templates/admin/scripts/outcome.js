@@ -14,13 +14,14 @@ const USERS_MAX = 60;
 const STYLES = { open: "problem", unchecked: "remark", out: "good" };
 
 /** Shows the verdicts in the `results` of the API. Unless all are `out`, it then waits for the VPN
- * servers, and asks again about the `users` or the `device`, which belongs to `owner` and is called `name`. */
-export async function reportRevocation(opener, { users, device, name, owner }, results) {
+ * servers, and asks again about the `users` or the `device`, which belongs to `owner` and is called `name`.
+ * The `remarks` follow the verdicts. */
+export async function reportRevocation(opener, { users, device, name, owner, remarks = [] }, results) {
   const titled = (verdicts) => verdicts.map((one, index) => ({ ...one, title: device ? deviceTitle(one, name) : userTitle(one, users[index]) }));
   const first = describe(titled(results));
   const isDone = first.worst === "out";
   const waiting = message("p", "soft", "Waiting for the VPN servers.");
-  showOutcome(opener, first.title, isDone ? first.lines : [...first.lines, waiting]);
+  showOutcome(opener, first.title, [...first.lines, ...remarks, ...(isDone ? [] : [waiting])]);
   swap();
   if (isDone) return;
 
@@ -37,7 +38,7 @@ export async function reportRevocation(opener, { users, device, name, owner }, r
   }
   // Bad news reopens the dialog, but never replaces the result of a later action.
   const isWorse = last.worst === "open" && first.worst !== "open";
-  if ($("#outcome").open ? waiting.isConnected : isWorse) showOutcome(opener, last.title, last.lines);
+  if ($("#outcome").open ? waiting.isConnected : isWorse) showOutcome(opener, last.title, [...last.lines, ...remarks]);
   else if (last.worst !== first.worst) showToast(`${last.title}.`, "", last.worst !== "out");
   swap();
 }

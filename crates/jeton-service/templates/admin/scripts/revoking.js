@@ -1,29 +1,34 @@
 // Revokes links and devices, and blocks users.
 import { api, userPath } from "./api.js";
-import { ask } from "./dialogs.js";
-import { deviceName, hasAppliance, message, showToast, subject } from "./dom.js";
+import { ask, showOutcome } from "./dialogs.js";
+import { $, deviceName, hasAppliance, message, showToast, subject, withUnit } from "./dom.js";
+import { linksLeft, listLinks, usedLink } from "./earlier_links.js";
 import { swap } from "./lists.js";
 import { reportRevocation } from "./outcome.js";
 
-function revokeLinks(button, { revocation, done, ...question }) {
+function revokeLinks(button, { revocation, done, user, ...question }) {
   ask(button, {
     ...question,
     send: () => api("POST", "revocations", revocation),
-    report: () => {
-      showToast(done, "Devices that already have a profile can still connect.");
+    report: ({ used, devices }) => {
+      // The link may have been used since the page was loaded.
+      if (devices) showOutcome(button, done.replace(/\.$/, ""), [usedLink(user, { devices })]);
+      else if (used === 0) showToast(done);
+      else showToast(done, `${used ? "It was already used. " : ""}Devices that already have a profile can still connect.`);
       swap();
     },
   });
 }
 
 export function revokeLink(button) {
-  const { id, expires, shown } = subject(button);
+  const { id, expires, user, shown } = subject(button);
   revokeLinks(button, {
     title: `Revoke this link of ${shown}?`,
     text: `The link ${id} stops working at once. This cannot be undone.`,
     action: "Revoke",
     revocation: { token: id, expires_at: expires },
     done: `Revoked a link of ${shown}.`,
+    user,
   });
 }
 
@@ -49,17 +54,46 @@ export function revokeBatch(button) {
   });
 }
 
-export function revokeDevice(button) {
+const revokeEach = (ids) => Promise.all(ids.map((token) => api("POST", "revocations", { token })));
+
+/** Revokes the links that the verdict about a lost device names. */
+export async function revokeListedLinks(button) {
+  const ids = button.dataset.ids.split(" ");
+  const devices = (await revokeEach(ids)).flatMap((revoked) => revoked.devices ?? []);
+  const done = message("p", "good", `Revoked ${withUnit(ids.length, "link")}.`);
+  // The later verdict shows the same paragraph again, so change its content.
+  const paragraph = Object.assign(button.closest("p"), { className: "stack" });
+  paragraph.replaceChildren(...(devices.length ? [usedLink(button.dataset.user, { devices })] : []), done);
+  $("#outcome h2").focus();
+  await swap();
+}
+
+export async function revokeDevice(button) {
   const device = subject(button);
-  const { id, shown, described } = device;
+  const { id, user, shown, described } = device;
+  // A link that renews the device ends with it.
+  const { links } = await api("GET", `users/${encodeURIComponent(user)}`);
+  const working = links.filter(({ refusal, renews }) => !refusal && renews !== id);
+  const hasRenewal = links.some(({ refusal, renews }) => !refusal && renews === id);
+  const also = Object.assign(document.createElement("input"), { type: "checkbox" });
+  const choice = message("label", "check", "");
+  choice.append(also, ` Also revoke ${working.length === 1 ? "this link" : "these links"}, which a lost device may find in its mailbox`);
   ask(button, {
     title: `Revoke the device ${described}?`,
     text: hasAppliance()
       ? `jeton cannot revoke an exported profile. It marks the certificate as lost, and tells you what to do at your VPN server. All devices of ${shown} share this certificate. This cannot be undone.`
-      : `jeton asks the VPN servers to refuse and disconnect it. Other devices and the links of ${shown} keep working. This cannot be undone.`,
+      : `jeton asks the VPN servers to refuse and disconnect it. ${hasRenewal ? "Its renewal link stops working, too. " : ""}Other devices of ${shown} keep working. This cannot be undone.`,
+    details: working.length ? [message("p", "", `${withUnit(working.length, "link")} of this user will keep working:`), listLinks(working), choice] : [],
     action: "Revoke",
-    send: () => api("POST", "devices/revocations", { device: id }),
-    report: (result) => reportRevocation(button, { device: result.device, name: deviceName(device), owner: device.user }, [result]),
+    send: async () => {
+      // The links come first, so that none can add a device after the verdict.
+      if (also.checked) await revokeEach(working.map((link) => link.id));
+      return api("POST", "devices/revocations", { device: id });
+    },
+    report: (result) => {
+      const remarks = result.links.length ? [linksLeft(user, result.links)] : [];
+      return reportRevocation(button, { device: result.device, name: deviceName(device), owner: user, remarks }, [result]);
+    },
   });
 }
 

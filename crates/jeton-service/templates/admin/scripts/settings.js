@@ -1,9 +1,9 @@
 // Changes the settings of a user, and the label of a device.
 import { api, userPath } from "./api.js";
 import { openForm, showOutcome } from "./dialogs.js";
-import { $, deviceName, message, showToast, subject, withUnit } from "./dom.js";
+import { $, deviceName, message, showToast, subject } from "./dom.js";
+import { describeEarlier } from "./earlier_links.js";
 import { swap } from "./lists.js";
-import { workingLinks } from "./new_link.js";
 import { formatDate, lastDayBefore, untilFrom } from "./times.js";
 
 export async function permit(button) {
@@ -34,8 +34,7 @@ export function editSettings(button) {
     if (Object.keys(changes).length === 0) return dialog.close();
 
     const saved = await api("POST", userPath(user, "settings"), changes);
-    const isReplaced = email && "email" in changes && email.toLowerCase() !== changes.email?.toLowerCase();
-    const warnings = isReplaced ? await warnOfEarlierLinks(user, email, changes.email) : [];
+    const warnings = describeEarlier(saved);
     await swap();
     opening.close();
     return reportSettings(button, `Saved the settings for ${shown}`, saved, "until" in changes, warnings);
@@ -48,31 +47,11 @@ export function editSettings(button) {
   form.unbind.closest(".field").hidden = bound !== "true";
 }
 
-/**
- * Returns a paragraph about the links of `user` that may have gone to the `former` address, if any.
- * `present` is the new address, or `null` if the address was removed.
- */
-async function warnOfEarlierLinks(user, former, present) {
-  // The settings are saved, so a failed lookup only makes the warning less precise.
-  const count = (await workingLinks(user).catch(() => undefined))?.length;
-  if (count === 0) return [];
-  const links = count === undefined ? "Links may still work" : `${withUnit(count, "link")} still ${count === 1 ? "works" : "work"}`;
-  const list = Object.assign(message("a", "", "the user's links"), { href: "#links" });
-  list.dataset.toLinks = "";
-  const keep = present ? "This includes any link that was already sent to the new address, so keep that one. " : "";
-  const advice = message("small", "", `${keep}If the former address was wrong, revoke the links that you sent there. See all of `);
-  advice.append(list, ".");
-  const warning = message("p", "remark", "");
-  // `message` would take backticks in the address for code.
-  warning.append(`${links}, and may have gone to the former address ${former}.`, advice);
-  return [warning];
-}
-
 function reportSettings(opener, title, saved, hasNewLastDay, warnings) {
   if (saved.ends_only_links) {
     const end = `The links stop working on ${formatDate(new Date(saved.until))}.`;
     const task = "jeton cannot revoke an exported profile. On that day, revoke it at your VPN server.";
-    if (hasNewLastDay) showOutcome(opener, title, [message("p", "", end), message("p", "remark", task), ...warnings]);
+    if (hasNewLastDay) showOutcome(opener, title, [...warnings, message("p", "", end), message("p", "remark", task)]);
     else if (warnings.length) showOutcome(opener, title, warnings);
     else showToast(`${title}.`, end);
     return;
@@ -85,12 +64,12 @@ function reportSettings(opener, title, saved, hasNewLastDay, warnings) {
     ["remark", "These devices stop working earlier. Renew those that still work; the others need a new link:", saved.ending_early],
   ].filter(([, , names]) => hasNewLastDay && names.length);
   if (devices.length === 0) {
-    if (warnings.length) showOutcome(opener, title, hasNewLastDay ? [message("p", "", end), ...warnings] : warnings);
+    if (warnings.length) showOutcome(opener, title, hasNewLastDay ? [...warnings, message("p", "", end)] : warnings);
     else showToast(`${title}.`, end);
     return;
   }
   const paragraphs = devices.map(([className, text, names]) => message("p", className, text, names.join(", ")));
-  showOutcome(opener, title, [message("p", "", end), ...paragraphs, ...warnings]);
+  showOutcome(opener, title, [...warnings, message("p", "", end), ...paragraphs]);
 }
 
 export function editLabel(button) {

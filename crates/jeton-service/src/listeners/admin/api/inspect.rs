@@ -44,6 +44,7 @@ pub(super) async fn inspect(
             would: Would::Deliver,
             uses_left: delivery.uses_left,
             needs: delivery.profile.needs(),
+            ends_at: Some(delivery.ends_at),
             profile_valid_until: delivery.valid_until,
             ..Forecast::refusal(Some(&delivery.token))
         },
@@ -71,6 +72,7 @@ impl Forecast {
             }),
             uses_left: None,
             needs: None,
+            ends_at: None,
             profile_valid_until: None,
             expires_at: claims.map(|claims| claims.expires_at()),
         }

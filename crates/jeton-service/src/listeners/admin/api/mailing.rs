@@ -4,15 +4,17 @@ use std::sync::Arc;
 
 use actix_web::web;
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::UnixSeconds;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{EmailOutcome, EmailUpdate, Note};
 
 use crate::api::renewals::RenewalReason;
 use crate::api::tokens::{MailFailure, MailReport};
 use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::listener::AdminListener;
+use crate::listeners::admin::listener::{AdminListener, MAILED_TO, Operator};
 use crate::mail::{Destination, MailError, Mailer, RenewalNotice};
 use crate::mint::Minted;
 use crate::people::Device;
+use crate::service::link_records::store_email;
 use crate::texts::share::Language;
 
 const LOG_TARGET: &str = "jeton::admin::api::mailing";
@@ -37,34 +39,53 @@ impl MailRequest {
         })
     }
 
-    /// Tries once, because an operator is waiting. A failure is no failure of the request: the token
-    /// is recorded by now, and the operator can pass its link on in another way.
+    /// Records the email, tries it once, because an operator is waiting, and records the outcome. A
+    /// failure to send is no failure of the request, because the operator can pass the link on.
     pub(super) async fn send(
         self,
+        listener: &AdminListener,
+        operator: &Operator,
         minted: &Minted,
         renewed: Option<&Device>,
     ) -> Result<MailReport, AdminError> {
         let Self { mailer, to, language } = self;
+        let (id, user) = (minted.claims.nonce, &minted.claims.user);
+        let ledger = &*listener.service.ledger;
+        let begun = EmailUpdate {
+            token: minted.token.id(),
+            to: to.clone(),
+            outcome: EmailOutcome::Unknown,
+            problem: Note::default(),
+            language: language.map(|language| language.to_string()),
+        };
+        store_email(ledger, begun.clone()).await?;
+
         // Each notice speaks of a profile that works until it expires.
         let renewed =
             renewed.filter(|it| it.revoked_at.is_none() && it.revocation_request.is_none());
+        let language =
+            language.or_else(|| ledger.copy().state.emails().language(user)?.parse().ok());
         let destination =
             Destination::new(to.clone(), None, language).renewing(renewed.map(notice));
         let letter = mailer.write(minted, &destination, minted.claims.issued_at);
-        let id = minted.claims.nonce;
-        // The result is logged even if the client has gone.
-        let send = move || {
-            let error = letter.and_then(|letter| mailer.send(&letter)).err();
-            match &error {
-                None => tracing::info!(target: LOG_TARGET, %id, "link mailed"),
-                Some(error) => tracing::warn!(
-                    target: LOG_TARGET,
-                    %id, error = error.what.as_str(), "link not mailed"
-                ),
-            }
-            error
-        };
-        Ok(report(to, web::block(send).await?))
+        let error = web::block(move || letter.and_then(|letter| mailer.send(&letter))).await?.err();
+        match &error {
+            None => tracing::info!(target: LOG_TARGET, %id, "link mailed"),
+            Some(error) => tracing::warn!(
+                target: LOG_TARGET,
+                %id, error = error.what.as_str(), "link not mailed"
+            ),
+        }
+
+        let (outcome, problem) = error
+            .as_ref()
+            .map_or_else(|| (EmailOutcome::Sent, Note::default()), MailError::for_ledger);
+        let ended = EmailUpdate { outcome, problem, ..begun };
+        operator.did(&outcome_words(&ended, user));
+        if let Err(error) = store_email(ledger, ended).await {
+            tracing::warn!(target: "jeton::admin::api::mint", %id, %error, "outcome of an email not stored");
+        }
+        Ok(report(to, error))
     }
 
     /// Asks the user of `device` to replace it at `page`. Tries once.
@@ -91,6 +112,18 @@ impl MailRequest {
     }
 }
 
+/// Words the outcome of an email for the audit log. Viewers see only what precedes the address.
+pub(super) fn outcome_words(email: &EmailUpdate, user: &UserName) -> String {
+    let EmailUpdate { token, to, outcome, problem, .. } = email;
+    let verb = match outcome {
+        EmailOutcome::Sent => "had",
+        EmailOutcome::Unknown => "may have had",
+        EmailOutcome::Failed => "failed to have",
+    };
+    let problem = if problem.is_empty() { String::new() } else { format!(": {problem}") };
+    format!("{verb} the link {} for {user} {MAILED_TO}{to}{problem}", token.nonce)
+}
+
 fn report(to: MailAddress, error: Option<MailError>) -> MailReport {
     let failure = error.as_ref().map(|error| MailFailure {
         may_arrive: error.is_in_doubt,
@@ -108,6 +141,8 @@ fn notice(device: &Device) -> RenewalNotice {
     RenewalNotice {
         reason: reasons.find(|reason| device.needs_renewal(*reason)).unwrap_or_default(),
         expires_at: device.expires_at,
+        device: device.name(),
         label: device.details.label.clone(),
+        platform: device.details.platform().title().map(str::to_owned),
     }
 }

@@ -6,31 +6,32 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix_web::web::Data;
-use actix_web::{HttpRequest, HttpResponse};
+use actix_web::{HttpRequest, HttpResponse, rt};
 use jeton_core::os::random;
 use jeton_core::profile::Passwords;
 use jeton_core::token::{AdminRole, Lifetime, ProfileKind, UnixSeconds, UseLimit};
-use jeton_ledger::{LedgerError, Note, Platform};
+use jeton_ledger::{LedgerError, Note, OutcomeUnknown, Platform};
 use serde_json::Value;
 
 use super::body::RequestBody;
+use super::corrections::end_links;
 use super::error_responses::MintErrors;
 use super::fields::{Fields, integer};
 use super::mailing::MailRequest;
 use super::renewals::renewed_device;
-use crate::api::tokens::{MintedToken, NewToken, RecordedToken};
+use super::user_settings::correct_stored_address;
+use crate::api::tokens::{MailReport, MintedToken, NewToken, RecordedToken};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
 use crate::listeners::admin::request_fault::RequestFault;
 use crate::mint::expiry::SENT_LIFETIME_S;
 use crate::mint::{Minted, Minter, Order, token_record};
+use crate::people::earlier_links::WrongAddresses;
 use crate::people::{Device, PeopleError};
 use crate::redeem::{Attempt, Delivery, Intent, Refusal};
-use crate::service::link_records::{RenewedDevice, store_mailing};
+use crate::service::link_records::RenewedDevice;
 use crate::texts::qr::QrDrawing;
 use crate::texts::share::Language;
-
-const LOG_TARGET: &str = "jeton::admin::api::mint";
 
 /// The resolution of issue times.
 const A_SECOND: Duration = Duration::from_secs(1);
@@ -54,31 +55,64 @@ pub(super) async fn mint(
 ) -> Result<HttpResponse, AdminError> {
     let operator = listener.enter(&request, AdminRole::Operator)?;
     let new = Fields::from_body(&request, &body)?.read(NewToken::read)?;
-    let mail =
-        new.email.clone().map(|to| MailRequest::new(&listener, to, new.language)).transpose()?;
+    // A handler is dropped when its client disconnects, but the outcome of an email must be recorded.
+    let task = rt::spawn(async move { mint_new(&listener, operator, new).await });
+    let aborted = |_| LedgerError::OutcomeUnknown(OutcomeUnknown::Aborted);
+    Ok(HttpResponse::Created().json(task.await.map_err(aborted)??))
+}
 
-    if new.renews.is_none() && listener.service.withholds_links(new.user.name()).await? {
+async fn mint_new(
+    listener: &AdminListener,
+    operator: Operator,
+    new: NewToken,
+) -> Result<MintedToken, AdminError> {
+    let mail =
+        new.email.clone().map(|to| MailRequest::new(listener, to, new.language)).transpose()?;
+    let user = new.user.name().clone();
+    if new.renews.is_none() && listener.service.withholds_links(&user).await? {
         return Err(AdminError::Blocked);
     }
 
-    let people = match new.renews {
-        Some(_) => Some(listener.service.people_or_all(&[new.user.name().clone()]).await?),
-        None => None,
+    let people = if new.renews.is_some() || new.replaces {
+        Some(listener.service.people_or_all(std::slice::from_ref(&user)).await?)
+    } else {
+        None
     };
     let renewed = match (&people, &new.renews) {
-        (Some(people), Some(name)) => {
-            Some(renewed_device(&listener, people, new.user.name(), name)?)
-        }
+        (Some(people), Some(name)) => Some(renewed_device(listener, people, &user, name)?),
         _ => None,
     };
     if let Some(device) = renewed.filter(|device| device.is_temporary && !new.include_guests) {
         return Err(PeopleError::Guest(device.user.clone()).into());
     }
-    let is_exclusive = new.exclusive;
+    let (is_exclusive, replaces) = (new.exclusive, new.replaces);
     let (order, note) = new.order(renewed);
-    let minted =
-        mint_and_record(&listener, operator, order, note, mail, renewed, is_exclusive).await?;
-    Ok(HttpResponse::Created().json(minted))
+    let operator = operator.about(&user);
+    let mut minted =
+        mint_and_record(listener, operator.clone(), order, note, mail, renewed, is_exclusive)
+            .await?;
+    // The earlier links may be all that the user has, until the new one is on its way.
+    if minted.mail.as_ref().is_some_and(|mail| !mail.sent) {
+        return Ok(minted);
+    }
+
+    let person = people.as_ref().and_then(|people| people.user(&user));
+    let mut earlier = Vec::new();
+    if let Some(person) = person {
+        let renewals = person.links.iter().filter(|link| {
+            link.token.used == 0 && renewed.is_some_and(|device| link.renews == Some(device.id))
+        });
+        let invitations = person.waiting_links().filter(|_| replaces);
+        earlier.extend(renewals.chain(invitations).map(|link| link.token.record.token));
+    }
+    if let Some(MailReport { to, .. }) = &minted.mail {
+        let wrong = if replaces { WrongAddresses::AllBut(to) } else { WrongAddresses::Only(&[]) };
+        earlier.extend(wrong.links(&listener.service.ledger.copy().state, &user));
+        minted.recorded.stored_email =
+            correct_stored_address(listener, &operator, &user, wrong, to).await;
+    }
+    minted.recorded.earlier_links = end_links(listener, &operator, &user, earlier).await;
+    Ok(minted)
 }
 
 /// Mints a link that works now, and records it.
@@ -92,7 +126,9 @@ pub(super) async fn mint_and_record(
     is_exclusive: bool,
 ) -> Result<MintedToken, AdminError> {
     let minter = listener.service.minter.load_full().ok_or(AdminError::NoSigningKey)?;
-    let (minted, profile_valid_until) = mint_usable(listener, &minter, order).await?;
+    let (mut minted, profile_valid_until) = mint_usable(listener, &minter, order).await?;
+    minted.access_until =
+        listener.service.ledger.copy().state.registry().access_until(&minted.claims.user);
     let qr_svg = QrDrawing::of(&minted.links.scan).map(|drawing| drawing.svg());
     let qr_svg = qr_svg.map_err(RequestFault::NoQrCode)?;
 
@@ -111,35 +147,19 @@ pub(super) async fn mint_and_record(
     let record = |node: Changeable| async move {
         records.store(&*node.ledger, record, kept_note, renews).await
     };
-    listener.change(operator.about(user), what, record).await?;
+    let operator = operator.about(user);
+    listener.change(operator.clone(), what, record).await?;
 
     let mail = match mail {
-        Some(mail) => Some(mail.send(&minted, renewed).await?),
+        Some(mail) => Some(mail.send(listener, &operator, &minted, renewed).await?),
         None => None,
     };
-    let mut stored_email = None;
-    if let Some(mail) = mail.as_ref().filter(|mail| mail.sent) {
-        match store_mailing(&*listener.service.ledger, &token_record(&minted), mail.to.clone())
-            .await
-        {
-            Ok(stored) => stored_email = stored,
-            Err(error) => {
-                tracing::warn!(
-                    target: LOG_TARGET,
-                    id = %minted.claims.nonce, %error, "address of a mailed link not stored"
-                );
-            }
-        }
-    }
-
-    let mut response = MintedToken {
+    Ok(MintedToken {
         profile_valid_until,
         delivers_lost_key,
         mail,
         ..MintedToken::new(minted, note, qr_svg)
-    };
-    response.recorded.stored_email = stored_email;
-    Ok(response)
+    })
 }
 
 /// Returns how the audit log calls a token. Without passwords, the usual kind is not worth a word.
@@ -235,11 +255,8 @@ impl NewToken {
             renews: fields.optional("renews")?,
             exclusive: fields.switch("exclusive")?,
             include_guests: fields.switch("include_guests")?,
-            language: fields.one_of(
-                "language",
-                &Language::all().collect::<Vec<_>>(),
-                Language::tag,
-            )?,
+            replaces: fields.switch("replaces")?,
+            language: language(fields)?,
         })
     }
 
@@ -249,6 +266,10 @@ impl NewToken {
         let network = network.or_else(|| renewed?.renewal_network());
         (Order { user, kind, lifetime, uses, network }, note.unwrap_or_default())
     }
+}
+
+pub(super) fn language(fields: &mut Fields) -> Result<Option<Language>, AdminError> {
+    fields.one_of("language", &Language::all().collect::<Vec<_>>(), Language::tag)
 }
 
 pub(super) fn lifetime(fields: &mut Fields, usual_s: u32) -> Result<Lifetime, AdminError> {
@@ -270,9 +291,10 @@ fn uses(fields: &mut Fields) -> Result<UseLimit, AdminError> {
 
 impl MintedToken {
     fn new(minted: Minted, note: Note, qr_svg: String) -> Self {
-        let Minted { kind, claims, token, links } = minted;
+        let ends_at = minted.ends_at();
+        let Minted { kind, claims, token, links, .. } = minted;
         Self {
-            recorded: RecordedToken::new(token.id(), kind, &claims, note),
+            recorded: RecordedToken::new(token.id(), kind, &claims, note, ends_at),
             token: token.as_str().to_owned(),
             import_url: links.import,
             download_url: links.download,

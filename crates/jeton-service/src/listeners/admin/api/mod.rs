@@ -10,6 +10,7 @@ mod activity;
 mod blocks;
 mod body;
 mod clock;
+mod corrections;
 mod devices;
 mod downloads;
 mod error_responses;

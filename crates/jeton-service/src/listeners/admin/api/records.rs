@@ -7,24 +7,29 @@ use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json};
 use futures_util::future::try_join_all;
 use jeton_core::token::{
-    AdminRole, Claims, ProfileKind, Purpose, TimeError, TokenId, VerifiedToken, VerifyError,
+    AdminRole, Claims, ProfileKind, Purpose, TimeError, TokenId, UnixSeconds, VerifiedToken,
+    VerifyError,
 };
-use jeton_ledger::{DeviceRef, Note, TokenRecord};
+use jeton_ledger::{DeviceRef, EmailOutcome, EmailUpdate, Note, TokenRecord};
 
 use super::body::RequestBody;
+use super::corrections::end_links;
 use super::error_responses::RecordErrors;
 use super::fields::Fields;
-use super::mint::token_words;
+use super::mailing::outcome_words;
+use super::mint::{language, token_words};
 use super::renewals::renewed_device;
+use super::user_settings::correct_stored_address;
 use crate::api::tokens::{
-    LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, NewRecord, NewRecords, RECORDS_MAX,
-    RecordRequest, Recorded, RecordedToken,
+    CORRECTED_MAX, LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, NewRecord, NewRecords,
+    RECORDS_MAX, RecordRequest, Recorded, RecordedToken,
 };
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
 use crate::people::PeopleError;
+use crate::people::earlier_links::WrongAddresses;
 use crate::redeem::Refusal;
-use crate::service::link_records::{RenewedDevice, store_mailing};
+use crate::service::link_records::{RenewedDevice, store_email};
 
 /// Record links that were minted elsewhere
 ///
@@ -84,31 +89,68 @@ async fn record_one(
     operator: Operator,
     token: Arc<VerifiedToken>,
     kind: ProfileKind,
-    LinkRecord { note, mailed_to, exclusive, .. }: LinkRecord,
+    details: LinkRecord,
     device: Option<DeviceRef>,
 ) -> Result<RecordedToken, AdminError> {
     let claims = token.claims();
-    let note = note.unwrap_or_default();
-    let recorded = RecordedToken::new(token.id(), kind, claims, note.clone());
-    let mailed = mailed_to.as_ref().map(|to| format!(", {MAILED_TO}{to}")).unwrap_or_default();
-    let words = token_words(listener, kind);
-    let what = format!("recorded {words} {} for {}{mailed}", claims.nonce, claims.user);
+    let (user, ledger) = (&claims.user, &listener.service.ledger);
+    let operator = operator.about(user);
+    let note = details.note.clone().unwrap_or_default();
+    let standing = ledger.standing(&token)?;
+    let answer = standing.answer(kind, claims.uses, claims.expires_at(), ledger.now());
+    let mut recorded = RecordedToken::new(token.id(), kind, claims, note.clone(), answer.ends_at);
+
+    let email = details.email(token.id());
+    let words = format!("recorded {} {} for {user}", token_words(listener, kind), claims.nonce);
+    let what = match (&email, details.outcome) {
+        (None, _) => words,
+        (Some(email), None) => format!("{words}, {MAILED_TO}{}", email.to),
+        (Some(email), Some(EmailOutcome::Unknown)) if email.problem.is_empty() => {
+            format!("{words}, to be {MAILED_TO}{}", email.to)
+        }
+        (Some(email), Some(_)) => outcome_words(email, user),
+    };
+    let sent_to = match &email {
+        Some(email) => (email.outcome == EmailOutcome::Sent).then(|| email.to.clone()),
+        None if details.corrects.is_empty() => None,
+        None => ledger.copy().state.emails().sent_to(user, token.id()).cloned(),
+    };
 
     let link = TokenRecord::of(token.id(), kind, claims);
-    let renewed = device.map(|device| RenewedDevice { device, is_exclusive: exclusive });
+    let renewed = device.map(|device| RenewedDevice { device, is_exclusive: details.exclusive });
     let records = Arc::clone(&listener.service.link_records);
     records.note_network(link.token, claims.network);
     let store = move |node: Changeable| async move {
-        records.store(&*node.ledger, link.clone(), note, renewed).await?;
-        let Some(to) = mailed_to else { return Ok(None) };
-        store_mailing(&*node.ledger, &link, to).await.map_err(AdminError::from)
+        records.store(&*node.ledger, link, note, renewed).await?;
+        let Some(email) = email else { return Ok(()) };
+        store_email(&*node.ledger, email).await.map_err(AdminError::from)
     };
-    match listener.change(operator.about(&claims.user), what, store).await {
-        Ok(stored_email) => Ok(RecordedToken { stored_email, ..recorded }),
+    match listener.change(operator.clone(), what, store).await {
         Err(AdminError::People(PeopleError::NeedlessRenewal)) => {
-            Ok(RecordedToken { passed_over: true, ..recorded })
+            return Ok(RecordedToken { passed_over: true, ..recorded });
         }
-        Err(error) => Err(error),
+        stored => stored?,
+    }
+
+    if let Some(to) = &sent_to {
+        let corrects = Vec::from_iter(details.corrects.into_iter().filter(|it| !it.is_same(to)));
+        let wrong = WrongAddresses::Only(&corrects);
+        let links = wrong.links(&ledger.copy().state, user);
+        recorded.earlier_links = end_links(listener, &operator, user, links).await;
+        recorded.stored_email = correct_stored_address(listener, &operator, user, wrong, to).await;
+    }
+    Ok(recorded)
+}
+
+impl LinkRecord {
+    fn email(&self, token: TokenId) -> Option<EmailUpdate> {
+        Some(EmailUpdate {
+            token,
+            to: self.mailed_to.clone()?,
+            outcome: self.outcome.unwrap_or(EmailOutcome::Sent),
+            problem: self.problem.clone().unwrap_or_default(),
+            language: self.language.clone(),
+        })
     }
 }
 
@@ -124,6 +166,10 @@ pub(super) fn read(fields: &mut Fields) -> Result<RecordRequest, AdminError> {
                 note: fields.optional("note")?,
                 renews: fields.optional("renews")?,
                 mailed_to: fields.address("mailed_to")?,
+                outcome: fields.one_of("outcome", &EmailOutcome::ALL, EmailOutcome::as_str)?,
+                problem: fields.optional("problem")?,
+                language: language(fields)?.map(|language| language.to_string()),
+                corrects: fields.list_or_empty("corrects", CORRECTED_MAX, "email addresses")?,
                 exclusive: fields.switch("exclusive")?,
             })
         })?;
@@ -165,7 +211,13 @@ fn check(
 }
 
 impl RecordedToken {
-    pub(super) fn new(token: TokenId, kind: ProfileKind, claims: &Claims, note: Note) -> Self {
+    pub(super) fn new(
+        token: TokenId,
+        kind: ProfileKind,
+        claims: &Claims,
+        note: Note,
+        ends_at: UnixSeconds,
+    ) -> Self {
         Self {
             id: token.nonce,
             key_id: token.key_id,
@@ -179,6 +231,8 @@ impl RecordedToken {
             expires_at: claims.expires_at(),
             passed_over: false,
             stored_email: None,
+            ends_at: Some(ends_at),
+            earlier_links: Vec::new(),
         }
     }
 }

@@ -122,7 +122,8 @@ async fn mail_reminder(
     let to = person.settings.email.clone();
     let to = to.ok_or_else(|| PeopleError::NoAddress(person.name.clone()))?;
     let page = listener.service.account_page().ok_or(AdminError::NoSigningKey)?;
-    MailRequest::new(listener, to, None)?.remind(device, page, listener.service.now()).await
+    let mail = MailRequest::new(listener, to, person.language)?;
+    mail.remind(device, page, listener.service.now()).await
 }
 
 /// Returns `true` if `person` replaces devices by signing in.

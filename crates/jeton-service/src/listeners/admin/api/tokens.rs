@@ -3,19 +3,19 @@
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_core::token::{AdminRole, Batch, ProfileKind, UserName};
-use jeton_ledger::{Cursor, ListedToken, StateFilter, TokenQuery};
+use jeton_ledger::{Cursor, LinkEmail, ListedToken, StateFilter, TokenQuery};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
 use super::totals::Totals;
-use crate::api::tokens::{CountedTokenList, TokenInfo, TokenList};
+use crate::api::tokens::{CountedTokenList, EmailInfo, TokenInfo, TokenList};
 use crate::listeners::admin::{AdminError, AdminListener};
 use crate::people::UserLink;
 
 /// List links
 ///
-/// Lists the links that were minted by the API, recorded, or used at least once, and that are not
-/// expired. Role: viewer. The header `Prefer: return=minimal` saves the time of counting them.
+/// Lists the links that were minted by the API, recorded, or used at least once. Role: viewer.
+/// Email addresses need the role operator. The header `Prefer: return=minimal` saves the time of counting them.
 #[utoipa::path(
     get,
     path = "/api/v1/tokens",
@@ -25,7 +25,8 @@ use crate::people::UserLink;
         ("profile_type" = Option<ProfileKind>, Query,
             description = "Only those of this profile kind."),
         ("state" = Option<StateFilter>, Query, description = "Only those in this state. The \
-            default is `live`, which is `unused` and `in-use`."),
+            default is `live`: those without a `refusal`. Only `all` lists expired links, for a day \
+            or two."),
         ("batch" = Option<Batch>, Query, description = "Only the links of this batch."),
         ("limit" = Option<u32>, Query, description = "At most this many; the default is 100.",
             minimum = 1, maximum = 1000),
@@ -42,14 +43,14 @@ pub(super) async fn list(
     listener: Data<AdminListener>,
     totals: Data<Totals>,
 ) -> Result<Json<CountedTokenList>, AdminError> {
-    listener.enter(&request, AdminRole::Viewer)?;
+    let role = listener.enter(&request, AdminRole::Viewer)?.holder().role;
     let query = Fields::from_query(&request)?.read(read)?;
     let page = listener.service.tokens(query.clone()).await;
     // A header, because a node of 0.1.0 rejects an unknown query key.
     let is_minimal = request.headers().get("prefer").is_some_and(|p| p == "return=minimal");
     let total =
         if is_minimal { None } else { Some(totals.list_len(&listener, query, &page).await) };
-    let tokens = page.tokens.into_iter().map(TokenInfo::from_listed).collect();
+    let tokens = page.tokens.into_iter().map(|link| TokenInfo::from_listed(link, role)).collect();
     Ok(Json(CountedTokenList { page: TokenList { tokens, next: page.next }, total }))
 }
 
@@ -66,13 +67,23 @@ fn read(fields: &mut Fields) -> Result<TokenQuery, AdminError> {
 }
 
 impl TokenInfo {
-    pub(in crate::listeners::admin) fn from_link(link: &UserLink) -> Self {
-        Self::from_listed(ListedToken { token: link.token.clone(), state: link.state })
+    pub(in crate::listeners::admin) fn from_link(link: &UserLink, reader: AdminRole) -> Self {
+        let UserLink { token, state, answer, email, .. } = link.clone();
+        Self::from_listed(ListedToken { token, state, answer, email }, reader)
     }
 
     pub(in crate::listeners::admin) fn from_listed(
-        ListedToken { token, state }: ListedToken,
+        ListedToken { token, state, answer, email }: ListedToken,
+        reader: AdminRole,
     ) -> Self {
+        // The reply of a mail server often quotes the address.
+        let sees_address = reader > AdminRole::Viewer;
+        let email = email.map(|LinkEmail { to, at, outcome, problem }| EmailInfo {
+            to: sees_address.then_some(to),
+            at,
+            outcome,
+            problem: (sees_address && !problem.is_empty()).then(|| problem.to_string()),
+        });
         let uses_left = token.uses_left();
         let record = token.record;
         Self {
@@ -88,6 +99,9 @@ impl TokenInfo {
             note: token.note,
             issued_at: record.issued_at,
             expires_at: record.expires_at,
+            refusal: answer.refusal,
+            ends_at: Some(answer.ends_at),
+            email,
         }
     }
 }

@@ -6,10 +6,12 @@ use std::collections::BTreeMap;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use futures_util::future::try_join_all;
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{AdminRole, NewUserName, UnixSeconds, UserName};
 use jeton_ledger::RegistryChange;
 
 use super::body::RequestBody;
+use super::corrections::end_links;
 use super::error_responses::{LastDayErrors, SettingErrors};
 use super::fields::Fields;
 use super::users::user_in_path;
@@ -18,17 +20,20 @@ use crate::api::people::{
     ChangedUserSettings, ChangedUsers, DeviceSource, LAST_DAYS_MAX, NewLastDay, NewLastDays,
     NewUserSettings,
 };
+use crate::api::tokens::EarlierLink;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::names::NameIndex;
 use crate::people::binding::{self, AdoptionError};
-use crate::people::{Device, People, PeopleError};
+use crate::people::earlier_links::WrongAddresses;
+use crate::people::{Device, People, PeopleError, Person};
 use crate::sign_in::AccountCode;
 
 /// Change the settings of a user
 ///
 /// When the last day ends, jeton revokes the user's devices and refuses links. A bound account
-/// signs in as this user; removing the binding revokes no device. Role: admin.
+/// signs in as this user; removing the binding revokes no device. Role: admin, or operator for
+/// `email` alone.
 #[utoipa::path(
     post,
     path = "/api/v1/users/{user}/settings",
@@ -45,10 +50,14 @@ pub(super) async fn set(
     listener: Data<AdminListener>,
     body: RequestBody,
 ) -> Result<Json<ChangedUserSettings>, AdminError> {
-    let operator = listener.enter(&request, AdminRole::Admin)?;
+    let operator = listener.enter(&request, AdminRole::Operator)?;
     let user = user_in_path(&request, "/settings")?;
     let operator = operator.about(&user);
     let new = Fields::from_body(&request, &body)?.read(read)?;
+    // An operator stores an address by emailing a link, and so must be able to correct it.
+    if new.until.is_some() || new.closed_elsewhere.is_some() || new.account.is_some() {
+        listener.enter(&request, AdminRole::Admin)?;
+    }
 
     let users = std::slice::from_ref(&user);
     // Only a user whose binding is to be removed has to exist.
@@ -68,8 +77,51 @@ pub(super) async fn set(
         None => {}
     }
 
+    // The links come before the address, so that a repeat finishes an interrupted request.
+    let earlier_links = match &new.email {
+        Some(email) => end_misdirected(&listener, &operator, &people, &user, email.as_ref()).await,
+        None => Vec::new(),
+    };
     store(&listener, operator, &user, new).await?;
-    Ok(Json(changed(&listener, &people, &people.name_index(), user)))
+    let changed = changed(&listener, &people, &people.name_index(), user);
+    Ok(Json(ChangedUserSettings { earlier_links, ..changed }))
+}
+
+/// Revokes the links that went to another address than the `new` one, or else to the removed one.
+async fn end_misdirected(
+    listener: &AdminListener,
+    operator: &Operator,
+    people: &People,
+    user: &UserName,
+    new: Option<&MailAddress>,
+) -> Vec<EarlierLink> {
+    let person = people.user(user);
+    let former = person.map_or(&[][..], |person| person.settings.email.as_slice());
+    let wrong = new.map_or(WrongAddresses::Only(former), WrongAddresses::AllBut);
+    let links = wrong.links(&listener.service.ledger.copy().state, user);
+    let mut earlier = end_links(listener, operator, user, links).await;
+    if former.iter().any(|address| wrong.contain(address)) {
+        earlier.extend(person.into_iter().flat_map(Person::links_to_unknown_addresses));
+    }
+    earlier
+}
+
+/// Replaces the stored address of `user` by the `right` one, if it is `wrong`. Returns the address
+/// that is stored afterwards, which also shows whether the change has failed.
+pub(super) async fn correct_stored_address(
+    listener: &AdminListener,
+    operator: &Operator,
+    user: &UserName,
+    wrong: WrongAddresses<'_>,
+    right: &MailAddress,
+) -> Option<MailAddress> {
+    let stored = listener.service.ledger.copy().state.registry().user(user)?.email.clone()?;
+    if !wrong.contain(&stored) {
+        return Some(stored);
+    }
+    let new = NewUserSettings { email: Some(Some(right.clone())), ..NewUserSettings::default() };
+    let changed = store(listener, operator.clone(), user, new).await;
+    Some(changed.map_or(stored, |()| right.clone()))
 }
 
 /// Set the last days of access of several users
@@ -174,6 +226,7 @@ fn changed(
         email: settings.email,
         closed_elsewhere: settings.closed_elsewhere,
         account: settings.account.map(|account| AccountCode(account).to_string()),
+        earlier_links: Vec::new(),
         is_new: before.is_none(),
         namesakes,
         ending_early: ending_early.map(Device::name).collect(),

@@ -109,13 +109,14 @@ pub(super) async fn show(
         closed_elsewhere: person.settings.closed_elsewhere,
         until: row.until,
         email: row.email,
+        language: row.language,
         connected: row.connected,
         last_seen: row.last_seen,
         never_seen: row.never_seen,
         account: person.settings.account.map(|account| AccountCode(account).to_string()),
         invitation: row.invitation,
         connections: person.connections(&listener.service.people_sources.connections.tunnels(None)),
-        links: links(person),
+        links: links(person, operator.holder().role),
         devices: person.devices.iter().map(Device::to_api).collect(),
         warnings: people.doubts(),
     }))
@@ -125,10 +126,10 @@ fn sees_email(operator: &Operator) -> bool {
     operator.holder().role > AdminRole::Viewer
 }
 
-fn links(person: &Person) -> Vec<UserLinkInfo> {
+fn links(person: &Person, reader: AdminRole) -> Vec<UserLinkInfo> {
     let name = |id| person.devices.iter().find(|device| device.id == id).map(Device::name);
     let links = person.links.iter().map(|link| UserLinkInfo {
-        token: TokenInfo::from_link(link),
+        token: TokenInfo::from_link(link, reader),
         mailed_at: link.mailed_at,
         renews: link.renews.and_then(name),
     });

@@ -144,7 +144,13 @@ pub(super) async fn revoke_device(
         format!("revoked the device {}", device.name())
     };
     listener.change(operator.about(&device.user), what, revoke).await?;
-    Ok(Json(listener.service.access.judge_revoked_device(device, since, deadline).await?))
+    let revocation = listener.service.access.judge_revoked_device(device, since, deadline).await?;
+
+    // Look again, because the device's renewal link has ended with it.
+    let people = listener.service.people_around(std::slice::from_ref(&device.user)).await?;
+    let links = people.user(&device.user).into_iter().flat_map(|person| person.live_links());
+    let links = links.map(|link| link.token.record.token.nonce).collect();
+    Ok(Json(DeviceRevocation { links, ..revocation }))
 }
 
 /// Confirm last days of access that the clock has jumped past

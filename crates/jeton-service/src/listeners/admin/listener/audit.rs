@@ -11,7 +11,7 @@ use super::{AdminListener, Inviter, Operator};
 use crate::activity::{Event, EventFilter, EventKind};
 use crate::listeners::admin::error::AdminError;
 
-/// Precedes the mail address at the end of a change's description.
+/// Precedes the mail address, and any error that may quote it, at the end of a change's description.
 pub(in crate::listeners::admin) const MAILED_TO: &str = "mailed to ";
 
 /// What an operator can change.
@@ -106,7 +106,7 @@ impl AdminListener {
 
 fn hide_address(event: &mut Event) {
     if let EventKind::Operation { did, .. } = &mut event.kind
-        && let Some((start, _address)) = did.rsplit_once(MAILED_TO)
+        && let Some((start, _address)) = did.split_once(MAILED_TO)
     {
         *did = format!("{start}{MAILED_TO}[hidden]");
     }

@@ -31,6 +31,7 @@ const ASSETS: &[(&str, &str, &str)] = &[
     script!("bulk.js"),
     script!("dialogs.js"),
     script!("dom.js"),
+    script!("earlier_links.js"),
     script!("jeton.js"),
     script!("lists.js"),
     script!("new_link.js"),

@@ -21,8 +21,8 @@ use crate::api::sign_in::SignInOverview;
 use crate::listeners::admin::AdminListener;
 use crate::people::People;
 use crate::people::connections::ServerTunnels;
+use crate::service::Service;
 use crate::service::health::links::LinkInquiry;
-use crate::service::link_records::LinkRecords;
 use crate::texts::share::Language;
 
 /// The most entries that a card shows.
@@ -95,7 +95,7 @@ pub(super) async fn show(
     let tunnels = listener.service.people_sources.connections.tunnels(None);
     let mut cards = [
         connected(&people, &tunnels, &frame),
-        invited(&people, &frame, &listener.service.link_records),
+        invited(&people, &frame, &listener.service),
         due(&people),
         leaving(&people, &frame),
     ];
@@ -161,7 +161,8 @@ fn connected(people: &People, tunnels: &[ServerTunnels], frame: &Frame) -> Overv
     }
 }
 
-fn invited(people: &People, frame: &Frame, records: &LinkRecords) -> OverviewCard {
+fn invited(people: &People, frame: &Frame, service: &Service) -> OverviewCard {
+    let state = service.ledger.copy().state;
     let entries = people.users().filter_map(|person| {
         let invitation = person.invitation()?;
         let (line, at) = if person.may_have_revoked_invitation() {
@@ -172,7 +173,7 @@ fn invited(people: &People, frame: &Frame, records: &LinkRecords) -> OverviewCar
             ("The link expires", Some(invitation.expires_at))
         };
         let can_send = person.has_profile && person.has_access(people.now);
-        let resending = Resending::new(person, records).filter(|_| can_send);
+        let resending = Resending::new(person, &state, &service.link_records).filter(|_| can_send);
         Some(CardEntry {
             send_again_to: resending.map(|resending| (visible_email(person, frame), resending)),
             ..CardEntry::new(&person.name, line, at)

@@ -1,6 +1,7 @@
 //! What *Send again* needs to know about the invitations that it replaces.
 
 use jeton_core::token::ProfileKind;
+use jeton_ledger::State;
 
 use crate::people::{Person, UserLink};
 use crate::service::link_records::{LinkNetwork, LinkRecords};
@@ -8,37 +9,42 @@ use crate::service::link_records::{LinkNetwork, LinkRecords};
 /// The settings of the new link, which are those of the invitation that lasts longest.
 pub(super) struct Resending {
     pub(super) kind: ProfileKind,
+    /// Whether `kind` stands in for autologin, which the user may no longer have.
+    pub(super) has_lost_autologin: bool,
     /// The network limit, which is empty for any network; `None` if the reader has to be asked.
     pub(super) network: Option<String>,
     pub(super) uses: u32,
     pub(super) note: String,
-    /// The unused links that still work, and are to be revoked.
+    /// The unused links, which are to be revoked.
     pub(super) earlier: Vec<UserLink>,
 }
 
 impl Resending {
     /// Returns `None` unless `person` has an invitation that a new link can replace.
-    pub(super) fn new(person: &Person, records: &LinkRecords) -> Option<Self> {
-        if person.invitation()?.expired {
-            let missed = person.missed_link();
-            return Some(Self {
-                kind: missed.map(|link| link.kind).unwrap_or_default(),
-                network: missed.and_then(|link| as_text(records.network(link.token))),
-                uses: 1,
-                note: String::new(),
-                earlier: Vec::new(),
-            });
-        }
+    pub(super) fn new(person: &Person, state: &State, records: &LinkRecords) -> Option<Self> {
+        let is_expired = person.invitation()?.expired;
+        let earlier: Vec<_> = person.waiting_links().cloned().collect();
+        let link = match earlier.iter().max_by_key(|link| link.token.record.expires_at) {
+            Some(link) => Some(link.token.clone()),
+            None if is_expired => person.missed_link().and_then(|link| state.token(link.token)),
+            None => return None,
+        };
 
-        let links = person.waiting_links().map(|link| &link.token);
-        let link = links.max_by_key(|link| link.record.expires_at)?;
-        let network = as_text(records.network(link.record.token));
+        // The ledger forgets a link soon after its expiry, but keeps these terms.
+        let noted = state.emails().invitation(&person.name);
+        let (kind, uses, note) = match (&link, noted) {
+            (Some(link), _) => (link.record.kind, link.uses_left()?, link.note.to_string()),
+            (None, Some(terms)) => (terms.kind, terms.uses, terms.note.to_string()),
+            (None, None) => (ProfileKind::default(), 1, String::new()),
+        };
+        let has_lost_autologin = kind == ProfileKind::Autologin && !person.may_autologin;
         Some(Self {
-            kind: link.record.kind,
-            network,
-            uses: link.uses_left()?,
-            note: link.note.as_str().to_owned(),
-            earlier: person.waiting_links().cloned().collect(),
+            kind: if has_lost_autologin { ProfileKind::default() } else { kind },
+            has_lost_autologin,
+            network: link.and_then(|link| as_text(records.network(link.record.token))),
+            uses,
+            note,
+            earlier,
         })
     }
 }

@@ -146,10 +146,11 @@ impl UserRow {
     ) -> Vec<Self> {
         let infos = users.iter().map(|person| person.to_api(people, false)).collect();
         let infos = listener.service.with_readiness(infos).await;
+        let state = listener.service.ledger.copy().state;
         let rows = users.iter().zip(infos).map(|(person, info)| {
             let has_way_in = faults.iter().any(|(user, _)| user.as_ref() == Some(&person.name));
             let row = Self::new(person, info.ready.unwrap_or_default(), has_way_in, frame);
-            let resending = Resending::new(person, &listener.service.link_records);
+            let resending = Resending::new(person, &state, &listener.service.link_records);
             Self { resending: resending.filter(|_| row.can_download), ..row }
         });
         rows.collect()

@@ -6,7 +6,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, ProfileKind, UserName};
-use jeton_ledger::{ListedToken, StateFilter, TokenPage, TokenQuery, TokenState};
+use jeton_ledger::{EmailOutcome, LinkRefusal, ListedToken, StateFilter, TokenPage, TokenQuery};
 use serde::Deserialize;
 
 use super::error::PageError;
@@ -17,8 +17,9 @@ use super::link_form::LinkForm;
 use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
+use super::rows::Badge;
 use super::search::SearchedRow;
-use crate::api::tokens::TokenInfo;
+use crate::api::tokens::{EmailInfo, TokenInfo};
 use crate::listeners::admin::AdminListener;
 use crate::texts::humanize::Titled as _;
 use crate::texts::share::Language;
@@ -28,12 +29,14 @@ const LISTED_MAX: usize = 100_000;
 
 const COLUMNS: [SortColumn<ListedToken>; 5] = [
     SortColumn::ascending("expires", |link: &ListedToken| {
-        SortValue::Number(link.token.record.expires_at.get())
+        SortValue::Number(link.answer.ends_at.get())
     }),
     SortColumn::ascending("user", |link: &ListedToken| {
         SortValue::from_text(link.token.record.user.as_str())
     }),
-    SortColumn::ascending("state", |link: &ListedToken| SortValue::from_text(link.state.as_str())),
+    SortColumn::ascending("state", |link: &ListedToken| {
+        SortValue::from_text(link.answer.refusal.map_or(link.state.as_str(), LinkRefusal::as_str))
+    }),
     SortColumn::descending("uses", |link: &ListedToken| {
         SortValue::Number(link.token.uses_left().map_or(u64::MAX, u64::from))
     }),
@@ -116,7 +119,7 @@ pub(super) async fn show(
         every_state: (!in_other_state.is_empty()).then(|| listing.choosing("state", "all")),
         revocable: filter.user.clone().filter(|user| frame.is_operator() && is_known(user)),
         revocable_batch: batch,
-        links: links.into_iter().cloned().map(TokenInfo::from_listed).collect(),
+        links: links.into_iter().map(|it| TokenInfo::from_listed(it.clone(), frame.role)).collect(),
         total: if next.is_some() { format!("The first {total} to expire") } else { total },
         has_devices: listener.service.ledger.copy().state.downloads().iter().next().is_some(),
         form: LinkForm::new(&listener),
@@ -167,7 +170,31 @@ impl TokenInfo {
         link(DEVICES.path, &[("state", "all"), ("token", &self.id.to_string())])
     }
 
-    pub(super) const fn is_over(&self) -> bool {
-        matches!(self.state, TokenState::Revoked | TokenState::UsedUp)
+    /// Returns `true` if the link will never deliver a profile again.
+    pub(super) fn is_over(&self) -> bool {
+        !self.state.has_uses() || self.refusal == Some(LinkRefusal::Expired)
+    }
+
+    pub(super) fn badge(&self) -> Badge {
+        match self.hidden_refusal() {
+            None => Badge { class: self.state.as_str(), text: self.state.title() },
+            Some(LinkRefusal::Expired) => Badge { class: "", text: "Expired" },
+            Some(_) => Badge { class: "revoked", text: "Refused" },
+        }
+    }
+
+    /// Returns why the link is refused for now.
+    pub(super) fn remark(&self) -> Option<&'static str> {
+        self.hidden_refusal().filter(|_| !self.is_over()).map(LinkRefusal::title)
+    }
+}
+
+impl EmailInfo {
+    pub(super) const fn title(&self) -> &'static str {
+        match self.outcome {
+            EmailOutcome::Sent => "Emailed",
+            EmailOutcome::Unknown => "Perhaps emailed",
+            EmailOutcome::Failed => "NOT emailed",
+        }
     }
 }

@@ -18,7 +18,6 @@ use super::rows::{ConnectionRow, DeviceRow, LastConnection, ProblemRow, UserRow}
 use crate::api::tokens::TokenInfo;
 use crate::listeners::admin::{AdminError, AdminListener};
 use crate::sign_in::AccountCode;
-use crate::texts::humanize::Titled as _;
 use crate::texts::share::Language;
 
 #[derive(Template)]
@@ -85,7 +84,12 @@ pub(super) async fn show(
             .collect(),
         more_devices: (devices.len() > ROWS).then(|| all_in(DEVICES)),
         more_links: (person.links.len() > ROWS).then(|| all_in(TOKENS)),
-        links: person.links.iter().take(ROWS).map(TokenInfo::from_link).collect(),
+        links: person
+            .links
+            .iter()
+            .take(ROWS)
+            .map(|it| TokenInfo::from_link(it, frame.role))
+            .collect(),
         activity: link(ACTIVITY.path, &[("user", name.as_str())]),
         form: LinkForm::new(&listener),
         listing: Listing::default(),

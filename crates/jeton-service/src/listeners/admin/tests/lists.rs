@@ -102,7 +102,7 @@ async fn a_token_has_these_fields() {
     names.sort_unstable();
     assert_eq!(
         names.join(" "),
-        "batch expires_at id issued_at key_id note profile_type state used user uses uses_left"
+        "batch email ends_at expires_at id issued_at key_id note profile_type refusal state used user uses uses_left"
     );
 }
 

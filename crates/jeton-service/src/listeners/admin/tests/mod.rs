@@ -2,6 +2,7 @@
 
 mod access_server;
 mod authentication;
+mod corrections;
 mod document;
 mod downloads;
 mod invalid_requests;

@@ -46,10 +46,12 @@ async fn the_page_of_a_user_offers_each_role_its_own_actions() {
     for role in [AdminRole::Viewer, AdminRole::Operator, AdminRole::Admin] {
         let body = world.page("/users/alice", &world.signed_in(role).await).await.body;
         let offers = |task| body.contains(&format!(r#"data-task="{task}""#));
-        for task in ["newLink", "editLabel", "renew", "revokeDevice", "revokeUserLinks"] {
+        for task in
+            ["newLink", "editLabel", "renew", "revokeDevice", "revokeUserLinks", "editSettings"]
+        {
             assert_eq!(offers(task), role >= AdminRole::Operator, "{role}: {task}");
         }
-        for task in ["block", "editSettings", "permit"] {
+        for task in ["block", "permit"] {
             assert_eq!(offers(task), role == AdminRole::Admin, "{role}: {task}");
         }
     }
