@@ -10,6 +10,7 @@ await runScenario(async (browser, options) => {
   const page = await (await newContext(browser, { bypassCSP: true })).newPage();
   await signIn(page, options.link);
   await cancelSlowEmail(page, options);
+  await failToAdd(page, options);
   await addWithoutMailServer(page);
 });
 
@@ -35,6 +36,24 @@ async function cancelSlowEmail(page, options) {
   await dialog.getByRole('button', { name: 'Done' }).click();
   await page.getByRole('button', { name: 'Back to the link' }).click();
   await close(dialog);
+}
+
+async function failToAdd(page, options) {
+  const dialog = page.getByRole('dialog');
+  const assertRefused = async (label, text) => {
+    await dialog.getByRole('button', { name: 'Create' }).click();
+    await dialog.locator('.field', { hasText: label }).getByRole('alert').getByText(text).waitFor();
+  };
+  await page.getByRole('button', { name: 'Add user' }).click();
+  await dialog.getByText('More options').click();
+  await dialog.getByLabel('Last day').fill(`${new Date().getFullYear() + 1}-01-31`);
+  await dialog.getByLabel('User name').fill('x'.repeat(60));
+  await assertRefused('User name', /^The name is too long.* 55 /);
+  await auditState(page, options, 'name-too-long');
+  await dialog.getByLabel('User name').fill('dora');
+  await dialog.getByLabel('Network').fill('office');
+  await assertRefused('Network', /^(?!.*(field|openapi))./);
+  await dialog.getByRole('button', { name: 'Cancel' }).click();
 }
 
 async function addWithoutMailServer(page) {

@@ -27,4 +27,17 @@ pub struct ErrorInfo {
     /// What to do about it, for people.
     #[serde(deserialize_with = "plain")]
     pub hint: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = FieldError, required = false)]
+    pub field: Option<FieldError>,
+}
+
+/// The field that an error is about.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+pub struct FieldError {
+    #[serde(deserialize_with = "plain")]
+    pub name: String,
+    /// What is wrong, for a form to show beside the field.
+    #[serde(deserialize_with = "plain")]
+    pub message: String,
 }

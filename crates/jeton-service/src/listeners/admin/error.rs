@@ -180,7 +180,7 @@ impl AdminError {
             response.insert_header((header::WWW_AUTHENTICATE, "Bearer"));
         }
         let (code, hint) = (code.to_owned(), hint.to_owned());
-        let error = ErrorInfo { code, message: self.to_string(), hint };
+        let error = ErrorInfo { code, message: self.to_string(), hint, field: self.field() };
         response.json(ErrorBody { error, reason })
     }
 

@@ -11,6 +11,7 @@
 mod api;
 mod enforcement;
 mod error;
+mod field_error;
 mod host;
 mod listener;
 mod node_setup;

@@ -23,6 +23,8 @@ pub(super) enum RequestFault {
     QueryEncoding,
     #[error("{part} `{name}` {what}")]
     Field { part: Part, name: String, what: Cow<'static, str> },
+    #[error("{part} `{name}` is invalid: {cause}")]
+    Invalid { part: Part, name: String, cause: String },
     /// People type this field into the pages, so it has a hint of its own.
     #[error("{part} `{name}` must be one email address")]
     NoAddress { part: Part, name: &'static str },

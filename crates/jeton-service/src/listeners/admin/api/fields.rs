@@ -284,7 +284,10 @@ impl Fields {
         value: &Value,
     ) -> Result<T, AdminError> {
         let text = value.as_str().ok_or_else(|| self.wrong(name, "must be a string"))?;
-        text.parse().map_err(|error: T::Err| self.wrong(name, format!("is invalid: {error}")))
+        text.parse().map_err(|error: T::Err| {
+            let (name, cause) = (name.to_owned(), error.to_string());
+            RequestFault::Invalid { part: self.part, name, cause }.into()
+        })
     }
 }
 
