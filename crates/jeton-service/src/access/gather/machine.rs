@@ -62,6 +62,7 @@ pub(crate) struct Machine {
     needs_passphrase: AtomicBool,
     /// The certificates that a command has failed to revoke since the service started.
     refused: Mutex<BTreeSet<PkiSerial>>,
+    started_at: Instant,
 }
 
 impl Machine {
@@ -72,6 +73,7 @@ impl Machine {
             obstacles: Mutex::default(),
             needs_passphrase: AtomicBool::default(),
             refused: Mutex::default(),
+            started_at: Instant::now(),
         }
     }
 
@@ -89,6 +91,12 @@ impl Machine {
     pub(crate) fn revokes_in_pki(&self) -> bool {
         !matches!(self.revoking(), PkiRevoking::Off)
             && !self.needs_passphrase.load(Ordering::Relaxed)
+    }
+
+    /// Returns `true` if root is to revoke certificates in the PKI, but `jeton enforce` has not
+    /// asked for them, although it has had time to start.
+    pub(crate) fn misses_enforcer(&self) -> bool {
+        matches!(self.revoking(), PkiRevoking::Silent) && self.started_at.elapsed() >= SILENT_AFTER
     }
 
     /// Returns `true` if a setting names a VPN server on this machine, or if root revokes here.

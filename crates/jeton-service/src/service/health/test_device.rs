@@ -48,6 +48,16 @@ impl Service {
     pub(crate) fn outages(&self) -> Vec<Problem> {
         let mut outages = self.test_device_problems();
         outages.retain(|problem| problem.name == Some(SERVER_NOT_RUNNING));
+        // A service that runs as root writes the server's files itself, so no error may show this.
+        if self.access.machine.misses_enforcer()
+            && self.coordinator.standings().iter().all(|server| server.not_in_effect.is_none())
+        {
+            let cause =
+                "`jeton enforce` is not running, so no certificate of your PKI gets revoked";
+            let remedy = "start it as root: `systemctl start jeton-enforce`, or `jeton enforce` if \
+                          jeton is not installed from a package";
+            outages.push(Problem::warning(cause).with_remedy(remedy));
+        }
         outages
     }
 
