@@ -183,6 +183,7 @@ mod tests {
             doubts: doubts.iter().map(ToString::to_string).collect(),
             tunnels_left: None,
             pki_certificate: None,
+            steps: Vec::new(),
         }
     }
 

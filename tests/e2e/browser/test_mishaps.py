@@ -88,3 +88,13 @@ class Dialogs(Scenarios):
         users = {one["user"]: one.get("email") for one in operator.must("GET", "users")["users"]}
         self.assertEqual(sorted(users), ["anna", "ben", "carla"])
         self.assertEqual(users["carla"], "down@example.com")
+
+    def test_a_verdict_has_a_button_in_place_of_a_command(self):
+        world = self.issuing_world()
+        world.serve()
+        operator = Operator(world)
+        self.assert_profile(world.download(operator.mint("mira").token))
+        [older] = operator.must("GET", "devices")["devices"]
+        self.assert_profile(world.download(operator.mint("mira", renews=older["name"]).token))
+        self.run_scenario("older_profile", world, older=older["name"])
+        self.assertEqual(operator.must("GET", "devices")["devices"], [])

@@ -28,6 +28,32 @@ pub struct AccessVerdict {
     /// For a user: whether the PKI has a valid certificate; `null` if that is not known.
     #[schema(required = true)]
     pub pki_certificate: Option<bool>,
+    /// The commands in `open_ways` and `doubts` that this API can carry out, too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<VerdictStep>,
+}
+
+/// A command that a verdict recommends.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
+pub struct VerdictStep {
+    pub action: StepAction,
+    /// The name of the device or of the user; `null` for `assign`.
+    #[schema(required = true)]
+    pub target: Option<String>,
+    /// The command as the texts have it.
+    #[serde(deserialize_with = "plain")]
+    pub command: String,
+}
+
+/// `close_elsewhere` sets `closed_elsewhere`, and `assign` gives older certificates their owners.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum StepAction {
+    RevokeDevice,
+    Block,
+    Unblock,
+    CloseElsewhere,
+    Assign,
 }
 
 impl UserAccess {

@@ -22,6 +22,7 @@
 //! the results
 //!   verdict        `out`, `unchecked` or `open`
 //!   node_verdict   one verdict from those of several nodes
+//!   steps          the commands of a verdict that the pages offer as buttons
 //!   problems       the same reasons as problems, for `jeton status`
 //!   due            the last days, the PKI revocations and the checks that are due
 //! ```
@@ -45,6 +46,7 @@ mod remedy;
 mod revoked_tunnels;
 mod roots;
 pub(super) mod servers;
+mod steps;
 pub(crate) mod survey;
 #[cfg(test)]
 mod tests;

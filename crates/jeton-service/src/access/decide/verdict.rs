@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::doubt::{CommandLines, Doubt, DoubtSource, Limitation, first, listed};
 use super::reasons::{OpenTunnel, Reasons, UnmanagedServer};
+use super::steps::steps;
 use crate::api::connections::SocketState;
 use crate::api::revocations::NewRevocation;
 use crate::api::verdict::AccessVerdict;
@@ -111,6 +112,7 @@ pub(crate) fn decide(
     if let Some(user) = subject.user().filter(|it| it.is_known && !it.other_owners.is_empty()) {
         summary += &format!(" ({})", user.spared_certificate());
     }
+    let user = if let VerdictSubject::User(user) = subject { Some(&user.name) } else { None };
     AccessVerdict {
         verdict,
         summary,
@@ -118,6 +120,7 @@ pub(crate) fn decide(
         doubts: doubts.iter().map(|doubt| doubt.text(commands)).collect(),
         tunnels_left: (!tunnels.is_empty()).then(|| tunnels.join(". ")),
         pki_certificate: reasons.pki_certificate,
+        steps: steps(user, reasons, &doubts, commands),
     }
 }
 

@@ -3,6 +3,7 @@ import { api } from "./api.js";
 import { showOutcome } from "./dialogs.js";
 import { $, asSentence, errorLines, message, showToast } from "./dom.js";
 import { swap } from "./lists.js";
+import { withButtons } from "./steps.js";
 
 /** How long the VPN servers have to confirm, in seconds. */
 const WAIT_S = 15;
@@ -84,5 +85,5 @@ function describe(verdicts) {
     ...ways.map((way) => message("p", "problem", `Still open: ${asSentence(way.cause)}`, `What to do: ${asSentence(way.remedy)}`)),
     ...doubts.map((doubt) => message("p", "remark", `Not checked: ${asSentence(doubt)}`)),
   ]);
-  return { worst: sorted[0].verdict, title: sorted[0].title, lines };
+  return { worst: sorted[0].verdict, title: sorted[0].title, lines: withButtons(lines, verdicts.flatMap(({ steps = [] }) => steps)) };
 }

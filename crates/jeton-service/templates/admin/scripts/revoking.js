@@ -97,6 +97,28 @@ export async function revokeDevice(button) {
   });
 }
 
+/** Revokes a device of which `button` has only the name. */
+export async function revokeNamedDevice(button) {
+  const { devices: [{ name, user, label }] } = await api("GET", `devices?${new URLSearchParams({ name: button.dataset.id })}`);
+  Object.assign(button.dataset, { user, shown: user, label, described: label ? `${label} (${name})` : name });
+  await revokeDevice(button);
+}
+
+export function closeElsewhere(button) {
+  const { user, shown } = subject(button);
+  ask(button, {
+    title: `Have you disabled the access of ${shown} elsewhere?`,
+    text: "jeton cannot check a password or an exported profile, so it takes your word for it.",
+    action: "Yes, it is disabled",
+    isHarmless: true,
+    send: async () => {
+      await api("POST", userPath(user, "settings"), { closed_elsewhere: true });
+      return (await api("POST", "verdicts", { users: [user], wait: 0 })).verdicts;
+    },
+    report: (verdicts) => reportRevocation(button, { users: [user] }, verdicts),
+  });
+}
+
 export function block(button) {
   const { user, shown } = subject(button);
   ask(button, {

@@ -16,5 +16,6 @@ mod revoked_tunnels;
 mod roots;
 mod scene;
 mod server_doubts;
+mod steps;
 mod tunnels;
 mod verdicts;

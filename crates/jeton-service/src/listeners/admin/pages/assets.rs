@@ -44,6 +44,7 @@ const ASSETS: &[(&str, &str, &str)] = &[
     script!("settings.js"),
     script!("sign_in.js"),
     script!("staff_table.js"),
+    script!("steps.js"),
     script!("times.js"),
     ("/assets/mark.svg", "image/svg+xml", include_str!("../../../../templates/admin/mark.svg")),
 ];
