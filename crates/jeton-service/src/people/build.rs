@@ -35,7 +35,8 @@ impl People {
         persons.sort_unstable_by(|left, right| left.name.cmp(&right.name));
         let other_logins = sightings::other_logins(&persons, evidence);
         for person in &mut persons {
-            person.has_profile |= evidence.serves_any_user && !person.is_former();
+            person.is_former = person.has_only_revoked_certificates();
+            person.has_profile |= evidence.serves_any_user;
             judge_devices(person, evidence);
             let logins = other_logins.get(&person.name).map_or(&[][..], Vec::as_slice);
             sightings::add(person, logins, evidence, watched_since);

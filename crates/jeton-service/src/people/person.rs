@@ -16,6 +16,8 @@ pub struct Person {
     pub name: UserName,
     /// Whether the source of profiles has, or can make, a profile for this user.
     pub has_profile: bool,
+    /// Whether lists leave the user out. Such a user can still get a new link.
+    pub(super) is_former: bool,
     pub(crate) may_autologin: bool,
     pub is_blocked: bool,
     pub settings: UserSettings,
@@ -84,6 +86,7 @@ impl Person {
         Self {
             name,
             has_profile: false,
+            is_former: false,
             may_autologin: false,
             is_blocked: false,
             settings: UserSettings::default(),
@@ -190,7 +193,7 @@ impl Person {
     }
 
     /// Returns `true` if nothing is left of the user but revoked certificates of the PKI.
-    pub(super) fn is_former(&self) -> bool {
+    pub(super) fn has_only_revoked_certificates(&self) -> bool {
         // The PKI's next CRL admits a certificate without a row, so its user must stay in view.
         let is_revoked_in_pki = |device: &Device| {
             device.source() == DeviceSource::Pki

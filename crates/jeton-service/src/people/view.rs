@@ -104,7 +104,7 @@ impl People {
 
     /// Returns the users, and the placeholders for certificates that have neither owner nor user name.
     pub(crate) fn holders(&self) -> impl Iterator<Item = &Person> {
-        self.without_doctor().filter(|person| !person.is_former())
+        self.without_doctor().filter(|person| !person.is_former)
     }
 
     /// Returns the devices, sorted by user.

@@ -25,6 +25,7 @@ fn lists_everyone_with_a_device_a_link_or_a_setting() {
     assert_eq!(users, [("alice", false), ("bob", true), ("carl", false), ("mira", false)]);
     let owners: Vec<_> = people.devices().map(|device| device.user.as_str()).collect();
     assert_eq!(owners, ["alice", "former", "mira"]);
+    assert!(people.user(&user("former")).unwrap().has_profile, "a new link would deliver");
     assert!(people.user(&UserName::doctor()).is_some());
     let error = people.find_user(&user("Mira")).unwrap_err();
     assert_eq!(error.to_string(), "there is no user Mira; did you mean mira?");
