@@ -196,7 +196,12 @@ impl LoggedSettings {
     fn reduce_access(self, copy: &mut LedgerCopy) -> Vec<String> {
         let mut done = Vec::new();
         let mut owners = self.owners;
-        owners.retain(|key, logged| copy.state().owners().get(key) != Some(&logged.user));
+        owners.retain(|key, logged| {
+            let known = copy.state().owners().get(key);
+            // Taking a certificate from a blocked user would withdraw its pending revocation.
+            let is_shut_out = copy.state().shut_out_by(known.unwrap_or(&logged.from)).is_some();
+            known != Some(&logged.user) && !is_shut_out
+        });
         if !owners.is_empty() {
             done.push(format!("certificates with a new owner: {}", owners.len()));
         }

@@ -238,6 +238,12 @@ fn the_last_logged_owner_counts() {
         assert_eq!(restored.copy.state().owners().get(&key).unwrap().as_str(), owner);
         assert_eq!(restored.audit.reductions.len(), reductions, "{logged:?}");
     }
+
+    let mut copy = LedgerCopy::read(&machine.path("copy")).unwrap();
+    copy.change_access([AccessChange::Block { user: "anna".parse().unwrap(), at: end }]);
+    copy.register(&RegistryChange::SetOwner(to("anna")));
+    let restored = replay(&machine, copy, end, &[AccessEvent::Owner(to("bob"))]);
+    assert_eq!(restored.copy.state().owners().get(&key).unwrap().as_str(), "anna");
 }
 
 #[test]
