@@ -161,6 +161,10 @@ fn apply(
                 settings.autologin.insert(user, allowed);
                 continue;
             }
+            AccessEvent::Unbind { user } => {
+                settings.unbound.insert(user);
+                continue;
+            }
             AccessEvent::Credential { ref machine, .. } => {
                 settings.credentials.insert(machine.clone(), event);
                 continue;
@@ -182,6 +186,7 @@ struct LoggedSettings {
     owners: BTreeMap<CertificateKey, Assignment>,
     last_days: BTreeMap<UserName, Option<UnixSeconds>>,
     autologin: BTreeMap<UserName, bool>,
+    unbound: BTreeSet<UserName>,
     credentials: BTreeMap<ServerName, AccessEvent>,
 }
 
@@ -220,6 +225,12 @@ impl LoggedSettings {
             if !is_allowed && copy.state().autologin_users().contains(&user) {
                 done.push(format!("{user} is denied autologin"));
                 copy.deny_autologin(user);
+            }
+        }
+        for user in self.unbound {
+            if copy.state().registry().user(&user).is_some_and(|it| it.account.is_some()) {
+                done.push(format!("{user} is bound to no account"));
+                copy.register(&RegistryChange::UnbindAccount(user));
             }
         }
         // The log must not grant access, so the successor of a replaced credential is lost.

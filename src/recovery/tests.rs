@@ -4,8 +4,8 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::raft::{DailyBackups, Identity, LedgerCopy};
 use jeton_ledger::{
-    AccessChange, Assignment, CertificateKey, DownloadSerial, MachineCredential, RegistryChange,
-    RevokedDates, ServerName, StateAt,
+    AccessChange, AccountHash, Assignment, CertificateKey, DownloadSerial, MachineCredential,
+    RegistryChange, RevokedDates, ServerName, StateAt,
 };
 use jeton_service::activity::AccessEvent;
 use jeton_service::node::config::Config;
@@ -244,6 +244,20 @@ fn the_last_logged_owner_counts() {
     copy.register(&RegistryChange::SetOwner(to("anna")));
     let restored = replay(&machine, copy, end, &[AccessEvent::Owner(to("bob"))]);
     assert_eq!(restored.copy.state().owners().get(&key).unwrap().as_str(), "anna");
+}
+
+#[test]
+fn only_the_binding_that_was_removed_is_removed_again() {
+    let (machine, end) = with_copy();
+    let mut copy = LedgerCopy::read(&machine.path("copy")).unwrap();
+    let users: [UserName; 2] = ["anna", "bob"].map(|name| name.parse().unwrap());
+    for user in users.clone() {
+        let account = AccountHash::new("issuer", user.as_str());
+        copy.register(&RegistryChange::BindAccount { account, user, may_adopt: true });
+    }
+    let restored = replay(&machine, copy, end, &[AccessEvent::Unbind { user: users[1].clone() }]);
+    let registry = restored.copy.state().registry();
+    assert_eq!(users.map(|user| registry.user(&user).unwrap().account.is_some()), [true, false]);
 }
 
 #[test]

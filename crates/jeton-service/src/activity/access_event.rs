@@ -46,6 +46,10 @@ pub enum AccessEvent {
         user: UserName,
         allowed: bool,
     },
+    /// The user is no longer bound to an account at the sign-in provider.
+    Unbind {
+        user: UserName,
+    },
     /// `id` tells the credentials of a machine apart, and is `None` after a removal.
     Credential {
         machine: ServerName,

@@ -117,7 +117,9 @@ fn report_restored(restored: &Restored) {
         output::remark(&downloads(copy, takeover));
     }
     if *holds_bindings {
-        output::remark("Also repeat each later `jeton user set --unbind` and `--adopt`.");
+        output::remark(
+            "Also repeat each later `jeton user set --adopt`, and any `--unbind` that the audit log has lost.",
+        );
         output::report(&binding::hold_warning());
     }
     let exceptions = restored.exceptions();

@@ -73,6 +73,7 @@ pub(super) async fn set(
         Some(Some(code)) => adopt(&listener, operator.clone(), user.clone(), code).await?,
         Some(None) => {
             people.find_user(&user)?;
+            unbind(&listener, operator.clone(), user.clone()).await?;
         }
         None => {}
     }
@@ -175,7 +176,7 @@ fn check(people: &People, user: &UserName, until: Option<UnixSeconds>) -> Result
     }
 }
 
-/// Stores the `new` settings, apart from an account to bind.
+/// Stores the `new` settings, apart from the account.
 async fn store(
     listener: &AdminListener,
     operator: Operator,
@@ -237,6 +238,20 @@ fn changed(
     }
 }
 
+/// Removes the binding of `user`. This is a change of its own, because a line of the audit log has
+/// only one that a restore repeats.
+async fn unbind(
+    listener: &AdminListener,
+    operator: Operator,
+    user: UserName,
+) -> Result<(), AdminError> {
+    let what = format!("set for {user}: no account");
+    let operator = operator.changing(AccessEvent::Unbind { user: user.clone() });
+    let changes = vec![RegistryChange::UnbindAccount(user)];
+    let register = |node: Changeable| async move { node.ledger.register(changes).await };
+    listener.change(operator, what, register).await
+}
+
 /// Binds the account with this `code` to `user`.
 async fn adopt(
     listener: &AdminListener,
@@ -278,9 +293,6 @@ fn read(fields: &mut Fields) -> Result<NewUserSettings, AdminError> {
 /// have no mail address.
 fn changes(user: &UserName, new: NewUserSettings) -> Vec<(RegistryChange, String)> {
     let mut changes = Vec::new();
-    if new.account == Some(None) {
-        changes.push((RegistryChange::UnbindAccount(user.clone()), "no account".to_owned()));
-    }
     if let Some(until) = new.until {
         let words =
             until.map_or_else(|| "no last day".to_owned(), |at| format!("access until {at}"));
