@@ -14,13 +14,16 @@ use crate::api::owners::NewOwner;
 /// Returns the assignments in the table at `path`, or on stdin for `-`. It skips rows without a user.
 pub fn read(path: &Path) -> Result<Vec<NewOwner>, Failure> {
     // The usual hints for these errors name options and columns of other commands.
-    let with_own_hint = |error| match error {
-        TableError::Empty
-        | TableError::NoColumn { .. }
-        | TableError::NoHeader { .. }
-        | TableError::NoUser { .. }
-        | TableError::RepeatedColumn { .. } => TableError::OfOwners(Box::new(error)),
-        other => other,
+    let with_own_hint = |error| {
+        let is_about_header = matches!(
+            error,
+            TableError::Empty
+                | TableError::NoColumn { .. }
+                | TableError::NoHeader { .. }
+                | TableError::NoUser { .. }
+                | TableError::RepeatedColumn { .. }
+        );
+        if is_about_header { TableError::OfOwners(Box::new(error)) } else { error }
     };
     read_file(path, "nothing was changed", |file| parse(file).map_err(with_own_hint))
 }
