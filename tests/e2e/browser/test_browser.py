@@ -188,6 +188,21 @@ class Browser(Scenarios):
         blocked = {one["user"]: one.get("blocked", False) for one in users}
         self.assertEqual(blocked, {"dora": False, "erik": False, "finn": True, "mira": True})
 
+    def test_the_dialogs_ask_about_a_guest_and_about_the_address_of_a_leaver(self):
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="jeton-e2e-vpn-")))
+        installed = installers.angristan(directory, tls="tls-crypt")
+        installed.add("mira")
+        installed.easy_rsa("--days=20", "build-client-full", "gus", "nopass")
+        world = self.enterContext(World(init=["--openvpn", directory, "--issue"]).with_signing_key())
+        world.serve()
+        for user in ("erik", "finn"):
+            self.assert_profile(world.download(world.mint(user).token))
+            world.must("user", "set", user, "--email", f"{user} <{user}@example.com>")
+        world.jeton("user", "block", "erik", "finn", "--wait", "0")
+        self.run_scenario("guests", world)
+        emails = {one["user"]: one["email"] for one in Operator(world).must("GET", "users")["users"]}
+        self.assertEqual([emails["erik"], emails["finn"]], [None, "finn@example.com"])
+
     def test_an_expired_invitation_is_sent_again(self):
         world = self.issuing_world()
         server = self.enterContext(Mailpit())

@@ -136,11 +136,13 @@ export function unblock(button) {
   const { user, shown, email } = subject(button);
   const keep = Object.assign(document.createElement("input"), { type: "checkbox" });
   const label = message("label", "check", "");
+  const field = message("div", "field", "");
+  field.append(label);
   label.append(keep, ` This is the same person, so keep the email address ${email}`);
   ask(button, {
     title: `Unblock ${shown}?`,
     text: `Links that were created after the block will work. Older links ${hasAppliance() ? "" : "and revoked devices "}stay revoked.`,
-    details: email ? [label] : [],
+    details: email ? [field] : [],
     action: "Unblock",
     isHarmless: true,
     send: () => api("PUT", userPath(user, "blocked"), { blocked: false, keep_email: keep.checked }),
