@@ -81,6 +81,7 @@ pub(super) fn explain(
     let is_typo = error.get(ContextKind::SuggestedSubcommand).is_some();
     if let Some(tip) = TypedLine::read(root, &words).tip(word, is_typo) {
         error.remove(ContextKind::SuggestedSubcommand);
+        error.remove(ContextKind::SuggestedArg);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     }
     error

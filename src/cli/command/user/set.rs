@@ -206,7 +206,7 @@ pub(in crate::cli) fn warnings(changed: &ChangedUserSettings) -> Vec<Problem> {
         let cause = format!("jeton cannot revoke these certificates of your PKI: {devices}");
         warnings.push(Problem::warning(cause).with_remedy(
             "set `revoke_in_pki = true` under [openvpn]; if the CA's key has a passphrase, run \
-             `jeton user block` as root on the last day",
+             `jeton user block NAME` as root on the last day",
         ));
     }
     if !changed.ending_early.is_empty() {
