@@ -60,10 +60,8 @@ fn each_form_gives_owners_and_a_wrong_one_changes_nothing() {
     assert!(output.contains("this revokes the certificate \"bob\""), "{output}");
 }
 
-#[test]
-fn a_certificate_of_the_pki_is_delivered_only_to_its_owner() {
-    let dir = tempfile::tempdir().unwrap();
-    let node = dir.path();
+/// Starts a node that delivers the certificates of alice and bob.
+fn serve_pki(node: &Path) -> Running {
     expect(node, "init --demo --dir demo", true, "");
     let place = format!("--public-url https://127.0.0.1:{} --dir .", free_port());
     expect(node, &format!("init {place} --openvpn demo/openvpn"), true, "");
@@ -71,8 +69,14 @@ fn a_certificate_of_the_pki_is_delivered_only_to_its_owner() {
     let settings = settings.replace(":8444", &format!(":{}", free_port()));
     let settings = settings.replace("\n[openvpn]\n", "\n[openvpn]\nprobe = false\n");
     fs::write(node.join("jeton.toml"), settings).unwrap();
-    let _service = Running::serve(node);
+    Running::serve(node)
+}
 
+#[test]
+fn a_certificate_of_the_pki_is_delivered_only_to_its_owner() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = dir.path();
+    let _service = serve_pki(node);
     let link = link_in(&expect(node, "mint --user alice --uses 3", true, ""));
     assert_eq!((fetch(node, &link).0, unassigned(node)), (200, vec!["bob".to_owned()]));
     expect(node, "device assign alice --user anna", true, "links for alice will stop");
@@ -84,8 +88,9 @@ fn a_certificate_of_the_pki_is_delivered_only_to_its_owner() {
 
 #[test]
 fn a_block_of_a_mistyped_name_is_recorded_but_fails() {
-    let server = ServerWithGuest::new();
-    let node = &server.node();
+    let dir = tempfile::tempdir().unwrap();
+    let node = dir.path();
+    let _service = serve_pki(node);
     for _ in 0..2 {
         expect(node, "user block ailce --wait 0", false, "run `jeton user block alice`");
     }

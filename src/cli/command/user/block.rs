@@ -252,7 +252,7 @@ impl BlockOutcome {
             let meant = info.did_you_mean.clone().filter(|meant| !blocked.contains(meant))?;
             Some(PossibleTypo { typed: info.user.clone(), meant })
         };
-        self.blocks.iter().filter(|info| info.known == Some(false)).filter_map(typo).collect()
+        self.blocks.iter().filter_map(typo).collect()
     }
 
     /// Returns an object for each user.
