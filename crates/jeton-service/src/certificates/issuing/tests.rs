@@ -154,7 +154,8 @@ async fn a_client_that_repeats_its_request_gets_the_same_file_from_each_node() {
     assert_ne!(first.profile, second_use.profile);
     assert_eq!(issued(&world).len(), 2);
     // The issuer did not make that key, and nobody else is there to ask.
-    assert!(matches!(redeem(issuer, &token, request(2)).await, Err(Refusal::UsedUp)));
+    let repeated = redeem(issuer, &token, request(2)).await;
+    assert!(matches!(repeated, Err(Refusal::NotRepeatable { uses_left: Some(1) })));
     // The other way round, the node asks the one that made it.
     let third = redeem(issuer, &token, request(3)).await.unwrap();
     assert_eq!(redeem(second, &token, request(3)).await.unwrap().profile, third.profile);
