@@ -33,7 +33,16 @@ const LAYOUTS: [OptionLayout; 3] = [
             ("The link", &["profile-type", "network", "users", "allow-autologin"]),
             (
                 "Tables",
-                &["user-column", "drop-domain", "no-header", "worksheet", "journal", "dry-run"],
+                &[
+                    "user-column",
+                    "drop-domain",
+                    "no-header",
+                    "worksheet",
+                    "journal",
+                    "without-device",
+                    "yes",
+                    "dry-run",
+                ],
             ),
             (
                 "Who has left",

@@ -428,9 +428,10 @@ mod tests {
         let requests = node.requests();
         let tokens: Vec<_> = requests.iter().map(|request| request.bearer()).collect();
         assert_ne!(tokens[0], tokens[1]);
-        for token in tokens {
+        // The list of links has email addresses, which a viewer would not get.
+        for (token, role) in tokens.into_iter().zip([AdminRole::Operator, AdminRole::Viewer]) {
             let claims = UntrustedToken::parse(token).unwrap().untrusted_claims().unwrap();
-            assert_eq!(claims.purpose, Purpose::Admin(AdminRole::Viewer), "the least role");
+            assert_eq!(claims.purpose, Purpose::Admin(role), "the least role");
             assert_eq!(claims.lifetime.seconds(), 60);
         }
         assert_eq!(requests[0].line(), "GET /api/v1/tokens?limit=1000&state=live HTTP/1.1");
