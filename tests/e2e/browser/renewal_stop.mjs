@@ -49,6 +49,7 @@ await runScenario(async (browser, options) => {
   await page.keyboard.press('Escape');
   await close(outcome);
   await page.getByRole('button', { name: /^revoke/i }).first().click();
+  await question.getByRole('heading', { name: /^Revoke the device/ }).waitFor();
   assert.equal(await question.locator('[type=submit]').getAttribute('aria-busy'), null);
   await release();
   await assertStopped(2, 10);
