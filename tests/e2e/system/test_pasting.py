@@ -6,6 +6,7 @@ import re
 import console
 from installed_server import ADDRESS, InstalledServer
 from machine import ENVIRONMENT, NAME
+from processes import wait_until
 from terminal import paste
 from test_guides import commands, section
 
@@ -164,7 +165,10 @@ class Manual(Pasting):
             self.assert_connects("olga")
 
         self.assert_fails_harmlessly(own, WRONG)
+        crl = self.machine.file(f"{SERVER}/crl.pem")
+        before = crl.read_text()
         self.assert_succeeds(own)
+        wait_until("the CRL of the renewed CA", lambda: crl.read_text() != before)
         self.assert_fails_harmlessly(own)
         self.must(SETUP)
         self.download("paul", "paul")
