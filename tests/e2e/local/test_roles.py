@@ -100,4 +100,4 @@ class Roles(Case):
                 headers = {"Content-Type": "application/json"} if body else {}
                 reply = send(method, path, body, headers=headers)
                 self.assertEqual(reply.status, status, reply)
-                self.assertEqual(set(reply.json["error"]), {"code", "message", "hint"})
+                self.assertEqual(set(reply.json["error"]) - {"field"}, {"code", "message", "hint"})
