@@ -1,12 +1,12 @@
 """The lines of `setup --undo` and the blocks of guide/ca.md do what they promise, and are harmless if
 a step fails or if they are pasted twice. The key of the root CA has a passphrase."""
 
+import base64
 import re
 
 import console
 from installed_server import ADDRESS, InstalledServer
 from machine import ENVIRONMENT, NAME
-from processes import wait_until
 from terminal import paste
 from test_guides import commands, section
 
@@ -15,6 +15,15 @@ PKI = f"{SERVER}/easy-rsa/pki"
 OWN_CA = "/etc/jeton/ca/ca.crt"
 SETUP = "jeton setup --yes --no-acme --restart-openvpn"
 RIGHT, WRONG = "right-passphrase", "wrong-passphrase"
+
+
+def without_own_crl(text: str) -> str:
+    """Replaces the content of jeton's CRL, which the service signs again after a reload or a probe."""
+
+    def masked(crl: re.Match[str]) -> str:
+        return "jeton's CRL" if b"jeton" in base64.b64decode(crl[1]) else crl[0]
+
+    return re.sub(r"-----BEGIN X509 CRL-----([^-]+)", masked, text)
 
 
 def blocks(heading: str) -> list[list[str]]:
@@ -69,10 +78,10 @@ class Pasting(InstalledServer):
             f"cat {self.pki}/ca.crt {SERVER}/ca.crt {SERVER}/crl.pem;"
             f" systemctl show --property InvocationID {self.unit}"
         )
-        before = self.must(state)
+        before = without_own_crl(self.must(state))
         code, screen = self.paste(block, passphrase)
         self.assertNotEqual(code, 0, screen)
-        self.assertEqual(self.must(state), before, screen)
+        self.assertEqual(without_own_crl(self.must(state)), before, screen)
 
     def assert_after_restart(self, connecting: list[str], refused: list[str]) -> None:
         """A running server may still have a former CRL in memory."""
@@ -165,10 +174,7 @@ class Manual(Pasting):
             self.assert_connects("olga")
 
         self.assert_fails_harmlessly(own, WRONG)
-        crl = self.machine.file(f"{SERVER}/crl.pem")
-        before = crl.read_text()
         self.assert_succeeds(own)
-        wait_until("the CRL of the renewed CA", lambda: crl.read_text() != before)
         self.assert_fails_harmlessly(own)
         self.must(SETUP)
         self.download("paul", "paul")
