@@ -63,6 +63,7 @@ mod lint;
 mod network_manager;
 mod options;
 mod pem_damage;
+#[cfg(feature = "program")]
 mod prompt;
 mod render;
 mod revoked;
@@ -115,6 +116,7 @@ pub use issued::IssuedProfiles;
 pub use key_metadata::KeyMetadata;
 pub use kind::Passwords;
 pub use lint::{Subject, lint};
+#[cfg(feature = "program")]
 #[doc(hidden)]
 pub use prompt::Prompt;
 #[doc(hidden)]
