@@ -1,6 +1,5 @@
 //! Rules that the compiler does not check: within a crate, imports go down and form no circle; pure
-//! files stay pure; files are short; log targets stay; and no text puts a secret into a command's
-//! arguments.
+//! files stay pure; files are short; and no text puts a secret into a command's arguments.
 //!
 //! Each rule has a test that shows that it can fail.
 #![allow(clippy::indexing_slicing, reason = "a failing test panics")]
@@ -9,7 +8,6 @@
 mod banned_calls;
 mod imports;
 mod layers;
-mod log_targets;
 mod purity;
 mod sizes;
 mod source;

@@ -16,8 +16,6 @@ use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::cluster::automatic;
 
-const LOG_TARGET: &str = "jeton::cli::command::serve";
-
 /// How often `--wait` looks for a node.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
@@ -97,7 +95,7 @@ async fn serve(waits: bool, global: &Global) -> Result<(), Failure> {
         if removed.is_none() {
             return Ok(());
         }
-        tracing::warn!(target: LOG_TARGET, "the cluster has removed this node");
+        tracing::warn!("the cluster has removed this node");
     }
 }
 
@@ -105,7 +103,7 @@ async fn serve(waits: bool, global: &Global) -> Result<(), Failure> {
 fn start_logging(global: &Global, config: &Config) -> Result<(), Failure> {
     if !tracing::dispatcher::has_been_set() {
         logging::start(global.log_format, global.log_level, &config.log)?;
-        config.warnings.iter().for_each(|warning| tracing::warn!(target: LOG_TARGET, "{warning}"));
+        config.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     }
     Ok(())
 }

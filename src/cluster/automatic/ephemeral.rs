@@ -20,8 +20,6 @@ use super::{peers, waiting};
 use crate::cluster::join::applicant::{Admitted, Applicant, public_url};
 use crate::cluster::node_settings::forget_local_proxy;
 
-const LOG_TARGET: &str = "jeton::cluster::join";
-
 /// All nodes learn of a change at once. Each waits for a random part of this time before it restarts,
 /// so that the others keep serving.
 const RESTARTS_SPREAD_OVER: Duration = Duration::from_secs(10);
@@ -53,7 +51,7 @@ pub(crate) async fn serve_ephemeral(
         home.write_keys(&items)?;
         let config = home.write_files(&items)?;
         admitted.write_ledger(&config.ledger.dir).await?;
-        tracing::info!(target: LOG_TARGET, node_id = %admitted.node_id, "joined the cluster");
+        tracing::info!(node_id = %admitted.node_id, "joined the cluster");
 
         let node = Box::pin(Node::open(config.clone())).await?;
         let following = Box::pin(home.follow_cluster(node.handle(), config, items));
@@ -116,14 +114,14 @@ impl EphemeralHome<'_> {
     async fn follow_cluster(&self, node: NodeHandle, config: Config, items: SharedItems) {
         tokio::select! {
             _ = node.removed() => {
-                tracing::warn!(target: LOG_TARGET, "joining again: this node was removed");
+                tracing::warn!("joining again: this node was removed");
             }
             () = node.without_leader() => {
                 let address = self.listener.address.as_str();
-                tracing::warn!(target: LOG_TARGET, address, "joining again: no leader reaches this node");
+                tracing::warn!(address, "joining again: no leader reaches this node");
             }
             () = self.follow_voters(node.clone(), config, items) => {
-                tracing::info!(target: LOG_TARGET, "joining again to apply the voters' new settings");
+                tracing::info!("joining again to apply the voters' new settings");
             }
         }
     }
@@ -151,7 +149,7 @@ impl EphemeralHome<'_> {
                 }
                 Err(failure) => {
                     let (error, hint) = (failure.reason(), failure.hint());
-                    tracing::error!(target: LOG_TARGET, error, hint, "cannot follow the voters");
+                    tracing::error!(error, hint, "cannot follow the voters");
                     items.keys = new.keys;
                 }
             }
@@ -166,10 +164,7 @@ impl EphemeralHome<'_> {
         let mut keys = items.keys.clone();
         keys.retain(|key| self.key_limit.is_none_or(|limit| limit.contains(key)));
         if keys != items.keys {
-            tracing::warn!(
-                target: LOG_TARGET,
-                "restart this node to trust the voters' new signing key"
-            );
+            tracing::warn!("restart this node to trust the voters' new signing key");
         }
         self.dir.write_keys(&keys)
     }

@@ -15,8 +15,6 @@ use crate::cluster::join::contents::{AdminKeyPlace, NodeContents};
 use crate::cluster::join::eligibility::{check_may_join, has_ledger};
 use crate::cluster::join::{JoinFailure, JoinTarget, join};
 
-const LOG_TARGET: &str = "jeton::cluster::join";
-
 /// Returns `true` if `jeton serve` would begin by joining the peers of `config`.
 pub(crate) fn has_to_join(config: &Config) -> bool {
     let cluster = &config.cluster;
@@ -81,6 +79,6 @@ fn join_peers(local: &LocalSettings, listener: &ClusterAddresses) -> Result<(), 
             let contents = home.contents(&admitted.supplies()?.files)?;
             Ok(NodeContents { admin_key: Some(AdminKeyPlace::Separate), ..contents })
         })?;
-    tracing::info!(target: LOG_TARGET, %node_id, "joined the cluster");
+    tracing::info!(%node_id, "joined the cluster");
     Ok(())
 }

@@ -16,8 +16,6 @@ use tokio::time::sleep;
 
 use super::peers;
 
-const LOG_TARGET: &str = "jeton::cluster::join";
-
 /// The pause between two attempts doubles from the first of these to the second.
 const PAUSE_MIN: Duration = Duration::from_millis(250);
 pub(super) const PAUSE_MAX: Duration = Duration::from_secs(2);
@@ -62,7 +60,7 @@ async fn repeat<T: Send + 'static>(
         };
         if logged != failure.reason() {
             failure.reason().clone_into(&mut logged);
-            tracing::warn!(target: LOG_TARGET, hint = failure.hint(), "waiting to join: {logged}");
+            tracing::warn!(hint = failure.hint(), "waiting to join: {logged}");
         }
         tokio::select! {
             () = signals.stop() => return Ok(None),

@@ -69,7 +69,7 @@ class Machines(Nemesis):
         self.start(node)
 
     def start(self, node):
-        steps = {"RUST_LOG": "warn,openraft=error,jeton::redemption=off,jeton::ledger=trace"}
+        steps = {"RUST_LOG": "warn,openraft=error,jeton::redemption=off,jeton_ledger=trace"}
         environment = self.clocks[node].environment | steps
         environment["LD_PRELOAD"] += f" {self.library}"
         environment["SHORT_WRITES"] = str(self.worlds[node].dir / "short-writes")

@@ -189,7 +189,7 @@ impl ReloadingCertificate {
                     result.iter().for_each(|result| self.report(result));
                 }
                 Err(error) => {
-                    tracing::error!(target: "jeton::tls", %error, "the certificate watcher failed");
+                    tracing::error!(%error, "the certificate watcher failed");
                 }
             }
             let fault = self.fault();
@@ -204,12 +204,12 @@ impl ReloadingCertificate {
     fn report_fault(&self, fault: Option<CertificateFault>) {
         let chain = self.chain_path.display();
         match fault {
-            None => tracing::info!(target: "jeton::tls", %chain, "the certificate is valid again"),
+            None => tracing::info!(%chain, "the certificate is valid again"),
             Some(fault) if fault.is_refused() => {
-                tracing::error!(target: "jeton::tls", %chain, "the certificate {fault}");
+                tracing::error!(%chain, "the certificate {fault}");
             }
             Some(fault) => {
-                tracing::warn!(target: "jeton::tls", %chain, "the certificate {fault}");
+                tracing::warn!(%chain, "the certificate {fault}");
             }
         }
     }
@@ -220,12 +220,12 @@ impl ReloadingCertificate {
         match result {
             Ok(()) => {
                 let not_after = self.not_after();
-                tracing::info!(target: "jeton::tls", %chain, %not_after, "certificate reloaded");
+                tracing::info!(%chain, %not_after, "certificate reloaded");
             }
             Err(error) => {
                 let cause = std::error::Error::source(error).map(ToString::to_string);
                 tracing::error!(
-                    target: "jeton::tls", %chain, %error, cause,
+                    %chain, %error, cause,
                     "new certificate rejected, the old one stays in use"
                 );
             }

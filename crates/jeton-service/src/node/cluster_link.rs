@@ -28,8 +28,6 @@ use crate::peers::node_files::{InvitationSecrets, is_own_key};
 use crate::redeem::KeyStore;
 use crate::service::Service;
 
-const LOG_TARGET: &str = "jeton::node::cluster_link";
-
 /// How much longer than a failover a leader that stops waits for the transfer of its leadership.
 const TRANSFER_MARGIN: Duration = Duration::from_secs(1);
 
@@ -89,7 +87,6 @@ impl ClusterLink {
         let authority = self.certificate.authority();
         authority.write(&config.ledger.dir)?;
         tracing::info!(
-            target: LOG_TARGET,
             fingerprint = %authority.fingerprint(), "cluster CA created"
         );
         Ok(())
@@ -229,12 +226,11 @@ pub(super) async fn transfer_leadership(ledger: &RaftLedger) {
     }
     let within = ledger.failover_time() + TRANSFER_MARGIN;
     match tokio::time::timeout(within, ledger.transfer_leader(None)).await {
-        Ok(Ok(())) => tracing::info!(target: LOG_TARGET, "leadership transferred"),
+        Ok(Ok(())) => tracing::info!("leadership transferred"),
         Ok(Err(error)) => tracing::warn!(
-            target: LOG_TARGET,
             %error, "cannot transfer the leadership"
         ),
-        Err(_) => tracing::warn!(target: LOG_TARGET, "the leadership was not transferred in time"),
+        Err(_) => tracing::warn!("the leadership was not transferred in time"),
     }
 }
 

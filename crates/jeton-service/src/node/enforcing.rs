@@ -26,8 +26,6 @@ use crate::enforce::{
 };
 use crate::wake::Waiter;
 
-const LOG_TARGET: &str = "jeton::node::enforcing";
-
 impl Runner {
     /// Makes revocations wait for the configured servers and files from now on.
     pub(super) fn expect_enforcement(&self) {
@@ -187,7 +185,6 @@ impl StateSource for NodeSource {
     fn adopt(&self, request: &AdoptionRequest) -> Result<(), Failure> {
         self.node.wait_for(self.node.coordinator.adopt(None, request)).inspect_err(|failure| {
             tracing::debug!(
-                target: LOG_TARGET,
                 error = failure.reason(),
                 "cannot import the revocations that a VPN server already has"
             );
@@ -236,13 +233,9 @@ impl NodeSource {
 
         let name = &report.server;
         if self.scope == StateScope::Server {
-            tracing::warn!(
-                target: LOG_TARGET,
-                server = name, cause, remedy, "a VPN server may admit revoked devices"
-            );
+            tracing::warn!(server = name, cause, remedy, "a VPN server may admit revoked devices");
         } else {
             tracing::error!(
-                target: "jeton::node::gate_file",
                 path = %name,
                 error = cause,
                 "cannot write which devices are revoked"

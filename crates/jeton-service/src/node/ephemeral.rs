@@ -6,7 +6,7 @@ use jeton_core::token::{ProfileKind, UserName};
 use jeton_ledger::Ledger as _;
 use tokio::time::{sleep, timeout};
 
-use super::{LOG_TARGET, Runner};
+use super::Runner;
 use crate::certificates::issuing::IssuingError;
 
 /// How often to check that some node can sign certificates.
@@ -36,7 +36,7 @@ impl Runner {
                 Ok(()) => is_reported = false,
                 Err(error) if is_reached && !is_reported => {
                     is_reported = true;
-                    tracing::warn!(target: LOG_TARGET, %error, "not ready: no node can sign certificates");
+                    tracing::warn!(%error, "not ready: no node can sign certificates");
                 }
                 Err(_) => {}
             }
@@ -57,9 +57,9 @@ impl Runner {
             return;
         }
         if timeout(LEAVING_TIME, self.ledger.leave()).await == Ok(Ok(())) {
-            tracing::info!(target: LOG_TARGET, "left the cluster");
+            tracing::info!("left the cluster");
         } else {
-            tracing::warn!(target: LOG_TARGET, "cannot leave; the leader will remove this node");
+            tracing::warn!("cannot leave; the leader will remove this node");
         }
     }
 }

@@ -1,4 +1,7 @@
 //! Log lines on stderr, as text or JSON.
+//!
+//! A line's target is its module, except for three streams that users filter: `jeton::audit`,
+//! `jeton::redemption` and `jeton::request`. A filter matches by prefix, so `jeton` covers all crates.
 
 use std::fmt::{self, Debug};
 use std::io;
@@ -164,6 +167,19 @@ mod tests {
             filter.would_enable("jeton::request", &tracing::Level::INFO)
         };
         assert!(!is_logged(LogLevel::Info) && is_logged(LogLevel::Debug));
+    }
+
+    #[test]
+    fn a_level_covers_all_crates_of_jeton_and_no_library() {
+        let by_option = filter(Some(LogLevel::Debug), None, LogLevel::Error);
+        let by_variable = filter(None, Some("jeton=debug".to_owned()), LogLevel::Error);
+        for filter in [by_option.unwrap(), by_variable.unwrap()] {
+            let is_logged = |target| filter.would_enable(target, &tracing::Level::DEBUG);
+            assert!(
+                [module_path!(), "jeton_ledger::raft", "jeton::cli"].into_iter().all(is_logged)
+            );
+            assert!(!is_logged("hyper"));
+        }
     }
 
     #[test]

@@ -5,8 +5,6 @@ use jeton_core::token::url::PublicUrl;
 use crate::mail::Mailer;
 use crate::node::config::Config;
 
-const LOG_TARGET: &str = "jeton::node::mailer";
-
 /// Opens `[mail]`, if this node has it and a signing key. A node whose mail is broken still serves.
 pub(super) fn open(config: &Config, public_url: &PublicUrl) -> Option<Mailer> {
     if config.mail.is_none() || config.admin.signing_key.is_none() {
@@ -14,7 +12,6 @@ pub(super) fn open(config: &Config, public_url: &PublicUrl) -> Option<Mailer> {
     }
     let mailer = config.mailer(public_url).inspect_err(|failure| {
         tracing::error!(
-            target: LOG_TARGET,
             error = failure.reason(),
             hint = failure.hint(),
             "the admin pages cannot email links"

@@ -12,8 +12,6 @@ use crate::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use crate::mint::signing::signing_key;
 use crate::node::config::Config;
 
-const LOG_TARGET: &str = "jeton::node::minter";
-
 /// Opens `admin.signing_key`, if it is set, with the passphrase in JETON_PASSPHRASE if it is
 /// encrypted. Rejects a key whose tokens `trusted` would reject.
 ///
@@ -29,7 +27,6 @@ pub(super) fn open(
     if is_gone(path) {
         let path = path.display();
         tracing::error!(
-            target: LOG_TARGET,
             %path,
             "the file in `admin.signing_key` does not exist, so the admin \
              pages and the API cannot mint links"

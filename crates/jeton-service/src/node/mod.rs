@@ -76,8 +76,6 @@ use crate::node::config::Config;
 use crate::redeem::Redeemer;
 use crate::service::Service;
 
-const LOG_TARGET: &str = "jeton::node";
-
 /// The time limit for writing the last lines of the audit log.
 const AUDIT_LOG_TIME: Duration = Duration::from_secs(2);
 
@@ -239,7 +237,7 @@ impl Node {
                 () = stop => Ok(()),
                 why = ledger.stopped() => Err(ledger_stopped(&why, ledger.status().disk)),
             };
-            tracing::info!(target: LOG_TARGET, "stopping: finishing the downloads that have begun");
+            tracing::info!("stopping: finishing the downloads that have begun");
             drop(stopping);
             end
         });
@@ -275,7 +273,7 @@ impl Node {
             end.abort();
         }
         runner.close().await;
-        tracing::info!(target: LOG_TARGET, "stopped");
+        tracing::info!("stopped");
         served.map_err(|error| Failure::new(&error, "see the log lines above"))?;
         // Both listeners closed because it has ended.
         end.await.unwrap_or(Ok(()))
@@ -284,36 +282,31 @@ impl Node {
     fn announce(&self) {
         let tls = if self.runner.certificate.is_some() { "https" } else { "plain http" };
         if let Ok(address) = self.public.local_addr() {
-            tracing::info!(target: LOG_TARGET, %address, tls, "public listener open");
+            tracing::info!(%address, tls, "public listener open");
         }
         match self.operators.address.as_ref().and_then(|socket| socket.local_addr().ok()) {
-            Some(address) => tracing::info!(target: LOG_TARGET, %address, "admin listener open"),
-            None => tracing::info!(
-                target: LOG_TARGET,
-                "admin listener closed: no admin key is trusted, or it is off"
-            ),
+            Some(address) => tracing::info!(%address, "admin listener open"),
+            None => tracing::info!("admin listener closed: no admin key is trusted, or it is off"),
         }
         if let Some(address) =
             self.operators.metrics.as_ref().and_then(|socket| socket.local_addr().ok())
         {
-            tracing::info!(target: LOG_TARGET, %address, "metrics open");
+            tracing::info!(%address, "metrics open");
         }
         if self.operators.socket.is_some() {
             let socket = self.runner.config.admin.socket.display();
-            tracing::info!(target: LOG_TARGET, %socket, "admin listener open to the command line");
+            tracing::info!(%socket, "admin listener open to the command line");
         }
         if let Some(link) = &self.runner.link {
-            tracing::info!(target: LOG_TARGET, address = %link.address(), "cluster listener open");
+            tracing::info!(address = %link.address(), "cluster listener open");
         }
         let status = self.runner.ledger.status();
         if let Some(key_id) = self.runner.service.mints_with() {
             tracing::info!(
-                target: LOG_TARGET,
                 %key_id, "the admin pages and the API can mint links"
             );
         }
         tracing::info!(
-            target: LOG_TARGET,
             born_at = %status.born_at, node_id = %status.node_id, "ledger ready"
         );
     }
@@ -382,7 +375,7 @@ impl Runner {
         );
         // Links must work, and be revocable, without a logo.
         let listener = listener.with_sender(self.config.share.open().unwrap_or_else(|failure| {
-            tracing::error!(target: LOG_TARGET, error = failure.reason(), "the pages have no logo");
+            tracing::error!(error = failure.reason(), "the pages have no logo");
             self.config.share.without_logo()
         }));
         let listener = listener.with_accounts(Arc::clone(&self.service));
@@ -416,7 +409,7 @@ impl Runner {
         let listener =
             link.listener(&self.ledger, &self.service, self.acme.clone(), &self.public_url);
         if let Err(error) = cluster::run(socket, link.tls(), listener, slots, stop).await {
-            tracing::error!(target: LOG_TARGET, %error, "the cluster listener has closed");
+            tracing::error!(%error, "the cluster listener has closed");
         }
     }
 
@@ -436,10 +429,7 @@ impl Runner {
         drop((service, admin_listener, link, acme));
         RaftLedger::close_shared(ledger).await;
         if !activity.close_audit_log(AUDIT_LOG_TIME) {
-            tracing::error!(
-                target: LOG_TARGET,
-                "cannot write the last lines of the audit log in time"
-            );
+            tracing::error!("cannot write the last lines of the audit log in time");
         }
     }
 }
@@ -463,7 +453,7 @@ async fn open_ledger(
 /// Returns why a node ends by itself.
 fn ledger_stopped(why: &Unready, disk: Option<DiskFault>) -> Failure {
     let cause = disk.map_or("see the log lines above", DiskFault::remedy);
-    tracing::error!(target: LOG_TARGET, "{why}");
+    tracing::error!("{why}");
     let hint = format!("{cause}. Then start jeton again: it has lost nothing that it confirmed");
     Failure::say(why.to_string(), hint)
 }
@@ -471,6 +461,6 @@ fn ledger_stopped(why: &Unready, disk: Option<DiskFault>) -> Failure {
 /// Reports to systemd, if it has started this node.
 fn tell_systemd(state: NotifyState<'_>) {
     if let Err(error) = sd_notify::notify(&[state]) {
-        tracing::warn!(target: LOG_TARGET, %error, "cannot report to systemd");
+        tracing::warn!(%error, "cannot report to systemd");
     }
 }

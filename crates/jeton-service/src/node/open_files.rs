@@ -7,8 +7,6 @@ use std::num::NonZeroUsize;
 
 use crate::listeners::{admin, cluster};
 
-const LOG_TARGET: &str = "jeton::node::open_files";
-
 /// Files of neither listener's address: the ledger's, certificates, profiles, pipes, and the
 /// connections of the command line, of SSH tunnels and of monitoring systems.
 const RESERVED: u64 =
@@ -39,7 +37,6 @@ pub(crate) fn divide(wanted: NonZeroUsize, has_cluster_listener: bool) -> Connec
     let public = at_least_one(files.saturating_sub(RESERVED + admin + of_cluster)).min(wanted);
     if public < wanted {
         tracing::warn!(
-            target: LOG_TARGET,
             %wanted,
             fitting = %public,
             files,

@@ -20,8 +20,6 @@ use crate::people::sources::{PeopleSources, PeopleSummary, ViewWatch};
 use crate::people::{ViewOf, ViewScope};
 use crate::wake::{self, FileEvents};
 
-const LOG_TARGET: &str = "jeton::node::people_watch";
-
 /// The bounds of the pause between two looks.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
@@ -129,7 +127,7 @@ impl Runner {
     /// Records who was connected. Returns `false` if that has to be tried again.
     async fn record(&self, sightings: Vec<RegistryChange>) -> bool {
         let Err(error) = self.service.ledger.register(sightings).await else { return true };
-        tracing::debug!(target: LOG_TARGET, %error, "cannot record who was connected");
+        tracing::debug!(%error, "cannot record who was connected");
         false
     }
 

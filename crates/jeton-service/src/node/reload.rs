@@ -7,8 +7,6 @@ use super::minter::is_gone;
 use super::{Runner, minter, opening};
 use crate::node::config::{Config, ProfilesConfig};
 
-const LOG_TARGET: &str = "jeton::node::reload";
-
 impl Runner {
     pub(super) fn reload(&self) {
         let supplied = self.supplied.borrow().clone();
@@ -16,24 +14,18 @@ impl Runner {
             Ok(new) => self.reloaded(&new),
             Err(error) => {
                 let error = error_chain(&error);
-                tracing::error!(
-                    target: LOG_TARGET,
-                    error, "new configuration rejected, nothing was reloaded"
-                );
+                tracing::error!(error, "new configuration rejected, nothing was reloaded");
                 return;
             }
         };
         match opening::trusted_keys(&config) {
             Ok(keys) => {
-                tracing::info!(target: LOG_TARGET, keys = keys.len(), "trusted keys reloaded");
+                tracing::info!(keys = keys.len(), "trusted keys reloaded");
                 self.service.redeemer.keys.replace(keys);
             }
             Err(failure) => {
                 let error = failure.reason();
-                tracing::error!(
-                    target: LOG_TARGET,
-                    error, "new keys rejected, the old ones stay in use"
-                );
+                tracing::error!(error, "new keys rejected, the old ones stay in use");
             }
         }
         self.service.coordinator.allow_probes(config.openvpn.probe);
@@ -45,10 +37,7 @@ impl Runner {
         self.acme.iter().for_each(|acme| acme.hurry());
         if let Some(Err(error)) = self.certificate.as_ref().map(|pair| pair.reload()) {
             let error = error_chain(&error);
-            tracing::error!(
-                target: LOG_TARGET,
-                error, "new certificate rejected, the old one stays in use"
-            );
+            tracing::error!(error, "new certificate rejected, the old one stays in use");
         }
         self.service.comparisons.reloaded.notify_one();
         self.service.links.request();
@@ -61,7 +50,6 @@ impl Runner {
         if !changed.is_empty() {
             let changed = changed.join(", ");
             tracing::warn!(
-                target: LOG_TARGET,
                 changed,
                 "restart jeton to apply the other changes of the configuration"
             );
@@ -81,7 +69,6 @@ impl Runner {
             Err(failure) if is_key_gone => {
                 let error = failure.reason();
                 tracing::error!(
-                    target: LOG_TARGET,
                     error,
                     "the CA's key is gone, so this machine no longer signs certificates"
                 );
@@ -90,7 +77,6 @@ impl Runner {
             Err(failure) => {
                 let error = failure.reason();
                 tracing::error!(
-                    target: LOG_TARGET,
                     error,
                     "new CA rejected, the old one stays in use unless its certificate was replaced"
                 );
@@ -103,7 +89,7 @@ impl Runner {
         }
         match profiles {
             Ok(profiles) => {
-                tracing::info!(target: LOG_TARGET, "profiles reloaded");
+                tracing::info!("profiles reloaded");
                 self.service.redeemer.profiles.replace(profiles);
                 self.vpn_watch.follow(config);
                 self.service.reload_shared_files(config.file_sources());
@@ -111,10 +97,7 @@ impl Runner {
             }
             Err(failure) => {
                 let error = failure.reason();
-                tracing::error!(
-                    target: LOG_TARGET,
-                    error, "new profiles rejected, the old ones stay in use"
-                );
+                tracing::error!(error, "new profiles rejected, the old ones stay in use");
             }
         }
     }
@@ -127,7 +110,6 @@ impl Runner {
         match minter::open(config, &self.service.redeemer.keys.keyring(), &self.public_url) {
             Ok(Some(minter)) => {
                 tracing::info!(
-                    target: LOG_TARGET,
                     key_id = %minter.key_id(), "signing key reloaded"
                 );
                 self.service.mint_with(Some(minter));
@@ -135,7 +117,6 @@ impl Runner {
             Ok(None) => {
                 if let Some(key_id) = self.service.mints_with() {
                     tracing::info!(
-                        target: LOG_TARGET,
                         %key_id, "the admin pages and the API can no longer mint links"
                     );
                 }
@@ -143,10 +124,7 @@ impl Runner {
             }
             Err(failure) => {
                 let error = failure.reason();
-                tracing::error!(
-                    target: LOG_TARGET,
-                    error, "new signing key rejected, the old one stays in use"
-                );
+                tracing::error!(error, "new signing key rejected, the old one stays in use");
             }
         }
     }

@@ -79,7 +79,6 @@ impl Signals {
             served = served => served.map(|()| output),
             () = forced => {
                 tracing::warn!(
-                    target: "jeton::cli::command::serve",
                     "stopping at once: downloads that have begun are aborted"
                 );
                 Ok(None)

@@ -36,7 +36,7 @@ impl Service {
             changes.mark_unchanged();
             if let Err(error) = self.back_up(backups.clone()).await {
                 let dir = backups.dir().display();
-                tracing::warn!(target: "jeton::node", %dir, %error, "cannot write the daily backup");
+                tracing::warn!(%dir, %error, "cannot write the daily backup");
                 changes.mark_changed();
             }
             sleep(PAUSE).await;

@@ -8,8 +8,6 @@ use tokio::time::sleep;
 use super::{Service, ServiceError};
 use crate::people::invitation::has_unnoted_links;
 
-const LOG_TARGET: &str = "jeton::node::people_watch";
-
 /// The ledger keeps an expired link for at least a day, so an hourly pass misses none.
 const PASS_EVERY: Duration = Duration::from_secs(3_600);
 
@@ -30,7 +28,7 @@ impl Service {
             pause = match self.note_expired_invitations().await {
                 Ok(()) => PASS_EVERY,
                 Err(error) => {
-                    tracing::debug!(target: LOG_TARGET, %error, "cannot note expired invitations");
+                    tracing::debug!(%error, "cannot note expired invitations");
                     (pause * 2).min(PASS_EVERY)
                 }
             };

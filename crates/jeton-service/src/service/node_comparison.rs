@@ -24,8 +24,6 @@ use crate::peers::node_files::{
     MemberFiles, NodeAbilities, NodeComparison, NodeDigests, OfferedCertificate, ReferenceNode,
 };
 
-const LOG_TARGET: &str = "jeton::tls";
-
 /// The pause between two comparisons.
 const COMPARED_EVERY: Duration = Duration::from_secs(10);
 
@@ -83,11 +81,11 @@ impl Service {
             let from = &node.address;
             match self.take_certificate_of(&node).await {
                 Some(Ok(())) => {
-                    tracing::info!(target: LOG_TARGET, from, "took a renewed certificate");
+                    tracing::info!(from, "took a renewed certificate");
                     return true;
                 }
                 Some(Err(error)) if refusals.get(&id) != Some(&error) => {
-                    tracing::warn!(target: LOG_TARGET, from, error, "refused a renewed certificate");
+                    tracing::warn!(from, error, "refused a renewed certificate");
                     refusals.insert(id, error);
                 }
                 Some(Err(_)) | None => {}

@@ -30,8 +30,6 @@ use crate::people::binding::former_address_removal;
 use crate::people::sources::PeopleSources;
 use crate::redeem::KeyStore;
 
-const LOG_TARGET: &str = "jeton::sign_in::accounts";
-
 /// How many requests a signed-in user can make at once, and how many changes.
 const USER_BURST: NonZeroU32 = NonZeroU32::new(300).unwrap();
 
@@ -355,6 +353,6 @@ impl Accounts {
 fn logged(account: &ProviderAccount<'_>, refusal: SignInRefusal) -> RefusedSignIn {
     let claimed_name = account.shown_name();
     let error = explain(&refusal, account);
-    tracing::warn!(target: LOG_TARGET, ?claimed_name, %error, "sign-in refused");
+    tracing::warn!(?claimed_name, %error, "sign-in refused");
     RefusedSignIn { refusal, account: Some(claimed_name) }
 }

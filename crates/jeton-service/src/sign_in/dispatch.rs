@@ -26,8 +26,6 @@ use crate::api::sign_in::{SignInOverview, SignInTest};
 use crate::mint::Minter;
 use crate::peers::calls::{NodeCalls, NodeTopic};
 
-const LOG_TARGET: &str = "jeton::sign_in::service";
-
 /// How long another node may take to say whether it can answer, and to answer.
 const READY_WITHIN: Duration = Duration::from_secs(3);
 const ANSWERED_WITHIN: Duration = Duration::from_secs(45);
@@ -80,7 +78,6 @@ impl SignIn {
             Ok(provider) => self.sign_in_with(settings, provider, minter),
             Err(failure) => {
                 tracing::error!(
-                    target: LOG_TARGET,
                     error = failure.reason(),
                     hint = failure.hint(),
                     "signing in fails"

@@ -17,8 +17,6 @@ use tokio::sync::Notify;
 use super::POLL;
 use super::places::{ENTRIES, Interest, Places};
 
-const LOG_TARGET: &str = "jeton::wake";
-
 /// How long the files must be quiet before their tasks wake, so that these rarely see half a change.
 /// A program that never stops writing wakes them once in [`POLL`].
 const DEBOUNCE: Duration = Duration::from_millis(40);
@@ -216,7 +214,6 @@ fn warn_once(error: &io::Error) {
     static WARNED: Once = Once::new();
     WARNED.call_once(|| {
         tracing::warn!(
-            target: LOG_TARGET,
             %error,
             "cannot watch files, so jeton polls them and uses more CPU; check the limits \
              fs.inotify.max_user_watches and fs.inotify.max_user_instances"

@@ -34,8 +34,6 @@ use crate::raft::types::{LogId, Member, SnapshotMeta};
 use crate::snapshot::SnapshotError;
 use crate::{Command, State, StateVersion, snapshot};
 
-const LOG_TARGET: &str = "jeton::ledger::raft::life::open";
-
 /// The file that marks a directory made by joining, until its node is a member.
 pub const JOINED: &str = "joined";
 
@@ -398,13 +396,9 @@ fn boot_id() -> String {
 }
 
 fn report(recovery: &Recovery) {
-    tracing::info!(
-        target: LOG_TARGET,
-        segments = recovery.segments, frames = recovery.frames, "ledger log replayed"
-    );
+    tracing::info!(segments = recovery.segments, frames = recovery.frames, "ledger log replayed");
     if let Some(cut) = &recovery.cut {
         tracing::warn!(
-            target: LOG_TARGET,
             ?cut,
             "discarded an incomplete write at the end of the ledger log, which was never \
              acknowledged"

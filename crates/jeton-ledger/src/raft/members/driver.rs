@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
+use super::Changes;
 use super::listing::list_members;
-use super::{Changes, LOG_TARGET};
 use crate::autopilot::{self, ANSWERED, AutopilotStep, ObservedMember, VoterCount};
 use crate::raft::runtime::Instant;
 use crate::raft::types::LeaderId;
@@ -45,7 +45,7 @@ impl Autopilot {
         let _one_at_a_time = self.changes.one_at_a_time.lock().await;
         let Some(step) = self.next_step() else { return };
         if let Err(error) = self.changes.take_step(step).await {
-            tracing::debug!(target: LOG_TARGET, %error, "the members cannot be changed yet");
+            tracing::debug!(%error, "the members cannot be changed yet");
         }
     }
 

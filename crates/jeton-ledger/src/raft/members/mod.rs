@@ -23,8 +23,6 @@ use crate::{CLOCK_OFFSET_MAX, ChangeUnavailable, MembershipError, NodeId, Outcom
 pub(crate) use driver::Autopilot;
 pub(crate) use listing::list_members;
 
-const LOG_TARGET: &str = "jeton::ledger::raft::members::changes";
-
 /// How long a change may take, including all attempts.
 pub(crate) const CHANGE_MAX: Duration = Duration::from_secs(15);
 
@@ -71,7 +69,7 @@ impl Changes {
         change: MemberChange,
     ) -> Result<(), MembershipError> {
         let _one_at_a_time = self.one_at_a_time.lock().await;
-        tracing::info!(target: LOG_TARGET, %from, ?change, "a node asks for a change of the members");
+        tracing::info!(%from, ?change, "a node asks for a change of the members");
         match change {
             MemberChange::AddLearner(id, address) => self.add_learner(id, address, None).await,
             MemberChange::Admit(id, address, traits) => {
@@ -152,7 +150,7 @@ impl Changes {
             Err(_) => return changed,
         };
         if let Err(unread) = self.steps.0.try_send(line) {
-            tracing::info!(target: LOG_TARGET, "{}", unread.into_inner());
+            tracing::info!("{}", unread.into_inner());
         }
         changed
     }

@@ -38,8 +38,6 @@ use crate::raft::store::{Compactor, Raft};
 use crate::size::Size;
 use crate::{State, WatchTopic};
 
-const LOG_TARGET: &str = "jeton::ledger::raft::node::maintenance";
-
 /// How long the task waits between two runs.
 const PERIOD: Duration = Duration::from_millis(250);
 
@@ -141,13 +139,12 @@ async fn persist_records(view: View, peers: Arc<Peers>) {
         let shared = Arc::clone(&peers);
         if let Err(error) = off_thread(move || shared.incarnations.persist()).await {
             tracing::warn!(
-                target: LOG_TARGET,
                 %error, "what the other nodes have acknowledged cannot be written"
             );
         }
         let shared = Arc::clone(&peers);
         if let Err(error) = off_thread(move || shared.clock.persist()).await {
-            tracing::warn!(target: LOG_TARGET, %error, "the file `clock` cannot be written");
+            tracing::warn!(%error, "the file `clock` cannot be written");
         }
         sleep(PERSIST_EVERY).await;
     }
@@ -295,10 +292,7 @@ impl MaintenanceLoop {
     fn stop_after_panic(&mut self) {
         if self.node.panics.happened() && !self.is_stopped {
             self.is_stopped = true;
-            tracing::error!(
-                target: LOG_TARGET,
-                "the ledger panicked and counts no use of a link until a restart"
-            );
+            tracing::error!("the ledger panicked and counts no use of a link until a restart");
             let raft = self.node.raft.clone();
             spawn(async move { raft.shutdown().await });
         }
@@ -334,8 +328,8 @@ impl MaintenanceLoop {
         if fault.is_some() != self.is_clock_wrong {
             self.is_clock_wrong = fault.is_some();
             match fault {
-                Some(fault) => tracing::error!(target: LOG_TARGET, "{fault}; correct it (NTP)"),
-                None => tracing::info!(target: LOG_TARGET, "the clock is right again"),
+                Some(fault) => tracing::error!("{fault}; correct it (NTP)"),
+                None => tracing::info!("the clock is right again"),
             }
         }
     }
@@ -346,7 +340,7 @@ impl MaintenanceLoop {
         }
         if let Some(alarm) = self.node.reachability.alarm() {
             self.is_unreached_logged = true;
-            tracing::warn!(target: LOG_TARGET, "{}", alarm.to_unnamed_line());
+            tracing::warn!("{}", alarm.to_unnamed_line());
         }
     }
 

@@ -50,8 +50,6 @@ pub(crate) use announcement::Announcement;
 pub(crate) use maintenance::{Maintenance, MaintenanceContext};
 pub(crate) use reachability::Reachability;
 
-const LOG_TARGET: &str = "jeton::ledger::raft::node";
-
 /// How long the engine's tasks may take to release the log after the engine has stopped. If they
 /// take longer, the log is still locked, and the next open reports that.
 const CLOSING_MAX: Duration = Duration::from_secs(5);
@@ -121,7 +119,7 @@ impl RaftLedger {
         drop(self);
         // The engine's tasks release the log a moment after it has stopped.
         if timeout(CLOSING_MAX, log_closed.changed()).await.is_err() {
-            tracing::warn!(target: LOG_TARGET, "the ledger is closed, but its log is still open");
+            tracing::warn!("the ledger is closed, but its log is still open");
         }
     }
 

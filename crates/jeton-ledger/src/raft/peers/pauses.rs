@@ -15,8 +15,6 @@ use super::election_timeout::ElectionTimeout;
 use crate::raft::runtime::Instant;
 use crate::raft::types::{LogId, RaftMetrics, Vote};
 
-const LOG_TARGET: &str = "jeton::ledger::raft::peers::pauses";
-
 /// How long such a leader sends before each pause, in milliseconds. It is long because disks that
 /// are too slow for an election can still commit.
 const SENDING_MS: u128 = 5_000;
@@ -72,7 +70,6 @@ impl Pauses {
             applied.max(reached).as_millis() % (SENDING_MS + self.pause_ms) >= SENDING_MS;
         if is_pause && !std::mem::replace(&mut leadership.is_logged, true) {
             tracing::warn!(
-                target: LOG_TARGET,
                 seconds_without_entry = applied.as_secs(),
                 seconds_without_request = reached.as_secs(),
                 "this leader pauses, so that another one can be elected"

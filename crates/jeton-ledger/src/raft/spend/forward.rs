@@ -23,8 +23,6 @@ use crate::{
     Unready,
 };
 
-const LOG_TARGET: &str = "jeton::ledger::raft::spend::forward";
-
 /// How long a leader may take with a forwarded batch before it is asked again.
 pub(crate) const FORWARD_WITHIN: Duration = Duration::from_secs(2);
 
@@ -210,7 +208,6 @@ impl Forwarder {
         let supported = others.chain([Some(self.peers.applied.newest_version())]).min().flatten();
         if let Some(version) = supported.filter(|one| *one > self.peers.applied.version()) {
             tracing::info!(
-                target: LOG_TARGET,
                 %version, "all nodes support a higher state version"
             );
             // If it fails, it is tried again soon.
@@ -290,7 +287,6 @@ fn not_written(error: WriteError) -> BatchResult {
         RaftError::Fatal(error) => {
             // Later commands are rejected before they get here.
             tracing::error!(
-                target: LOG_TARGET,
                 %error,
                 "the ledger has stopped and counts no use of a link until a \
                  restart"

@@ -28,8 +28,6 @@ use super::error::OpenError;
 use super::identity::Identity;
 use crate::log::{Disk as _, FileDisk, LogError};
 
-const LOG_TARGET: &str = "jeton::ledger::raft::store::clone_guard";
-
 const FILE: &str = "place";
 const UNFINISHED: &str = "place.tmp";
 const FIRST_LINE: &[u8] = b"jeton place 1\n";
@@ -132,7 +130,6 @@ pub(crate) fn write_clone_guard(dir: &Path) -> Result<(), OpenError> {
     let write = || {
         if !has_stable_inodes(u32::try_from(statfs(dir)?.f_type).ok()) {
             tracing::warn!(
-                target: LOG_TARGET,
                 dir = %dir.display(),
                 "this file system has no stable inode numbers: the start does not detect that a \
                  ledger is a copy or a restored backup"

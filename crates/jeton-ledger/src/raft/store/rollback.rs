@@ -26,8 +26,6 @@ use super::identity::Identity;
 use super::machine::Applied;
 use crate::{Checkpoint, State, WatchTopic};
 
-const LOG_TARGET: &str = "jeton::ledger::raft::node";
-
 const FILE: &str = "rolled-back";
 const FIRST_LINE: &str = "jeton rolled back 1\n";
 
@@ -95,7 +93,9 @@ impl RollbackGuard {
         }
 
         tracing::error!(
-            target: LOG_TARGET, source, has = end.index, had = checkpoint.index,
+            source,
+            has = end.index,
+            had = checkpoint.index,
             "the ledger was rolled back, so links are refused until `jeton ledger restore`"
         );
         let (path, text) = (self.dir.join(FILE), format!("{FIRST_LINE}{}\n", end.time.get()));
@@ -103,7 +103,7 @@ impl RollbackGuard {
         let stored = durable::write_new(&path, 0o600, text.as_bytes())
             .or_else(|_| durable::write_new(&path, 0o600, &[]));
         if let Err(error) = stored {
-            tracing::error!(target: LOG_TARGET, %error, "cannot store that the ledger was rolled back");
+            tracing::error!(%error, "cannot store that the ledger was rolled back");
         }
         self.applied.topics().announce(WatchTopic::Access);
     }

@@ -29,8 +29,6 @@ use crate::raft::types::{SnapshotMeta, TypeConfig};
 use crate::snapshot::NextBytes;
 use crate::{State, snapshot};
 
-const LOG_TARGET: &str = "jeton::ledger::raft::store::snapshot_files";
-
 const MAGIC: &[u8] = b"jeton snapshot file 1\n";
 const SUFFIX: &str = ".snapshot";
 const UNFINISHED: &str = "unfinished";
@@ -134,7 +132,6 @@ impl SnapshotFiles {
             && failure.is_none()
         {
             tracing::error!(
-                target: LOG_TARGET,
                 %error, "no snapshot of the ledger can be written; it is tried again"
             );
         }
@@ -253,7 +250,7 @@ impl SnapshotFiles {
         };
         let why = error_chain(&error);
         self.failure().get_or_insert_with(|| {
-            tracing::error!(target: LOG_TARGET, "{why}; a new snapshot is written");
+            tracing::error!("{why}; a new snapshot is written");
             (Arc::new(io::Error::other(error)), Instant::now())
         });
         Err(io::Error::other(why))

@@ -79,5 +79,5 @@ impl EntrySummary {
 /// Writes a step to the trace log, as JSON. `step` is called only if that is on.
 #[cfg(not(test))]
 pub(crate) fn report(step: impl FnOnce() -> Step) {
-    tracing::trace!(target: "jeton::ledger::raft::store::steps", "{}", serde_json::json!(step()));
+    tracing::trace!("{}", serde_json::json!(step()));
 }

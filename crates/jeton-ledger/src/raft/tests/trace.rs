@@ -368,7 +368,7 @@ fn check_logs(directory: &Path) -> (usize, usize) {
 }
 
 /// What is between the time and the step.
-const MARK: &str = " TRACE jeton::ledger::raft::store::steps: ";
+const MARK: &str = " TRACE jeton_ledger::raft::store::steps: ";
 
 /// Returns the steps in the log of a node, each with its time.
 fn steps_of(node: NodeId, log: &Path) -> Vec<(String, NodeId, Step)> {

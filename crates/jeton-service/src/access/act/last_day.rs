@@ -13,8 +13,6 @@ use crate::error::ServiceError;
 use crate::people::{ViewOf, ViewScope};
 use crate::wake;
 
-const LOG_TARGET: &str = "jeton::admin::access::last_day";
-
 /// How long to pause if the ledger has not followed. Its time may be behind this node's clock.
 const RETRY_AFTER: Duration = Duration::from_secs(3);
 
@@ -44,7 +42,6 @@ impl Access {
             }
             if let Err(error) = self.enforce_due(&due).await {
                 tracing::warn!(
-                    target: LOG_TARGET,
                     %error, "cannot act on a last day of access yet"
                 );
             }

@@ -16,8 +16,6 @@ use crate::error::ServiceError;
 use crate::people::{People, ViewOf, ViewScope};
 use crate::wake;
 
-const LOG_TARGET: &str = "jeton::admin::access::last_day";
-
 /// How long to pause after the ledger has refused, and while it is not ready.
 const RETRY_AFTER: Duration = Duration::from_secs(3);
 const UNREADY_PAUSE: Duration = Duration::from_millis(500);
@@ -33,7 +31,6 @@ impl Access {
                 sleep(UNREADY_PAUSE).await;
             } else if let Err(error) = self.request_pki_revocations().await {
                 tracing::warn!(
-                    target: LOG_TARGET,
                     %error, "cannot record yet which certificates of the PKI are to be revoked"
                 );
                 sleep(RETRY_AFTER).await;

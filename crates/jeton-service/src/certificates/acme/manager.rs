@@ -157,7 +157,7 @@ impl Acme {
         if let Some(response) = news.challenge.response()
             && let Err(error) = self.responder.offer(&self.settings, &response).await
         {
-            tracing::error!(target: "jeton::acme", error, "cannot answer the challenge");
+            tracing::error!(error, "cannot answer the challenge");
         }
         if matches!(news.challenge, ChallengeNews::Ended) {
             self.responder.withdraw().await;
@@ -283,7 +283,7 @@ impl Acme {
         // If the certificate is not valid yet by this clock, the watcher of the file tries again.
         if self.served.reload().is_ok() {
             let not_after = self.served.not_after();
-            tracing::info!(target: "jeton::acme", %not_after, "the listener has a new certificate");
+            tracing::info!(%not_after, "the listener has a new certificate");
         }
         Ok(())
     }
@@ -389,7 +389,7 @@ impl Acme {
 
     fn log_error(result: Result<(), AcmeError>) {
         if let Err(error) = result {
-            tracing::error!(target: "jeton::acme", "{error}");
+            tracing::error!("{error}");
         }
     }
 

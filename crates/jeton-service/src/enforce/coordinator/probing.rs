@@ -20,8 +20,6 @@ use super::state::Coordinator;
 use crate::api::enforcement::ServerFacts;
 use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 
-const LOG_TARGET: &str = "jeton::vpn::enforce::coordinator::probing";
-
 /// How long a prepared probe stays usable. An expired certificate would seem to be refused.
 const PREPARED_FOR: Duration = Duration::from_secs(30);
 
@@ -108,10 +106,7 @@ impl Coordinator {
 
         if let ProbeOutcome::Accepted(address) = &result.outcome {
             let server = self.label(&result.server);
-            tracing::warn!(
-                target: LOG_TARGET,
-                server, address, "a VPN server accepted a revoked test device"
-            );
+            tracing::warn!(server, address, "a VPN server accepted a revoked test device");
         }
         // The next probe may have been waiting for this one.
         self.work.announce();

@@ -15,9 +15,6 @@ use crate::net::connection_limit::Slot;
 use crate::peers::answers::NodeAnswers;
 use crate::peers::node_files::{FileContents, FileSources, InvitationTerms};
 
-/// Filters of logs depend on this name.
-const LOG_TARGET: &str = "jeton::cluster::door";
-
 /// What to do about a request that cannot be parsed.
 const SAME_VERSION: &str = "bring both nodes to the same version of jeton";
 
@@ -87,7 +84,7 @@ impl Admission<'_> {
         }
 
         let JoinRequest { node_id, version, .. } = request;
-        tracing::info!(target: LOG_TARGET, %node_id, %address, version, "a node joined");
+        tracing::info!(%node_id, %address, version, "a node joined");
         invite.sponsor.joined(node_id, &address);
         Ok(files.map(|files| NodeSupplies { files, enclosures: invite.enclosures, voters }))
     }
@@ -97,7 +94,7 @@ impl Admission<'_> {
         let Some(invite) = secret.and_then(|secret| self.invites.take(&secret)) else {
             // Nothing from the request is logged: the caller is not authenticated.
             // Below the default level, because anyone can cause it. The caller learns the reason.
-            tracing::debug!(target: LOG_TARGET, "rejected a request to join without a valid invitation");
+            tracing::debug!("rejected a request to join without a valid invitation");
             return Err(reject(
                 StatusCode::FORBIDDEN,
                 "the invitation has been used, has expired, is revoked, or is not from this node",

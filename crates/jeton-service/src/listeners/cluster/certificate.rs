@@ -21,8 +21,6 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureScheme};
 use super::authority::{Authority, AuthorityError, Issued};
 use crate::net::tls::TlsError;
 
-const LOG_TARGET: &str = "jeton::cluster::certificate";
-
 /// How long before its expiry a certificate is renewed, in seconds: a third of its lifetime.
 const RENEWED_BEFORE: u64 = 30 * 24 * 60 * 60;
 
@@ -106,10 +104,9 @@ impl NodeCertificate {
             tokio::time::sleep(CHECK_INTERVAL).await;
             match self.renew_if_due(clock.now()) {
                 Ok(false) => {}
-                Ok(true) => tracing::info!(target: LOG_TARGET, "renewed this node's certificate"),
+                Ok(true) => tracing::info!("renewed this node's certificate"),
                 Err(error) => {
                     tracing::error!(
-                        target: LOG_TARGET,
                         %error, "cannot renew this node's certificate"
                     );
                 }

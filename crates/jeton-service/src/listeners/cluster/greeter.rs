@@ -8,8 +8,6 @@ use super::greeting::{Greeting, GreetingReply, PeerState};
 use super::invite::JoinLine;
 use super::shared_secret::{ChannelBinding, SharedSecrets};
 
-const LOG_TARGET: &str = "jeton::cluster::door";
-
 /// A node, as a caller with the shared secret sees it.
 pub trait GreetedNode: Debug + Send + Sync {
     fn state(&self) -> PeerState;
@@ -32,7 +30,7 @@ impl Greeter {
         // `jeton status` reports an unusable file. Anyone can call, so nothing is logged by default.
         let secrets = SharedSecrets::read(&self.secret_file).ok()?;
         let Some((greeting, proof)) = Greeting::verify(body, &secrets, binding) else {
-            tracing::debug!(target: LOG_TARGET, "rejected a node without the shared secret");
+            tracing::debug!("rejected a node without the shared secret");
             return None;
         };
         let line = if greeting.wants_invitation { self.node.invite() } else { None };

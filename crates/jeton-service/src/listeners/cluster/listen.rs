@@ -37,8 +37,6 @@ use super::name;
 use super::shared_secret::ChannelBinding;
 use crate::net::connection_limit::{ConnectionLimit, Eviction, Slot};
 
-const LOG_TARGET: &str = "jeton::cluster::listen";
-
 /// How long the TLS handshake may take.
 const HANDSHAKE_TIME: Duration = Duration::from_secs(3);
 
@@ -177,7 +175,6 @@ pub(super) async fn accept(
             }
             Err(error) => {
                 tracing::warn!(
-                    target: LOG_TARGET,
                     %error, "the cluster listener cannot accept a connection"
                 );
                 sleep(ACCEPT_RETRY).await;

@@ -28,8 +28,6 @@ use super::connection::{CallFailure, ConnectError, PeerConnection, PeerResponse}
 use super::{listener, name};
 use crate::net::tls::TlsError;
 
-const LOG_TARGET: &str = "jeton::cluster::peers";
-
 /// The most bytes of an answer about certificates: a list of five million revoked ones.
 const CRL_LEN_MAX: usize = 256 << 20;
 
@@ -113,13 +111,11 @@ impl PeerNetwork {
         match &answered {
             Ok(_) if was_silent => {
                 tracing::info!(
-                    target: LOG_TARGET,
                     node = %to.node_id, address = to.address, "the node answers again"
                 );
             }
             Err(error) if !was_silent => {
                 tracing::warn!(
-                    target: LOG_TARGET,
                     node = %to.node_id, address = to.address, %error, "a node does not answer"
                 );
             }
@@ -242,10 +238,7 @@ impl Pool {
                 return why;
             }
             if !self.is_silent.load(Ordering::Relaxed) && !self.may_be_starting() {
-                tracing::warn!(
-                    target: LOG_TARGET,
-                    address = self.address, why, "cannot connect to a node"
-                );
+                tracing::warn!(address = self.address, why, "cannot connect to a node");
             }
             not_accepted(&self.address)
         })

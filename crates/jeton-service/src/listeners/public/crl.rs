@@ -13,8 +13,6 @@ use jeton_core::text::plain_text::error_chain;
 use super::listener::PublicListener;
 use super::response;
 
-const LOG_TARGET: &str = "jeton::public::crl";
-
 /// The bytes of the list that actix gets at a time.
 const PIECE: usize = 16 * 1024;
 
@@ -32,7 +30,7 @@ pub(super) async fn get(request: &HttpRequest, listener: &PublicListener) -> Htt
             let minute = listener.now().get() / 60;
             if listener.crl_failed_in.swap(minute, Ordering::Relaxed) != minute {
                 let error = error_chain(&error);
-                tracing::warn!(target: LOG_TARGET, error, "cannot sign the CRL");
+                tracing::warn!(error, "cannot sign the CRL");
             }
             response::unavailable(request, listener)
         }

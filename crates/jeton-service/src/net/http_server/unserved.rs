@@ -127,7 +127,6 @@ impl UnservedLog {
         macro_rules! log_at {
             ($level:ident) => {
                 tracing::event!(
-                    target: "jeton::unserved",
                     tracing::Level::$level,
                     reason,
                     cause,

@@ -33,8 +33,6 @@ use crate::service::Service;
 use crate::service::health::links::VpnTarget;
 use crate::wake::{self, FileEvents};
 
-const LOG_TARGET: &str = "jeton::node::vpn_watch";
-
 /// The shortest pause between two comparisons.
 const PAUSE_MIN: Duration = Duration::from_millis(250);
 
@@ -369,23 +367,14 @@ fn show(service: &Service, findings: Vec<VpnFinding>) {
         let stops_downloads = finding.stops_downloads;
         let text = finding.to_string();
         if finding.is_fault() {
-            tracing::error!(
-                target: LOG_TARGET,
-                name, stops_downloads, finding = text, "error at the VPN server"
-            );
+            tracing::error!(name, stops_downloads, finding = text, "error at the VPN server");
         } else {
-            tracing::warn!(
-                target: LOG_TARGET,
-                name, finding = text, "warning about the VPN server"
-            );
+            tracing::warn!(name, finding = text, "warning about the VPN server");
         }
     }
     for finding in old.iter().filter(|old| findings.iter().all(|finding| finding.name != old.name))
     {
-        tracing::info!(
-            target: LOG_TARGET,
-            name = finding.name.as_str(), "a problem at the VPN server is resolved"
-        );
+        tracing::info!(name = finding.name.as_str(), "a problem at the VPN server is resolved");
     }
     service.findings.store(Arc::new(findings));
 }

@@ -31,7 +31,9 @@ pub(crate) async fn watch(
     dir: &Path,
 ) {
     if has_plain_names {
-        tracing::info!(target: "jeton::node::vpn_status", "the status file names users, not devices: a user with several has no last connection");
+        tracing::info!(
+            "the status file names users, not devices: a user with several has no last connection"
+        );
     }
     // Without the file, the times are unknown until the next connection.
     activity.last_seen.restore(&input::text(&saved_in(dir), input::LIST_MAX).unwrap_or_default());
@@ -76,7 +78,7 @@ pub(crate) async fn save(activity: &Arc<Activity>, ledger: &dyn Ledger, dir: &Pa
         durable::replace(&path, 0o600, times.as_bytes())
     };
     if let Ok(Err(error)) = spawn_blocking(save).await {
-        tracing::warn!(target: "jeton::node::vpn_status", %error, "cannot save when devices were last connected");
+        tracing::warn!(%error, "cannot save when devices were last connected");
     }
 }
 

@@ -295,7 +295,7 @@ fn read_status(file: &Path) -> Option<Vec<Tunnel>> {
         static WARNED: Once = Once::new();
         if input::remedy(error).is_some() {
             let file = file.display();
-            WARNED.call_once(|| tracing::warn!(target: "jeton::node::vpn_status", %file, %error, "the status file is ignored"));
+            WARNED.call_once(|| tracing::warn!(%file, %error, "the status file is ignored"));
         }
     });
     let bytes = bytes.ok()?;

@@ -30,8 +30,6 @@ use crate::net::rate_limit::{Rate, RateLimiter, Subnet, SubnetRates};
 use crate::sign_in::attempt::{AttemptProofs, SignInAttempt, SignInTarget};
 use crate::sign_in::settings::SignInSettings;
 
-const LOG_TARGET: &str = "jeton::sign_in::oidc::provider";
-
 /// How long the provider's configuration and keys are used. A withdrawn key counts for this long.
 const KEPT: Duration = Duration::from_secs(300);
 
@@ -198,7 +196,7 @@ impl OidcProvider {
         let claims = self.read_claims(&discovery, &tokens, proofs, now).await;
         match &claims {
             Ok(_) => self.finished.insert(attempt, Arc::new(())),
-            Err(error) => tracing::warn!(target: LOG_TARGET, %error, "sign-in refused"),
+            Err(error) => tracing::warn!(%error, "sign-in refused"),
         }
         claims
     }
@@ -256,10 +254,10 @@ impl OidcProvider {
                 }
             }
             Err(error) if self.secret_refusals.note(error) => {
-                tracing::error!(target: LOG_TARGET, %error, "signing in fails");
+                tracing::error!(%error, "signing in fails");
             }
             // Below the default level, because anyone can cause it.
-            Err(error) => tracing::debug!(target: LOG_TARGET, %error, "sign-in refused"),
+            Err(error) => tracing::debug!(%error, "sign-in refused"),
         }
         tokens
     }
@@ -305,7 +303,7 @@ impl OidcProvider {
             let response = self.get(format!("{issuer}/.well-known/openid-configuration")).await;
             response
                 .and_then(|response| Discovery::parse(&response, &self.settings))
-                .inspect_err(|error| tracing::warn!(target: LOG_TARGET, %error, "signing in fails"))
+                .inspect_err(|error| tracing::warn!(%error, "signing in fails"))
         };
         self.discovery.get(age_max, fetch).await
     }

@@ -15,8 +15,6 @@ use crate::raft::peers::transport::{PeerAddress, TransportError, transfer_time};
 use crate::raft::runtime::{Instant, timeout};
 use crate::raft::store::Verdict;
 
-const LOG_TARGET: &str = "jeton::ledger::raft::peers::exchange::calls";
-
 /// How often a request is sent at most: the first answer may demand another format, and two more may
 /// be introductions.
 const SENDS_MAX: usize = 4;
@@ -153,7 +151,6 @@ impl Peers {
         let not_understood = |refusal: PeerRefusal| {
             if self.errors.note(to.node_id, refusal.to_string()) {
                 tracing::warn!(
-                    target: LOG_TARGET,
                     node_id = %to.node_id, "an answer is not understood: {refusal}"
                 );
             }
@@ -191,7 +188,6 @@ impl Peers {
             // The address of an ephemeral node is often reused at once.
             if is_news && !self.applied.traits(by).is_ephemeral {
                 tracing::warn!(
-                    target: LOG_TARGET,
                     node_id = %by, "another node refused: {refusal}"
                 );
             }
@@ -199,7 +195,7 @@ impl Peers {
         }
         let mut refused = self.refused.lock();
         if refused.as_ref() != Some(refusal) {
-            tracing::error!(target: LOG_TARGET, %by, "the cluster refuses this node: {refusal}");
+            tracing::error!(%by, "the cluster refuses this node: {refusal}");
             *refused = Some(refusal.clone());
         }
     }

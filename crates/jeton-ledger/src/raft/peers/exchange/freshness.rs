@@ -9,8 +9,6 @@ use crate::raft::peers::echoes::{LastReceived, MessageId};
 use crate::raft::peers::message::Envelope;
 use crate::raft::store::ClockReading;
 
-const LOG_TARGET: &str = "jeton::ledger::raft::peers::exchange::freshness";
-
 impl Peers {
     /// Notes the number of a message or answer of the running incarnation of `from`, and what it
     /// confirms.
@@ -25,7 +23,6 @@ impl Peers {
         }
         if head.state_hash.is_some_and(|hash| self.applied.hashes().receive(from, hash)) {
             tracing::error!(
-                target: LOG_TARGET,
                 node_id = %from, "the state of a node differs from this node's"
             );
         }

@@ -10,8 +10,6 @@ use crate::NodeId;
 use crate::raft::peers::message::{Envelope, PeerRefusal, Response};
 use crate::raft::store::{History, Verdict};
 
-const LOG_TARGET: &str = "jeton::ledger::raft::peers::exchange::headers";
-
 /// How many forwards of each node are remembered, so that none is carried out twice.
 const FORWARDS_KEPT: usize = 4_096;
 
@@ -94,11 +92,10 @@ impl Peers {
             && !self.is_old()
         {
             tracing::error!(
-                target: LOG_TARGET,
                 %by, "the cluster refuses this node: {}", PeerRefusal::OldDirectory
             );
             if let Err(error) = self.incarnations.mark_old() {
-                tracing::warn!(target: LOG_TARGET, %error, "the file `runs` cannot be written");
+                tracing::warn!(%error, "the file `runs` cannot be written");
             }
         }
     }
@@ -129,7 +126,7 @@ impl Peers {
             NotDone::OldDirectory
         );
         if self.errors.note(node_id, why.clone()) {
-            tracing::error!(target: LOG_TARGET, %node_id, "a node is ignored: {why}");
+            tracing::error!(%node_id, "a node is ignored: {why}");
         }
     }
 }

@@ -33,7 +33,7 @@ impl Acme {
         if open.is_none() {
             self.change_state(|state| state.schedule.begin(self.clock.now()))?;
             let host = &self.settings.host;
-            tracing::info!(target: "jeton::acme", host, "ordering a certificate");
+            tracing::info!(host, "ordering a certificate");
             self.exchange(ChallengeNews::Unchanged).await;
         }
 
@@ -193,7 +193,7 @@ impl Acme {
             Self::log_error(self.change_state(|state| state.account = None));
             // Later failures pause, or an ACME server that refuses all accounts would get many.
             if self.inner.lock().state.schedule.is_first_attempt() {
-                tracing::warn!(target: "jeton::acme", "{error}");
+                tracing::warn!("{error}");
                 return self.change_schedule(Schedule::hurry);
             }
         }
@@ -208,13 +208,13 @@ impl Acme {
             self.log_trouble();
         } else {
             let next_attempt = open.next_poll();
-            tracing::warn!(target: "jeton::acme", %error, %next_attempt, "the order stays open");
+            tracing::warn!(%error, %next_attempt, "the order stays open");
         }
     }
 
     fn log_trouble(&self) {
         if let Some(trouble) = self.status().trouble() {
-            tracing::error!(target: "jeton::acme", "{trouble}");
+            tracing::error!("{trouble}");
         }
     }
 }

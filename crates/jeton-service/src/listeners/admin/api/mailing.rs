@@ -17,8 +17,6 @@ use crate::people::Device;
 use crate::service::link_records::store_email;
 use crate::texts::share::Language;
 
-const LOG_TARGET: &str = "jeton::admin::api::mailing";
-
 /// An address to mail a link to, at a node that can.
 pub(super) struct MailRequest {
     mailer: Arc<Mailer>,
@@ -70,9 +68,8 @@ impl MailRequest {
         let letter = mailer.write(minted, &destination, minted.claims.issued_at);
         let error = web::block(move || letter.and_then(|letter| mailer.send(&letter))).await?.err();
         match &error {
-            None => tracing::info!(target: LOG_TARGET, %id, "link mailed"),
+            None => tracing::info!(%id, "link mailed"),
             Some(error) => tracing::warn!(
-                target: LOG_TARGET,
                 %id, error = error.what.as_str(), "link not mailed"
             ),
         }
@@ -83,7 +80,7 @@ impl MailRequest {
         let ended = EmailUpdate { outcome, problem, ..begun };
         operator.did(&outcome_words(&ended, user));
         if let Err(error) = store_email(ledger, ended).await {
-            tracing::warn!(target: "jeton::admin::api::mint", %id, %error, "outcome of an email not stored");
+            tracing::warn!(%id, %error, "outcome of an email not stored");
         }
         Ok(report(to, error))
     }
@@ -102,7 +99,6 @@ impl MailRequest {
         let error = web::block(send).await?.err();
         if let Some(error) = &error {
             tracing::warn!(
-                target: LOG_TARGET,
                 device = device.name(),
                 error = error.what.as_str(),
                 "reminder not mailed"

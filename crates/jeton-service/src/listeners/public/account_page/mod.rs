@@ -36,8 +36,6 @@ use crate::sign_in::{
     SignInRefusal, SignInTarget, is_alias,
 };
 
-const LOG_TARGET: &str = "jeton::public::account";
-
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct AccountQuery {
@@ -261,7 +259,6 @@ impl AccountVisit<'_> {
     async fn sign_out(&self, session: SessionText) -> HttpResponse {
         if let Err(error) = self.ask(AccountRequest::SignOut(session)).await {
             tracing::debug!(
-                target: LOG_TARGET,
                 %error, "a session was not revoked when its user signed out"
             );
         }

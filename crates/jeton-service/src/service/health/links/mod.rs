@@ -35,8 +35,6 @@ use crate::api::problem_names::LINKS_UNREACHABLE;
 use crate::net::https_client::on_own_thread;
 use crate::service::Service;
 
-const LOG_TARGET: &str = "jeton::node";
-
 /// How a node is meant to be reached, for a command that cannot ask the service.
 #[derive(Debug)]
 pub struct PublicEndpoint {
@@ -103,9 +101,9 @@ impl Service {
             let is_working = outcome.health == LinkHealth::Working;
             let (is_failing, was_failing) = (outcome.is_failing(), check.outcome().is_failing());
             if is_failing && !was_failing {
-                tracing::warn!(target: LOG_TARGET, cause = outcome.detail, "links do not work");
+                tracing::warn!(cause = outcome.detail, "links do not work");
             } else if was_failing && is_working {
-                tracing::info!(target: LOG_TARGET, "links work again");
+                tracing::info!("links work again");
             }
             history.update(vec![(url.clone(), is_working.then_some(Sighting::Answered))]).await;
             check.publish(began_at, outcome);
