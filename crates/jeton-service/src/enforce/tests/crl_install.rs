@@ -196,7 +196,7 @@ fn reaches_each_kind_of_place_of_the_servers_that_trust_the_ca() {
 #[test]
 fn lets_a_server_read_the_file_of_the_pki_itself() {
     let mut host = Host::new();
-    host.add_server("direct", "crl-verify pki/crl.pem\nuser nobody");
+    host.add_server("direct", "crl-verify pki/crl.pem\nuser daemon");
     let file = host.pki.path("crl.pem");
     write(&file, &host.pki.crl(0, &[1]));
     chmod(&file, 0o600);
