@@ -67,6 +67,10 @@ class Project:
         assert self.openvpn.poll() is None, self.log.read_text()
         return "Sequence Completed" in self.log.read_text()
 
+    def is_enforcing(self):
+        assert self.enforce.poll() is None, self.log.read_text()
+        return "refuses revoked devices" in self.log.read_text()
+
     def stop_openvpn(self):
         kill(self.enforce)
         kill(self.openvpn)

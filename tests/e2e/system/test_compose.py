@@ -51,6 +51,8 @@ class Compose(Case):
         client = self.enterContext(subprocess.Popen([*self.project.client, "openvpn", *options]))
         self.addCleanup(client.kill)
         wait_until("a tunnel", lambda: "Sequence Completed" in log.read_text())
+        # The containers start side by side, and a block needs all three.
+        wait_until("jeton enforce", self.project.is_enforcing)
 
     def test_a_blocked_user_is_out_even_after_an_upgrade(self):
         self.connect(self.follow("jeton mint"))

@@ -152,7 +152,8 @@ class Manual(Pasting):
         self.assert_is_refused("paul")
         self.assert_is_refused("mira")
 
-        self.must(f"cp -p /root/index.txt {PKI}; {easy_rsa} gen-crl")
+        # A CRL is dated in whole seconds, and only a later one is installed.
+        self.must(f"sleep 1; cp -p /root/index.txt {PKI}; {easy_rsa} gen-crl")
         self.assert_fails_harmlessly(["jeton crl install"])
         self.must("jeton crl install --drop-revocations")
         self.assert_connects("paul")
