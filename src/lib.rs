@@ -35,8 +35,7 @@ pub mod cli;
 #[cfg(feature = "server")]
 mod client;
 #[cfg(feature = "server")]
-#[doc(hidden)]
-pub mod cluster;
+mod cluster;
 #[cfg(feature = "server")]
 mod diagnose;
 #[cfg(feature = "server")]
@@ -61,7 +60,3 @@ mod setup_run;
 #[cfg(test)]
 #[cfg(feature = "server")]
 mod test_machine;
-
-mod old_paths;
-#[doc(hidden)]
-pub use old_paths::*;

@@ -42,13 +42,3 @@ pub(crate) use bare_node::join_bare;
 pub(crate) use inviting::{CLUSTER_PORT, invite};
 pub(crate) use key_changes::KeyName;
 pub(crate) use sequence::{ClusterOptions, ClusterSetup, NextStage};
-
-// In earlier releases, `jeton::cluster` is the cluster listener. See `old_paths`.
-pub use jeton_service::listeners::cluster::{
-    AddressError, Authority, AuthorityError, AuthorityFingerprint, ClusterListener, GreetedNode,
-    Greeter, GreetingError, Invites, Issuers, JoinError, JoinLine, JoinLineError, JoinRequest,
-    JoiningMachine, NODE_FILES, NoMoreInvites, NodeAddress, NodeCertificate, NodeSupplies,
-    PeerNetwork, PeerState, Receive, Secret, SharedSecrets, Sponsor, TrustedKeyFile, Welcome,
-    fuzzing, invitation_by_secret, invitation_terms, join, join_with_files, peer_state, run,
-    run_waiting,
-};

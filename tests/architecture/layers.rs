@@ -76,7 +76,7 @@ const CERTIFICATES: &Layers =
     &[&[("ca", &[]), ("acme", &[])], &[("issuing", &[])], &[("mod", &[])]];
 
 const PROGRAM: &Layers = &[
-    &[("client", &[]), ("old_paths", &[])],
+    &[("client", &[])],
     &[("host", &[])],
     &[("grant", &[])],
     &[("recovery", &[])],

@@ -179,7 +179,6 @@ impl Source {
             }
             UseTree::Name(tree) => add(&tree.ident, &tree.ident),
             UseTree::Rename(tree) => add(&tree.ident, &tree.rename),
-            UseTree::Glob(_) if prefix == ["old_paths"] => {}
             UseTree::Glob(_) => panic!("src/{}: a glob import hides what is imported", self.path),
             UseTree::Group(tree) => {
                 tree.items.iter().for_each(|tree| self.add_uses(tree, prefix, re_exports));

@@ -1,5 +1,4 @@
-//! Programs that were written against a release still compile and run. See `README.md`.
-#![expect(deprecated, reason = "these programs know no newer names")]
+//! Programs that were written against the last release still compile and run. See `README.md`.
 
 mod library;
 #[cfg(feature = "server")]

@@ -220,12 +220,6 @@ impl Links {
             scan: public_url.import_by_path(token),
         }
     }
-
-    /// An older name of [`Links::new`].
-    #[must_use]
-    pub fn of(public_url: &PublicUrl, token: &Token) -> Self {
-        Self::new(public_url, token)
-    }
 }
 
 impl From<MintError> for Failure {

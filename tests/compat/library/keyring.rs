@@ -1,4 +1,4 @@
-//! `jeton::keyring` as 0.1.0 has it.
+//! The public items of `jeton::keyring`.
 
 use std::error::Error;
 use std::fmt::Debug;
@@ -51,14 +51,19 @@ functions! {
 constructors! {
     Encryption { passphrase: &str, salt: [u8; 16], iv: [u8; 16] };
     KeyFileError::Algorithm(String);
+    KeyFileError::DamagedBlock;
+    KeyFileError::Der;
     KeyFileError::DerivationCost;
     KeyFileError::Encryption(String);
     KeyFileError::Label { expected: &'static str, found: &'static str };
     KeyFileError::Malformed;
+    KeyFileError::NoKey;
     KeyFileError::PassphraseNeeded;
     KeyFileError::Pem;
+    KeyFileError::Pkcs12;
     KeyFileError::PublicHalf;
     KeyFileError::PublicKey(KeyError);
+    KeyFileError::SeveralKeys;
     KeyFileError::WrongPassphrase;
     KeyPair { private: PathBuf, public: PathBuf };
     KeyringError::Ambiguous { first: PathBuf, second: PathBuf };

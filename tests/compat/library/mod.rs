@@ -1,4 +1,4 @@
-//! Every public item of the library in each release. A break is a compile error.
+//! Every public item of the library in the last release. A break is a compile error.
 #![expect(dead_code, reason = "most checks only have to compile")]
 
 /// Checks that functions take these arguments and return this type, and which are `const`. A
@@ -52,12 +52,6 @@ macro_rules! traits {
     )*};
 }
 
-mod before_0_1;
 mod keyring;
-mod paths;
 mod profile;
-mod since_0_2;
-mod since_0_3;
-mod since_0_7;
-mod since_0_9;
 mod token;

@@ -1,4 +1,4 @@
-//! `jeton::profile` as 0.1.0 has it.
+//! The public items of `jeton::profile`.
 
 use std::error::Error;
 use std::fmt::{Debug, Display};
@@ -10,8 +10,8 @@ use std::str::FromStr;
 use jeton::profile::{
     AuthorityId, Clients, Directory, Download, DownloadName, DownloadNameError, EasyRsa,
     EasyRsaFiles, Finding, Findings, Fingerprint, IndexFault, IssuedCertificate, IssuedProfiles,
-    KeyMetadata, Passwords, Profile, ProfileError, ProfileSource, Rule, ServerConfig, ServerTlsKey,
-    SharedFiles, Subject, TlsKeyFile, TlsKeyKind, UseNumber, check_all, lint,
+    KeyMetadata, Passwords, Profile, ProfileError, ProfileSource, Rule, SharedFiles, Subject,
+    TlsKeyFile, TlsKeyKind, UseNumber, check_all, lint,
 };
 use jeton::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 use serde::Serialize;
@@ -43,8 +43,10 @@ functions! {
     fn Profile::for_download(a: &Profile, b: &Download<'_>, c: Option<IssuedCertificate<'_>>) ->
         Profile;
     const fn Profile::has_download_keys(a: &Profile) -> bool;
+    fn Profile::is_refused_by_network_manager(a: &Profile) -> bool;
     fn Profile::is_valid_at(a: &Profile, b: UnixSeconds) -> bool;
     fn Profile::needs(a: &Profile) -> Option<String>;
+    fn Profile::needs_tap(a: &Profile) -> bool;
     fn Profile::new(a: Zeroizing<String>, b: Option<UnixSeconds>) -> Profile;
     const fn Profile::not_after(a: &Profile) -> Option<UnixSeconds>;
     fn Profile::text(a: &Profile) -> &str;
@@ -60,9 +62,6 @@ functions! {
     fn ProfileSource::users(a: &impl ProfileSource) -> Result<Vec<UserName>, ProfileError>;
     fn ProfileSource::warnings(a: &impl ProfileSource, b: UnixSeconds) -> Vec<ProfileError>;
     const fn Rule::advice(a: Rule) -> &'static str;
-    fn ServerConfig::client_template(a: &ServerConfig, b: &str) -> String;
-    fn ServerConfig::has_fingerprints(a: &ServerConfig) -> bool;
-    fn ServerConfig::parse(a: &str) -> Option<ServerConfig>;
     const fn UseNumber::get(a: UseNumber) -> u32;
     fn check_all(a: &dyn ProfileSource, b: UnixSeconds) -> Vec<ProfileError>;
     fn lint(a: &str, b: Subject<'_>) -> Findings;
@@ -91,20 +90,26 @@ constructors! {
     ProfileError::CertificateRevoked { user: UserName };
     ProfileError::CertificateUnlisted { user: UserName, serial: String, index: PathBuf };
     ProfileError::CrlExpired { path: PathBuf, at: UnixSeconds };
+    ProfileError::Encoding { path: PathBuf, source: io::Error };
     ProfileError::FileTooLong { path: PathBuf, len_max: u64 };
     ProfileError::Index { path: PathBuf, source: IndexFault };
     ProfileError::Io { path: PathBuf, source: io::Error };
+    ProfileError::KeyMissing { user: UserName, path: PathBuf };
     ProfileError::Limited { user: UserName, findings: Findings };
+    ProfileError::Misnamed { path: PathBuf, why: &'static str };
     ProfileError::NameTooLong { user: UserName, len_max: usize };
     ProfileError::NoPem { path: PathBuf, what: &'static str };
     ProfileError::NotADirectory { path: PathBuf };
     ProfileError::NotAServer { path: PathBuf };
     ProfileError::NotFound { user: UserName, kind: ProfileKind };
     ProfileError::NotUtf8 { path: PathBuf };
+    ProfileError::OfUser { user: UserName, source: Box<ProfileError> };
     ProfileError::Rejected { user: UserName, kind: ProfileKind, path: PathBuf, findings: Findings };
+    ProfileError::ServerRefuses { user: UserName, kind: ProfileKind, cause: String };
     ProfileError::Template { path: PathBuf, findings: Findings };
     ProfileError::WrongCertificate { user: UserName, path: PathBuf, name: Option<String> };
     ProfileError::WrongKey { user: UserName, path: PathBuf };
+    Rule::Address;
     Rule::Arguments;
     Rule::Contradiction;
     Rule::ControlCharacter;
@@ -119,37 +124,45 @@ constructors! {
     Rule::MetaMalformed;
     Rule::NameTooLong;
     Rule::NestedBlock;
+    Rule::NetworkManager;
     Rule::NoAuthUserPass;
     Rule::NoCa;
     Rule::NoCertificate;
     Rule::NoClient;
     Rule::NoClientCertZero;
+    Rule::NoDevice;
     Rule::NoPem;
     Rule::NoRemote;
     Rule::NoServerCheck;
     Rule::NoUsername;
     Rule::NotForConnection;
     Rule::OtherUser;
+    Rule::PemIncomplete;
+    Rule::PemWhitespace;
     Rule::Placeholder;
     Rule::ProfileTooLong;
     Rule::PushOnly;
     Rule::Quoting;
     Rule::Removed;
     Rule::RepeatedBlock;
+    Rule::ReplacedFile;
+    Rule::ReplacedFileWithDirection0;
+    Rule::ReplacedFileWithDirection1;
     Rule::Script;
     Rule::ServerOnly;
     Rule::Standalone;
     Rule::Tag;
     Rule::Tap;
     Rule::TwoTlsKeys;
+    Rule::Typography;
     Rule::UnclosedBlock;
     Rule::UnclosedMeta;
     Rule::UnknownBlock;
     Rule::UnknownDirective;
     Rule::Unsupported;
     Rule::Value;
+    Rule::VendorOption;
     Rule::Windows;
-    ServerTlsKey { kind: TlsKeyKind, file: Option<String>, has_no_direction: bool };
     SharedFiles { template: PathBuf, tls_key: Option<TlsKeyFile> };
     Subject::Profile { kind: ProfileKind, passwords: Passwords, user: &UserName };
     Subject::Template;
@@ -168,12 +181,6 @@ const _: Clients = Clients::NONE;
 const _: Clients = Clients::V2;
 const _: Clients = Clients::V2_6;
 const _: Clients = Clients::V2_7;
-const _: fn(ServerConfig) -> Option<String> = |value| value.ca;
-const _: fn(ServerConfig) -> Option<String> = |value| value.cert;
-const _: fn(ServerConfig) -> Option<String> = |value| value.crl;
-const _: fn(ServerConfig) -> bool = |value| value.duplicate_cn;
-const _: fn(ServerConfig) -> Option<ServerTlsKey> = |value| value.tls_key;
-const _: fn(ServerConfig) -> Passwords = |value| value.passwords;
 
 exhaustive! {
     Passwords: Asked, AskedWithCertificate, None;
@@ -190,8 +197,7 @@ traits! {
     DownloadName: [Copy + Debug + DeserializeOwned + Display + Eq + FromStr + Send + Serialize +
         Sync];
     DownloadNameError, IndexFault: [Copy + Eq + Error + Send + Sync];
-    EasyRsaFiles, KeyMetadata, Profile, ServerConfig, ServerTlsKey, SharedFiles, TlsKeyFile: [Clone
-        + Debug + Eq + Send + Sync];
+    EasyRsaFiles, KeyMetadata, Profile, SharedFiles, TlsKeyFile: [Clone + Debug + Eq + Send + Sync];
     Finding: [Clone + Debug + Display + Eq + Send + Sync];
     Findings: [Clone + Debug + Default + Display + Eq + Send + Sync];
     Fingerprint: [Clone + Debug + Default + Eq + Send + Sync];
@@ -204,25 +210,37 @@ traits! {
     DownloadName: [FromStr<Err = DownloadNameError>];
 }
 
-/// Implements only what is required.
+/// Implements only what is required, and gives each user the certificate of another.
 #[derive(Debug)]
-struct NoProfiles;
+struct MixedUp;
 
-impl ProfileSource for NoProfiles {
+impl ProfileSource for MixedUp {
     fn users(&self) -> Result<Vec<UserName>, ProfileError> {
-        Ok(Vec::new())
+        Ok(Vec::from_iter(UserName::new("alice")))
     }
 
     fn load(
         &self,
         user: &UserName,
-        kind: ProfileKind,
+        _: ProfileKind,
         _: UnixSeconds,
     ) -> Result<Profile, ProfileError> {
-        Err(ProfileError::NotFound { user: user.clone(), kind })
+        let name = Some("bob".to_owned());
+        Err(ProfileError::WrongCertificate { user: user.clone(), path: "bob.crt".into(), name })
     }
+}
 
-    fn files(&self, _: &UserName, _: ProfileKind) -> Vec<PathBuf> {
-        Vec::new()
+#[test]
+fn a_source_needs_no_list_of_files() {
+    let problems = check_all(&MixedUp, UnixSeconds::new(0));
+    assert!(matches!(&problems[..], [only] if only.is_warning()), "{problems:?}");
+}
+
+#[test]
+fn advice_is_not_fatal() {
+    let findings = lint("client\nup update-dns.sh\ndev tap\n", Subject::Template);
+    for (rule, is_fatal) in [(Rule::Script, true), (Rule::Tap, false)] {
+        let finding = findings.0.iter().find(|finding| finding.rule == rule).unwrap();
+        assert_eq!(finding.refused_by != Clients::NONE, is_fatal, "{rule:?}");
     }
 }

@@ -1,16 +1,17 @@
-//! `jeton::token` as 0.1.0 has it.
+//! The public items of `jeton::token`.
 
 use std::error::Error;
 use std::fmt::{Debug, Display};
 use std::hash::Hash;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::num::NonZeroU32;
 use std::str::FromStr;
 
 use jeton::keyring::Keyring;
+use jeton::token::pasted::{self, PastedLink};
 use jeton::token::url::{
-    IMPORT_PREFIX, PublicUrl, REST_PATH, SHARE_PATH, SIGN_IN_PATH, UrlError, origin_in_pasted,
-    sign_in, token_in_pasted, token_in_path, token_in_query,
+    IMPORT_PREFIX, PublicUrl, REST_PATH, SHARE_PATH, SIGN_IN_PATH, SignInOrigin, UrlError,
+    origin_in_pasted, sign_in, token_in_pasted, token_in_path, token_in_query,
 };
 use jeton::token::{
     AdminRole, Batch, CLOCK_ALLOWANCE, Claims, ClaimsError, IpNetwork, KeyError, KeyId, KeyIdError,
@@ -69,8 +70,13 @@ functions! {
     fn PublicUrl::import_by_path_of(a: &PublicUrl, b: &str) -> Result<String, UrlError>;
     fn PublicUrl::is_origin(a: &PublicUrl, b: &str) -> bool;
     fn PublicUrl::path(a: &PublicUrl) -> &str;
+    fn PublicUrl::port(a: &PublicUrl) -> u16;
     fn PublicUrl::share(a: &PublicUrl, b: &Token) -> String;
+    fn SignInOrigin::into_origin(a: &str) -> String;
     fn origin_in_pasted(a: &str) -> Option<PublicUrl>;
+    fn pasted::find(a: &str) -> Result<PastedLink, UrlError>;
+    fn pasted::trimmed(a: &str) -> &str;
+    fn sign_in(a: SocketAddr, b: &Token) -> String;
     fn sign_in(a: &str, b: &Token) -> String;
     fn token_in_pasted(a: &str) -> Result<&str, UrlError>;
     fn token_in_path, 'a(a: &'a str, b: &str) -> Result<&'a str, UrlError>;
@@ -152,6 +158,10 @@ const _: &str = IMPORT_PREFIX;
 const _: &str = REST_PATH;
 const _: &str = SHARE_PATH;
 const _: &str = SIGN_IN_PATH;
+const _: usize = pasted::PASTED_LEN_MAX;
+const _: fn(PastedLink) -> String = |value| value.token;
+const _: fn(PastedLink) -> Option<PublicUrl> = |value| value.origin;
+const _: fn(PastedLink) -> bool = |value| value.is_disguised;
 
 exhaustive! {
     AdminRole: Admin, Operator, Viewer;
@@ -186,7 +196,7 @@ traits! {
     Token, VerifiedToken: [Clone + Debug + Eq + Send + Sync];
     TrustedKey, VerifyingKey: [Copy + Debug + Eq + Send + Sync];
     UnknownKind: [Clone + Eq + Error + Send + Sync];
-    UntrustedToken: [Clone + Eq + Send + Sync];
+    PastedLink, UntrustedToken: [Clone + Eq + Send + Sync];
     UserName: [Clone + Debug + DeserializeOwned + Display + FromStr + Hash + Ord + Send + Serialize
         + Sync + TryFrom<String>];
 }
@@ -215,6 +225,33 @@ impl TrustedKeys for NoKeys {
     fn find(&self, _: KeyId) -> Option<&TrustedKey> {
         None
     }
+}
+
+#[test]
+fn an_operator_signs_in_at_an_address() -> Result<(), Box<dyn Error>> {
+    assert!(AdminRole::Viewer < AdminRole::Operator && AdminRole::Operator < AdminRole::Admin);
+    let claims = Claims {
+        purpose: Purpose::Admin(AdminRole::Operator),
+        nonce: Nonce::new(Batch([1; 4]), [2; 12]),
+        issued_at: UnixSeconds::new(1_800_000_000),
+        lifetime: Lifetime::HOUR,
+        uses: UseLimit::Unlimited,
+        user: UserName::new("alice")?,
+        network: None,
+    };
+    let token = sign(&claims, &SigningKey::from_seed(&[7; 32]))?;
+    let link = format!("http://[::1]:8444/sign-in#{}", token.as_str());
+    assert_eq!(sign_in("[::1]:8444".parse::<SocketAddr>()?, &token), link);
+    assert_eq!(sign_in("http://[::1]:8444", &token), link);
+    Ok(())
+}
+
+#[test]
+fn values_convert_to_what_they_were_made_of() {
+    assert_eq!(u32::from(Lifetime::HOUR), 3_600);
+    assert_eq!(String::from(UserName::new("alice").unwrap()), "alice");
+    let url: PublicUrl = "https://vpn.example.com".parse().unwrap();
+    assert_eq!(String::from(url), "https://vpn.example.com");
 }
 
 #[cfg(feature = "server")]

@@ -27,10 +27,6 @@ pub fn map_in_parallel<T: Sync, R: Send>(
     })
 }
 
-// The name up to 0.8.0, which other programs can reach as `jeton::os::processors::share`.
-#[doc(hidden)]
-pub use map_in_parallel as share;
-
 /// Passes `items` to `consume`, while another thread makes the next one. That thread stops when
 /// `consume` returns.
 pub fn prefetch<T: Send, R>(

@@ -239,22 +239,6 @@ pub enum ProfileError {
         /// The system's error.
         source: io::Error,
     },
-    /// The certificate belongs to another user. Only sources of other programs return it.
-    #[deprecated(since = "0.2.0", note = "jeton returns `WrongCertificate`")]
-    #[error("{path} is not a client certificate of {user}")]
-    CertificateOfAnother {
-        /// The requested user.
-        user: UserName,
-        /// The file.
-        path: PathBuf,
-    },
-    /// A directory is missing. Only sources of other programs return it.
-    #[deprecated(since = "0.2.0", note = "jeton returns `NotADirectory`")]
-    #[error("{path} is not a directory")]
-    NoFolder {
-        /// The path.
-        path: PathBuf,
-    },
 }
 
 fn name_instead(name: Option<&str>) -> String {
@@ -281,7 +265,6 @@ impl ProfileError {
 
     /// Returns `true` if profiles of other users are still delivered.
     #[must_use]
-    #[expect(deprecated, reason = "sources of other programs return `CertificateOfAnother`")]
     pub const fn is_warning(&self) -> bool {
         matches!(
             self,
@@ -292,7 +275,6 @@ impl ProfileError {
                 | Self::CertificateNotYetValid { .. }
                 | Self::CertificateUnlisted { .. }
                 | Self::WrongCertificate { .. }
-                | Self::CertificateOfAnother { .. }
                 | Self::WrongKey { .. }
                 | Self::KeyMissing { .. }
                 | Self::ServerRefuses { .. }

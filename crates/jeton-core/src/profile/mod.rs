@@ -38,7 +38,6 @@ mod certificate;
 mod check;
 mod client;
 mod clients;
-mod deprecated;
 mod directory;
 mod document;
 mod download;
@@ -92,8 +91,6 @@ pub use check::check_all;
 #[doc(hidden)]
 pub use client::ClientOptions;
 pub use clients::Clients;
-#[expect(deprecated, reason = "programs that use an earlier release import them")]
-pub use deprecated::{ServerConfig, ServerTlsKey};
 pub use directory::Directory;
 pub use download::{
     AuthorityId, Download, DownloadName, DownloadNameError, IssuedCertificate, UseNumber,

@@ -67,10 +67,6 @@ pub fn safe_for_terminal(text: &str) -> Cow<'_, str> {
     if is_printable { text.into() } else { text.replace(steers, "\u{fffd}").into() }
 }
 
-// The name up to 0.8.0, which other programs can reach through `jeton::plain_text`.
-#[doc(hidden)]
-pub use safe_for_terminal as without_steering;
-
 /// Returns the same JSON with escapes such as `\\u202e` for characters that steer a terminal or do
 /// not show.
 pub fn visible_json(json: String) -> String {

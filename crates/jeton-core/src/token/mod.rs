@@ -87,9 +87,6 @@ pub mod url;
 mod user;
 mod verify;
 
-// Not a type alias, through which `use Role::Admin` would not compile.
-#[deprecated(since = "0.2.0", note = "use `AdminRole`")]
-pub use claims::AdminRole as Role;
 pub use claims::{AdminRole, Claims, Lifetime, ProfileKind, Purpose, UnknownKind, UseLimit};
 pub use envelope::UntrustedToken;
 pub use error::{ClaimsError, TimeError, VerifyError};

@@ -8,9 +8,9 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use super::KeyId;
 use super::key::hex4;
 use super::text_form::text_form;
-use super::{KeyId, KeyIdError};
 
 /// The first four bytes of a nonce. All tokens of a mint run share them, so that one revocation
 /// covers the whole run. Written as 8 hex digits.
@@ -96,17 +96,6 @@ pub enum NonceError {
     /// A token id has exactly 22 characters of base64url.
     #[error("a link's id is written as 22 characters of base64url")]
     Nonce,
-    /// What a [`KeyIdError`] converts to.
-    #[deprecated(since = "0.2.0", note = "parsing a key id fails with `KeyIdError`")]
-    #[error("{}", KeyIdError)]
-    KeyId,
-}
-
-impl From<KeyIdError> for NonceError {
-    #[expect(deprecated, reason = "for programs that pass on both errors as this one")]
-    fn from(_: KeyIdError) -> Self {
-        Self::KeyId
-    }
 }
 
 #[cfg(test)]

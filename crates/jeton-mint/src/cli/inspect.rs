@@ -31,7 +31,7 @@ pub struct OfflineInspectArgs {
     format: InspectFormat,
 
     /// Public key to check the signature with [default: do not check it]
-    #[arg(long, alias = "key", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     keys: Option<PathBuf>,
 }
 

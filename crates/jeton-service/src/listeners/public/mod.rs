@@ -66,9 +66,6 @@ pub use crate::net::http_server::TrustedProxies;
 use crate::net::http_server::{HttpServer, LAST_REQUEST_TIME};
 pub use crate::net::rate_limit::Rate;
 
-/// The name of [`PublicListener`] in 0.2.0 and before.
-pub use self::listener::PublicListener as PublicDoor;
-
 /// Adds the routes of the public listener to an application.
 pub fn configure(config: &mut web::ServiceConfig, listener: &Arc<PublicListener>) {
     dispatch::configure(config, &listener::WorkerListener::new(Arc::clone(listener)));

@@ -1,8 +1,0 @@
-//! What 0.7.0 added to the library.
-
-use jeton::profile::Rule;
-
-constructors! {
-    Rule::NoDevice;
-    Rule::VendorOption;
-}
