@@ -264,10 +264,3 @@ instructions: ## count the instructions of the core's operations; fails if one h
 
 scaling: ## simulate the capacity of a group of nodes from measured costs
 	$(CARGO) run --release --locked --quiet -p jeton --no-default-features --example scaling
-
-# Other names.
-fast: build
-	install -D target/release/jeton target/fast/jeton
-ordeal: test-faults
-house: lint-layout
-floor: check-core

@@ -46,7 +46,7 @@ PARTS = {
     "simulation": ("make simulate SEEDS=1000", printed_table),
     "planted": ("make planted", printed_table),
     "coverage": ("make coverage", printed_table),
-    "ordeal": ("make ordeal FAULTS=3600 TOKENS=400000", facts),
+    "ordeal": ("make test-faults FAULTS=3600 TOKENS=400000", facts),
     "races": ("make races", facts),
     "fuzzing": (f'make fuzz S=160 && make fuzz S=900 T="{QUICK}"', executions),
 }
