@@ -248,24 +248,21 @@ pub(crate) fn prepare(
 
 /// Reads the copy at `from`, or the backup on stdin if `from` is `-`.
 fn read_copy(from: &Path) -> Result<LedgerCopy, Failure> {
-    if from.as_os_str() == "-" {
-        let hint = "nothing was created. Pipe in a complete backup; `docker exec` and `kubectl \
-                    exec` need -i, and no -t";
-        let (stdin, name) = (io::stdin(), Path::new("stdin"));
-        if !stdin.is_terminal() {
-            let backup = input::stream(stdin, BACKUP_LEN_MAX)
-                .map_err(Failure::cannot("read", name, hint))?;
-            if !backup.is_empty() {
-                return LedgerCopy::from_backup(&backup, name)
-                    .map_err(|error| Failure::new(&error, hint));
-            }
-        }
-        // Until 0.5.0, `ledger backup -` wrote a file with this name.
-        if !from.exists() {
-            return Err(Failure::say("there is no backup on stdin", hint));
-        }
+    if from.as_os_str() != "-" {
+        return LedgerCopy::read(from).map_err(|error| unreadable(&error));
     }
-    LedgerCopy::read(from).map_err(|error| unreadable(&error))
+    let hint = "nothing was created. Pipe in a complete backup; `docker exec` and `kubectl exec` \
+                need -i, and no -t";
+    let (stdin, name) = (io::stdin(), Path::new("stdin"));
+    let backup = if stdin.is_terminal() {
+        Default::default()
+    } else {
+        input::stream(stdin, BACKUP_LEN_MAX).map_err(Failure::cannot("read", name, hint))?
+    };
+    if backup.is_empty() {
+        return Err(Failure::say("there is no backup on stdin", hint));
+    }
+    LedgerCopy::from_backup(&backup, name).map_err(|error| Failure::new(&error, hint))
 }
 
 /// Fails if `others` may still serve the copy.

@@ -27,9 +27,10 @@ class Pipe(Case):
         self.assert_failed(self.ledger("restore - < cut"), "cannot read")
         self.assertFalse((directory / "ledger").exists())
 
-        # Older releases wrote a file named `-`. It counts only while stdin is empty.
-        for file, line in (("cut", "restore - < saved"), ("saved", "restore -")):
-            shutil.copy(directory / file, directory / "-")
+        # A file named `-` needs its directory.
+        shutil.copy(directory / "saved", directory / "-")
+        self.assert_failed(self.ledger("restore -"), "no backup on stdin")
+        for line in "restore - < saved", "restore ./-":
             self.assertIn("Revocations restored: 1.", self.ledger(line).stderr)
             shutil.rmtree(directory / "ledger")
 
