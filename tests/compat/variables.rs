@@ -25,23 +25,3 @@ fn an_unknown_variable_fails_a_command_only_if_it_is_a_typing_error() {
         assert!(stderr.contains("did you mean JETON_PUBLIC_URL?"), "{stderr}");
     }
 }
-
-#[test]
-fn a_list_of_peers_is_ignored_without_a_secret() {
-    let home = tempfile::tempdir().unwrap();
-    let jeton = |arguments: &str, peers: &str| {
-        let command = Command::new(cargo_bin!("jeton")).env_clear().current_dir(home.path());
-        command.args(arguments.split(' ')).env("JETON_CLUSTER_PEERS", peers)
-    };
-    jeton("init --demo", "node1 node2").assert().success();
-    for peers in ["node1 node2", "127.0.0.1:7443"] {
-        let done = jeton("mint --user alice", peers).assert().success();
-        let stderr = String::from_utf8_lossy(&done.get_output().stderr);
-        assert!(stderr.contains("JETON_CLUSTER_PEERS: ignored"), "{stderr}");
-    }
-    for name in ["JETON_CLUSTER_SECRET_FILE", "JETON_CLUSTER_EPHEMERAL"] {
-        let done = jeton("mint --user alice", "node1 node2").env(name, "true").assert().code(1);
-        let stderr = String::from_utf8_lossy(&done.get_output().stderr);
-        assert!(stderr.contains("`cluster.peers`") && !stderr.contains("ignored"), "{stderr}");
-    }
-}

@@ -62,7 +62,7 @@ pub struct ClusterAddresses {
 impl ClusterConfig {
     pub(super) fn read(settings: &mut Settings<'_>) -> Self {
         let peers_origin = settings.origin("cluster.peers");
-        let peers = read_peers(settings);
+        let PeerList(peers) = settings.take("cluster.peers").unwrap_or_default();
         let secret_file = settings.take_path("cluster.secret_file");
         let is_ephemeral = read_ephemeral(settings, &peers);
         let origin = settings.origin("cluster.listen");
@@ -100,19 +100,6 @@ impl ClusterConfig {
             voters,
         }
     }
-}
-
-/// Reads `cluster.peers`, but ignores its variable if no other setting asks for an automatic join.
-/// Scripts for jeton 0.5.0 may use `JETON_CLUSTER_PEERS` for a list of their own.
-fn read_peers(settings: &mut Settings<'_>) -> Vec<NodeAddress> {
-    let is_variable = matches!(settings.origin("cluster.peers"), Origin::Environment(_));
-    let related = ["cluster.secret_file", "cluster.ephemeral"];
-    if is_variable && related.iter().all(|key| settings.origin(key) == Origin::Nowhere) {
-        settings.ignore_variable("cluster.peers", "cluster.secret_file");
-        return Vec::new();
-    }
-    let PeerList(peers) = settings.take("cluster.peers").unwrap_or_default();
-    peers
 }
 
 fn read_ephemeral(settings: &mut Settings<'_>, peers: &[NodeAddress]) -> bool {

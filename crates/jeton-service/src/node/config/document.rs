@@ -18,9 +18,6 @@ use super::setting::{FromSetting, Raw};
 /// The variables that are not settings.
 const OTHER_VARIABLES: [&str; 3] = ["JETON_CONFIG", "JETON_MAIL_PASSWORD", "JETON_PASSPHRASE"];
 
-/// The keys whose misspelled variable is a fault.
-const GUARDED_KEYS: &str = include_str!("guarded_keys.txt");
-
 /// An unknown variable that is at most this many edits from a real one is taken for a typing error.
 const TYPO_EDITS_MAX: usize = 2;
 
@@ -60,8 +57,6 @@ pub(super) struct Settings<'a> {
     base: PathBuf,
     known: BTreeSet<&'static str>,
     faults: Vec<ConfigFault>,
-    /// A warning for each known variable that has no effect.
-    ignored: Vec<String>,
 }
 
 impl<'a> Settings<'a> {
@@ -86,14 +81,7 @@ impl<'a> Settings<'a> {
         } else {
             flatten(table.get_ref(), "", &ends, &mut in_file);
         }
-        Self {
-            in_file,
-            environment,
-            base: base.to_owned(),
-            known: BTreeSet::new(),
-            faults,
-            ignored: Vec::new(),
-        }
+        Self { in_file, environment, base: base.to_owned(), known: BTreeSet::new(), faults }
     }
 
     /// Takes the setting `key`; the environment overrides the file. Returns `None` if it is not
@@ -114,13 +102,6 @@ impl<'a> Settings<'a> {
             (None, None) => return None,
         };
         T::from_setting(&raw).map_err(|why| self.fault(key, origin, format!("`{key}` {why}"))).ok()
-    }
-
-    /// Takes `key` without reading it, and warns that its variable has no effect without `missing`.
-    pub(super) fn ignore_variable(&mut self, key: &'static str, missing: &str) {
-        self.known.insert(key);
-        self.in_file.remove(key);
-        self.ignored.push(format!("{}: ignored, because `{missing}` is not set", variable(key)));
     }
 
     /// Takes a path and resolves it.
@@ -174,20 +155,20 @@ impl<'a> Settings<'a> {
     /// Returns a warning for each unknown variable that is no fault, such as one of a script. Call
     /// this after all keys are taken.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let unknown = self.unknown_variables().filter(|name| misspelled(name).is_none());
-        let warning = |name: &String| {
-            let meant = closest(name, self.known.iter().map(|key| variable(key)));
-            let hint = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
-            format!("{}: no setting has this name, so it is ignored{hint}", name.escape_debug())
-        };
-        unknown.map(warning).chain(self.ignored.iter().cloned()).collect()
+        let unrelated = self.unknown_variables().into_iter().filter(|(_, meant)| meant.is_none());
+        unrelated
+            .map(|(name, _)| {
+                format!("{}: no setting has this name, so it is ignored", name.escape_debug())
+            })
+            .collect()
     }
 
-    /// Returns the variables that were not taken.
-    fn unknown_variables(&self) -> impl Iterator<Item = &String> {
+    /// Returns the variables that were not taken, each with the variable that it misspells.
+    fn unknown_variables(&self) -> Vec<(String, Option<String>)> {
         let known = self.known.iter().map(|key| variable(key));
         let known: BTreeSet<_> = known.chain(OTHER_VARIABLES.map(String::from)).collect();
-        self.environment.0.keys().filter(move |name| !known.contains(*name))
+        let unknown = self.environment.0.keys().filter(|name| !known.contains(*name));
+        unknown.map(|name| (name.clone(), closest(name, &known))).collect()
     }
 
     /// Returns all faults, sorted by origin, with one for each key that was not taken and for each
@@ -202,8 +183,8 @@ impl<'a> Settings<'a> {
             };
             self.fault(key, Origin::Line(line), what);
         }
-        for name in Vec::from_iter(self.unknown_variables().cloned()) {
-            let Some(meant) = misspelled(&name) else { continue };
+        for (name, meant) in self.unknown_variables() {
+            let Some(meant) = meant else { continue };
             let what = format!("no setting has this name; did you mean {meant}?");
             self.faults.push(ConfigFault { key: None, origin: Origin::Environment(name), what });
         }
@@ -241,18 +222,11 @@ pub(in crate::node) fn variable(key: &str) -> String {
     format!("JETON_{}", key.replace('.', "_").to_ascii_uppercase())
 }
 
-/// Returns the variable that `name` misspells, if that is a fault.
-fn misspelled(name: &str) -> Option<String> {
-    let guarded = GUARDED_KEYS.lines().filter(|line| !line.starts_with('#'));
-    let guarded = guarded.flat_map(str::split_whitespace).map(variable);
-    closest(name, guarded.chain(OTHER_VARIABLES.map(String::from)))
-}
-
 /// Returns the one of `variables` that a typing error may have turned into `name`.
-fn closest(name: &str, variables: impl Iterator<Item = String>) -> Option<String> {
+fn closest(name: &str, variables: &BTreeSet<String>) -> Option<String> {
     let name = name.to_ascii_uppercase();
-    let closest = variables.map(|real| (damerau_levenshtein(&name, &real), real)).min();
-    closest.filter(|(edits, _)| *edits <= TYPO_EDITS_MAX).map(|(_, real)| real)
+    let closest = variables.iter().map(|real| (damerau_levenshtein(&name, real), real)).min();
+    closest.filter(|(edits, _)| *edits <= TYPO_EDITS_MAX).map(|(_, real)| real.clone())
 }
 
 fn is_below(key: &str, section: &str) -> bool {

@@ -213,19 +213,14 @@ fn a_misspelled_variable_is_a_fault() {
         ("JETON_PUBLIC__LISTEN", "JETON_PUBLIC_LISTEN"),
         ("JETON_public_listen", "JETON_PUBLIC_LISTEN"),
         ("JETON_PROFILE_CRL", "JETON_PROFILES_CRL"),
+        ("JETON_OPENVPN_PROTO", "JETON_OPENVPN_PROBE"),
+        ("JETON_CLUSTER_PEER", "JETON_CLUSTER_PEERS"),
         ("JETON_PASSPHRAZE", "JETON_PASSPHRASE"),
     ] {
         let (config, faults) = parse_with(name);
         assert_eq!(faults, [format!("{name}: no setting has this name; did you mean {meant}?")]);
         assert_eq!(config.warnings, [""; 0]);
     }
-}
-
-#[test]
-fn a_variable_that_is_close_to_a_newer_setting_only_warns() {
-    let (config, faults) = parse_with("JETON_OPENVPN_PROTO");
-    assert_eq!(faults, [""; 0]);
-    assert!(config.warnings[0].ends_with("ignored; did you mean JETON_OPENVPN_PROBE?"));
 }
 
 #[test]
@@ -255,4 +250,13 @@ fn sign_in_needs_a_safe_issuer_and_well_formed_rules() {
         }
     }
     assert!(parse("[sign_in]\nusers = []").1.concat().contains("needs `sign_in.issuer`"));
+}
+
+#[test]
+fn the_variable_of_the_peers_needs_a_secret_like_their_setting() {
+    let environment = Environment::from_variables([("JETON_CLUSTER_PEERS".into(), "a:1".into())]);
+    let text = "cluster.listen = '127.0.0.1:7443'";
+    let (_, faults) = Config::parse(text, &environment, Path::new("jeton.toml"));
+    let faults: Vec<_> = faults.iter().map(ToString::to_string).collect();
+    assert_eq!(faults, ["JETON_CLUSTER_PEERS: `cluster.peers` needs `cluster.secret_file`"]);
 }
