@@ -165,7 +165,7 @@ def write(node: Node, archive: Path, directory: str, roots: Path) -> None:
 
 
 def compare_registry(node: Node, expected: Any) -> Iterator[Comparison]:
-    """Uses what releases store from 0.3.0 on."""
+    """Uses the stored links, known VPN servers and credentials."""
     for user, links in expected["links"].items():
         yield f"the links of {user}", links_of(node, user), links
     renewal = expected["renewal"]

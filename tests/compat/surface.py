@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that a program still offers everything that other programs could use in a release.
+"""Checks that a program still offers everything that other programs could use in the last release.
 
 Compares commands, flags with their values and variables, configuration keys, fields of JSON and CSV
 output, some exit codes, public routes, API routes with their fields, and metrics with their labels.
@@ -16,7 +16,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from node import RELEASES, Node, free_ports
+from node import Node, free_ports
+
+LIST = Path(__file__).resolve().with_name("surface.txt")
 
 REST = "/rest/GetProfileViaToken"
 
@@ -283,38 +285,21 @@ def breaks(before: set[str], now: set[str]) -> set[str]:
     return gone | {f"now {r}" for r in required if "route " + " ".join(r.split()[1:3]) in before}
 
 
-def lines(file: Path) -> set[str]:
-    """Returns the lines of a file without its comments."""
-    return {line for line in file.read_text().splitlines() if line and not line.startswith("#")}
-
-
-def check(release: Path, now: set[str]) -> bool:
-    """Prints how `now` breaks a release. Returns True if those are exactly its accepted breaks."""
-    before, file = lines(release / "surface.txt"), release / "accepted.txt"
-    found, accepted = breaks(before, now), lines(file) if file.exists() else set()
-    for item in sorted(found - accepted):
-        print(f"{release.name}: {item}")
-    for item in sorted(accepted - found):
-        print(f"{release.name}: accepted, but not a break: {item}")
-    print(f"{release.name}: {len(before)} items, {len(found)} broken, {len(accepted)} accepted")
-    return found == accepted
-
-
 def main() -> int:
     """Returns the exit code."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program")
-    parser.add_argument("releases", nargs="*", type=Path, help="default: all in releases/")
-    parser.add_argument("--write", type=Path, metavar="DIR", help="store the program's list")
+    parser.add_argument("--write", action="store_true", help=f"replace {LIST.name} with the program's list")
     arguments = parser.parse_args()
     os.umask(0o077)
     now = surface(arguments.program)
     if arguments.write:
-        arguments.write.mkdir(exist_ok=True)
-        (arguments.write / "surface.txt").write_text("".join(f"{item}\n" for item in sorted(now)))
+        LIST.write_text("".join(f"{item}\n" for item in sorted(now)))
         return 0
-    results = [check(release, now) for release in arguments.releases or sorted(RELEASES.iterdir())]
-    return 0 if results and all(results) else 1
+    before = set(LIST.read_text().splitlines())
+    found = sorted(breaks(before, now))
+    print(*found, f"{len(before)} items, {len(found)} broken", sep="\n")
+    return 1 if found else 0
 
 
 if __name__ == "__main__":

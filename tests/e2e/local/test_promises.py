@@ -1,4 +1,4 @@
-"""Programs and data of every release keep working. The checks are in tests/compat."""
+"""Programs for the last release, and the data of every release, keep working. The checks are in tests/compat."""
 
 import sys
 import unittest
