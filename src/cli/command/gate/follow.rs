@@ -25,7 +25,7 @@ Examples:
 
 Anyone who has that token can see which links there are, and can change nothing.";
 
-/// How often to ask for the rules while the long poll fails, as it does with jeton 0.4.0 and earlier.
+/// How often to ask for the rules while the long poll fails.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Only keep the gate's rules current; prefer `jeton enforce`

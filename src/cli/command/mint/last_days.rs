@@ -40,7 +40,7 @@ pub(super) fn store(
     let days =
         last_days.iter().map(|(user, until)| NewLastDay { user: user.clone(), until: *until });
     for part in Vec::from_iter(days).chunks(LAST_DAYS_MAX) {
-        // An older jeton lacks this request. After any other error, single requests show how far it got.
+        // After an error, single requests show how far it got.
         let mut together = node.set_last_days(part).into_iter().flat_map(|changed| changed.users);
         for NewLastDay { user, until } in part {
             let new = NewUserSettings { until: Some(Some(*until)), ..NewUserSettings::default() };

@@ -152,7 +152,7 @@ mod tests {
 
     #[test]
     fn each_format_has_the_permissions() {
-        // A node of 0.2.0 sends what bob has.
+        // bob has none of the optional fields.
         let users: Vec<UserInfo> = serde_json::from_str(
             r#"[{"user":"alice","autologin":true,"profile":true,"devices":2,"connected":true,
                  "ready":{"kinds":["user-locked","autologin"],"expires_at":"2028-03-03T10:00:00Z"}},

@@ -330,9 +330,9 @@ mod tests {
         assert_eq!((&running.copied["share.name"], running.copied.len()), (&json!("Old"), 4));
     }
 
-    /// jeton 0.4.0 compares each entry of `files`, but has none for the logo itself.
+    /// The place of a digest is part of the protocol between nodes.
     #[test]
-    fn the_logo_is_compared_where_an_older_node_does_not_look() {
+    fn the_digest_of_the_logo_is_among_the_settings() {
         let logo = tempfile::NamedTempFile::new().unwrap();
         let with_logo = sources(&format!("share.logo = '{}'", logo.path().display()));
         let digests = with_logo.digests(&Keyring::default());

@@ -26,7 +26,7 @@ use crate::api::connections::{
 use crate::api::enforcement::RevokedBy;
 use crate::wake::{self, HELPER_RECHECK, Waiter};
 
-/// How long to wait after the node has not taken a report. Nodes of 0.2.0 take none.
+/// How long to wait after the node has not taken a report.
 const RETRY_AFTER: Duration = Duration::from_secs(2);
 
 /// How often to ask the management socket, and to read the server's configuration again.

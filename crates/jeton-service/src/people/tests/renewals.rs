@@ -246,7 +246,7 @@ fn renews_a_short_certificate_only_after_a_decision() {
         ),
         // The administrator chooses the lifetime of a successor from the PKI.
         (|office, _| office.issues = false, Some(9_000)),
-        // Root of 0.8.0 publishes no start.
+        // The published index may lack the start.
         (|office, _| office.index.clients[0].not_before = None, Some(9_000)),
     ];
     for (number, (decide, valid_until)) in decisions.into_iter().enumerate() {

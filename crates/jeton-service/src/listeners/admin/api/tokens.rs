@@ -46,7 +46,7 @@ pub(super) async fn list(
     let role = listener.enter(&request, AdminRole::Viewer)?.holder().role;
     let query = Fields::from_query(&request)?.read(read)?;
     let page = listener.service.tokens(query.clone()).await;
-    // A header, because a node of 0.1.0 rejects an unknown query key.
+    // Counting reads the whole list, so a client that needs no total can decline it.
     let is_minimal = request.headers().get("prefer").is_some_and(|p| p == "return=minimal");
     let total =
         if is_minimal { None } else { Some(totals.list_len(&listener, query, &page).await) };

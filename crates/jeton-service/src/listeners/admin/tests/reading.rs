@@ -54,7 +54,6 @@ async fn inspecting_reports_the_outcome_and_spends_nothing() {
     let autologin = token(&claims(Purpose::Profile(ProfileKind::Autologin)));
     let (_, answer) = world.post("/api/v1/inspect", &bearer, json!({ "token": autologin })).await;
     assert_eq!(answer["code"], "autologin-denied");
-    // A command line of 0.1.0 matches this text.
     assert_eq!(answer["reason"], "the user lacks the autologin privilege");
 }
 
