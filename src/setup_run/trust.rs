@@ -1,6 +1,7 @@
 //! One run of `jeton ca trust`: changes the files, and offers the restart as `setup` does.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 use jeton_core::failure::Failure;
 use jeton_openvpn::findings::ServerInspection;
@@ -31,7 +32,7 @@ pub(crate) fn trust(
         match edit.carry_out() {
             Ok(after) => done.push((edit, after, copy)),
             Err(failure) => {
-                done.iter().try_for_each(|(edit, after, _)| after.put_back(&edit.before))?;
+                put_back(&done)?;
                 return Err(failure);
             }
         }
@@ -56,8 +57,11 @@ pub(crate) fn trust(
         && (restarts
             || dialog.choose(&offer.reason, &offer.question, offer.is_recommended)? == Some(true))
     {
-        let files: Vec<_> = done.iter().map(|(edit, after, _)| (&edit.before, after)).collect();
-        restart_all(units.iter().map(|(unit, _)| unit.as_str()), &files, dialog)?;
+        let units: Vec<_> = units.iter().map(|(unit, _)| unit.as_str()).collect();
+        let restore = (!done.is_empty()).then_some(|| put_back(&done));
+        for unit in restart_all(&units, systemd::restart_server, restore)? {
+            dialog.say(&format!("{unit} {}: connect to it once.", ServerStart::Silent.again()));
+        }
         waiting.retain(|server| active_unit(server).is_none());
     }
     for server in waiting {
@@ -104,30 +108,37 @@ fn restart_reasons(plan: &TrustPlan) -> RestartReasons {
     }])
 }
 
-/// Restarts the `units`. If one does not start, the `files` get back their content from before.
+/// Gives the files of the edits that are `done` their content from before.
+fn put_back(done: &[(&CaFileEdit, ServerFile, PathBuf)]) -> Result<(), Failure> {
+    done.iter().try_for_each(|(edit, after, _)| after.put_back(&edit.before))
+}
+
+/// Restarts the `units`, and returns those that do not report that they accept clients. If one does
+/// not start, this calls `restore`, and restarts it and each unit that has loaded the new files.
 fn restart_all<'a>(
-    units: impl Iterator<Item = &'a str>,
-    files: &[(&ServerFile, &ServerFile)],
-    dialog: &Dialog<'_>,
-) -> Result<(), Failure> {
-    for unit in units {
-        match systemd::restart_server(unit) {
+    units: &[&'a str],
+    mut restart: impl FnMut(&str) -> ServerStart,
+    restore: Option<impl FnOnce() -> Result<(), Failure>>,
+) -> Result<Vec<&'a str>, Failure> {
+    let mut silent = Vec::new();
+    for (position, &unit) in units.iter().enumerate() {
+        match restart(unit) {
             ServerStart::Serving => {}
-            silent @ ServerStart::Silent => {
-                dialog.say(&format!("{unit} {}: connect to it once.", silent.again()));
-            }
+            ServerStart::Silent => silent.push(unit),
             ServerStart::Down => {
                 let mut cause = format!("{unit} did not start");
-                if !files.is_empty() {
-                    files.iter().try_for_each(|(before, after)| after.put_back(before))?;
-                    let state = systemd::restart_server(unit).again();
-                    cause = format!("{cause}. The old files are restored, and the server {state}");
+                if let Some(restore) = restore {
+                    restore()?;
+                    let tried = units.iter().take(position + 1).rev();
+                    let states: Vec<_> =
+                        tried.map(|unit| format!("{unit} {}", restart(unit).again())).collect();
+                    cause = format!("{cause}. The old files are restored: {}", states.join("; "));
                 }
                 return Err(Failure::say(cause, systemd::see_log(unit)));
             }
         }
     }
-    Ok(())
+    Ok(silent)
 }
 
 fn describe(edit: &CaFileEdit) -> String {
@@ -137,4 +148,40 @@ fn describe(edit: &CaFileEdit) -> String {
         gains.push(format!("the {renewed}CA {ca}"));
     }
     format!("{} now has {}", edit.before.path().display(), wording::listed(&gains))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use super::*;
+
+    /// Restarts the units `a`, `b` and `c`, of which `b` first ends in `state`. Returns what was done.
+    fn steps_if_second_is(state: ServerStart) -> (String, Result<Vec<&'static str>, Failure>) {
+        let steps = RefCell::new(Vec::new());
+        let restart = |unit: &str| {
+            steps.borrow_mut().push(unit.to_owned());
+            if steps.borrow().len() == 2 { state } else { ServerStart::Serving }
+        };
+        let restore = || {
+            steps.borrow_mut().push("restore".to_owned());
+            Ok(())
+        };
+        let result = restart_all(&["a", "b", "c"], restart, Some(restore));
+        (steps.take().join(" "), result)
+    }
+
+    #[test]
+    fn after_a_failed_start_no_server_keeps_the_new_files_loaded() {
+        let (steps, result) = steps_if_second_is(ServerStart::Down);
+        assert_eq!(steps, "a b restore b a");
+        let cause = "b did not start. The old files are restored: b runs again; a runs again";
+        assert_eq!(result.unwrap_err().reason(), cause);
+    }
+
+    #[test]
+    fn a_silent_server_keeps_the_new_files() {
+        let (steps, result) = steps_if_second_is(ServerStart::Silent);
+        assert_eq!((steps.as_str(), result.unwrap()), ("a b c", vec!["b"]));
+    }
 }
