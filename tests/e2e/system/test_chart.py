@@ -44,6 +44,14 @@ def selectors(manifests):
 
 
 class Manifests(Case):
+    def test_the_line_for_a_credential_survives_a_failure_and_a_second_paste(self):
+        notes = rendered(adminFrom=["192.0.2.0/24"], adminHost="admin.example.com")["notes"]
+        (line,) = (one for one in notes.splitlines() if "enforce add" in one)
+        directory = new_volume(self)
+        for kubectl, kept in ("false", ""), ("echo first", "first\n"), ("echo second", "first\n"):
+            must(["sh", "-c", f"kubectl() {{ {kubectl}; }}; {line}; true"], cwd=directory)
+            self.assertEqual((directory / "gateway.credential").read_text(), kept)
+
     def test_the_values_of_the_last_release_give_the_same_manifests(self):
         # `--reuse-values` renders the new templates with the old defaults.
         reused = shutil.copytree(CHART, new_volume(self) / "chart")
