@@ -3,9 +3,8 @@
 use jeton_core::failure::Failure;
 use jeton_core::os::input;
 use jeton_core::problem::Problem;
-use jeton_openvpn::probe::openvpn_program;
-use jeton_openvpn::server::VpnServer;
 use jeton_openvpn::server::process::ServerProcess;
+use jeton_openvpn::server::{VpnServer, openvpn_program};
 use jeton_service::node::config::Config;
 use jeton_service::service::server_not_running;
 use rustix::process::geteuid;

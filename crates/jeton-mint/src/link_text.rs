@@ -85,18 +85,11 @@ pub fn qr_code(minted: &Minted) -> Result<String, Failure> {
     ))
 }
 
-/// What the command knows about a link besides its claims.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct LinkContext<'a> {
-    /// The name and the label of the device that the link renews.
-    pub renews: Option<(&'a str, &'a str)>,
-}
-
 /// Returns a sentence about a link, and its share link. Every command shows links like this on a
-/// terminal, because the other forms of a link must not be emailed.
-pub fn brief(minted: &Minted, context: LinkContext<'_>) -> String {
+/// terminal, because the other forms of a link must not be emailed. `renews` has the name and the
+/// label of the device that the link renews.
+pub fn brief(minted: &Minted, renews: Option<(&str, &str)>) -> String {
     let Minted { kind, claims, links, .. } = minted;
-    let LinkContext { renews } = context;
     let device = match renews {
         None => String::new(),
         Some((name, "")) => format!(" renews {name},"),

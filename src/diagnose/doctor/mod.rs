@@ -24,7 +24,7 @@ use std::fs::{File, TryLockError};
 use std::path::Path;
 use std::time::Duration;
 
-use jeton_openvpn::probe::{self, Probe, routes};
+use jeton_openvpn::probe::{Probe, routes};
 use zeroize::Zeroizing;
 
 use check::CheckResult::{Fault, NotTested, Warning};
@@ -41,7 +41,7 @@ use jeton_core::profile::{self, Clients, Rule, Subject};
 use jeton_core::text::encoding::{self, EncodingError};
 use jeton_core::token::SigningKey;
 use jeton_openvpn::findings::{self, ServerInspection};
-use jeton_openvpn::server::VpnServer;
+use jeton_openvpn::server::{VpnServer, openvpn_program};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig, source};
 
@@ -246,7 +246,7 @@ fn configuration(config: &Config, diagnosis: &Diagnosis, is_setup: bool) -> Vec<
 }
 
 fn missing_program() -> Option<DoctorCheck> {
-    if probe::openvpn_program().is_some() {
+    if openvpn_program().is_some() {
         return None;
     }
     let detail =

@@ -7,9 +7,9 @@ use jeton_core::os::address::is_own;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::client::data_channel::server_digest;
 use jeton_openvpn::pki::certificates_at;
-use jeton_openvpn::probe::{self, LeadsHere, knock, routes};
+use jeton_openvpn::probe::{LeadsHere, knock, routes};
 use jeton_openvpn::server::process::ServerProcess;
-use jeton_openvpn::server::{ControlChannelKind, VpnListener, VpnServer};
+use jeton_openvpn::server::{ControlChannelKind, VpnListener, VpnServer, openvpn_program};
 use zeroize::Zeroizing;
 
 use super::{certificates, remotes, tls_key};
@@ -101,7 +101,7 @@ fn knocking_profile(server: &VpnServer, address: &VpnAddress) -> Option<Zeroizin
 
     let secret = if key.kind == ControlChannelKind::CryptV2 {
         let arguments = ["--tls-crypt-v2", key.file.to_str()?, "--genkey", "tls-crypt-v2-client"];
-        program::output(probe::openvpn_program()?.to_str()?, &arguments)?.into()
+        program::output(openvpn_program()?.to_str()?, &arguments)?.into()
     } else {
         tls_key::read(key, &key.file).ok()?
     };

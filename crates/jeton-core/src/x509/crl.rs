@@ -72,6 +72,12 @@ impl Crl {
         Some(self.authority_key()?.key_identifier?.as_bytes().to_vec())
     }
 
+    /// Returns a value that is equal for the CRLs of one CA: its name in lower case, as OpenSSL
+    /// compares it, and the identifier of its key, because many CAs have the name `Easy-RSA CA`.
+    pub fn issuer_identity(&self) -> (String, Option<Vec<u8>>) {
+        (self.issuer().to_string().to_ascii_lowercase(), self.authority_key_id())
+    }
+
     /// Returns `true` if OpenSSL would take this as a CRL of `ca`. The signature is not checked.
     pub fn names_issuer(&self, ca: &Certificate) -> bool {
         ca.is_named_by(self.issuer(), self.authority_key())

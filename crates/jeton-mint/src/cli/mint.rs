@@ -12,7 +12,7 @@ use jeton_core::token::{Batch, KeyPurpose, NewUserName};
 use crate::keys::file;
 use crate::keys::passphrase::PassphraseArgs;
 use crate::link_args::{self, LinkArgs};
-use crate::link_text::{self, LinkContext, LinksFormat};
+use crate::link_text::{self, LinksFormat};
 use crate::minter::{Minted, Minter};
 use crate::permission::Permissions;
 use crate::terminal::output;
@@ -76,7 +76,7 @@ pub(super) fn run(args: &OfflineMintArgs) -> Result<(), Failure> {
 fn show(args: &OfflineMintArgs, links: &[Minted]) -> Result<(), Failure> {
     let is_brief = args.format == LinksFormat::Text && !args.verbose && io::stdout().is_terminal();
     output::secret().show(&if is_brief {
-        links.iter().map(|link| link_text::brief(link, LinkContext::default())).collect()
+        links.iter().map(|link| link_text::brief(link, None)).collect()
     } else {
         args.format.render(links)?
     })?;

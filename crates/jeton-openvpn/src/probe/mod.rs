@@ -25,5 +25,3 @@ pub use hostname::Hostname;
 pub use leads_here::{LeadsHere, is_loopback_host};
 pub use outcome::{ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
 pub use remotes::RemoteAddress;
-
-pub use crate::server::openvpn_program;

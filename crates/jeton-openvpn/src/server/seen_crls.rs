@@ -61,13 +61,14 @@ fn lock(dir: &Path) -> io::Result<File> {
 
 /// Drops each CRL whose CA has a later CRL that is not dated in the future.
 fn drop_superseded(crls: &mut Vec<Crl>, now: UnixSeconds) {
-    let issuer = |crl: &Crl| (crl.issuer().to_string(), crl.authority_key_id());
     let mut latest = HashMap::<_, UnixSeconds>::new();
     for crl in crls.iter().filter(|crl| crl.this_update() <= now) {
-        let date = latest.entry(issuer(crl)).or_default();
+        let date = latest.entry(crl.issuer_identity()).or_default();
         *date = crl.this_update().max(*date);
     }
-    crls.retain(|crl| latest.get(&issuer(crl)).is_none_or(|date| *date <= crl.this_update()));
+    crls.retain(|crl| {
+        latest.get(&crl.issuer_identity()).is_none_or(|date| *date <= crl.this_update())
+    });
 }
 
 #[cfg(test)]

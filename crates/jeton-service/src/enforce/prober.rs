@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_ledger::SERVERS_MAX;
-use jeton_openvpn::probe::{self, ProbeObstacle, ProbeOutcome, knock, remotes, trial};
-use jeton_openvpn::server::VpnServer;
+use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome, knock, remotes, trial};
+use jeton_openvpn::server::{VpnServer, openvpn_program};
 
 use super::enforcer::instance_names;
 use super::{probe_leftovers, server_identity};
@@ -63,8 +63,7 @@ impl<S: ProbeSource> Prober<'_, S> {
 
     /// Returns why no probe is possible now.
     pub fn current_obstacle(&self) -> Option<ProbeObstacle> {
-        self.obstacle
-            .or_else(|| probe::openvpn_program().is_none().then_some(ProbeObstacle::NoProgram))
+        self.obstacle.or_else(|| openvpn_program().is_none().then_some(ProbeObstacle::NoProgram))
     }
 
     fn carry_out(&self, job: &ProbeJob) -> ProbeOutcome {

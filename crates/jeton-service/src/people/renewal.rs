@@ -107,8 +107,7 @@ pub(crate) fn plan(
     plan
 }
 
-/// Tells of the `temporary` devices, which are sorted by user. They cannot be listed as `skipped`,
-/// because a client of 0.8.0 rejects a plan with an obstacle that it does not know.
+/// Adds the users of the `temporary` devices, which are sorted by user, and one warning for all.
 fn name_guests(plan: &mut RenewalPlan, temporary: &[&Device]) {
     if temporary.is_empty() {
         return;
@@ -215,8 +214,7 @@ fn profile_obstacle(
     now: UnixSeconds,
 ) -> Option<RenewalObstacle> {
     let Some(next) = next else {
-        let is_assigned = device.has_other_name() && device.older.has_owner();
-        return Some(if is_assigned {
+        return Some(if device.is_reassigned() {
             RenewalObstacle::Assigned
         } else {
             RenewalObstacle::NoProfile

@@ -8,7 +8,7 @@ use jeton_core::os::random;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, Lifetime, NewUserName, UnixSeconds, UseLimit, UserName};
 use jeton_mint::link_args;
-use jeton_mint::link_text::{self, LinkContext};
+use jeton_mint::link_text;
 use jeton_service::api::renewals::{
     PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
 };
@@ -303,7 +303,7 @@ impl RenewArgs {
                 let email = renewal.email.as_ref().map(ToString::to_string).unwrap_or_default();
                 let (device, label) = (renewal.device.as_str(), renewal.label.as_str());
                 let renews = Some((device, label));
-                brief += &link_text::brief(&link, LinkContext { renews });
+                brief += &link_text::brief(&link, renews);
                 part.other_cells.push(vec![device.to_owned(), label.to_owned(), email]);
                 part.links.push(link);
             }

@@ -2,7 +2,7 @@
 
 use jeton_core::failure::Failure;
 use jeton_mint::Minted;
-use jeton_mint::link_text::{self, LinkContext, LinksFormat};
+use jeton_mint::link_text::{self, LinksFormat};
 use jeton_service::tables::MintedPart;
 
 use crate::cli::terminal::format::MintFormat;
@@ -30,7 +30,7 @@ pub(in crate::cli) fn formatted(
 
 /// Returns two lines for each link: for whom it is and when it expires, and its share link.
 pub(super) fn brief(links: &[Minted]) -> String {
-    links.iter().map(|link| link_text::brief(link, LinkContext::default())).collect()
+    links.iter().map(|link| link_text::brief(link, None)).collect()
 }
 
 #[cfg(test)]

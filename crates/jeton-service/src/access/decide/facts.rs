@@ -53,6 +53,13 @@ impl AccessFacts {
         self.servers.iter().find(|server| server.name == name)
     }
 
+    /// Returns `true` if the indexes that jeton reads list every certificate from the CAs of `servers`.
+    pub(super) fn has_all_indexes(&self, servers: &[ServerAdmission]) -> bool {
+        self.knows_pki
+            && self.index_bypasses.is_empty()
+            && servers.iter().all(|it| it.foreign_cas.is_empty() && !it.has_outdated_index)
+    }
+
     /// Returns the owner of the entry with this `fingerprint`, if it has one.
     pub(super) fn fingerprint_owner(&self, fingerprint: &str) -> Option<&UserName> {
         self.fingerprint_owners.get(&CertificateKey::of_fingerprint(fingerprint, None)?.digest)

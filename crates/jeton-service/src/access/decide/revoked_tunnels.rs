@@ -96,13 +96,10 @@ impl AccessFacts {
     /// Returns `true` if jeton knows each certificate with which a client can connect to `server`.
     fn lists_all_clients(&self, server: &str) -> bool {
         let Some(server) = self.server(server) else { return false };
-        self.knows_pki
-            && self.index_bypasses.is_empty()
+        self.has_all_indexes(std::slice::from_ref(server))
             && server.has_ca
             && server.password_line.is_none()
-            && server.foreign_cas.is_empty()
             && !server.former_cas.iter().any(FormerCa::is_trusted)
-            && !server.has_outdated_index
             && server.restart.is_not_needed()
     }
 }

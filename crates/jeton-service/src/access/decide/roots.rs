@@ -17,13 +17,7 @@ impl AccessFacts {
         if matches!(device.id, DeviceId::Pki(_)) {
             // The profile of such a certificate need not contain its root, so the indexes of all
             // trusted CAs must also be missing the certificate.
-            let lists_all = self.knows_pki
-                && self.index_bypasses.is_empty()
-                && self
-                    .servers
-                    .iter()
-                    .all(|it| it.foreign_cas.is_empty() && !it.has_outdated_index);
-            if device.pki_dir.is_some() || !lists_all {
+            if device.pki_dir.is_some() || !self.has_all_indexes(&self.servers) {
                 return false;
             }
         }

@@ -9,6 +9,7 @@ use jeton_core::os::random;
 use jeton_core::text::hex;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::CLIENT_AUTH;
+use jeton_openvpn::findings::CA_BACKDATED_S;
 use x509_cert::der::pem::LineEnding;
 use x509_cert::der::{Decode as _, DecodePem as _, Encode as _, EncodePem as _};
 use x509_cert::name::Name;
@@ -19,9 +20,6 @@ use super::builder::{self, CertificateUsage, Content};
 use super::client_key::ClientPublicKey;
 use super::signer::Signer;
 use super::{CaError, CertificateAuthority, CertificateChain, RequestError};
-
-/// How long before its creation a CA is valid, in seconds.
-const BACKDATED: u64 = jeton_openvpn::findings::CA_BACKDATED_S;
 
 /// The most bytes of a name that certificates allow (RFC 5280, appendix A.1: `ub-common-name`).
 pub const NAME_LEN_MAX: usize = 64;
@@ -90,7 +88,7 @@ impl NewAuthority {
             issuer_key: builder::key_hash(&key)?,
             usage: CertificateUsage::Root,
         };
-        let validity = (now.minus(BACKDATED), until);
+        let validity = (now.minus(CA_BACKDATED_S), until);
         let certificate = signer.build(content.builder(&serial()?, validity, key)?)?;
         Ok(Self { certificates: certificate.to_pem(LineEnding::LF)?, key: signer.to_der() })
     }
@@ -170,7 +168,7 @@ pub fn renew(
     };
 
     let content = parent.content(old.subject().clone(), usage)?;
-    let validity = (now.minus(BACKDATED), until);
+    let validity = (now.minus(CA_BACKDATED_S), until);
     let new = content.builder(&serial()?, validity, old.public_key().clone())?;
     Ok(parent.signer().build(new)?.to_pem(LineEnding::LF)?)
 }
@@ -208,7 +206,7 @@ pub fn sign_request(
         return Err(CaError::SameName(subject.to_string()));
     }
     let content = parent.content(subject, CertificateUsage::LastAuthority)?;
-    let validity = (now.minus(BACKDATED), until.min(parent.not_after()));
+    let validity = (now.minus(CA_BACKDATED_S), until.min(parent.not_after()));
     let certificate = parent.signer().build(content.builder(&serial()?, validity, key)?)?;
     Ok(certificate.to_pem(LineEnding::LF)? + &parent.certificate().to_pem())
 }

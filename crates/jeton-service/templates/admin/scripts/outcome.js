@@ -17,9 +17,18 @@ const STYLES = { open: "problem", unchecked: "remark", out: "good" };
 /** Shows the verdicts in the `results` of the API. Unless all are `out`, it then waits for the VPN
  * servers, and asks again about the `users` or the `device`, which belongs to `owner` and is called `name`.
  * The `remarks` follow the verdicts. */
-export async function reportRevocation(opener, { users, device, name, owner, remarks = [] }, results) {
-  const titled = (verdicts) => verdicts.map((one, index) => ({ ...one, title: device ? deviceTitle(one, name) : userTitle(one, users[index]) }));
-  const first = describe(titled(results));
+export function reportRevocation(opener, revoked, results) {
+  return followVerdicts(opener, { ...revoked, since: results[0].since }, describe(titled(revoked, results)));
+}
+
+/** Shows the verdicts about `users` once the VPN servers have answered. */
+export function reportUsers(opener, users, since) {
+  return followVerdicts(opener, { users, since }, { title: "Access of blocked users", lines: [] });
+}
+
+/** Shows the `first` outcome, and replaces it with the verdicts unless it says that all are out. */
+async function followVerdicts(opener, revoked, first) {
+  const { users, device, owner, since, remarks = [] } = revoked;
   const isDone = first.worst === "out";
   const waiting = message("p", "soft", "Waiting for the VPN servers.");
   showOutcome(opener, first.title, [...first.lines, ...remarks, ...(isDone ? [] : [waiting])]);
@@ -28,7 +37,7 @@ export async function reportRevocation(opener, { users, device, name, owner, rem
 
   let last;
   try {
-    last = describe(titled(await askAgain(users, device, results[0].since)));
+    last = describe(titled(revoked, await askAgain(users, device, since)));
   } catch (error) {
     last = { ...first, lines: [...first.lines, message("p", "remark", ...errorLines(error))] };
   }
@@ -44,21 +53,6 @@ export async function reportRevocation(opener, { users, device, name, owner, rem
   swap();
 }
 
-/** Shows the verdicts about `users` once the VPN servers have answered. */
-export async function reportUsers(opener, users, since) {
-  const waiting = message("p", "soft", "Waiting for the VPN servers.");
-  showOutcome(opener, "Checking the access of blocked users", [waiting]);
-  swap();
-  let last;
-  try {
-    last = describe((await askAgain(users, undefined, since)).map((one, index) => ({ ...one, title: userTitle(one, users[index]) })));
-  } catch (error) {
-    last = { title: "jeton could not check the access", lines: [message("p", "remark", ...errorLines(error))] };
-  }
-  if (waiting.isConnected) showOutcome(opener, last.title, last.lines);
-  swap();
-}
-
 async function askAgain(users, device, since) {
   const ask = async (query) => (await api("POST", "verdicts", { ...query, since, wait: WAIT_S })).verdicts;
   if (device) return ask({ device });
@@ -67,6 +61,10 @@ async function askAgain(users, device, since) {
     verdicts.push(...(await ask({ users: users.slice(start, start + USERS_MAX) })));
   }
   return verdicts;
+}
+
+function titled({ users, device, name }, verdicts) {
+  return verdicts.map((one, index) => ({ ...one, title: device ? deviceTitle(one, name) : userTitle(one, users[index]) }));
 }
 
 const userTitle = ({ verdict, summary }, user) => (verdict === "out" ? `${user} can no longer connect` : summary);

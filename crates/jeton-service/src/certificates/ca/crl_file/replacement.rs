@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use jeton_core::text::encoding;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Certificate, Crl, PkiSerial, is_jeton_crl, name, pem};
+use jeton_core::x509::{Certificate, Crl, PkiSerial, is_jeton_crl, pem};
 use x509_cert::der::oid::db::rfc5280::ID_CE_DELTA_CRL_INDICATOR;
 
 use super::pem_block::finish_line;
@@ -68,10 +68,8 @@ pub(crate) fn parse_new_crls(input: &[u8], now: UnixSeconds) -> Result<Vec<Crl>,
     if latest.is_empty() { Err(CrlRefusal::Own) } else { Ok(latest) }
 }
 
-/// Many CAs have the name `Easy-RSA CA`, so the identifier of the key counts too.
 fn name_same_ca(left: &Crl, right: &Crl) -> bool {
-    name::is_equivalent(left.issuer(), right.issuer())
-        && left.authority_key_id() == right.authority_key_id()
+    left.issuer_identity() == right.issuer_identity()
 }
 
 /// A new CRL, and the CA that has signed it.

@@ -98,5 +98,5 @@ pub(super) fn read(fields: &mut Fields) -> Result<NewOwners, AdminError> {
             line: fields.number("line", 1..=1_000_000_000)?,
         })
     })?;
-    Ok(NewOwners { assignments, dry_run: fields.has("dry_run") && fields.boolean("dry_run")? })
+    Ok(NewOwners { assignments, dry_run: fields.switch("dry_run")? })
 }

@@ -16,7 +16,7 @@ use super::resending::Resending;
 use super::response::html;
 use super::rows::{ConnectionRow, DeviceTitle, ProblemRow, visible_email};
 use super::users::ShownUsers;
-use crate::api::people::Overview;
+use crate::api::people::{Overview, ProblemInfo};
 use crate::api::sign_in::SignInOverview;
 use crate::listeners::admin::AdminListener;
 use crate::people::People;
@@ -86,7 +86,10 @@ pub(super) async fn show(
     let people = listener.service.people_live().await?;
 
     let Overview { mut problems, sign_in, .. } = listener.service.overview(&people).await;
-    problems.retain(|problem| frame.outages.iter().all(|outage| outage.cause != problem.cause));
+    // The frame of every page shows the outages already.
+    let outages = frame.outages.iter().cloned().map(ProblemInfo::from);
+    let shown: Vec<_> = outages.filter_map(|outage| outage.name).collect();
+    problems.retain(|problem| problem.name.as_ref().is_none_or(|name| !shown.contains(name)));
     let mut problems: Vec<_> =
         problems.into_iter().map(|it| ProblemRow::with_link(it, &frame)).collect();
     let more_problems = problems.len().saturating_sub(PROBLEMS);
