@@ -60,6 +60,22 @@ fn each_form_gives_owners_and_a_wrong_one_changes_nothing() {
     assert!(output.contains("this revokes the certificate \"bob\""), "{output}");
 }
 
+#[test]
+fn an_unedited_table_leaves_out_what_as_named_leaves_out() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = dir.path();
+    drop(serve_pki(node));
+    let issued = node.join("demo/openvpn/pki/issued");
+    fs::rename(issued.join("bob.crt"), issued.join("tom.crt")).unwrap();
+    let _service = Running::serve(node);
+    expect(node, "device assign --as-named", false, "(filed as tom), because");
+
+    let table = jeton(node, &["device", "list", "--unassigned", "--format", "csv"]).output();
+    fs::write(node.join("owners.csv"), table.unwrap().stdout).unwrap();
+    expect(node, "device assign --csv owners.csv", true, "now belongs to alice");
+    assert_eq!(unassigned(node), ["bob"]);
+}
+
 /// Starts a node that delivers the certificates of alice and bob.
 fn serve_pki(node: &Path) -> Running {
     expect(node, "init --demo --dir demo", true, "");

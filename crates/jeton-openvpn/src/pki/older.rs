@@ -13,7 +13,8 @@ pub struct OlderDetails {
     /// The common name, if that is no user name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub odd_name: Option<String>,
-    /// The name of its file without the extension, if that differs from the common name.
+    /// The name of its file without the extension, or the comment above its fingerprint, if that
+    /// differs from the common name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub file_name: Option<String>,
     /// Whether it is marked as a CA, although a server accepts it from a client.
@@ -42,5 +43,15 @@ impl OlderDetails {
 
     pub const fn has_owner(&self) -> bool {
         self.own_name.is_some()
+    }
+
+    /// Returns `true` if it can get an owner, and has none yet.
+    pub const fn is_unassigned(&self) -> bool {
+        self.key.is_some() && !self.has_owner()
+    }
+
+    /// Returns `true` if it has no owner, and a common name that is no user name.
+    pub const fn is_nameless(&self) -> bool {
+        self.odd_name.is_some() && !self.has_owner()
     }
 }

@@ -17,6 +17,14 @@ pub const ASSIGNMENTS_MAX: usize = 100_000;
 /// The maximum size of that request in bytes.
 pub(crate) const ASSIGNMENTS_LEN_MAX: usize = 32 << 20;
 
+/// Returns the words for the names of an older certificate that the name of its device does not show.
+/// `file_name` has no extension, and may be the comment above a fingerprint.
+pub fn own_names(common_name: Option<&str>, file_name: Option<&str>) -> Option<String> {
+    let common_name = common_name.map(|name| format!("common name {name}"));
+    let file_name = file_name.map(|name| format!("filed as {name}"));
+    common_name.into_iter().chain(file_name).reduce(|first, second| format!("{first}, {second}"))
+}
+
 /// Owners for older certificates. If one of them is wrong, nothing changes.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -35,7 +43,7 @@ pub struct NewOwner {
     /// Its listed name, `certificate_id` or serial number, or a common name that only it has.
     #[schema(example = "client1.pki-1a2b3c4d")]
     pub device: String,
-    /// The owner, who may be a new user.
+    /// The owner, who may be a new user. A pasted `Name <ADDRESS>` stands for the address.
     pub user: UserName,
     /// The line of your table, which an error then names.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -65,7 +65,8 @@ pub struct DeviceInfo {
     /// The common name of a certificate that jeton did not issue.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
     pub common_name: Option<String>,
-    /// The name of that certificate's file without the extension, if it is not the common name.
+    /// The name of that certificate's file without the extension, or the comment above its
+    /// fingerprint, if it is not the common name.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
     pub file_name: Option<String>,
     /// Identifies that certificate among those of all PKIs.
@@ -263,11 +264,11 @@ pub struct Overview {
     /// Whether that certificate is the self-signed placeholder for one from the ACME server.
     #[serde(default)]
     pub certificate_is_placeholder: bool,
-    /// Whether links work; missing before jeton 0.6.0.
+    /// Whether links work.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = LinkOverview, required = false)]
     pub links: Option<LinkOverview>,
-    /// Where profiles connect; missing if there is no profile, and before jeton 0.7.0.
+    /// Where profiles connect; missing if there is no profile.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = ProfileOverview, required = false)]
     pub profiles: Option<ProfileOverview>,

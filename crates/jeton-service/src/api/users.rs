@@ -27,6 +27,11 @@ pub struct UserList {
     /// digits differ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub did_you_mean: Option<UserInfo>,
+    /// With `related`, if that is a pasted `Name <ADDRESS>`: the address, which is the name to give a
+    /// new user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = UserName, required = false)]
+    pub pasted_address: Option<UserName>,
 }
 
 /// A user.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use jeton_core::text::mail_address;
 use jeton_core::token::{NewUserName, UserName, UserNameError};
 use jeton_ledger::{Assignment, CertificateKey};
 use jeton_openvpn::findings::some_of;
@@ -75,8 +76,8 @@ pub(crate) fn plan<'a>(
             AssignmentError { place, fault }
         };
         let (device, key) = finder.find(&new.device).map_err(at)?;
-        // A table has the placeholder in the rows that nobody has edited.
-        if device.is_nameless() && new.user == device.user {
+        // Its listed name, `pki-SERIAL`, is only a placeholder for a user.
+        if device.older.is_nameless() && new.user == device.user {
             continue;
         }
         let user = owner_name(people, &new.user).map_err(at)?;
@@ -93,13 +94,15 @@ pub(crate) fn plan<'a>(
     Ok(planned)
 }
 
-/// Returns `user` as a link would have the name, unless jeton knows it in this very spelling.
+/// Returns `user` as a link would have the name, unless jeton knows it in this very spelling. A pasted
+/// `Name <ADDRESS>` stands for the address.
 fn owner_name(people: &People, user: &UserName) -> Result<UserName, AssignmentFault> {
-    if !user.is_doctor() && people.knows(user) {
-        return Ok(user.clone());
+    let meant = UserName::new(mail_address::unwrapped(user.as_str()));
+    let meant = meant.map_err(AssignmentFault::Name)?;
+    if let Some(known) = [user, &meant].into_iter().find(|it| !it.is_doctor() && people.knows(it)) {
+        return Ok(known.clone());
     }
-    let new = NewUserName::try_from(user.clone()).map_err(AssignmentFault::Name)?;
-    Ok(new.name().clone())
+    Ok(NewUserName::try_from(meant).map_err(AssignmentFault::Name)?.into())
 }
 
 /// Finds many older certificates, each without a look at all devices.
@@ -185,7 +188,7 @@ pub(crate) fn warnings(
 pub(crate) fn not_as_named(people: &People, device: &Device) -> Option<NotAsNamed> {
     let namesakes = people.older.called(device.user.as_str());
     let mut others = namesakes.filter(|one| one.details.key != device.older.key);
-    if device.is_nameless() {
+    if device.older.is_nameless() {
         Some(NotAsNamed::OddName)
     } else if device.older.is_ca {
         Some(NotAsNamed::Ca)

@@ -239,7 +239,7 @@ fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
         device.is_due = device.is_near_expiry(now)
             && !device.is_retired()
             && !device.is_unindexed
-            && !device.is_nameless()
+            && !device.older.is_nameless()
             && person.has_access(now.max(device.expires_at));
     }
     devices.sort_unstable_by_key(|device| (Reverse(device.expires_at), device.id));

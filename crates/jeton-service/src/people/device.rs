@@ -134,11 +134,6 @@ impl Device {
         self.older_common_name().is_some_and(|name| name != self.user.as_str())
     }
 
-    /// Returns `true` if it has no owner, and a common name that is no user name.
-    pub(crate) const fn is_nameless(&self) -> bool {
-        self.older.odd_name.is_some() && !self.older.has_owner()
-    }
-
     /// Returns `true` if `name` may be the common name of the certificate. The ledger does not record
     /// that for a device from jeton, which may have its user's name if it dates from `plain_until`.
     pub(crate) fn may_have_name(&self, name: &str, plain_until: Option<UnixSeconds>) -> bool {

@@ -126,7 +126,7 @@ impl OlderCertificate {
 
 /// Returns the name in lists of a certificate that is listed under `user`.
 pub(super) fn device_name(serial: PkiSerial, user: &UserName, details: &OlderDetails) -> String {
-    if details.odd_name.is_some() && !details.has_owner() {
+    if details.is_nameless() {
         return user.as_str().to_owned();
     }
     DeviceId::Pki(serial).name(user)

@@ -189,7 +189,7 @@ impl Person {
 
     /// Returns `true` if the name stands only for a certificate whose common name is no user name.
     pub(crate) fn is_placeholder(&self) -> bool {
-        self.devices.iter().any(Device::is_nameless)
+        self.devices.iter().any(|device| device.older.is_nameless())
     }
 
     /// Returns `true` if nothing is left of the user but revoked certificates of the PKI.

@@ -50,7 +50,7 @@ impl Device {
             common_name: self.older_common_name().map(str::to_owned),
             file_name: self.older.file_name.clone(),
             certificate_id: self.older.key,
-            unassigned: self.older.key.is_some() && !self.older.has_owner(),
+            unassigned: self.older.is_unassigned(),
             not_as_named: None,
         }
     }

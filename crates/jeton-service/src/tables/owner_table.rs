@@ -4,15 +4,24 @@ use std::io::Read;
 use std::path::Path;
 
 use jeton_core::failure::Failure;
+use jeton_core::text::plain_text::one_line;
 
 use super::heading::TableOptions;
 use super::people::{is_blank, is_comment, is_rule, user_name};
 use super::people_table::{PeopleTable, read_file};
+use super::skipped_rows::SkippedRows;
 use super::table_error::{FirstFew, LineError, TableError};
 use crate::api::owners::NewOwner;
 
-/// Returns the assignments in the table at `path`, or on stdin for `-`. It skips rows without a user.
-pub fn read(path: &Path) -> Result<Vec<NewOwner>, Failure> {
+/// The assignments in a table.
+pub struct OwnerTable {
+    pub owners: Vec<NewOwner>,
+    /// Names the hidden rows, which are skipped.
+    pub remarks: Vec<String>,
+}
+
+/// Reads the table at `path`, or on stdin for `-`. It skips rows without a user.
+pub fn read(path: &Path) -> Result<OwnerTable, Failure> {
     // The usual hints for these errors name options and columns of other commands.
     let with_own_hint = |error| {
         let is_about_header = matches!(
@@ -28,7 +37,7 @@ pub fn read(path: &Path) -> Result<Vec<NewOwner>, Failure> {
     read_file(path, "nothing was changed", |file| parse(file).map_err(with_own_hint))
 }
 
-fn parse(file: impl Read) -> Result<Vec<NewOwner>, TableError> {
+pub(super) fn parse(file: impl Read) -> Result<OwnerTable, TableError> {
     let options = TableOptions { user_column: Some("user".to_owned()), ..TableOptions::default() };
     let table = PeopleTable::parse(file, &options)?;
     let heading = &table.heading;
@@ -37,10 +46,15 @@ fn parse(file: impl Read) -> Result<Vec<NewOwner>, TableError> {
     let name = if id.is_some() { name.ok() } else { Some(name?) };
 
     let (mut owners, mut errors) = (Vec::new(), FirstFew::default());
+    let mut skipped = SkippedRows::default();
     for line in table.all_lines() {
         let line = line?;
         let user = user_name(line.cell(Some(heading.user)));
         if is_blank(user) || is_rule(line.text) || is_comment(line.text) {
+            continue;
+        }
+        if table.is_line_hidden(&line) {
+            skipped.add_hidden(&line, user);
             continue;
         }
         if let Err(error) = table.check_width(&line) {
@@ -64,7 +78,10 @@ fn parse(file: impl Read) -> Result<Vec<NewOwner>, TableError> {
             }),
         }
     }
-    if errors.is_empty() { Ok(owners) } else { Err(TableError::Lines(errors)) }
+    if !errors.is_empty() {
+        return Err(TableError::Lines(errors));
+    }
+    Ok(OwnerTable { owners, remarks: skipped.remarks().map(|text| one_line(&text)).collect() })
 }
 
 #[cfg(test)]
@@ -73,8 +90,8 @@ mod tests {
 
     fn rows(text: &str) -> Result<Vec<String>, String> {
         let row = |it: NewOwner| format!("{} {} {}", it.line.unwrap(), it.device, it.user);
-        let owners = parse(text.as_bytes()).map_err(|error| error.to_string())?;
-        Ok(owners.into_iter().map(row).collect())
+        let table = parse(text.as_bytes()).map_err(|error| error.to_string())?;
+        Ok(table.owners.into_iter().map(row).collect())
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The rows of people whom a command leaves out. Pure.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
 use jeton_core::token::NewUserName;
 
@@ -17,7 +18,7 @@ pub(super) struct SkippedRows {
 }
 
 impl SkippedRows {
-    pub(super) fn add_hidden(&mut self, line: &TableLine<'_>, user: &NewUserName) {
+    pub(super) fn add_hidden(&mut self, line: &TableLine<'_>, user: impl Display) {
         self.lines.insert(line.number);
         self.hidden.push(format!("{user} (line {})", line.number));
     }

@@ -7,7 +7,7 @@ use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_core::token::UserName;
 use jeton_service::api::owners::{
-    AssignedDevice, AssignedDevices, NewOwner, NewOwners, unassigned_notice,
+    AssignedDevice, AssignedDevices, NewOwner, NewOwners, own_names, unassigned_notice,
 };
 use jeton_service::api::people::DeviceInfo;
 use jeton_service::api::verdict::VerdictQuery;
@@ -83,7 +83,9 @@ pub(super) fn run(args: &AssignArgs, node: &AdminClient, config: &Config) -> Res
         let to_user = |device: &String| new_owner(pasted::unmarked(device), user.clone());
         args.device.iter().map(to_user).collect()
     } else if let Some(file) = &args.csv {
-        owner_table::read(file)?
+        let table = owner_table::read(file)?;
+        table.remarks.iter().for_each(|remark| output::remark(remark));
+        table.owners
     } else {
         let list = node.devices(&DeviceFilter { unassigned: true, ..DeviceFilter::default() })?;
         list.warnings.iter().for_each(output::warn);
@@ -169,17 +171,15 @@ fn ask_for_owners(devices: &[DeviceInfo]) -> Result<Vec<NewOwner>, Failure> {
 
 /// Returns the name of `device`, and its other names that this does not show.
 fn described(device: &DeviceInfo) -> String {
-    let common_name = device.common_name.as_ref().filter(|name| *name != device.user.as_str());
-    let common_name = common_name.map(|name| format!("common name \"{name}\""));
-    let file = device.file_name.as_ref().map(|file| format!("{file}.crt"));
-    let others: Vec<_> = common_name.into_iter().chain(file).collect();
-    if others.is_empty() {
-        return device.name.clone();
+    let common_name = device.common_name.as_deref().filter(|name| *name != device.user.as_str());
+    match own_names(common_name, device.file_name.as_deref()) {
+        Some(names) => format!("{} ({names})", device.name),
+        None => device.name.clone(),
     }
-    format!("{} ({})", device.name, others.join(", "))
 }
 
 /// Shows the certificates that the `plan` revokes, and returns them. On a terminal, it asks first.
+/// A script needs no `--yes`, because the block or the last day has asked for these revocations.
 fn agree_to_revocations(plan: &[AssignedDevice], yes: bool) -> Result<Vec<PkiTarget>, Failure> {
     let mut targets = Vec::new();
     for AssignedDevice { device, .. } in plan.iter().filter(|one| one.revokes) {

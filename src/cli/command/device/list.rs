@@ -152,13 +152,14 @@ pub(super) fn with_own_names(devices: &[DeviceInfo]) -> Table {
     )
 }
 
-/// Returns the table that `jeton device assign --csv` reads.
+/// Returns the table that `jeton device assign --csv` reads. It suggests a user only where `--as-named`
+/// would, because a row that nobody edits is assigned too.
 fn for_assigning(devices: &[DeviceInfo]) -> Table {
     Table::from_items(
         devices,
         &[
             ("name", |device| json!(device.name)),
-            ("user", |device| json!(device.user)),
+            ("user", |device| json!(device.not_as_named.is_none().then_some(&device.user))),
             ("common_name", |device| json!(device.common_name)),
             ("file", |device| json!(device.file_name)),
             ("state", |device| json!(device.state)),
@@ -166,6 +167,7 @@ fn for_assigning(devices: &[DeviceInfo]) -> Table {
             ("last_seen", |device| json!(device.last_seen)),
             ("serial", |device| json!(device.serial)),
             ("certificate_id", |device| json!(device.certificate_id)),
+            ("not_as_named", |device| json!(device.not_as_named)),
         ],
     )
 }

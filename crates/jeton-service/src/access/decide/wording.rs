@@ -10,7 +10,7 @@ use jeton_core::token::{UnixSeconds, UserName};
 use super::doubt::{
     CommandLines, Doubt, NAME_IT, NamedCertificate, at_node, blocked_login, first, listed,
 };
-use crate::api::owners::unassigned_notice;
+use crate::api::owners::{own_names, unassigned_notice};
 
 const NO_SERVER: &str = "jeton knows no VPN server to check; name its configuration as `config` \
                          under [openvpn], or see `jeton enforce --help`";
@@ -218,8 +218,8 @@ fn similar_files(user: &UserName, similar: &[NamedCertificate], commands: &Comma
 }
 
 fn certificate_names(certificates: &[NamedCertificate], conjunction: &str) -> String {
-    let name = |one: &NamedCertificate| match &one.file_name {
-        Some(file) => format!("{} ({file}.crt)", one.device),
+    let name = |one: &NamedCertificate| match own_names(None, one.file_name.as_deref()) {
+        Some(names) => format!("{} ({names})", one.device),
         None => one.device.clone(),
     };
     one_line(&certificates.iter().map(name).collect::<Vec<_>>().join(conjunction))

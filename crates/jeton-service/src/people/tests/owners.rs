@@ -149,6 +149,23 @@ fn one_wrong_assignment_rejects_all() {
 }
 
 #[test]
+fn a_pasted_owner_stands_for_the_address_unless_a_user_has_that_very_name() {
+    let mut office = Office::new();
+    office.pki("client1", 100, None);
+    office.issue("Bert <bert@example.com>", 100);
+    let people = office.view();
+    for (typed, owner) in [
+        ("Anna Holt <anna@example.com>", "anna@example.com"),
+        ("mailto:anna@example.com", "anna@example.com"),
+        ("Anna Holt", "Anna Holt"),
+        ("Bert <bert@example.com>", "Bert <bert@example.com>"),
+    ] {
+        let planned = plan(&people, &wanted(&[("client1", typed)])).unwrap();
+        assert_eq!(planned[0].change.user.as_str(), owner);
+    }
+}
+
+#[test]
 fn warns_of_a_mistyped_owner_and_of_links_that_stop() {
     let mut office = Office::new();
     office.pki("anna1", 100, None);

@@ -9,7 +9,7 @@ use zip::write::SimpleFileOptions;
 
 use super::{NOW, assert_refused, assert_remark, orders, users};
 use crate::mint::Order;
-use crate::tables::{TableOptions, leaver_table, staff_table};
+use crate::tables::{TableOptions, leaver_table, owner_table, staff_table};
 
 const OFFICE: &str = "192.0.2.0/24";
 const FORMULA: &str = "<c><f>B2</f><v></v></c>";
@@ -221,6 +221,18 @@ fn a_hidden_row_gets_no_link_and_no_block_but_counts_as_staff() {
         assert_eq!(staff_table::parse(&*bytes, &options, NOW).unwrap().staff.len(), 2);
         assert_remark(&orders, "hidden in the workbook, but are used: `network`");
     }
+}
+
+#[test]
+fn a_hidden_row_assigns_no_certificate() {
+    let mut book = Book::new(&[&["name", "user"], &["c1.pki-01", "anna"], &["c2.pki-02", "c2"]]);
+    let visible = owner_table::parse(&*book.bytes()).unwrap();
+    assert_eq!((visible.owners.len(), visible.remarks.len()), (2, 0));
+
+    book.rows = book.rows.replace("r='3'", "hidden='1'");
+    let filtered = owner_table::parse(&*book.bytes()).unwrap();
+    assert_eq!(filtered.owners, visible.owners[..1]);
+    assert!(filtered.remarks[0].ends_with("hidden or filtered out: c2 (line 3)"));
 }
 
 #[test]

@@ -120,10 +120,10 @@ export function addUser(button) {
   let address, similar;
   const parts = hasPasswords() ? ["user", "kind"] : ["user"];
   const identify = async () => {
-    const user = createForm.user.value.trim();
+    let user = createForm.user.value.trim();
     const until = createForm.until ? untilFrom(createForm.until) : null;
     address = createForm.address?.value.trim() || null;
-    if (user !== added) similar = await checkNewName(user);
+    if (user !== added) ({ user, similar } = await checkNewName(user));
 
     // No link may exist before the last day is stored. Emailing a link stores the address.
     const email = createForm.email ? null : address;
@@ -172,16 +172,20 @@ function similarNameWarning(user, similar) {
   return message("p", "remark", text, `If that is the same person, choose Revoke all links on the page of ${user}, and use New Token URL for ${similar}.`);
 }
 
-/** Keeps a new colleague from getting the identity of an existing user. Returns the user whom a typo
- * may have turned into `name`, if any. */
+/** Keeps a new colleague from getting the identity of an existing user. Returns the name of the new
+ * `user`, and the `similar` user whom a typo may have turned into it, if any. */
 async function checkNewName(name) {
-  const { users, did_you_mean: meant } = await api("GET", `users?${new URLSearchParams({ related: name })}`).catch((error) => {
+  const { users, did_you_mean: meant, pasted_address: pasted } = await api("GET", `users?${new URLSearchParams({ related: name })}`).catch((error) => {
     // The request that adds the user says what is wrong with the name.
     if (error.code !== "request") throw error;
     return { users: [] };
   });
+  if (pasted) {
+    createForm.user.value = pasted;
+    return checkNewName(pasted);
+  }
   const known = users.find(({ user }) => user.toLowerCase() === name.toLowerCase());
-  if (!known) return meant?.user;
+  if (!known) return { user: name, similar: meant?.user };
   const hint = "Choose another name. If this is the same person, use New Token URL in the list of users";
   throw new FieldError("user", `The user ${known.user} already exists`, hint);
 }

@@ -113,7 +113,7 @@ fn one_doubt_counts_all_and_names_those_that_resemble_the_user() {
     let scene = Scene::after_all(&[CLIENT1, IN_MIRAS_FILE, |scene| drop(scene.older("laptop"))]);
     let [doubt] = &scene.mira().doubts[..] else { panic!("{:?}", scene.mira()) };
     let start = "2 certificates from before jeton have no owner, among them client1.pki-01 \
-                 (mira-old.crt). ";
+                 (filed as mira-old). ";
     assert!(doubt.starts_with(start) && doubt.contains("`jeton device assign`"), "{doubt}");
 
     assert!(scene.problems().is_empty());

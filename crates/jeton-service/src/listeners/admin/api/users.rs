@@ -2,6 +2,7 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::text::mail_address;
 use jeton_core::text::percent::{self, Plus};
 use jeton_core::token::{AdminRole, NewUserName, UserName};
 
@@ -54,6 +55,7 @@ pub(super) async fn list(
         Some(name) => listener.service.people_or_all(std::slice::from_ref(name)).await?,
         None => listener.service.people().await?,
     };
+    let pasted_address = related.as_ref().and_then(pasted_address);
     let mut did_you_mean = None;
     let related: Option<Vec<_>> = related.map(|name| {
         let index = people.name_index();
@@ -78,7 +80,12 @@ pub(super) async fn list(
         };
         warnings.push(format!("jeton cannot tell who is idle, because {reason}"));
     }
-    Ok(Json(UserList { users, any_user: people.serves_any_user, warnings, did_you_mean }))
+    let any_user = people.serves_any_user;
+    Ok(Json(UserList { users, any_user, warnings, did_you_mean, pasted_address }))
+}
+
+fn pasted_address(name: &UserName) -> Option<UserName> {
+    UserName::new(mail_address::unwrapped(name.as_str())).ok().filter(|address| address != name)
 }
 
 /// Show the settings, links and devices of a user

@@ -142,7 +142,7 @@ fn searched(device: &Device, frame: &Frame) -> SearchedRow {
     let label = device.details.label.as_str().to_owned();
     let download = device.download_name().map(|name| name.to_string());
     SearchedRow {
-        texts: vec![device.name(), label, origin(device, frame), own_names(device).join(" ")],
+        texts: vec![device.name(), label, origin(device, frame), own_names(device)],
         ids: download.into_iter().chain([device.serial()]).collect(),
     }
 }
@@ -198,7 +198,7 @@ impl ShownDevices {
             Self::Outdated => device.state == DeviceState::Outdated,
             Self::Replaced => device.state == DeviceState::Replaced,
             Self::Pki => device.is_working() && is_from_pki(device),
-            Self::Unassigned => device.older.key.is_some() && !device.older.has_owner(),
+            Self::Unassigned => device.older.is_unassigned(),
             Self::All => true,
         })
     }

@@ -12,6 +12,7 @@ use super::frame::Frame;
 use super::listing::SortValue;
 use super::remedies::{RemedyLink, remedy_link};
 use super::resending::Resending;
+use crate::api::owners;
 use crate::api::people::{DeviceSource, DeviceState, ProblemInfo};
 use crate::api::users::{Invitation, ProfileReadiness, UserConnection};
 use crate::listeners::admin::AdminListener;
@@ -272,10 +273,9 @@ pub(super) fn is_from_pki(device: &Device) -> bool {
 }
 
 /// Returns the names of an older certificate that the name of its device does not show.
-pub(super) fn own_names(device: &Device) -> Vec<String> {
+pub(super) fn own_names(device: &Device) -> String {
     let common_name = device.older_common_name().filter(|_| device.has_other_name());
-    let file = device.older.file_name.as_ref().map(|file| format!("file {file}.crt"));
-    common_name.map(|name| format!("common name {name}")).into_iter().chain(file).collect()
+    owners::own_names(common_name, device.older.file_name.as_deref()).unwrap_or_default()
 }
 
 impl DeviceRow {
@@ -307,7 +307,7 @@ impl DeviceRow {
             last_connection: LastConnection::new(device.is_connected, device.last_seen, frame),
             is_working: device.is_working(),
             can_renew: is_renewable
-                && !device.is_nameless()
+                && !device.older.is_nameless()
                 && person.has_profile
                 && person.has_access(frame.now),
             is_temporary: device.is_temporary,
@@ -318,7 +318,7 @@ impl DeviceRow {
                 .older
                 .key
                 .filter(|_| frame.is_admin() && frame.now < device.expires_at),
-            own_names: safe_for_terminal(&own_names(device).join(", ")).into_owned(),
+            own_names: safe_for_terminal(&own_names(device)).into_owned(),
         }
     }
 }
