@@ -146,8 +146,10 @@ pub(super) async fn revoke_device(
     listener.change(operator.about(&device.user), what, revoke).await?;
     let revocation = listener.service.access.judge_revoked_device(device, since, deadline).await?;
 
-    // Look again, because the device's renewal link has ended with it.
-    let people = listener.service.people_around(std::slice::from_ref(&device.user)).await?;
+    // Look again, because the device's renewal link has ended with it. If that fails, the verdict
+    // still has to arrive, and the earlier view lists at worst a link too many.
+    let later = listener.service.people_around(std::slice::from_ref(&device.user)).await;
+    let people = later.as_ref().unwrap_or(&people);
     let links = people.user(&device.user).into_iter().flat_map(|person| person.live_links());
     let links = links.map(|link| link.token.record.token.nonce).collect();
     Ok(Json(DeviceRevocation { links, ..revocation }))

@@ -22,6 +22,7 @@ use actix_web::http::{Method, StatusCode};
 use actix_web::{App, test};
 use jeton_core::keyring::Keyring;
 use jeton_core::os::clock::ManualClock;
+use jeton_core::profile::ProfileSource;
 use jeton_core::token::{
     AdminRole, Batch, Claims, KeyId, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey,
     TokenId, TrustedKey, UnixSeconds, UseLimit, UserName, sign,
@@ -80,6 +81,10 @@ pub(super) struct World {
 }
 
 pub(super) fn world() -> World {
+    world_with(Box::new(FakeProfiles::default()))
+}
+
+fn world_with(profiles: Box<dyn ProfileSource>) -> World {
     let clock = Arc::new(ManualClock::at(UnixSeconds::new(NOW)));
     let ledger = Arc::new(VolatileLedger::new(UnixSeconds::new(NOW - 100), clock.clone()));
     let keys = KeyPurpose::ALL.map(|purpose| {
@@ -88,7 +93,7 @@ pub(super) fn world() -> World {
     });
     let redeemer = Arc::new(Redeemer::new(
         Keyring::new(keys).unwrap(),
-        Box::new(FakeProfiles::default()),
+        profiles,
         ledger.clone(),
         CacheSizes::default(),
     ));

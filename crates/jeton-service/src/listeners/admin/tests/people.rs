@@ -1,5 +1,8 @@
 //! Users, their settings and their devices.
 
+use std::sync::atomic::{AtomicI32, Ordering};
+
+use jeton_core::profile::{Profile, ProfileError};
 use jeton_ledger::{DeviceRef, Ledger as _, Note, PkiDevice, RegistryChange};
 
 use super::*;
@@ -89,5 +92,58 @@ async fn an_unknown_name_leads_to_the_user_whose_name_is_nearly_the_same() {
         let (_, list) = world.get(&uri, &admin(AdminRole::Viewer)).await;
         assert_eq!(list["users"].as_array().unwrap().len(), listed, "{name}");
         assert_eq!(list["did_you_mean"]["user"].as_str(), meant, "{name}");
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn a_pasted_name_leads_to_its_address() {
+    let world = world();
+    for (name, address) in
+        [("Anna+%3Canna@example.com%3E", Some("anna@example.com")), ("anna@example.com", None)]
+    {
+        let uri = format!("/api/v1/users?related={name}");
+        let (_, list) = world.get(&uri, &admin(AdminRole::Viewer)).await;
+        assert_eq!(list["pasted_address"].as_str(), address, "{name}");
+    }
+}
+
+/// Profiles whose directory disappears after this many listings.
+#[derive(Debug)]
+struct VanishingProfiles(Arc<AtomicI32>);
+
+impl ProfileSource for VanishingProfiles {
+    fn users(&self) -> Result<Vec<UserName>, ProfileError> {
+        if self.0.fetch_sub(1, Ordering::SeqCst) <= 0 {
+            return Err(ProfileError::NotADirectory { path: "profiles".into() });
+        }
+        Ok(Vec::new())
+    }
+
+    fn load(
+        &self,
+        user: &UserName,
+        kind: ProfileKind,
+        now: UnixSeconds,
+    ) -> Result<Profile, ProfileError> {
+        FakeProfiles::default().load(user, kind, now)
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn a_revoked_device_gets_its_verdict_even_if_the_links_cannot_be_read_again() {
+    for listings in [i32::MAX, 1] {
+        let left = Arc::new(AtomicI32::new(i32::MAX));
+        let world = world_with(Box::new(VanishingProfiles(Arc::clone(&left))));
+        add_pki_device(&world, "root", "0A").await;
+        let (bearer, link) =
+            (admin(AdminRole::Admin), claims(Purpose::Profile(Default::default())));
+        world.post("/api/v1/records", &bearer, json!({ "tokens": [token(&link)] })).await;
+
+        left.store(listings, Ordering::SeqCst);
+        let body = json!({ "device": "0A" });
+        let (status, answer) = world.post("/api/v1/devices/revocations", &bearer, body).await;
+        assert_eq!(status, StatusCode::OK, "{answer}");
+        assert!(answer["verdict"].is_string(), "{answer}");
+        assert_eq!(answer["links"], json!([link.nonce]), "{answer}");
     }
 }
