@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jeton_core::token::UnixSeconds;
 
 use super::registry::DAY;
+use super::renewals::RenewalIndex;
 use super::{State, TimeHorizon};
 use crate::{Revocation, StateVersion, TokenRecord};
 
@@ -132,6 +133,7 @@ impl State {
         let registry = &mut self.parts.registry;
         registry.devices.remove_where(|id, _| self.downloads.get(*id).is_none());
         registry.links.remove_where(|token, _| self.tokens.get(*token).is_none());
+        self.renewals = RenewalIndex::of(registry);
         registry.pki.remove_where(|_, record| is_past(record.certificate.not_after, DEVICES_KEPT));
         registry.edit_users(|settings| {
             settings.invited_at.take_if(|at| is_past(*at, INVITATIONS_KEPT));

@@ -45,6 +45,7 @@ use self::emails::Emails;
 use self::nodes::NodeRecords;
 use self::owners::Owners;
 use self::registry::Registry;
+use self::renewals::RenewalIndex;
 use self::shared_map::SharedMap;
 use self::token_table::TokenTable;
 use self::verdicts::Verdicts;
@@ -67,6 +68,8 @@ pub struct State {
     tokens: TokenTable,
     /// The revocations to forget, by their expiry. Derived from `parts`.
     revocations: SharedMap<(UnixSeconds, Nonce)>,
+    /// The renewal links of each device. Derived from `parts`.
+    renewals: RenewalIndex,
     /// The downloads for which certificates were issued.
     downloads: DownloadIndex,
     /// The [`Command::ClockReading`] of the entry that is being applied.
@@ -466,7 +469,9 @@ impl State {
         let expiring = parts.revoked.nonces.iter();
         let expiring = expiring.filter_map(|(nonce, until)| Some((((*until)?, *nonce), ())));
         let revocations = expiring.collect();
-        let mut state = Self { parts, tokens, revocations, downloads, clock_reading: None };
+        let renewals = RenewalIndex::of(&parts.registry);
+        let mut state =
+            Self { parts, tokens, revocations, renewals, downloads, clock_reading: None };
         // Only these snapshots lack it. Otherwise, advancing it here could skip the sweep of `apply`.
         if state.version() < StateVersion::TIME_HORIZON {
             state.advance_horizon();

@@ -100,7 +100,8 @@ impl State {
         if let Some(device) = renews
             && self.owner(device) == Some(&record.user)
         {
-            details.renews.get_or_insert_with(|| self.add_device(device));
+            let renewed = details.renews.get_or_insert_with(|| self.add_device(device));
+            self.renewals.insert(*renewed, record.token);
         }
         if details != LinkDetails::default() {
             self.parts.registry.links.insert(record.token, details);

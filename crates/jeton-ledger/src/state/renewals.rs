@@ -1,9 +1,32 @@
 //! What follows from the records of renewal links. [`State::apply`] reads none of it. Pure.
 
-use jeton_core::token::UnixSeconds;
+use jeton_core::token::{TokenId, UnixSeconds};
 
-use super::State;
+use super::registry::Registry;
+use super::shared_map::SharedMap;
+use super::{NO_TOKEN, State};
 use crate::{DeviceId, DeviceRef, LinkDetails, PkiRevocation, TokenRecord, TokenState, TokenUse};
+
+/// Finds the links that renew a device without a scan of all links. Snapshots do not contain it.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(super) struct RenewalIndex(SharedMap<(DeviceId, TokenId)>);
+
+impl RenewalIndex {
+    pub(super) fn of(registry: &Registry) -> Self {
+        let links = registry.links.iter();
+        Self(links.filter_map(|(link, details)| Some(((details.renews?, *link), ()))).collect())
+    }
+
+    pub(super) fn insert(&mut self, device: DeviceId, link: TokenId) {
+        self.0.insert((device, link), ());
+    }
+
+    fn links(&self, device: DeviceId) -> impl Iterator<Item = TokenId> {
+        // No token sorts before `NO_TOKEN`.
+        let entries = self.0.range_from((device, NO_TOKEN));
+        entries.map_while(move |((renewed, link), ())| (*renewed == device).then_some(*link))
+    }
+}
 
 impl State {
     /// Returns the unused links that renew `device` and are valid at `now`.
@@ -12,9 +35,7 @@ impl State {
         device: DeviceId,
         now: UnixSeconds,
     ) -> impl Iterator<Item = TokenUse> {
-        let links = self.registry().links.iter();
-        let renewals = links.filter(move |(_, details)| details.renews == Some(device));
-        renewals.filter_map(move |(token, _)| self.token(*token)).filter(move |link| {
+        self.renewals.links(device).filter_map(|token| self.token(token)).filter(move |link| {
             now < link.record.expires_at && self.state_of(link) == TokenState::Unused
         })
     }

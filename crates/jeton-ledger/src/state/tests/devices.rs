@@ -44,6 +44,41 @@ fn an_expired_or_revoked_link_or_that_of_another_user_is_no_live_renewal() {
     assert_eq!(ledger.state.live_renewals(id, START).count(), 0);
 }
 
+/// `TestLedger` also compares the index with that of a loaded snapshot after each command.
+#[test]
+fn the_index_finds_the_same_renewals_as_a_scan_of_all_links() {
+    let mut ledger = TestLedger::new();
+    let own = DeviceRef::Jeton(ledger.download(link(100)).unwrap());
+    let devices = [own, DeviceRef::Pki(pki_device(1)), DeviceRef::Pki(pki_device(2))];
+    // The second round names other devices, which changes nothing.
+    for shift in [0, 1] {
+        for number in 0..40 {
+            let expires_at = day(1 + u64::from(number % 2) * 29);
+            let device = devices[usize::from(number + shift) % 3].clone();
+            ledger.record(TokenRecord { expires_at, ..link(number) }, "", Some(device));
+        }
+    }
+    ledger.download(link(1)).unwrap();
+
+    for (today, expected) in [(0, 39), (5, 19), (35, 0)] {
+        ledger.run_until(day(today));
+        let state = &ledger.state;
+        let mut found = 0;
+        for device in devices.iter().map(DeviceRef::id) {
+            let links = state.registry().links.iter();
+            let scanned: Vec<_> = links
+                .filter(|(_, details)| details.renews == Some(device))
+                .filter_map(|(token, _)| state.token(*token))
+                .filter(|link| day(today) < link.record.expires_at && link.used == 0)
+                .collect();
+            assert_eq!(Vec::from_iter(state.live_renewals(device, day(today))), scanned);
+            found += scanned.len();
+        }
+        assert_eq!(found, expected, "day {today}");
+        ledger.register(RegistryChange::WatchConnections);
+    }
+}
+
 #[test]
 fn revoking_a_device_revokes_only_its_unused_renewal_link() {
     let mut ledger = TestLedger::new();

@@ -94,7 +94,9 @@ impl TestLedger {
     fn apply(&mut self, command: Command) -> Outcome {
         let entry = Entry { timestamp: self.state.log_time(), commands: vec![command] };
         let outcome = self.state.apply(&entry)[0];
-        self.state = snapshot::decode(&snapshot::encode(&self.state)).unwrap();
+        let restored = snapshot::decode(&snapshot::encode(&self.state)).unwrap();
+        assert_eq!(restored.renewals, self.state.renewals);
+        self.state = restored;
         outcome
     }
 
