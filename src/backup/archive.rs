@@ -54,7 +54,7 @@ pub(super) struct BackupManifest {
     pub(super) servers: Vec<PathBuf>,
     /// The directories that were saved with their content. Others are only on the way to a file.
     pub(super) trees: Vec<PathBuf>,
-    /// The addresses of the machine that the servers' lines contain. 0.7.0 did not record them.
+    /// The addresses of the machine that the servers' lines contain. A backup may lack them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) addresses: BTreeSet<IpAddr>,
 }

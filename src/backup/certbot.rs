@@ -51,7 +51,7 @@ impl Lineage {
         path.starts_with(&self.live) || path.starts_with(&self.archive) || path == self.renewal
     }
 
-    /// Returns a warning if the `saved` files omit certbot's settings, as those of 0.6.0 do.
+    /// Returns a warning if the `saved` files omit certbot's settings.
     pub(super) fn warning(&self, saved: &ArchiveItems) -> Option<Problem> {
         let cause = format!(
             "the backup does not contain certbot's settings, so nothing will renew the HTTPS \

@@ -405,7 +405,7 @@ fn says_where_the_saved_profiles_connect_and_what_that_needs() {
     }
 }
 
-/// Release 0.6.0 writes this version. The test moves its paths into a temporary directory.
+/// The test moves the paths of the stored backup into a temporary directory.
 #[test]
 fn restores_version_1() {
     let machine = Machine::new();

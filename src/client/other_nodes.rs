@@ -21,8 +21,6 @@ use super::{AdminClient, ClientError, Credential, own_node};
 /// How long to wait for the list of keys, so that `key list` also works while the service hangs.
 const KEYS_TIMEOUT: Duration = Duration::from_secs(5);
 
-const RESTART_HINT: &str = "restart it, so that it runs the installed version, and run this again";
-
 impl AdminClient {
     /// Invites a node that gets no secret of this machine.
     pub(crate) fn invite(&self) -> Result<Invite, ClientError> {
@@ -47,17 +45,9 @@ impl AdminClient {
     }
 }
 
-impl ClientError {
-    /// Returns `true` if an older service does not know a route. It answers as its admin pages do.
-    pub(crate) const fn is_unknown_route(&self) -> bool {
-        matches!(self, Self::NotAnAdminApi { .. } | Self::Refused { status: 404, .. })
-    }
-}
-
 /// Has the service of `config` compare itself with the other nodes, and fetch their files. A node that
 /// `is_new` follows the others, whatever its rank.
 pub(crate) fn compare(config: &Config, is_new: bool) -> Result<NodeComparison, Failure> {
-    // jeton 0.4.0 takes only `null`.
     ask_own_service(config, COMPARISON_PATH, &is_new.then_some(true))
 }
 
@@ -73,9 +63,6 @@ pub(crate) fn reload(config: &Config) -> Result<(), Failure> {
 pub(crate) fn loaded_keys(config: &Config) -> Result<Option<LoadedKeys>, Failure> {
     match local_client(config)?.with_timeout(KEYS_TIMEOUT).post_beside_api(KEYS_PATH, &()) {
         Err(ClientError::Unreachable { .. }) => Ok(None),
-        Err(error) if error.is_unknown_route() => {
-            Err(Failure::say("the running service is an older jeton", RESTART_HINT))
-        }
         answer => Ok(Some(answer?)),
     }
 }
@@ -83,12 +70,7 @@ pub(crate) fn loaded_keys(config: &Config) -> Result<Option<LoadedKeys>, Failure
 /// Returns a backup of everything that the service of `config` has stored, even without a majority.
 pub(crate) fn survivor_backup(config: &Config) -> Result<Vec<u8>, Failure> {
     let client = local_client(config)?;
-    match client.backup_from(&format!("{}{SURVIVOR_BACKUP_PATH}", client.endpoint.origin())) {
-        Err(error) if error.is_unknown_route() => {
-            Err(Failure::say("the running service is an older jeton", RESTART_HINT))
-        }
-        answer => Ok(answer?),
-    }
+    Ok(client.backup_from(&format!("{}{SURVIVOR_BACKUP_PATH}", client.endpoint.origin()))?)
 }
 
 /// Returns a client for the routes that need no admin key, which a node may lack.
@@ -103,13 +85,5 @@ fn ask_own_service<T: DeserializeOwned>(
     path: &str,
     body: &impl Serialize,
 ) -> Result<T, Failure> {
-    local_client(config)?.post_beside_api(path, body).map_err(|error| {
-        if !error.is_unknown_route() {
-            return error.into();
-        }
-        Failure::say(
-            "the running service is an older jeton, which cannot compare nodes",
-            RESTART_HINT,
-        )
-    })
+    Ok(local_client(config)?.post_beside_api(path, body)?)
 }

@@ -26,7 +26,7 @@ impl AdminClient {
         self.get_as(AdminRole::Operator, &format!("users?ready=true{idle}"))
     }
 
-    /// Returns the user called `name`, and the users with related names. Fails for jeton 0.4.0.
+    /// Returns the user called `name`, and the users with related names.
     pub(crate) fn related_users(&self, name: &UserName) -> Result<UserList, ClientError> {
         self.get(&format!("users?related={}", percent::encode(name.as_str())))
     }

@@ -7,6 +7,7 @@ use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::token::{AdminRole, Token};
 use jeton_ledger::{EmailOutcome, Note};
+use jeton_service::activity::Reason;
 use jeton_service::api::inspection::Forecast;
 use jeton_service::api::tokens::{
     LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX, RecordedToken,
@@ -62,7 +63,7 @@ impl Recorder {
         minted: &Minted,
         is_given: bool,
     ) -> Result<(), Failure> {
-        if is_given && answer.lacks_autologin() {
+        if is_given && answer.refused_for() == Some(Reason::AutologinDenied) {
             return Ok(());
         }
         let Some(reason) = &answer.reason else { return Ok(()) };

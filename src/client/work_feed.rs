@@ -1,8 +1,8 @@
 //! The long poll of `jeton enforce` and `jeton gate follow`, which wakes their loops when the service
 //! may have work for them.
 //!
-//! The answer is only a reason to ask, so root trusts nothing in it. While the long poll fails, as it
-//! does with jeton 0.4.0 and earlier, the loops are woken five times a second instead.
+//! The answer is only a reason to ask, so root trusts nothing in it. While the long poll fails, the
+//! loops are woken five times a second instead.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};

@@ -50,17 +50,7 @@ pub(crate) fn invite(
     let enclosures =
         InvitationSecrets { ca_key, test_link, shared_secret: shared_secret(config, &report) };
 
-    let invitation = match node.invite_with(&enclosures) {
-        Ok(invitation) => invitation,
-        Err(error) if !error.is_unknown_route() => return Err(error.into()),
-        Err(_) if address.is_none() && !signer => None,
-        Err(_) => {
-            return Err(Failure::say(
-                "the running service is an older jeton, without --address and --signer",
-                "restart it, so that it runs the installed version, and run this again",
-            ));
-        }
-    };
+    let invitation = node.invite_with(&enclosures)?;
     let Some(address) = address else {
         // The route of the API says why a node cannot invite.
         return invitation.map_or_else(|| Ok(node.invite()?), Ok);

@@ -170,7 +170,7 @@ impl<'a> JoinPlan<'a> {
 
     /// Joins the cluster and creates the node. Returns what starts it.
     pub(crate) fn carry_out(self, result: &mut RunResult) -> Result<NodeStart<'a>, Failure> {
-        let applicant = Applicant::persistent(self.line, &self.address, &self.terms, &self.config);
+        let applicant = Applicant::persistent(self.line, &self.address, &self.config);
         let target = JoinTarget::New { layout: self.layout, names: &self.names() };
         join(&applicant, target, |admitted| self.contents(admitted.supplies()?))?;
         result.extend(self.secret.task(self.layout));

@@ -9,7 +9,6 @@ use jeton_openvpn::probe::LeadsHere;
 use jeton_openvpn::probe::routes::resolve;
 use jeton_service::listeners::cluster::{JoinLine, NodeAddress};
 use jeton_service::node::config::{ClusterAddresses, Config};
-use jeton_service::peers::node_files::InvitationTerms;
 
 use super::inviting::check_free;
 use super::join::applicant::{Applicant, terms};
@@ -31,7 +30,6 @@ pub(crate) struct RejoinPlan<'a> {
     layout: &'a Layout,
     line: &'a JoinLine,
     config: Config,
-    terms: InvitationTerms,
     address: NodeAddress,
     secret: SecretChoice,
     /// `None` if the settings stay as they are.
@@ -73,7 +71,7 @@ impl<'a> RejoinPlan<'a> {
         }
         let edit =
             (!changes.is_empty()).then(|| SettingsEdit::new(&config, &changes)).transpose()?;
-        Ok(Self { layout, line, config, terms, address: new.address, secret, edit })
+        Ok(Self { layout, line, config, address: new.address, secret, edit })
     }
 
     pub(crate) fn run_plan(&self) -> RunPlan {
@@ -107,7 +105,7 @@ impl<'a> RejoinPlan<'a> {
     /// Joins the cluster and creates the ledger. Returns what starts the node.
     pub(crate) fn carry_out(self, result: &mut RunResult) -> Result<NodeStart<'a>, Failure> {
         let (config, file) = (&self.config, &self.layout.path("jeton.toml"));
-        let applicant = Applicant::persistent(self.line, &self.address, &self.terms, config);
+        let applicant = Applicant::persistent(self.line, &self.address, config);
         join(&applicant, JoinTarget::Existing { config, file }, |admitted| {
             let settings = self.edit.map(SettingsEdit::into_text);
             let mut contents = NodeContents { settings, ..NodeContents::default() };

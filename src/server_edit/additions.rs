@@ -153,7 +153,7 @@ pub(crate) fn missing(
     if !needs.issues && has_device_keys && has_no_command {
         take(chooser.gate(), OptionalLine::Gate);
     }
-    // jeton 0.2.0 added its gate without this line.
+    // A server that already has jeton's gate may lack this line.
     if server.asks_gate()
         && server.gate.handover.is_none()
         && server.tmp_dir.is_none()

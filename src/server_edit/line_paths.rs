@@ -1,5 +1,5 @@
-//! Writes paths into the lines of a server, and repairs the relative paths that jeton 0.4.0 wrote.
-//! With those, a server did not start from another working directory.
+//! Writes paths into the lines of a server, and repairs relative paths in jeton's own lines.
+//! With those, a server does not start from another working directory.
 
 use std::path::{Path, PathBuf};
 

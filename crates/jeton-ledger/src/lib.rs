@@ -118,10 +118,6 @@ pub use time_range::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};
 pub use token_record::{TokenRecord, TokenUse};
 #[cfg(feature = "raft")]
 pub use topic::WatchTopic;
-// The name up to 0.8.0, which other programs can reach as `jeton::ledger::Topic`.
-#[doc(hidden)]
-#[cfg(feature = "raft")]
-pub use topic::WatchTopic as Topic;
 pub use user_settings::{AccountHash, LastDay, LastDayState, UserSettings};
 
 /// How long a download may take once it has asked the ledger for a use. A use is never given back, so
@@ -144,8 +140,7 @@ pub trait Ledger: fmt::Debug + Send + Sync {
     /// use of an unlimited token is counted, too.
     fn issue(&self, issuance: Issuance) -> LedgerFuture<'_, Result<Grant, SpendRefusal>>;
 
-    /// Spends one use as [`Ledger::spend`] or [`Ledger::issue`] does. Also records the device, unless
-    /// a member lacks [`StateVersion::REGISTRY`].
+    /// Spends one use as [`Ledger::spend`] or [`Ledger::issue`] does. Also records the device.
     fn spend_on_device(&self, spend: DeviceSpend) -> LedgerFuture<'_, Result<Grant, SpendRefusal>>;
 
     /// Spends one use, unless `requester` leaves while the command is still queued. That fails with
@@ -170,15 +165,14 @@ pub trait Ledger: fmt::Debug + Send + Sync {
     /// Revokes tokens.
     fn revoke(&self, revocation: Revocation) -> LedgerFuture<'_, ()>;
 
-    /// Revokes tokens and ends [their downloads](Revocation::downloads), both or neither. While a
-    /// member lacks [`StateVersion::REVOKE_WITH_DOWNLOADS`], an error may leave only the tokens revoked.
+    /// Revokes tokens and ends [their downloads](Revocation::downloads), both or neither.
     fn revoke_with_downloads(&self, revocation: Revocation) -> LedgerFuture<'_, ()>;
 
     /// Ends downloads: the VPN server refuses their TLS keys.
     fn end_downloads(&self, rule: DownloadRule) -> LedgerFuture<'_, ()>;
 
     /// Carries out an access change, and returns once this node has applied it. So do the two methods
-    /// that end downloads. Fails while a member lacks [`StateVersion::ACCESS_CHANGES`].
+    /// that end downloads.
     fn change_access(&self, change: AccessChange) -> LedgerFuture<'_, ()>;
 
     /// Carries out changes in any order, and returns once this node has applied all of them. After

@@ -39,9 +39,8 @@ fn hash(state: &State) -> u128 {
     u128::from_be_bytes(*snapshot::state_hash(state).first_chunk().unwrap())
 }
 
-/// The hashes are those that 0.1.0 computes.
 #[test]
-fn tokens_and_verdicts_have_the_bytes_of_the_first_release() {
+fn tokens_and_verdicts_keep_their_bytes() {
     let mut state = State::new(BORN);
     let upgrade = Command::Upgrade(StateVersion::CERTIFICATES);
     state.apply(&Entry { timestamp: BORN, commands: vec![upgrade] });

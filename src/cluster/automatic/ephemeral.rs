@@ -67,12 +67,6 @@ fn apply(
     listener: &ClusterAddresses,
 ) -> Result<(ClusterAddresses, Admitted, SharedItems), Failure> {
     let (line, terms) = peers::invitation(local)?;
-    if !terms.records_traits() {
-        return Err(Failure::say(
-            "the cluster admits ephemeral nodes only once all members run jeton 0.6.0 or later",
-            "upgrade or remove the older members; `jeton cluster status` shows their versions",
-        ));
-    }
     local.complete(&Inheritance::new(local, &terms, listener)?.values)?;
     let url = public_url(&terms)?;
 

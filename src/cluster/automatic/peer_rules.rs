@@ -30,7 +30,7 @@ pub(super) enum OtherLedger {
 /// or else the leader of the ephemeral peers.
 pub(super) fn inviters(answers: &[PeerAnswer]) -> Result<Vec<String>, JoinObstacle> {
     let Some((first, first_state)) = members(answers).next() else {
-        // A wrong secret or an old version explains more than a peer that has not started yet.
+        // A wrong secret explains more than a peer that has not started yet.
         let cause =
             failures(answers).min_by_key(|(_, why)| matches!(why, GreetingError::Silent(_)));
         return Err(
@@ -128,7 +128,6 @@ const fn remedy(error: &GreetingError) -> &'static str {
     match error {
         GreetingError::Silent(_) => "check `cluster.peers`, the firewall, and that the peer runs",
         GreetingError::WrongSecret => "give both nodes the same `cluster.secret_file`",
-        GreetingError::TooOld => "upgrade all members, and set `cluster.secret_file` on them",
         GreetingError::NoInvitation => "wait until other nodes have finished joining",
     }
 }

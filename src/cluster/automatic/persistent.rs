@@ -72,7 +72,7 @@ fn join_peers(local: &LocalSettings, listener: &ClusterAddresses) -> Result<(), 
     check_may_join(config, &terms).map_err(JoinFailure::NotAdmitted)?;
     let home = NodeHome::plan(local, &terms, listener).map_err(JoinFailure::NotAdmitted)?;
 
-    let invited = Applicant::persistent(&line, &listener.address, &terms, config);
+    let invited = Applicant::persistent(&line, &listener.address, config);
     let applicant = Applicant { is_by_secret: true, ..invited };
     let node_id =
         join(&applicant, JoinTarget::Existing { config, file: &local.path }, |admitted| {

@@ -23,7 +23,7 @@ pub(crate) struct Applicant<'a> {
     pub(crate) address: &'a NodeAddress,
     /// Whether it wants the files for profiles, and the secrets of the invitation.
     pub(crate) wants_files: bool,
-    /// `None` if unknown, or if the cluster cannot record it. It is sent only with `wants_files`.
+    /// `None` if unknown. It is sent only with `wants_files`.
     pub(crate) machine: Option<JoiningMachine>,
     /// Whether it got `line` for the shared secret, so that no hint may mention an invitation.
     pub(crate) is_by_secret: bool,
@@ -43,15 +43,14 @@ impl<'a> Applicant<'a> {
         Self { line, address, wants_files: false, machine: None, is_by_secret: false }
     }
 
-    /// Returns an invited node with `config` that also wants the files and secrets of the `terms`.
+    /// Returns an invited node with `config` that also wants the files and secrets.
     pub(crate) fn persistent(
         line: &'a JoinLine,
         address: &'a NodeAddress,
-        terms: &InvitationTerms,
         config: &Config,
     ) -> Self {
         let hosts_vpn = !config.openvpn.config.is_empty() || config.openvpn.revoke_in_pki;
-        let machine = terms.records_traits().then_some(JoiningMachine::Persistent { hosts_vpn });
+        let machine = Some(JoiningMachine::Persistent { hosts_vpn });
         Self { wants_files: true, machine, ..Self::bare(line, address) }
     }
 
@@ -136,10 +135,6 @@ fn explain(error: &JoinError, node_id: NodeId) -> Failure {
              {node_id}`. Then create a new invitation"
         ),
         JoinError::Refused { hint, .. } => hint.replace(char::is_control, " "),
-        JoinError::TooOld(_) => {
-            "upgrade that node, and create a new invitation; or invite on a node that is upgraded"
-                .to_owned()
-        }
         JoinError::BadResponse(_) | JoinError::Setup(_) => SAME_VERSION.to_owned(),
     };
     Failure::new(error, hint)

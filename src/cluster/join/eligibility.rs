@@ -11,7 +11,7 @@ use jeton_ledger::raft::{Identity, IdentityError};
 use jeton_service::node::config::Config;
 use jeton_service::peers::node_files::InvitationTerms;
 
-use super::applicant::public_url;
+use super::applicant::bad_answer;
 use super::contents::has_link_keys;
 
 /// Returns `true` if `dir` contains a ledger, unless it is that of the `removed` node. A damaged ledger
@@ -31,18 +31,16 @@ pub(crate) fn check_may_join(config: &Config, terms: &InvitationTerms) -> Result
         return if has_keys { check_keys_are_from(config, terms) } else { Ok(()) };
     }
 
-    let (why, hint) = match (Identity::read(dir), &terms.cluster) {
-        (Err(_), _) => ("it cannot be read", "`jeton config check` says why"),
-        (_, None) => {
-            ("an older jeton cannot say whether this node was removed", "upgrade the cluster")
-        }
-        (Ok(own), Some(cluster)) if own.ledger_id != cluster.ledger_id => {
+    let cluster = terms.cluster.as_ref().ok_or_else(bad_answer)?;
+    let (why, hint) = match Identity::read(dir) {
+        Err(_) => ("it cannot be read", "`jeton config check` says why"),
+        Ok(own) if own.ledger_id != cluster.ledger_id => {
             ("it is not the ledger of that cluster", "name a new directory, or move this one away")
         }
-        (Ok(own), Some(cluster)) if cluster.members.contains(&own.node_id) => {
+        Ok(own) if cluster.members.contains(&own.node_id) => {
             ("this node is still a member", "start it, or first remove it from the cluster")
         }
-        (Ok(_), Some(_)) => return Ok(()),
+        Ok(_) => return Ok(()),
     };
     let error = format!("{} already exists, and {why}", dir.display());
     Err(Failure::say(error, format!("nothing was changed; {hint}")))
@@ -62,12 +60,7 @@ fn check_origin(
     keys: &BTreeSet<String>,
     terms: &InvitationTerms,
 ) -> Result<(), Failure> {
-    let is_same = if terms.keys.is_empty() {
-        config.public_url == Some(public_url(terms)?)
-    } else {
-        !terms.keys.is_disjoint(keys)
-    };
-    if is_same {
+    if !terms.keys.is_disjoint(keys) {
         return Ok(());
     }
     Err(Failure::say(
@@ -85,14 +78,13 @@ mod tests {
     use crate::test_machine::Machine;
 
     #[test]
-    fn a_backup_must_share_a_key_with_the_cluster_or_its_url_with_an_older_one() {
+    fn a_backup_must_share_a_key_with_the_cluster() {
         let config = Machine::new().config("public_url = 'https://a.example.com'");
         let own = BTreeSet::from(["old".to_owned(), "both".to_owned()]);
         for (keys, url, expected) in [
             (vec!["both", "new"], "https://b.example.com", true),
             (vec!["new"], "https://a.example.com", false),
-            (vec![], "https://a.example.com", true),
-            (vec![], "https://b.example.com", false),
+            (vec![], "https://a.example.com", false),
         ] {
             let terms = json!({ "keys": keys, "settings": { "public_url": url } });
             let result = check_origin(&config, &own, &serde_json::from_value(terms).unwrap());

@@ -57,7 +57,7 @@ pub struct ServerInspection {
     /// Whether the process may have started with other files, even if only a comment differs. See
     /// [`Self::restart`] for whether that matters.
     pub(super) is_older: bool,
-    /// `None` if it follows from `is_older`, as in the files of jeton 0.4.0.
+    /// `None` if it follows from `is_older`. A published file may lack this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) restart: Option<Restart>,
     /// Whether the process is older than its configuration.

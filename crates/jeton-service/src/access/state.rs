@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jeton_core::os::{durable, input};
 use jeton_core::token::{AdminRole, UnixSeconds, UserName};
-use jeton_ledger::{Ledger, State, StateVersion, WatchTopic};
+use jeton_ledger::{Ledger, State};
 use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 
@@ -19,7 +19,6 @@ use crate::enforce::coordinator::Coordinator;
 use crate::peers::caller::NodeCaller;
 use crate::people::sources::PeopleSources;
 use crate::redeem::ProfileStore;
-use crate::wake;
 
 /// What [`Access`] shares with the rest of the service.
 pub(crate) struct AccessParts {
@@ -46,7 +45,7 @@ pub(crate) struct Access {
     pub(super) block_cursor: tokio::sync::Mutex<BlockCursor>,
     pub(super) intrusions: Mutex<Intrusions>,
     pub(super) lost_devices: Mutex<LostDevices>,
-    /// The time from the file of jeton 0.5.0, until the ledger has it.
+    /// The time from the file `plain-names-until`, until the ledger has it.
     pub(super) plain_names_until: Mutex<Option<UnixSeconds>>,
     pub(super) started_at: UnixSeconds,
 }
@@ -83,14 +82,6 @@ impl Access {
     /// Returns `true` if this node is cut off, and so may not know that a user was unblocked.
     pub(super) fn is_stale(&self) -> bool {
         self.ledger.status().staleness.is_stale()
-    }
-
-    /// Completes once this node has applied the upgrade to `version`.
-    pub(crate) async fn version_in_force(&self, version: StateVersion) {
-        let mut changes = self.ledger.watch(WatchTopic::Access);
-        while self.state().version() < version {
-            wake::next(&mut changes).await;
-        }
     }
 
     /// Writes to the audit log what jeton `did` without being asked, and the `user` whom it concerns.

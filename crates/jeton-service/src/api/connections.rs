@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 pub struct ConnectionReport {
     /// The name of the server's configuration file.
     pub server: String,
-    /// The common name of each client; `None` if there is no new list.
+    /// The common names in `tunnels`. The protocol has this field, but a node reads only `tunnels`.
     pub clients: Option<Vec<String>>,
     /// Whether this report answers the node's request for a fresh list.
     pub is_answer: bool,
-    /// The same list with more facts. jeton 0.3.0 sends only `clients`.
+    /// The admitted connections; `None` if there is no new list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tunnels: Option<Vec<Tunnel>>,
     #[serde(default)]
@@ -23,7 +23,7 @@ pub struct ConnectionReport {
     /// `None` if the management socket was not asked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub socket: Option<SocketState>,
-    /// With `socket`: why the server's own socket is gone. jeton 0.4.0 does not say.
+    /// With `socket`: why the server's own socket is gone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loss: Option<SocketLoss>,
     /// Whether the server lets several clients use one certificate at a time.
@@ -67,12 +67,15 @@ pub struct Tunnel {
     pub id: Option<u64>,
     /// Whether jeton has closed it. The server lists it for five more seconds.
     pub is_closed: bool,
-    /// jeton 0.4.0 does not send these.
-    #[serde(default)]
     pub details: ClientDetails,
 }
 
 impl Tunnel {
+    #[cfg(test)]
+    pub(crate) fn named(name: &str) -> Self {
+        Self { name: Some(name.to_owned()), ..Self::default() }
+    }
+
     pub(crate) fn key(&self) -> Option<TunnelKey> {
         Some(TunnelKey { id: self.id?, since: self.since? })
     }
@@ -108,7 +111,7 @@ pub enum SocketState {
 pub enum ConnectionOrders {
     /// Whether the node wants a fresh list.
     List(bool),
-    /// The node wants these tunnels closed, and then a fresh list. Only a sender of `tunnels` gets it.
+    /// The node wants these tunnels closed, and then a fresh list.
     Close(Vec<Closing>),
 }
 
@@ -118,7 +121,7 @@ pub struct Closing {
     pub tunnel: TunnelKey,
     /// Whether the client is told to stop. Otherwise it connects again.
     pub is_final: bool,
-    /// Whether to wait for the client, and to report its certificate. jeton 0.5.0 ignores this.
+    /// Whether to wait for the client, and to report its certificate.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub identifies: bool,
 }
@@ -131,14 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn understands_release_0_3_0() {
-        let old = r#"{"server":"server.conf","clients":["alice"],"is_answer":true}"#;
-        let report: ConnectionReport = serde_json::from_str(old).unwrap();
-        assert_eq!((report.tunnels, report.socket), (None, None));
-
-        let tunnel: Tunnel = serde_json::from_str(r#"{"name":"alice","is_closed":false}"#).unwrap();
-        assert_eq!(tunnel.details, ClientDetails::default());
-
+    fn the_request_for_a_list_is_a_bare_boolean() {
         assert_eq!(serde_json::to_string(&ConnectionOrders::List(true)).unwrap(), "true");
         let orders: ConnectionOrders = serde_json::from_str("false").unwrap();
         assert_eq!(orders, ConnectionOrders::List(false));

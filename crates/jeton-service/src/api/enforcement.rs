@@ -133,7 +133,7 @@ pub struct ServerFacts {
     /// What needs attention although the server refuses revoked devices.
     #[serde(deserialize_with = "plain")]
     pub alarm: Option<String>,
-    /// What to do about `alarm`. Up to jeton 0.3.0, that text includes its remedy.
+    /// What to do about `alarm`. In a stored report, `alarm` may include the remedy instead.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
     pub(crate) alarm_remedy: Option<String>,
     /// Why no client can be disconnected at this server, and what to do about it.
@@ -142,13 +142,13 @@ pub struct ServerFacts {
     /// The latest disconnections, the oldest first.
     #[serde(rename = "cuts")]
     pub disconnections: Vec<Disconnection>,
-    /// `None` in the reports of jeton 0.2.0.
+    /// Stored reports may lack this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity: Option<ServerIdentity>,
     /// Set by the node that receives the report, whatever the sender says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub probe: Option<ProbeStatus>,
-    /// Also set by the receiving node. `None` in the reports that jeton 0.7.0 or older has stored.
+    /// Also set by the receiving node. Stored reports may lack this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer: Option<ReportWriter>,
 }
@@ -175,10 +175,9 @@ impl ServerFacts {
     }
 
     /// Returns `true` if the files are written and the clients are disconnected, so that a handshake
-    /// can decide. jeton 0.2.0 disconnects no client of a server that seems to need a restart.
+    /// can decide.
     pub fn are_files_written(&self) -> bool {
-        let Some(fault) = &self.fault else { return true };
-        fault.kind == ServerFaultKind::Restart && self.identity.is_some()
+        self.fault.as_ref().is_none_or(|fault| fault.kind == ServerFaultKind::Restart)
     }
 }
 
@@ -204,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn keeps_the_field_names_of_release_0_2_0() {
+    fn messages_and_stored_reports_keep_their_field_names() {
         assert_round_trip::<DesiredStateQuery>(&json!({"has": "7", "cut_until": 6}));
         assert_round_trip::<DesiredState>(&json!({
             "version": "7", "position": 7, "ended_by": "tls_key", "list": "a", "no_list": "b",

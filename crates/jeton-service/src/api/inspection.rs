@@ -65,15 +65,6 @@ impl Forecast {
     pub fn refused_for(&self) -> Option<Reason> {
         Reason::ALL.iter().copied().find(|reason| Some(reason.as_str()) == self.code.as_deref())
     }
-
-    /// Returns `true` if it would be refused because the user may have no autologin profile.
-    pub fn lacks_autologin(&self) -> bool {
-        match &self.code {
-            Some(code) => code == Reason::AutologinDenied.as_str(),
-            // A node of 0.1.0 sends no code, and exactly this text.
-            None => self.reason.as_deref() == Some("the user lacks the autologin privilege"),
-        }
-    }
 }
 
 /// The outcome of a download.
@@ -84,26 +75,4 @@ pub enum Would {
     Deliver,
     /// It would be refused.
     Refuse,
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn the_code_decides_and_the_text_only_without_one() {
-        let text = "the user lacks the autologin privilege";
-        for (answer, expected) in [
-            (json!({ "would": "refuse", "code": "autologin-denied", "reason": "other" }), true),
-            (json!({ "would": "refuse", "code": "revoked", "reason": text }), false),
-            (json!({ "would": "refuse", "reason": text }), true),
-            (json!({ "would": "refuse", "reason": "revoked" }), false),
-            (json!({ "would": "deliver", "code": null, "reason": null }), false),
-        ] {
-            let forecast = Forecast::deserialize(&answer).unwrap();
-            assert_eq!(forecast.lacks_autologin(), expected, "{answer}");
-        }
-    }
 }

@@ -28,11 +28,9 @@ pub struct ServerIdentity {
 pub struct ProbeQuery {
     /// Why the sender can try none.
     pub obstacle: Option<ProbeObstacle>,
-    /// Whether the sender takes jobs with `remotes`. jeton 0.4.0 does not.
-    #[serde(default)]
+    /// Always `true`: the sender accepts jobs with `remotes`.
     pub tries_remotes: bool,
-    /// Whether the sender takes jobs with `knock_at`. jeton 0.6.0 does not.
-    #[serde(default)]
+    /// Always `true`: the sender accepts jobs with `knock_at`.
     pub knocks: bool,
 }
 

@@ -205,8 +205,7 @@ pub enum SparingReason {
     /// A pattern of `keep` matches the name.
     Kept,
     /// The list has the name only in another spelling: in a letter case that fits several users, with
-    /// other accents or a lost character, with or without a domain, or as an email address. These share
-    /// one word, because the command of 0.3.0 cannot read a plan with a reason that it does not know.
+    /// other accents or a lost character, with or without a domain, or as an email address.
     LetterCase,
     /// The list has the name both as enabled and as disabled.
     ListedTwice,

@@ -69,7 +69,7 @@ pub struct TokenInfo {
 }
 
 impl TokenInfo {
-    /// Returns when the link stops working. A node of 0.9.2 sends only the expiry.
+    /// Returns when the link stops working. During a rolling upgrade, a node may send only the expiry.
     pub fn end(&self) -> UnixSeconds {
         self.ends_at.unwrap_or(self.expires_at)
     }

@@ -251,7 +251,7 @@ pub struct PkiQuery {
     pub has: Option<RevocationPosition>,
     /// What the service `jeton enforce` could not revoke; `None` from any other sender.
     pub obstacles: Option<Vec<PkiObstacle>>,
-    /// The certificates that a command has just failed to revoke. jeton 0.9.1 ignores them.
+    /// The certificates that a command has just failed to revoke.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub refused: Vec<PkiSerial>,
     /// With `obstacles`: whether the key of a PKI has a passphrase, so that only a command can sign.

@@ -314,7 +314,7 @@ impl Enforcer {
             return;
         }
 
-        // jeton 0.2.0 kept this file in the service's directory.
+        // An existing installation may have this file in the service's directory.
         let former = paths::progress_path(Path::new(GATE_RULES), &self.name);
         let file = ProgressFile::open(path, written.ends_with(ROOT_RULES).then_some(&former));
         self.progress = file.saved.clone();

@@ -30,7 +30,7 @@
 //! prober           a second loop, which confirms revocations by a handshake
 //! probe_leftovers  ending the handshakes that a probe leaves unfinished
 //! progress         what is remembered of a server across restarts
-//! old_progress     renaming the progress files of earlier releases
+//! old_progress     renaming progress files that have their former names
 //! paths            where jeton's own files are
 //! pki              revoking in the installer's PKI, beside the loop
 //! root_files       reading and locking files as root

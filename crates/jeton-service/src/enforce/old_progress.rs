@@ -1,6 +1,6 @@
-//! Renames the progress files of jeton 0.4.0 and earlier.
+//! Renames progress files that have their former names.
 //!
-//! Their names ended with the name of the server's configuration, as `crl.pem.jeton-server.conf`
+//! Such a name ends with the name of the server's configuration, as `crl.pem.jeton-server.conf`
 //! does. At each boot, Debian starts every `/etc/openvpn/*.conf` as a VPN, and systemd restarts such
 //! a unit every five seconds, even after the file is gone.
 

@@ -63,9 +63,8 @@ pub(crate) struct SignInAttempt {
     /// Whether the provider is to ask which account to use.
     #[serde(default)]
     pub(crate) asks_for_account: bool,
-    /// `false` if jeton 0.3.0 relays the attempt, which cannot read a refusal with an account.
-    #[serde(default)]
-    pub(super) takes_account_name: bool,
+    /// Always `true`: tells the answering node that a refusal may name the account.
+    takes_account_name: bool,
 }
 
 /// The values that tie the provider's answers to one attempt.

@@ -287,9 +287,7 @@ async fn carry_out(accounts: &Accounts, request: &AccountRequest, client: IpAddr
         AccountRequest::Finish(attempt, callback) => {
             match accounts.sign_in_user(attempt, callback, client).await {
                 Ok(session) => Ok(AccountAnswer::SignedIn(session)),
-                Err(refused) if refused.account.is_some() && attempt.takes_account_name => {
-                    Ok(AccountAnswer::Refused(refused))
-                }
+                Err(refused) if refused.account.is_some() => Ok(AccountAnswer::Refused(refused)),
                 Err(refused) => Err(refused.refusal),
             }
         }

@@ -41,7 +41,7 @@ pub(crate) enum AccountAnswer {
     GoTo(Zeroizing<String>),
     SignedIn(SessionText),
     Devices(AccountView),
-    /// Answers only an attempt that [takes it](SignInAttempt::takes_account_name).
+    /// A refusal that names the account.
     Refused(RefusedSignIn),
 }
 

@@ -135,7 +135,6 @@ async fn persist_records(view: View, peers: Arc<Peers>) {
     sleep(PERSIST_EVERY).await;
     while view.runs() {
         peers.forget_departed();
-        peers.incarnations.follow(peers.applied.version());
         let shared = Arc::clone(&peers);
         if let Err(error) = off_thread(move || shared.incarnations.persist()).await {
             tracing::warn!(

@@ -23,8 +23,7 @@
 //!          | "jeton runs 2\n", then its incarnations, Peers2 and, if any, an IncarnationFile
 //! ```
 //!
-//! A file of format 2 keeps that format until the state version is raised, so that the node can go
-//! back to the jeton that wrote it. That one ignores the last part.
+//! Format 2 is only read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::{io, mem};
@@ -35,8 +34,8 @@ use serde::{Deserialize, Serialize};
 use super::acknowledged::Acknowledged;
 use super::checksummed;
 use super::error::OpenError;
+use crate::NodeId;
 use crate::log::Disk;
-use crate::{NodeId, StateVersion};
 
 const FILE: &str = "runs";
 const UNFINISHED: &str = "runs.tmp";
@@ -70,7 +69,7 @@ struct Inner {
     is_ahead: bool,
 }
 
-/// Earlier versions of jeton write only the first two fields, and ignore the others.
+/// A stored file may end after the first two fields.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 struct IncarnationFile {
     /// The incarnations of this node, newest last.
@@ -80,9 +79,6 @@ struct IncarnationFile {
     left: BTreeMap<u64, Acknowledged>,
     /// Whether a peer has shown that this directory lacks something.
     is_old: bool,
-    /// The peers as format 2 had them, while the file keeps that format.
-    #[serde(skip)]
-    format_2: Option<Peers2>,
     /// The peers whose records are left out of the file.
     #[serde(skip)]
     ephemeral: BTreeSet<NodeId>,
@@ -290,13 +286,6 @@ impl Incarnations {
         true
     }
 
-    /// Lets the file have the newest format, once no node can go back to a jeton of the first state
-    /// version.
-    pub(crate) fn follow(&self, version: StateVersion) {
-        let Inner { known, is_ahead } = &mut *self.inner.lock();
-        *is_ahead |= known.format_2.take_if(|_| version > StateVersion::FIRST).is_some();
-    }
-
     /// Writes what is only in memory, such as what the peers have acknowledged.
     pub(crate) fn persist(&self) -> io::Result<()> {
         let disk = self.disk.lock();
@@ -367,10 +356,7 @@ impl IncarnationFile {
     }
 
     fn encode(&self) -> Result<Vec<u8>, postcard::Error> {
-        match &self.format_2 {
-            Some(peers) => checksummed::encode(FIRST_LINE_2, &(&self.own, peers, self)),
-            None => checksummed::encode(FIRST_LINE, self),
-        }
+        checksummed::encode(FIRST_LINE, self)
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
@@ -384,9 +370,7 @@ impl IncarnationFile {
             |incarnation| PeerRecord { incarnation, acknowledged: Acknowledged::default() };
         let peers = format_2.iter().map(|(id, (last, _))| (*id, record(*last))).collect();
         let whole = checksummed::decode::<(Vec<u64>, Peers2, _)>(FIRST_LINE_2, bytes);
-        let known =
-            whole.map_or_else(|| Self { own, peers, ..Self::default() }, |(.., known)| known);
-        Some(Self { format_2: Some(format_2), ..known })
+        Some(whole.map_or_else(|| Self { own, peers, ..Self::default() }, |(.., known)| known))
     }
 }
 
@@ -651,17 +635,18 @@ mod tests {
         assert_eq!(node.peer(NodeId(2)), Some(known));
         assert_eq!(node.history(None).unwrap().incarnations, [3, 7, 8]);
 
-        // It keeps its format until the state version is raised, and nothing is lost by that.
-        node.check(NodeId(3), record(6, 20), None).unwrap();
-        let older = (vec![3_u64, 7, 8], Peers2::from([(NodeId(2), (5, 900))]));
-        for (version, older) in [(StateVersion::FIRST, Some(older)), (StateVersion::NEWEST, None)] {
-            let node = open(dir.path(), 9);
-            node.follow(version);
-            node.persist().unwrap();
-            let written = std::fs::read(dir.path().join(FILE)).unwrap();
-            assert_eq!(checksummed::decode(FIRST_LINE_2, &written), older);
-            assert_eq!(open(dir.path(), 9).peer(NodeId(3)), Some(record(6, 20)));
-        }
+        node.persist().unwrap();
+        assert!(std::fs::read(dir.path().join(FILE)).unwrap().starts_with(FIRST_LINE));
+        assert_eq!(open(dir.path(), 9).peer(NodeId(2)), Some(known));
+    }
+
+    #[test]
+    fn the_last_part_of_a_file_of_format_2_outweighs_the_others() {
+        let peers = BTreeMap::from([(NodeId(3), record(6, 20))]);
+        let known = IncarnationFile { own: vec![3, 7], peers, ..IncarnationFile::default() };
+        let parts = (&known.own, Peers2::from([(NodeId(2), (5, 900))]), &known);
+        let file = checksummed::encode(FIRST_LINE_2, &parts).unwrap();
+        assert_eq!(IncarnationFile::decode(&file), Some(known));
     }
 
     #[test]

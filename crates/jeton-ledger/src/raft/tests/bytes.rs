@@ -1,6 +1,6 @@
 //! The bytes of everything that contains a type of openraft, on disk and between nodes.
 //!
-//! The expected bytes are those of jeton 0.7.0. If an update of openraft changes one, define that
+//! Stored logs contain these bytes. If an update of openraft changes one, define that
 //! type in jeton with its old layout.
 
 use jeton_core::text::hex;

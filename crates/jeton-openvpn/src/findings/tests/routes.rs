@@ -21,7 +21,7 @@ pub(super) const CASES: &[Case] = &[
     absent(RouteMissing, "the default file", |site| with_file(site, "ccd/DEFAULT")),
 ];
 
-/// Gives the profile the lines that 0.5.0 generated.
+/// Gives the profile the lines of a generated template that sets no routes.
 fn generate(site: &Site, server_lines: &str) {
     site.server(server_lines);
     site.profile("nobind\npersist-tun\nresolv-retry infinite");

@@ -25,9 +25,8 @@ pub(crate) struct NodeVerdict {
     verdict: AccessVerdict,
     devices_revoked: usize,
     connections_closed: usize,
-    /// The doubts of `verdict` with their data; `None` from jeton 0.4.0.
-    #[serde(default)]
-    doubts: Option<Vec<SentDoubt>>,
+    /// The doubts of `verdict` with their data.
+    doubts: Vec<SentDoubt>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     older_profiles: BTreeSet<String>,
 }
@@ -46,11 +45,6 @@ impl SentDoubt {
         let data = serde_json::to_value(doubt).unwrap_or_default();
         Self { data, text: doubt.text(commands), source: doubt.source() }
     }
-
-    /// jeton 0.4.0 sends no data, so only the same sentence shows that it has the same doubt.
-    fn is_same(&self, other: &Self) -> bool {
-        if other.data.is_null() { self.text == other.text } else { self.data == other.data }
-    }
 }
 
 impl NodeVerdict {
@@ -68,18 +62,9 @@ impl NodeVerdict {
             verdict,
             devices_revoked: reasons.devices_revoked,
             connections_closed: reasons.connections_closed,
-            doubts: Some(doubts.iter().map(|doubt| SentDoubt::new(doubt, commands)).collect()),
+            doubts: doubts.iter().map(|doubt| SentDoubt::new(doubt, commands)).collect(),
             older_profiles: reasons.older_profiles(),
         }
-    }
-
-    fn sent_doubts(&self) -> Vec<SentDoubt> {
-        let untyped = |text: &String| SentDoubt {
-            data: Value::Null,
-            text: text.clone(),
-            source: DoubtSource::Other,
-        };
-        self.doubts.clone().unwrap_or_else(|| self.verdict.doubts.iter().map(untyped).collect())
     }
 }
 
@@ -113,10 +98,9 @@ impl Case {
             reasons.open_ways.push(WayIn { remedy: at_node(node, &way.remedy), ..way.clone() });
         }
 
-        let known = own.sent_doubts();
-        for doubt in other.sent_doubts() {
-            if !known.iter().any(|own| own.is_same(&doubt)) {
-                let SentDoubt { text, source, .. } = doubt;
+        for doubt in &other.doubts {
+            if !own.doubts.iter().any(|known| known.data == doubt.data) {
+                let SentDoubt { text, source, .. } = doubt.clone();
                 reasons.doubts.push(Doubt::AtNode { node: node.to_owned(), text, source });
             }
         }

@@ -239,7 +239,7 @@ fn missing_proof(server: &ServerInfo) -> Option<Doubt> {
     if server.proof == Proof::Handshake {
         return None;
     }
-    let reason = server.no_proof.as_deref().unwrap_or("the service runs an older jeton");
+    let reason = server.no_proof.as_deref().unwrap_or("no handshake was tried");
     let remedy = server.remedy.as_ref().map(|remedy| format!("; {remedy}")).unwrap_or_default();
     Some(Doubt::NotTested {
         server: server.label.clone(),

@@ -37,7 +37,7 @@ pub(crate) struct JudgedUser {
     /// The users with access who may be the same person.
     pub(crate) related: Vec<UserName>,
     /// The working certificates from before jeton whose names contain the user's words, such as
-    /// `iphone_mira`. jeton 0.9.0 sends none, and 0.9.1 only those with a prefix.
+    /// `iphone_mira`.
     #[serde(rename = "prefixed", default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) older_certificates: Vec<UserName>,
     /// The users whom an unknown name may have meant.

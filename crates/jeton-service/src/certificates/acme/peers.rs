@@ -22,7 +22,7 @@ pub(super) enum ChallengeNews {
     /// Answer the preferred challenge with this key authorization.
     Begun(String),
     Ended,
-    /// Answer the fallback with this key authorization. jeton 0.2.0 ignores a message with this.
+    /// Answer the fallback with this key authorization.
     BegunWithFallback(String),
 }
 

@@ -119,7 +119,6 @@ impl Schedule {
 
     /// Notes what the operator should know about the latest order.
     pub(super) fn report(&mut self, error: &str, now: UnixSeconds) {
-        // The date is part of the text, because older nodes could not read another field.
         self.last_error = Some(format!("{error} (at {now})"));
     }
 

@@ -21,7 +21,7 @@ use x509_cert::ext::Extension;
 pub struct RevocationList {
     /// Its `thisUpdate`.
     pub date: UnixSeconds,
-    /// The serial numbers, each with the expiry of its certificate. CRLs of jeton 0.1.0 lack that.
+    /// The serial numbers, each with the expiry of its certificate. A stored CRL may lack that.
     pub serials: BTreeMap<DownloadSerial, Option<UnixSeconds>>,
 }
 

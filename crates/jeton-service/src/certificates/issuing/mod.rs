@@ -340,17 +340,19 @@ impl Issuing {
                 signed.map(|pem| IssuingAnswer::Signed(pem.as_ref().to_owned()))
             }
             (
-                IssuingQuestion::Repeat { token: text, request_id, number, authority },
+                IssuingQuestion::Repeat {
+                    token: text,
+                    request_id,
+                    number: Some(number),
+                    authority,
+                },
                 Some(token),
             ) => {
-                // Older nodes send no number. Try the latest use: a signer rejects a wrong one.
-                let standing = self.ledger.last_known_standing(token);
-                let number = number.unwrap_or_else(|| standing.map_or(1, |it| it.used.max(1)));
                 let download =
                     CountedDownload { text: &text, token, request_id, number, authority };
                 self.deliver_again(download).await
             }
-            (IssuingQuestion::Sign { .. } | IssuingQuestion::Repeat { .. }, None) => {
+            (IssuingQuestion::Sign { .. } | IssuingQuestion::Repeat { .. }, _) => {
                 Err(IssuingError::NotSpent)
             }
         };

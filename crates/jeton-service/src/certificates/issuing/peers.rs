@@ -8,7 +8,7 @@ use jeton_core::profile::AuthorityId;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{KeyId, UnixSeconds, UntrustedToken};
 use jeton_ledger::{NodeId, RequestId};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::IssuingError;
@@ -27,7 +27,6 @@ pub enum IssuingQuestion {
         /// The public key, in DER.
         public_key: Vec<u8>,
         /// The CA that must sign.
-        #[serde(deserialize_with = "if_sent")]
         authority: Option<AuthorityId>,
     },
     /// For the key and certificate that it delivered for this request.
@@ -36,11 +35,9 @@ pub enum IssuingQuestion {
         token: Zeroizing<String>,
         /// The idempotency key.
         request_id: RequestId,
-        /// The number of the use, in case the key has no certificate yet.
-        #[serde(deserialize_with = "if_sent")]
+        /// The number of the use, in case the key has no certificate yet. Required.
         number: Option<u32>,
         /// The CA that must sign then.
-        #[serde(deserialize_with = "if_sent")]
         authority: Option<AuthorityId>,
     },
     /// For the CRL.
@@ -58,16 +55,9 @@ pub enum IssuingQuestion {
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct IssuerNeeds {
     /// The key of tokens that it must trust.
-    #[serde(deserialize_with = "if_sent")]
     pub key_id: Option<KeyId>,
     /// The CA whose key it must have.
-    #[serde(deserialize_with = "if_sent")]
     pub authority: Option<AuthorityId>,
-}
-
-/// Reads a field at the end of a question. Older nodes do not send it, and ignore it.
-fn if_sent<'de, D: Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<Option<T>, D::Error> {
-    Option::deserialize(from).or(Ok(None))
 }
 
 /// The answer to an [`IssuingQuestion`].

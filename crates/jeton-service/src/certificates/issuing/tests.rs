@@ -360,15 +360,11 @@ async fn spends_no_use_while_the_issuer_does_not_trust_the_key_of_the_link() {
 }
 
 #[test]
-fn reads_the_questions_of_older_nodes() {
-    let needs = |bytes: &[u8]| postcard::from_bytes::<IssuingQuestion>(bytes).unwrap().needs();
-    assert_eq!(needs(&[0]), IssuerNeeds::default());
-    let key_id = Some(key().verifying_key().id());
-    let ready = postcard::to_stdvec(&(0_u8, key_id));
-    let sign = postcard::to_stdvec(&(1_u8, token(1, 1), 1_u32, vec![7_u8]));
-    for question in [ready, sign] {
-        assert_eq!(needs(&question.unwrap()), IssuerNeeds { key_id, authority: None });
-    }
+fn a_question_keeps_its_bytes() {
+    let (token, request_id) = (Zeroizing::new("text".to_owned()), request(2));
+    let expected = postcard::to_stdvec(&(2_u8, "text", request_id, Some(7_u32), None::<u8>));
+    let question = IssuingQuestion::Repeat { token, request_id, number: Some(7), authority: None };
+    assert_eq!(postcard::to_stdvec(&question), expected);
 }
 
 #[tokio::test(flavor = "local")]

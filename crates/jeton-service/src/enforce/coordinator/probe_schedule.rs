@@ -38,7 +38,7 @@ const SLOTS_PER_PROBE: usize = 8;
 pub(super) struct ProbeSubject {
     /// The position of the last revocation of a real device.
     pub(super) position: RevocationPosition,
-    /// `None` if jeton 0.2.0 reports for the server.
+    /// From the server's last report.
     pub(super) identity: Option<ServerIdentity>,
 }
 
@@ -161,7 +161,7 @@ impl ProbeSchedule {
             if failure.stage != FailureStage::MaybeRefusedName {
                 retry_max = RETRY_FAILED_CONTROL_MAX;
             }
-            // Nodes of 0.3.0 read the stored outcome, too.
+            // The stored outcome has only the reason. `ControlHistory` keeps the failure.
             outcome = ProbeOutcome::Inconclusive(reason);
         }
         self.is_reachable = !matches!(outcome, ProbeOutcome::Inconclusive(_));

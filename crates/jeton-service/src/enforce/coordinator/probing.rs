@@ -63,7 +63,7 @@ impl Coordinator {
         let is_allowed = self.allows_probes.load(Ordering::Relaxed);
         records.obstacle =
             if is_allowed { query.obstacle } else { Some(ProbeObstacle::SwitchedOff) };
-        let knock = self.knocks.lock().take_job(query.knocks && records.obstacle.is_none());
+        let knock = self.knocks.lock().take_job(records.obstacle.is_none());
         let mut jobs = Vec::from_iter(knock);
         if records.servers.is_empty() || !self.profiles.has_download_keys() {
             return Ok(jobs);
@@ -74,9 +74,7 @@ impl Coordinator {
         if records.obstacle.is_none() {
             self.prepare_probes(&mut records, state.access().last_real_position()).await;
             jobs.extend(self.start_probes(&mut records, &state));
-            if query.tries_remotes {
-                jobs.extend(remotes_job(&mut records, &jobs));
-            }
+            jobs.extend(remotes_job(&mut records, &jobs));
         }
         self.publish_probes(&mut records).await?;
         Ok(jobs)

@@ -78,10 +78,6 @@ impl Coordinator {
             self.repeated.lock().times.remove(&server);
         }
 
-        // jeton 0.2.0 sends no identity, and understands no answer.
-        if report.facts.identity.is_none() {
-            return Ok(None);
-        }
         Ok(probed.schedule.disconnect_since.take())
     }
 

@@ -235,7 +235,7 @@ fn asks_a_server_that_lacks_its_lines_again_only_at_the_next_revocation() {
 }
 
 #[test]
-fn takes_over_the_progress_file_of_release_0_4_0_without_a_revocation() {
+fn takes_over_a_progress_file_with_its_former_name_without_a_revocation() {
     let mut server = Server::new(CRL);
     let old = server.site.path("crl.pem.jeton-server.conf");
     write(&old, "jeton enforce 1\ncut 1\nlines a\n");

@@ -24,8 +24,6 @@ pub enum GreetingError {
     Silent(String),
     #[error("does not share a secret with this node")]
     WrongSecret,
-    #[error("runs a jeton older than 0.6.0, which admits no node by a secret")]
-    TooOld,
     #[error("cannot invite a node now")]
     NoInvitation,
 }
@@ -77,7 +75,6 @@ async fn exchange(
         StatusCode::OK => GreetingReply::verify(&Zeroizing::new(response.body), secrets, binding)
             .ok_or(GreetingError::WrongSecret),
         StatusCode::FORBIDDEN => Err(GreetingError::WrongSecret),
-        StatusCode::NOT_FOUND => Err(GreetingError::TooOld),
         other => Err(silent(&other)),
     }
 }

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hyper::StatusCode;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::MESSAGE_FORMAT;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -69,9 +68,6 @@ pub enum JoinError {
         /// What to do.
         hint: String,
     },
-    /// The node does not know the request.
-    #[error("the node at {0} runs an older jeton, which passes on no files")]
-    TooOld(NodeAddress),
     /// The response cannot be parsed.
     #[error("the response of the node at {0} cannot be parsed")]
     BadResponse(NodeAddress),
@@ -95,8 +91,7 @@ pub async fn join(
     call(line, welcome::JOIN_PATH, &join_request(line, node_id, own, version)).await
 }
 
-/// Does what [`join`] does, and also asks for the files for profiles. Older nodes refuse a `machine`,
-/// so describe it only if the terms of the invitation say that the ledger records it.
+/// Does what [`join`] does, and also asks for the files for profiles.
 pub async fn join_with_files(
     line: &JoinLine,
     node_id: NodeId,
@@ -155,9 +150,6 @@ async fn call<T: DeserializeOwned>(
     let bad_response = |_| JoinError::BadResponse(address.clone());
     if response.status.is_success() {
         return serde_json::from_slice(&Zeroizing::new(response.body)).map_err(bad_response);
-    }
-    if response.status == StatusCode::NOT_FOUND {
-        return Err(JoinError::TooOld(address.clone()));
     }
     let JoinRefusal { error, hint } =
         serde_json::from_slice(&response.body).map_err(bad_response)?;

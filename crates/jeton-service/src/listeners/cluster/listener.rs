@@ -229,7 +229,7 @@ impl ClusterListener {
             let cluster = Some(InvitingCluster {
                 ledger_id: self.identity.ledger_id,
                 members: members.iter().map(|member| member.node_id).collect(),
-                records_traits: self.membership.records_traits(),
+                records_traits: true,
             });
             Ok(InvitationTerms { keys, cluster, ..terms })
         });

@@ -41,10 +41,10 @@ pub struct JoinRequest {
     pub version: String,
     /// Its message format, see [`MESSAGE_FORMAT`](jeton_ledger::raft::MESSAGE_FORMAT).
     pub format: u16,
-    /// Whether it wants the files for profiles, too. jeton 0.3.0 refuses a request with this field.
+    /// Whether it wants the files for profiles, too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_files: bool,
-    /// What the new node knows about its machine. jeton 0.5.0 refuses a request with this field.
+    /// What the new node knows about its machine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<JoiningMachine>,
 }

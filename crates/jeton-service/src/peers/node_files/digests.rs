@@ -24,11 +24,10 @@ pub struct NodeDigests {
     pub keys: BTreeSet<String>,
     /// The files that go into profiles, by the settings that name them.
     pub files: BTreeMap<String, FileDigest>,
-    /// The compared settings, with `null` for a default. Any other file is here as its SHA-256,
-    /// because jeton 0.4.0 would report it as a difference in `files`.
+    /// The compared settings, with `null` for a default. Any other file is here as its SHA-256.
     ///
     /// Only settings that both nodes list are compared. A node leaves out those that do not apply to
-    /// its machine, and an older jeton lists fewer.
+    /// its machine, and another version of jeton may have others.
     pub settings: SettingValues,
     /// `None` unless the node has an HTTPS certificate from files.
     pub certificate: Option<CertificateDigest>,
@@ -41,7 +40,7 @@ pub struct NodeDigests {
     pub is_ephemeral: bool,
     /// When one of the files, the keys or `jeton.toml` last changed, in Unix seconds.
     pub changed_at: u64,
-    /// jeton 0.6.0 sends none.
+    /// The running service adds this to the digests of its files.
     pub abilities: Option<NodeAbilities>,
 }
 

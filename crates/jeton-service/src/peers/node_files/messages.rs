@@ -64,15 +64,14 @@ pub struct InvitationTerms {
     pub has_ca_key: bool,
     pub has_test_link: bool,
     pub has_shared_secret: bool,
-    /// `None` if the inviting node has no shared secret. jeton 0.6.0 sends none.
+    /// `None` if the inviting node has no shared secret.
     pub secret_settings: Option<SecretSettings>,
     /// The CA certificates of the profiles, PEM, by which the node recognizes the cluster's VPN
-    /// servers. jeton 0.4.0 sends none.
+    /// servers.
     pub ca_certificates: String,
     /// The SHA-256 of each trusted key for links, by which a restored node recognizes its cluster.
-    /// jeton 0.4.0 sends none.
     pub keys: BTreeSet<String>,
-    /// jeton 0.5.0 sends none.
+    /// The cluster listener adds this to the terms that it sends.
     pub cluster: Option<InvitingCluster>,
 }
 
@@ -88,15 +87,8 @@ pub struct SecretSettings {
 pub struct InvitingCluster {
     pub ledger_id: [u8; 16],
     pub members: BTreeSet<NodeId>,
-    /// Whether the ledger can record that a node is ephemeral, or hosts no VPN server.
+    /// Always `true`: the request to join may describe the machine of the new node.
     pub records_traits: bool,
-}
-
-impl InvitationTerms {
-    /// Returns `true` if the request to join may describe the machine of the new node.
-    pub fn records_traits(&self) -> bool {
-        self.cluster.as_ref().is_some_and(|cluster| cluster.records_traits)
-    }
 }
 
 /// What a node passes on to another member.

@@ -99,7 +99,7 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::api::connections::ConnectionReport;
+    use crate::api::connections::{ConnectionReport, Tunnel};
 
     #[tokio::test(start_paused = true)]
     async fn notes_the_clients_of_the_latest_lists() {
@@ -108,8 +108,8 @@ mod tests {
         let (activity, connections) = (Arc::<Activity>::default(), ConnectionTable::default());
         let mut task = Box::pin(watch(&connections, false, &activity, &ledger, temp.path()));
         for (name, at) in [("alice", 60), ("bob", 120)] {
-            let clients = Some(vec![name.to_owned()]);
-            connections.store(ConnectionReport { clients, ..Default::default() }, start.plus(at));
+            let tunnels = Some(vec![Tunnel::named(name)]);
+            connections.store(ConnectionReport { tunnels, ..Default::default() }, start.plus(at));
             timeout(2 * PAUSE, &mut task).await.unwrap_err();
         }
         let times = ["alice", "bob"].map(|name| activity.last_seen.of_name(name));

@@ -148,10 +148,7 @@ impl Inner {
 
 /// Returns the tunnels in a report, without those of `jeton doctor`.
 fn reported_tunnels(report: &mut ConnectionReport) -> Option<Vec<Tunnel>> {
-    let by_name = |name| Tunnel { name: Some(name), ..Tunnel::default() };
-    let only_names = report.clients.take().map(|names| names.into_iter().map(by_name).collect());
-    let mut tunnels: Vec<_> = report.tunnels.take().or(only_names)?;
-
+    let mut tunnels = report.tunnels.take()?;
     let doctor = UserName::doctor();
     tunnels.retain(|tunnel| {
         let mut names = tunnel.name.iter().chain(&tunnel.login);
@@ -326,9 +323,9 @@ mod tests {
     use super::*;
 
     fn store(table: &ConnectionTable, server: &str, clients: Option<&[&str]>, at: u64) {
-        let clients = clients.map(|names| names.iter().map(ToString::to_string).collect());
+        let tunnels = clients.map(|names| names.iter().copied().map(Tunnel::named).collect());
         let report =
-            ConnectionReport { server: server.to_owned(), clients, ..ConnectionReport::default() };
+            ConnectionReport { server: server.to_owned(), tunnels, ..ConnectionReport::default() };
         table.store(report, UnixSeconds::new(at));
     }
 

@@ -16,7 +16,7 @@ struct MemberAbilities<'a> {
     address: &'a str,
     is_voter: bool,
     is_silent: bool,
-    /// `None` if the member has not said, for example because it runs jeton 0.6.0.
+    /// `None` if the member has not answered yet.
     known: Option<NodeAbilities>,
 }
 

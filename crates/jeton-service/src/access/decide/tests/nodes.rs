@@ -54,25 +54,17 @@ fn a_node_without_a_server_has_the_verdict_of_the_node_with_one() {
     for (row, (name, change, expected)) in table.into_iter().enumerate() {
         let case = Scene::after(change).case(name);
         let direct = verdict_of(&case);
-        let mut from_0_4_0 = sent(case.clone());
-        from_0_4_0.as_object_mut().unwrap().remove("doubts").unwrap();
+        let answer = sent(case.clone());
+        let far = combined(stranger(name), answer.clone());
+        assert_eq!((far.verdict, &far.summary), (expected, &direct.summary), "row {row}");
+        assert_eq!(far.pki_certificate, direct.pki_certificate, "row {row}");
+        assert_eq!(far.tunnels_left.is_some(), direct.tunnels_left.is_some(), "row {row}");
+        assert_eq!(far.doubts.len(), direct.doubts.len(), "row {row}");
+        assert!(far.doubts.iter().zip(&direct.doubts).all(|(far, near)| far.ends_with(near)));
 
-        for answer in [sent(case.clone()), from_0_4_0] {
-            let far = combined(stranger(name), answer.clone());
-            assert_eq!((far.verdict, &far.summary), (expected, &direct.summary), "row {row}");
-            assert_eq!(far.pki_certificate, direct.pki_certificate, "row {row}");
-            assert_eq!(far.tunnels_left.is_some(), direct.tunnels_left.is_some(), "row {row}");
-            assert_eq!(far.doubts.len(), direct.doubts.len(), "row {row}");
-            assert!(far.doubts.iter().zip(&direct.doubts).all(|(far, near)| far.ends_with(near)));
-
-            // What both nodes find counts once, but each has closed its own connections.
-            let both = combined(case.clone(), answer);
-            assert_eq!(
-                AccessVerdict { summary: direct.summary.clone(), ..both },
-                direct,
-                "row {row}"
-            );
-        }
+        // What both nodes find counts once, but each has closed its own connections.
+        let both = combined(case.clone(), answer);
+        assert_eq!(AccessVerdict { summary: direct.summary.clone(), ..both }, direct, "row {row}");
     }
 }
 
@@ -104,7 +96,14 @@ fn a_doubt_that_another_version_words_differently_counts_once() {
 }
 
 #[test]
-fn sends_what_release_0_4_0_reads() {
+fn an_answer_without_its_doubts_is_unreadable() {
+    let mut answer = sent(Scene::new().case("mira"));
+    answer.as_object_mut().unwrap().remove("doubts").unwrap();
+    serde_json::from_value::<NodeVerdict>(answer).unwrap_err();
+}
+
+#[test]
+fn an_answer_keeps_its_field_names() {
     let answer = sent(Scene::after(|it| it.lists[0].socket = None).case("mira"));
     let name = json!({
         "name": "mira", "is_past_last_day": false, "is_known": true, "related": [], "near": [],

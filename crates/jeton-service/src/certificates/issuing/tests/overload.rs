@@ -163,10 +163,6 @@ async fn a_retry_at_another_node_gets_a_key_that_was_counted_but_never_certified
         redeem(&world.nodes[0], &text, request(1)).await.unwrap().profile,
         elsewhere.profile
     );
-
-    let of_older_node = postcard::to_stdvec(&(2_u8, &text, request(2))).unwrap();
-    let answer = world.nodes[0].ask(None, postcard::from_bytes(&of_older_node).unwrap()).await;
-    assert!(matches!(answer, Ok(IssuingAnswer::Delivered { .. })));
     assert_eq!(issued(&world).len(), 2);
 }
 

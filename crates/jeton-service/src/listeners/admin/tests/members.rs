@@ -59,7 +59,7 @@ impl Membership for TwoNodes {
             lag: Some(number),
             last_contact: Some(Duration::from_secs(number * 3)),
             clock_offset: is_leader.then_some(0),
-            version: Some("0.1.0".to_owned()),
+            version: Some("1.2.3".to_owned()),
             traits: jeton_ledger::MemberTraits::UNKNOWN,
         };
         let second = match self.is_outdated.load(Ordering::Relaxed) {
@@ -154,7 +154,7 @@ async fn a_viewer_sees_the_members_and_their_alarms() {
             "node_id": TWO, "address": "a:1", "role": "learner", "is_leader": false,
             "is_ephemeral": false, "hosts_vpn": true,
             "is_this": false, "is_reachable": false, "lag": 2, "clock_offset": null,
-            "version": "0.1.0",
+            "version": "1.2.3",
         })
     );
 }

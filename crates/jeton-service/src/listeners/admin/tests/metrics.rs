@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::api::connections::ConnectionReport;
+use crate::api::connections::{ConnectionReport, Tunnel};
 use crate::listeners::admin::listener::Exposed;
 use crate::people::sources::{PeopleSummary, ViewWatch};
 
@@ -22,10 +22,9 @@ async fn metrics_are_open_documented_and_free_of_personal_data() {
     let world = world();
     world.permit("alice", true).await;
     let sources = &world.listener.service.people_sources;
-    let clients = Some(vec!["alice".to_owned()]);
     let report = ConnectionReport {
         server: "server.conf".to_owned(),
-        clients,
+        tunnels: Some(vec![Tunnel::named("alice")]),
         ..ConnectionReport::default()
     };
     sources.connections.store(report, UnixSeconds::new(NOW));

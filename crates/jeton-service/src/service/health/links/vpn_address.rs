@@ -158,8 +158,8 @@ pub(super) fn state_without_knock(host: &str, resolved: &[SocketAddr]) -> Addres
     }
 }
 
-/// Returns what the history keeps. It forgets a name at a loopback address, which jeton 0.8.0 recorded
-/// as this machine's own, or correcting `/etc/hosts` behind a router would look like a move.
+/// Returns what the history keeps. It forgets a name at a loopback address, which a stored history
+/// may list as this machine's own, or correcting `/etc/hosts` behind a router would look like a move.
 pub(super) fn sightings(checked: &[CheckedAddress]) -> Vec<(String, Option<Sighting>)> {
     let knowable = checked.iter().filter(|it| it.now != AddressState::Unknowable);
     knowable.map(|it| (it.address.to_string(), it.sighting())).collect()

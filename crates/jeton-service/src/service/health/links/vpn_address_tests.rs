@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use jeton_core::token::ProfileKind;
 use jeton_openvpn::client::VpnAddress;
-use jeton_openvpn::probe::ProbeOutcome;
 use jeton_openvpn::probe::knock::KnockResult;
+use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome};
 
 use super::history::Sighting::{Answered, Own};
 use super::vpn_address::AddressState::{Seen, Silent, Unknowable, Untried};
@@ -67,10 +67,10 @@ fn a_name_at_a_loopback_address_is_neither_confirmed_nor_remembered() {
 }
 
 /// Takes the knocks of `service`, and says that each address `answers` or not. Never returns.
-async fn prober(service: &Service, knocks: bool, answers: impl Fn() -> bool) {
+async fn prober(service: &Service, obstacle: Option<ProbeObstacle>, answers: impl Fn() -> bool) {
     let mut work = service.coordinator.work.watch();
     loop {
-        let query = ProbeQuery { obstacle: None, tries_remotes: true, knocks };
+        let query = ProbeQuery { obstacle, tries_remotes: true, knocks: true };
         let jobs = service.coordinator.probe_jobs(ProberKind::External, query).await.unwrap();
         for ProbeJob { server, id, knock_at, profiles, .. } in jobs {
             assert!(!profiles.control.contains("<key>"));
@@ -116,7 +116,7 @@ async fn an_address_behind_nat_that_stops_answering_is_mentioned_across_restarts
         tokio::select! {
             biased;
             () = service.links.vpn_address.refresh(LinkInquiry::Status) => {}
-            () = prober(&service, true, || answers) => {}
+            () = prober(&service, None, || answers) => {}
             () = service.keep_checking_vpn_addresses(dir.path()) => {}
         }
         let mentioned = service.urgent_problem().and_then(|problem| problem.name);
@@ -135,7 +135,7 @@ async fn a_name_at_a_loopback_address_stays_unconfirmed_although_the_server_answ
     tokio::select! {
         biased;
         () = service.links.vpn_address.refresh(LinkInquiry::Status) => {}
-        () = prober(&service, true, || true) => {}
+        () = prober(&service, None, || true) => {}
         () = service.keep_checking_vpn_addresses(dir.path()) => {}
     }
     assert!(!service.profile_overview().unwrap().is_confirmed);
@@ -143,22 +143,22 @@ async fn a_name_at_a_loopback_address_stays_unconfirmed_although_the_server_answ
 }
 
 #[tokio::test(start_paused = true)]
-async fn knocks_at_most_twelve_times_a_minute_and_not_through_an_older_prober() {
-    for (knocks, expected) in [(true, 12), (false, 0)] {
+async fn knocks_at_most_twelve_times_a_minute_and_not_through_a_prober_with_an_obstacle() {
+    for (obstacle, expected) in [(None, 12), (Some(ProbeObstacle::SwitchedOff), 0)] {
         let (service, count) = (probing_service(), Cell::new(0));
         let (sample, began) = ((user("mira"), ProfileKind::UserLocked), Instant::now());
         let asking = async {
             for _ in 0..60 {
                 assert_eq!(
                     service.coordinator.knock(&sample, router()).await.len(),
-                    usize::from(knocks)
+                    usize::from(obstacle.is_none())
                 );
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
         };
         tokio::select! {
             () = asking => {}
-            () = prober(&service, knocks, || count.replace(count.get() + 1) > 0) => {}
+            () = prober(&service, obstacle, || count.replace(count.get() + 1) > 0) => {}
         }
         assert_eq!((count.get(), began.elapsed().as_secs()), (expected, 60));
     }
