@@ -5,7 +5,7 @@ use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use super::{RevocationPosition, ServerName, ServerReport};
+use super::{ServerName, ServerReport};
 
 /// State version 4 stores a credential as a report whose facts are this prefix and the hash.
 const REPORT_PREFIX: &str = "credential ";
@@ -30,13 +30,6 @@ impl MachineCredential {
     #[must_use]
     pub fn matches(&self, credential: &str) -> bool {
         *self == Self::new(credential, self.added_at)
-    }
-
-    /// Returns the credential as state version 4 stores it.
-    #[must_use]
-    pub fn to_report(self) -> ServerReport {
-        let facts = format!("{REPORT_PREFIX}{}", hex::lower(&self.hash));
-        ServerReport { position: RevocationPosition::default(), at: self.added_at, facts }
     }
 
     /// Reads a credential of state version 4. Returns `None` for the report of a server, whose name

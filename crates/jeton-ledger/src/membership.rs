@@ -59,24 +59,15 @@ pub trait Membership: fmt::Debug + Send + Sync {
     /// been a member.
     fn add_learner(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()>;
 
-    /// Records the traits of a node, and then adds it as [`Membership::add_learner`] does. Unless the
-    /// ledger [records traits](Membership::records_traits), it adds a persistent node without them,
-    /// and refuses an ephemeral one.
+    /// Records the traits of a node, and then adds it as [`Membership::add_learner`] does. The
+    /// default records nothing.
     fn admit(
         &self,
         node_id: NodeId,
         address: String,
-        traits: MemberTraits,
+        _traits: MemberTraits,
     ) -> MembershipFuture<'_, ()> {
-        if traits.is_ephemeral {
-            return Box::pin(async { Err(MembershipError::OldMember) });
-        }
         self.add_learner(node_id, address)
-    }
-
-    /// Returns `true` if the state version in force has the traits of members.
-    fn records_traits(&self) -> bool {
-        false
     }
 
     /// Returns the traits of a member, as far as this node has applied the log.
@@ -150,8 +141,7 @@ pub struct MemberStatus {
     pub clock_offset: Option<i64>,
     /// The version of jeton that it runs.
     pub version: Option<String>,
-    /// What the ledger records of it. Messages carry this separately, because older nodes cannot
-    /// read it.
+    /// What the ledger records of it. Messages carry this separately.
     #[serde(skip)]
     pub traits: MemberTraits,
 }
@@ -258,8 +248,8 @@ pub enum MembershipError {
     /// An ephemeral node was to be promoted.
     #[error("node {0} is ephemeral, so it cannot vote")]
     IsEphemeral(NodeId),
-    /// An ephemeral node was to be added before the state version allows that.
-    #[error("ephemeral nodes can join only when all members run jeton 0.6.0 or later")]
+    /// A node was to be admitted while the state version is too old to serve.
+    #[error("no node can join until all members are upgraded")]
     OldMember,
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use jeton_core::os::disk_fault::DiskFault;
 use thiserror::Error;
 
-use super::ClockFault;
+use super::{ClockFault, NodeId, StateVersion};
 
 /// Why a node cannot grant uses now, in the order of the checks.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]
@@ -36,6 +36,10 @@ pub enum Unready {
     /// What this node knows is too old.
     #[error("this node has {0}")]
     Stale(Staleness),
+    /// The state version is below [`StateVersion::OLDEST_SERVED`]; with the members that are not
+    /// known to support that version.
+    #[error("the ledger needs state version {}, {}", StateVersion::OLDEST_SERVED, waiting_for(.0))]
+    OldStateVersion(Vec<NodeId>),
     /// The clock is wrong, so this node may refuse good links.
     #[error("{0}")]
     Clock(ClockFault),
@@ -53,9 +57,19 @@ impl Unready {
             Self::Refused(_) => "the cluster refuses this node".to_owned(),
             Self::Doubtful => "the state of this node differs from that of others".to_owned(),
             Self::Stopped(_) => "the ledger has stopped".to_owned(),
+            Self::OldStateVersion(_) => "an upgrade is not finished".to_owned(),
             Self::RolledBack => "the ledger has to be restored".to_owned(),
             Self::Disk(_) | Self::NoLeader(_) | Self::Stale(_) | Self::Clock(_) => self.to_string(),
         }
+    }
+}
+
+fn waiting_for(members: &[NodeId]) -> String {
+    let ids: Vec<_> = members.iter().map(NodeId::to_string).collect();
+    match &ids[..] {
+        [] => "and is about to be upgraded".to_owned(),
+        [id] => format!("but node {id} runs an older jeton or does not answer"),
+        _ => format!("but the nodes {} run an older jeton or do not answer", ids.join(", ")),
     }
 }
 
@@ -119,6 +133,19 @@ mod tests {
         let text = "no leader is known, and this node has not heard from a majority for 3 s \
                     (at most 10 s)";
         assert_eq!(public, text);
+    }
+
+    #[test]
+    fn an_old_state_version_names_the_members_but_not_in_public() {
+        for (ids, end) in [
+            (&[][..], "version 6, and is about to be upgraded"),
+            (&[10], "but node 000000000000000a runs an older jeton or does not answer"),
+            (&[10, 11], "000000000000000a, 000000000000000b run an older jeton or do not answer"),
+        ] {
+            let unready = Unready::OldStateVersion(ids.iter().copied().map(NodeId).collect());
+            assert!(unready.to_string().ends_with(end), "{unready}");
+            assert_eq!(unready.in_public(), "an upgrade is not finished");
+        }
     }
 
     #[test]

@@ -16,11 +16,13 @@
 //! | 7 | the changes `SetOwner`, `RevokedInPki` and `RecordEmail`, the owners of older certificates, and the emails of links |
 //!
 //! Version 4 stores a machine's credential as the report of a server, and the upgrade moves it to the
-//! registry. While a member lacks version 5, a node refuses `Register`, and sends `Spend` or `Issue`
-//! for `SpendOnDevice`.
+//! registry.
 //!
 //! With version 5, an expired invitation was noted as an email to a placeholder address. The upgrade
 //! to version 6 removes that address from any user who still has it.
+//!
+//! Below [`StateVersion::OLDEST_SERVED`], a node applies the log and takes part in Raft, but is not
+//! ready.
 //!
 //! `CONTRIBUTING.md` says when a change needs a new version, and how to add one.
 
@@ -40,8 +42,6 @@ impl StateVersion {
     pub const FIRST: Self = Self(1);
     /// The log's time can be set back from this version on.
     pub const TIME_HORIZON: Self = Self(2);
-    /// Permissions have idempotency keys from this version on.
-    pub const PERMIT_ONCE: Self = Self(2);
     /// Verdicts for repeatable request ids are kept for longer from this version on.
     pub const REPEATABLE: Self = Self(2);
     /// Downloads can be ended from this version on.
@@ -68,6 +68,8 @@ impl StateVersion {
     pub const FINISHED_REVOCATIONS: Self = Self(7);
     /// The ledger records the emails of links from this version on.
     pub const EMAILS: Self = Self(7);
+    /// The lowest version with which this jeton delivers profiles and accepts commands.
+    pub const OLDEST_SERVED: Self = Self(6);
     /// The highest version that this jeton supports.
     pub const NEWEST: Self = Self::OWNERS;
 

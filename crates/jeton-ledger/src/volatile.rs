@@ -42,16 +42,8 @@ pub struct VolatileLedger {
 
 impl VolatileLedger {
     pub fn new(born_at: UnixSeconds, clock: Arc<dyn Clock>) -> Self {
-        Self::with_version(born_at, clock, StateVersion::NEWEST)
-    }
-
-    pub fn with_version(
-        born_at: UnixSeconds,
-        clock: Arc<dyn Clock>,
-        version: StateVersion,
-    ) -> Self {
         let mut state = State::new(born_at);
-        let upgrade = Command::Upgrade(version);
+        let upgrade = Command::Upgrade(StateVersion::NEWEST);
         state.apply(&Entry { timestamp: UnixSeconds::default(), commands: vec![upgrade] });
         Self {
             state: Mutex::new(state),
@@ -65,11 +57,6 @@ impl VolatileLedger {
             #[cfg(feature = "raft")]
             topics: Topics::default(),
         }
-    }
-
-    /// Raises the state version to the newest one.
-    pub fn upgrade(&self) {
-        self.apply(Command::Upgrade(StateVersion::NEWEST)).unwrap();
     }
 
     /// Returns the record and uses of one token.

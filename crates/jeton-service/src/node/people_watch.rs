@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jeton_core::os::file_version::{ObservedFiles, observe};
-use jeton_ledger::{Ledger, RegistryChange, StateVersion, WatchTopic};
+use jeton_ledger::{Ledger, RegistryChange, WatchTopic};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -160,8 +160,5 @@ fn look(sources: &PeopleSources, ledger: &dyn Ledger) -> Vec<RegistryChange> {
     }));
 
     let state = ledger.copy().state;
-    if state.version() < StateVersion::REGISTRY {
-        return Vec::new();
-    }
     [people.unrecorded_sightings(&state), people.finished_revocations(&state)].concat()
 }

@@ -3,8 +3,8 @@
 use std::io;
 use std::time::Duration;
 
-use jeton_ledger::WatchTopic;
 use jeton_ledger::raft::DailyBackups;
+use jeton_ledger::{Unready, WatchTopic};
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
@@ -30,7 +30,7 @@ impl Service {
         let mut changes = self.ledger.watch(WatchTopic::All);
         loop {
             // A member that is still catching up may know less than its last backup.
-            while self.ledger.status().ready.is_err() {
+            while !matches!(self.ledger.status().ready, Ok(()) | Err(Unready::OldStateVersion(_))) {
                 wake::changed(&mut changes, SLOW_RECHECK).await;
             }
             changes.mark_unchanged();

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use jeton_ledger::StateVersion;
 use tokio::time::sleep;
 
 use super::{Service, ServiceError};
@@ -20,8 +19,6 @@ const NOTES_MAX: usize = 10_000;
 impl Service {
     /// Notes expired invitations at the start, and then every hour. Never returns.
     pub(crate) async fn keep_invitations(&self) {
-        // Until then, the members with an older release note the invitations.
-        self.access.version_in_force(StateVersion::INVITATIONS).await;
         let mut pause = FIRST_PAUSE;
         loop {
             sleep(pause).await;

@@ -1,7 +1,7 @@
 //! What the ledger needs to know to revoke a device that a restore has lost.
 
 use jeton_core::token::KeyPurpose;
-use jeton_ledger::{AccessChange, LedgerError, Unavailable};
+use jeton_ledger::{AccessChange, LedgerError};
 
 use super::Service;
 
@@ -17,9 +17,6 @@ impl Service {
         if new.is_empty() {
             return Ok(());
         }
-        match self.ledger.change_access(AccessChange::Keys(new)).await {
-            Err(LedgerError::Unavailable(Unavailable::OldMember)) => Ok(()),
-            noted => noted,
-        }
+        self.ledger.change_access(AccessChange::Keys(new)).await
     }
 }

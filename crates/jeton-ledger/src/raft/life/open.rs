@@ -1,6 +1,6 @@
 //! Opens a ledger, and starts the parts of a node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -177,6 +177,10 @@ impl RaftLedger {
             if let Err(error) = recovered {
                 ledger.close().await;
                 return Err(OpenError::engine(error));
+            }
+            if ledger.applied.version() < StateVersion::OLDEST_SERVED {
+                // The maintenance task would do this only after the first requests were refused.
+                ledger.forwarder.upgrade(&BTreeSet::new(), RECOVERY_MAX).await;
             }
         }
         Ok(ledger)

@@ -15,7 +15,7 @@ use crate::raft::peers::{CallError, MemberChange, Request, Response, RoleChange}
 use crate::raft::runtime::{Instant, sleep, timeout};
 use crate::{
     ChangeUnavailable, MemberList, MemberStatus, MemberTraits, MembershipError, NodeId,
-    OutcomeUnknown, StalledMember, State, StateVersion, Unavailable,
+    OutcomeUnknown, StalledMember, State, StateVersion, Unavailable, Unready,
 };
 
 /// How long a node that stops tries to leave, beyond the time that an election may take.
@@ -91,12 +91,20 @@ impl RaftLedger {
         let Some(leader) = self.view.leader() else {
             return unavailable(ChangeUnavailable::NoLeader);
         };
-        let change = self.supported(change)?;
+        if matches!(change, MemberChange::Admit(..)) {
+            match self.require(StateVersion::OLDEST_SERVED) {
+                Ok(()) => {}
+                Err(Unavailable::Unready(Unready::OldStateVersion(_))) => {
+                    return Err(MembershipError::OldMember);
+                }
+                Err(_) => return unavailable(ChangeUnavailable::NoLeader),
+            }
+        }
         if leader.node_id == self.identity.node_id {
-            return self.change_here(leader.node_id, change).await;
+            return self.change_here(leader.node_id, change.clone()).await;
         }
         let within = give_up.saturating_duration_since(Instant::now());
-        let request = Request::Change(change);
+        let request = Request::Change(change.clone());
         match self.peers.ask(&leader, &request, within).await {
             Ok(Response::Change(changed)) => changed,
             Ok(Response::NotLeader) => unavailable(ChangeUnavailable::LeaderChanged),
@@ -122,7 +130,8 @@ impl RaftLedger {
     /// Lists the members as this node sees them.
     pub(crate) fn members_here(&self) -> Vec<MemberStatus> {
         let mut members = list_members(&self.view, &self.peers, self.live_leader());
-        if members.len() > 1 && self.records_traits() && !self.staleness().is_stale() {
+        let has_traits = self.applied.version() >= StateVersion::NODES;
+        if members.len() > 1 && has_traits && !self.staleness().is_stale() {
             // For a moment, the log can list a new node whose traits are not applied yet. It must
             // not be taken for a silent host of a VPN server.
             members.retain(|one| {
@@ -135,25 +144,11 @@ impl RaftLedger {
         members
     }
 
-    /// Answers another node's request for the members, in the newest form that all nodes read.
+    /// Answers another node's request for the members.
     pub(super) fn members_response(&self) -> Response {
         let members = self.members_here();
-        if !self.records_traits() {
-            return Response::Members(members);
-        }
         let traits: Vec<_> = members.iter().map(|member| member.traits).collect();
         Response::MembersWithTraits(members.into_iter().zip(traits).collect())
-    }
-
-    /// Returns `change` in a form that the state version in force allows.
-    fn supported(&self, change: &MemberChange) -> Result<MemberChange, MembershipError> {
-        let MemberChange::Admit(id, address, traits) = change else { return Ok(change.clone()) };
-        match self.require(StateVersion::NODES) {
-            Ok(()) => Ok(change.clone()),
-            Err(Unavailable::OldMember) if traits.is_ephemeral => Err(MembershipError::OldMember),
-            Err(Unavailable::OldMember) => Ok(MemberChange::AddLearner(*id, address.clone())),
-            Err(_) => Err(MembershipError::Unavailable(ChangeUnavailable::NoLeader)),
-        }
     }
 
     fn change_roles(&self, change: RoleChange) -> MembershipFuture<'_, ()> {
@@ -234,10 +229,6 @@ impl Membership for RaftLedger {
         traits: MemberTraits,
     ) -> MembershipFuture<'_, ()> {
         Box::pin(self.change_members(MemberChange::Admit(node_id, address, traits)))
-    }
-
-    fn records_traits(&self) -> bool {
-        self.applied.version() >= StateVersion::NODES
     }
 
     fn traits(&self, node_id: NodeId) -> MemberTraits {

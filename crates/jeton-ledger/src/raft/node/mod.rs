@@ -21,7 +21,6 @@ mod survivor;
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::future::ready;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -148,6 +147,13 @@ impl RaftLedger {
             return Err(LedgerError::Unavailable(Unavailable::Stopped));
         }
         self.vouch()?;
+        // Every version has these commands, so a starting node may forward them.
+        let is_basic =
+            matches!(command, Command::Spend(_) | Command::Revoke(_) | Command::Record { .. });
+        match self.require(StateVersion::OLDEST_SERVED) {
+            Err(Unavailable::Unready(Unready::Stale(_))) if is_basic => {}
+            result => result.map_err(LedgerError::Unavailable)?,
+        }
         if self.refuses_for_rollback(command) {
             return Err(unready(Unready::RolledBack));
         }
@@ -211,7 +217,7 @@ impl RaftLedger {
     /// Waits until this node has applied the commands whose outcomes it has received. A node that
     /// `was_leader` before it submitted them, and still leads, has done so.
     async fn catch_up(&self, was_leader: bool) -> Result<(), LedgerError> {
-        if was_leader && self.is_leader() || self.applied.version() < StateVersion::ACCESS_CHANGES {
+        if was_leader && self.is_leader() {
             return Ok(());
         }
         let applied = self.change_access(AccessChange::Barrier).await;
@@ -230,26 +236,26 @@ impl RaftLedger {
         }
     }
 
-    /// Fails unless `version` is in force. A stale node cannot know that it is not: after a start,
-    /// it has the version of its snapshot, or the first one, until it has applied the log.
+    /// Fails unless `version` is in force. A stale node cannot know that it is not.
     fn require(&self, version: StateVersion) -> Result<(), Unavailable> {
-        // In this order, because the node may catch up in between.
-        let (staleness, applied) = (self.staleness(), self.applied.version());
-        if applied >= version {
-            Ok(())
-        } else if staleness.is_stale() {
-            Err(Unavailable::Unready(Unready::Stale(staleness)))
-        } else {
-            Err(Unavailable::OldMember)
+        let is_in_force = || self.applied.version() >= version;
+        if is_in_force() {
+            return Ok(());
         }
+        let staleness = self.staleness();
+        if staleness.is_stale() {
+            return Err(Unavailable::Unready(Unready::Stale(staleness)));
+        }
+        self.check_state_version().map_err(Unavailable::Unready)?;
+        // The node may have caught up since the first check.
+        if is_in_force() { Ok(()) } else { Err(Unavailable::OldMember) }
     }
 
-    /// Sets the ledger's time back to this node's clock, if all nodes support that.
+    /// Sets the ledger's time back to this node's clock.
     async fn set_time_back(&self) -> Result<(), LedgerError> {
         let (pause, attempts) = SET_BACK_AGAIN;
         for _ in 0..attempts {
-            let is_ahead = matches!(self.clock_fault(), Some(ClockFault::Ledger(_)));
-            if !is_ahead || self.applied.version() < StateVersion::TIME_HORIZON {
+            if !matches!(self.clock_fault(), Some(ClockFault::Ledger(_))) {
                 break;
             }
             self.submit(Command::SetTimeBack(self.peers.clock.now())).await?;
@@ -264,20 +270,6 @@ impl RaftLedger {
         RequestId((u128::from(self.incarnation) << 64 | u128::from(number)).to_be_bytes())
     }
 
-    /// Returns the command for `spend` that all members know, and the limit of its token.
-    fn spend_command(&self, spend: DownloadSpend) -> (UseLimit, Command) {
-        match spend {
-            DownloadSpend::OnDevice(spend) if self.applied.version() >= StateVersion::REGISTRY => {
-                (spend.uses(), Command::SpendOnDevice(spend))
-            }
-            DownloadSpend::OnDevice(DeviceSpend::Issued { issuance, .. }) => {
-                (issuance.token.uses, Command::Issue(issuance))
-            }
-            DownloadSpend::OnDevice(DeviceSpend::Pki { spend, .. })
-            | DownloadSpend::Plain(spend) => (UseLimit::Limited(spend.max), Command::Spend(spend)),
-        }
-    }
-
     /// Carries out a command that spends one use of `uses`.
     fn grant(
         &self,
@@ -285,9 +277,6 @@ impl RaftLedger {
         requester: Option<Arc<dyn Requester>>,
     ) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
         Box::pin(async move {
-            if matches!(command, Command::Issue(_)) {
-                self.require(StateVersion::CERTIFICATES).map_err(LedgerError::Unavailable)?;
-            }
             self.check_accepts(&command)?;
             match self.batcher.submit_spend(command, requester).await? {
                 Outcome::Granted { used } => Ok(Grant::of(uses, used)),
@@ -306,13 +295,21 @@ impl RaftLedger {
     }
 }
 
+/// Returns the use limit of the token in `spend`, and the command.
+fn spend_command(spend: DownloadSpend) -> (UseLimit, Command) {
+    match spend {
+        DownloadSpend::OnDevice(spend) => (spend.uses(), Command::SpendOnDevice(spend)),
+        DownloadSpend::Plain(spend) => (UseLimit::Limited(spend.max), Command::Spend(spend)),
+    }
+}
+
 const fn unready(unready: Unready) -> LedgerError {
     LedgerError::Unavailable(Unavailable::Unready(unready))
 }
 
 impl Ledger for RaftLedger {
     fn spend(&self, spend: Spend) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
-        self.grant(self.spend_command(DownloadSpend::Plain(spend)), None)
+        self.grant(spend_command(DownloadSpend::Plain(spend)), None)
     }
 
     fn issue(&self, issuance: Issuance) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
@@ -320,7 +317,7 @@ impl Ledger for RaftLedger {
     }
 
     fn spend_on_device(&self, spend: DeviceSpend) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
-        self.grant(self.spend_command(DownloadSpend::OnDevice(spend)), None)
+        self.grant(spend_command(DownloadSpend::OnDevice(spend)), None)
     }
 
     fn spend_for(
@@ -328,7 +325,7 @@ impl Ledger for RaftLedger {
         spend: DownloadSpend,
         requester: Arc<dyn Requester>,
     ) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
-        self.grant(self.spend_command(spend), Some(requester))
+        self.grant(spend_command(spend), Some(requester))
     }
 
     fn download(&self, id: DownloadId) -> Option<DownloadRecord> {
@@ -344,26 +341,15 @@ impl Ledger for RaftLedger {
     }
 
     fn revoke_with_downloads(&self, revocation: Revocation) -> LedgerFuture<'_, ()> {
-        if self.applied.version() >= StateVersion::REVOKE_WITH_DOWNLOADS {
-            return Box::pin(self.end(Command::RevokeWithDownloads(revocation)));
-        }
-        Box::pin(async move {
-            let rule = revocation.downloads();
-            self.revoke(revocation).await?;
-            self.end_downloads(rule).await
-        })
+        Box::pin(self.end(Command::RevokeWithDownloads(revocation)))
     }
 
     fn end_downloads(&self, rule: DownloadRule) -> LedgerFuture<'_, ()> {
-        if let Err(error) = self.require(StateVersion::DOWNLOAD_RULES) {
-            return Box::pin(ready(Err(LedgerError::Unavailable(error))));
-        }
         Box::pin(self.end(Command::EndDownloads(rule)))
     }
 
     fn change_access(&self, change: AccessChange) -> LedgerFuture<'_, ()> {
         Box::pin(async move {
-            self.require(StateVersion::ACCESS_CHANGES).map_err(LedgerError::Unavailable)?;
             let request_id = self.next_request_id();
             self.submit(Command::ChangeAccess { request_id, change }).await?;
             let (pause, attempts) = APPLIED_AGAIN;
@@ -396,11 +382,7 @@ impl Ledger for RaftLedger {
     }
 
     fn permit(&self, user: UserName, autologin: bool) -> LedgerFuture<'_, ()> {
-        self.change(match self.require(StateVersion::PERMIT_ONCE) {
-            Ok(()) => Command::PermitOnce { request_id: self.next_request_id(), user, autologin },
-            Err(Unavailable::OldMember) => Command::Permit { user, autologin },
-            Err(error) => return Box::pin(ready(Err(LedgerError::Unavailable(error)))),
-        })
+        self.change(Command::PermitOnce { request_id: self.next_request_id(), user, autologin })
     }
 
     fn record(&self, record: TokenRecord, note: Note) -> LedgerFuture<'_, ()> {
@@ -424,9 +406,12 @@ impl Ledger for RaftLedger {
             // Another reason may explain more.
             return Err(unready(self.readiness().err().unwrap_or(Unready::Stale(staleness))));
         }
-        // Admin tokens keep working, so that users can still be blocked.
-        if self.rollback.is_rolled_back() && matches!(token.claims().purpose, Purpose::Profile(_)) {
-            return Err(unready(Unready::RolledBack));
+        // Admin tokens keep working, so that an administrator can fix either cause.
+        if matches!(token.claims().purpose, Purpose::Profile(_)) {
+            self.check_state_version().map_err(unready)?;
+            if self.rollback.is_rolled_back() {
+                return Err(unready(Unready::RolledBack));
+            }
         }
         self.last_known_standing(token)
     }

@@ -10,7 +10,10 @@ use openraft::type_config::async_runtime::Instant;
 
 use super::RaftLedger;
 use crate::raft::store::RollbackGuard;
-use crate::{ClockFault, Command, NodeId, RegistryChange, Staleness, State, Unavailable, Unready};
+use crate::{
+    ClockFault, Command, NodeId, RegistryChange, Staleness, State, StateVersion, Unavailable,
+    Unready,
+};
 
 /// How long a leader may be silent before it no longer counts as one, with equality. It sends
 /// heartbeats at least once a second, and by default six times.
@@ -43,11 +46,27 @@ impl RaftLedger {
         if staleness.is_stale() {
             return Err(Unready::Stale(staleness));
         }
+        self.check_state_version()?;
         if let Some(fault) = self.clock_fault() {
             return Err(Unready::Clock(fault));
         }
         // This comes last, so that it also says that revocations work.
         if self.rollback.is_rolled_back() { Err(Unready::RolledBack) } else { Ok(()) }
+    }
+
+    /// Fails if the state version in force is too old to serve. Call this only if the node is not
+    /// stale: after a start, it has the version of its snapshot, or the first one, until it has
+    /// applied the log.
+    pub(super) fn check_state_version(&self) -> Result<(), Unready> {
+        if self.applied.version() >= StateVersion::OLDEST_SERVED {
+            return Ok(());
+        }
+        let mut members: Vec<_> = self.view.others().iter().map(|other| other.node_id).collect();
+        members.retain(|id| {
+            let supported = self.peers.reports.newest_version(*id);
+            supported.is_none_or(|version| version < StateVersion::OLDEST_SERVED)
+        });
+        Err(Unready::OldStateVersion(members))
     }
 
     /// Returns what detects a rollback of this node's directory.

@@ -152,6 +152,7 @@ pub(crate) enum Response {
     /// Has one outcome for each command.
     Forward(Vec<Result<Outcome, ForwardError>>),
     Change(Result<(), MembershipError>),
+    /// A leader may answer with this while the state version has no traits.
     Members(Vec<MemberStatus>),
     /// The request was ignored: the receiver does not lead.
     NotLeader,
@@ -162,7 +163,7 @@ pub(crate) enum Response {
     Refused(PeerRefusal),
     /// The request failed.
     Failed(String),
-    /// Answers [`Request::Members`] from [`StateVersion::NODES`] on.
+    /// Answers [`Request::Members`].
     MembersWithTraits(Vec<(MemberStatus, MemberTraits)>),
 }
 
@@ -285,8 +286,8 @@ mod tests {
 
     use super::*;
 
-    /// A seed in an older format would be refused at its first bytes. The header is the one that
-    /// 0.1.0 sends.
+    /// A seed in an older format would be refused at its first bytes. The header has a fixed state
+    /// version, so that a new one changes no seed.
     #[test]
     fn the_seeds_of_the_fuzzer_are_current() {
         let newest_version = StateVersion::CERTIFICATES;

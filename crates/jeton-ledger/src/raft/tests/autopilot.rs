@@ -79,21 +79,6 @@ fn ten_nodes_join_at_once_through_different_members_and_never_vote() {
 }
 
 #[test]
-fn an_older_cluster_admits_only_persistent_nodes() {
-    simulate(1, async |world| {
-        world.add_machine(1);
-        world.install(1, (StateVersion::REGISTRY, MESSAGE_FORMATS));
-        let ledger = world.start(1).await;
-        ledger.bootstrap().await.unwrap();
-        world.join(2, PERSISTENT).await;
-        assert!(!ledger.records_traits());
-        assert_eq!(ledger.traits(NodeId(2)), MemberTraits::UNKNOWN);
-        let refused = ledger.admit(NodeId(3), "node-3".into(), EPHEMERAL).await;
-        assert_eq!(refused, Err(MembershipError::OldMember));
-    });
-}
-
-#[test]
 fn an_ephemeral_node_is_removed_when_it_leaves_has_a_successor_or_is_silent_for_a_minute() {
     simulate(1, async |world| {
         world.create_cluster(1).await;

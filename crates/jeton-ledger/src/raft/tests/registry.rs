@@ -178,17 +178,22 @@ impl Contractor {
 }
 
 #[test]
-fn before_the_upgrade_downloads_work_and_changes_wait() {
+fn before_the_upgrade_downloads_work_and_newer_changes_wait() {
     simulate(1, async |world| {
         world.add_machine(1);
-        world.install(1, (StateVersion::ACCESS_CHANGES, MESSAGE_FORMATS));
+        world.install(1, (StateVersion::OLDEST_SERVED, MESSAGE_FORMATS));
         let ledger = world.start(1).await;
         ledger.bootstrap().await.unwrap();
 
         let contractor = Contractor::new(1, &world);
-        let refused = ledger.register(contractor.first_changes()).await;
-        assert_eq!(refused, Err(LedgerError::Unavailable(Unavailable::OldMember)));
+        ledger.register(contractor.first_changes()).await.unwrap();
         assert!(contractor.download(&world, 0).await);
+
+        let serial = PkiSerial::from_bytes(&[1]).unwrap();
+        let user = UserName::new("alice").unwrap();
+        let certificate = PkiDevice { serial, user, not_after: UnixSeconds::new(NOW) };
+        let refused = ledger.register(vec![RegistryChange::RevokedInPki(certificate)]).await;
+        assert_eq!(refused, Err(LedgerError::Unavailable(Unavailable::OldMember)));
     });
 }
 

@@ -3,18 +3,16 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use openraft::RaftSnapshotBuilder as _;
 use openraft::storage::RaftStateMachine as _;
-use openraft::{EntryPayload, RaftSnapshotBuilder as _};
 use tokio::time::sleep;
 
-use super::super::store::log_store;
-use super::super::types::RaftEntry;
 use super::super::{MESSAGE_FORMAT, MESSAGE_FORMATS};
 use super::world::{World, simulate};
 use super::{nodes, spend, *};
 use crate::{
-    Command, DownloadId, DownloadRule, Entry, Issuance, Membership as _, PublicKeyHash,
-    TokenRecord, Unavailable, Unready,
+    Command, DownloadRule, Entry, MemberTraits, Membership as _, MembershipError, Unavailable,
+    Unready,
 };
 
 /// What a jeton supports: the highest state version, and the message formats.
@@ -124,85 +122,55 @@ fn a_node_that_returns_to_an_older_version_is_refused_and_says_why() {
     });
 }
 
+/// Starts the sole voter 1, with a ledger of the last state version that is too old to serve.
+async fn create_old_ledger(world: &World) {
+    world.add_machine(1);
+    world.install(1, (StateVersion::REGISTRY, MESSAGE_FORMATS));
+    world.start(1).await.bootstrap().await.unwrap();
+}
+
 #[test]
-fn a_command_is_refused_until_all_members_know_it() {
-    for version in [StateVersion::FIRST, StateVersion::DOWNLOAD_RULES, StateVersion::CERTIFICATES] {
-        simulate(1, |world| async move {
-            world.add_machine(1);
-            world.install(1, (version, MESSAGE_FORMATS));
-            let ledger = world.start(1).await;
-            ledger.bootstrap().await.unwrap();
+fn a_cluster_with_an_old_state_version_names_the_missing_member_and_serves_once_it_is_removed() {
+    simulate(1, |world| async move {
+        create_old_ledger(&world).await;
+        for node in [2, 3] {
+            world.add_learner(node).await;
+        }
+        wait_secs(2).await;
+        world.crash(3).await;
+        restart_with(&world, 1, &(StateVersion::NEWEST, MESSAGE_FORMATS)).await;
+        wait_secs(15).await;
+
+        let unready = Unready::OldStateVersion(vec![NodeId(3)]);
+        let refusal = LedgerError::Unavailable(Unavailable::Unready(unready.clone()));
+        for ledger in [world.node(1), world.node(2)] {
             let spend = spend(1, 9, 1);
-            let ended = ledger.end_downloads(DownloadRule::Token(spend.token.nonce)).await;
-            assert_eq!(ended.is_ok(), version >= StateVersion::DOWNLOAD_RULES, "{version}");
-            let token = token_of(&spend);
-            let issuance = Issuance {
-                token: TokenRecord::of(token.id(), spend.kind, token.claims()),
-                request_id: spend.request_id,
-                public_key: PublicKeyHash::of(b"a key"),
-                made_at: spend.issued_at,
-                not_after: spend.expires_at,
-                node: NodeId(1),
-            };
-            let issued = ledger.issue(issuance).await;
-            assert_eq!(issued.is_ok(), version >= StateVersion::CERTIFICATES, "{version}");
-            let download = ledger.download(DownloadId { token: token.id(), number: 1 });
-            assert_eq!(download.is_some(), issued.is_ok(), "{version}");
+            assert_eq!(ledger.status().ready, Err(unready.clone()));
+            assert_eq!(ledger.standing(&token_of(&spend)).unwrap_err(), refusal);
+            assert_eq!(ledger.permit(spend.user.clone(), true).await.unwrap_err(), refusal);
+            assert_eq!(ledger.spend(spend).await.unwrap_err(), refusal);
+            let admitted = ledger.admit(NodeId(4), "node-4".into(), MemberTraits::UNKNOWN).await;
+            assert_eq!(admitted, Err(MembershipError::OldMember));
+            assert_eq!(ledger.members().await.members.len(), 3);
+        }
 
-            ledger.permit(spend.user, true).await.unwrap();
-            let last = ledger.writer.state().entries().values().next_back().cloned().unwrap();
-            let last = log_store::decode::<RaftEntry>(&last).unwrap().payload;
-            let EntryPayload::Normal(last) = last else { panic!("{last:?}") };
-            let has_key = matches!(last.commands[..], [Command::PermitOnce { .. }]);
-            assert_eq!(has_key, version >= StateVersion::PERMIT_ONCE, "{version}");
-
-            let applied = ledger.applied.index();
-            ledger.trust_clock().await.unwrap();
-            assert_eq!(ledger.applied.index(), applied, "a right clock needs no entry");
-            world.set_clock(1, 86_400);
-            wait_secs(1).await;
-            ledger.trust_clock().await.unwrap();
-            ledger.revoke(Revocation::Key(KeyId([9; 4]))).await.unwrap();
-            world.set_clock(1, 0);
-            wait_secs(1).await;
-            let set_back = ledger.trust_clock().await;
-            assert_eq!(set_back.is_ok(), version >= StateVersion::TIME_HORIZON, "{version}");
-        });
-    }
+        world.node(2).remove(nodes([3])).await.unwrap();
+        assert_eq!(world.converged().await.version(), StateVersion::NEWEST);
+        assert_eq!(world.node(2).spend(spend(1, 9, 1)).await.unwrap().unwrap().used(), 1);
+    });
 }
 
 #[test]
-fn links_and_downloads_are_revoked_by_one_command_once_all_members_know_it() {
-    for version in [StateVersion::CERTIFICATES, StateVersion::REVOKE_WITH_DOWNLOADS] {
-        simulate(1, |world| async move {
-            world.add_machine(1);
-            world.install(1, (version, MESSAGE_FORMATS));
-            let ledger = world.start(1).await;
-            ledger.bootstrap().await.unwrap();
-            let Spend { user, issued_at, .. } = spend(1, 9, 1);
-            let revocation = Revocation::User { user, issued_until: issued_at };
-            let first = ledger.applied.index() + 1;
-            ledger.revoke_with_downloads(revocation.clone()).await.unwrap();
-
-            let commands = |bytes: &Arc<[u8]>| {
-                let payload = log_store::decode::<RaftEntry>(bytes).unwrap().payload;
-                let EntryPayload::Normal(entry) = payload else { panic!("{payload:?}") };
-                entry.commands
-            };
-            let log = ledger.writer.state();
-            let logged: Vec<_> =
-                log.entries().range(first..).flat_map(|(_, one)| commands(one)).collect();
-            let two = [
-                Command::Revoke(revocation.clone()),
-                Command::EndDownloads(revocation.downloads()),
-            ];
-            let one = [Command::RevokeWithDownloads(revocation)];
-            assert_eq!(logged, if version == StateVersion::CERTIFICATES { &two[..] } else { &one });
-        });
-    }
+fn a_lone_node_with_an_old_state_version_upgrades_it_and_serves() {
+    simulate(1, |world| async move {
+        create_old_ledger(&world).await;
+        restart_with(&world, 1, &(StateVersion::NEWEST, MESSAGE_FORMATS)).await;
+        assert_eq!(world.converged().await.version(), StateVersion::NEWEST);
+        assert_eq!(world.node(1).spend(spend(1, 9, 1)).await.unwrap().unwrap().used(), 1);
+    });
 }
 
-/// It would send a permission without an idempotency key, whose repetition can undo a later one.
+/// Its refusal would blame members that are up to date.
 #[test]
 fn a_node_that_has_not_applied_its_log_does_not_take_the_cluster_for_an_older_one() {
     simulate(1, |world| async move {

@@ -33,7 +33,6 @@ fn the_upgrade_moves_credentials_out_of_the_reports() {
     let credential = MachineCredential { hash: [0x0a; 32], added_at: START };
     let facts = format!("credential {}", "0a".repeat(32));
     let report = ServerReport { at: START, facts, ..ServerReport::default() };
-    assert_eq!(credential.to_report(), report);
     for name in ["far", "far/server.conf"] {
         ledger.change_access(AccessChange::Report { server: server(name), report: report.clone() });
     }

@@ -6,7 +6,7 @@
 use jeton_core::token::UserName;
 use jeton_ledger::{
     AccessChange, DeviceRef, DownloadRule, LastDay, LastDayState, Ledger, LedgerError,
-    RegistryChange, RevocationCause, StateVersion,
+    RegistryChange, RevocationCause,
 };
 use tokio::time::Instant;
 
@@ -90,8 +90,7 @@ impl Access {
                 ..BlockInfo::unblocked(user.clone(), state.access().blocked().contains(user))
             };
 
-            let recordable = people.iter().filter(|_| state.version() >= StateVersion::REGISTRY);
-            let certificates = recordable.flat_map(|people| pki_certificates(people, user));
+            let certificates = people.iter().flat_map(|people| pki_certificates(people, user));
             let cause = RevocationCause::Block;
             let requests =
                 certificates.map(|certificate| RegistryChange::RevokeInPki { certificate, cause });

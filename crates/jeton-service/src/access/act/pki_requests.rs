@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use jeton_ledger::{AccessChange, StateVersion, WatchTopic};
+use jeton_ledger::{AccessChange, WatchTopic};
 use tokio::time::sleep;
 
 use crate::access::decide::due::{for_root, request, shut_out_since, unrequested};
@@ -67,7 +67,7 @@ impl Access {
         let mut cursor = self.block_cursor.lock().await;
         let state = self.state();
         let position = state.access().position();
-        if cursor.position == position || state.version() < StateVersion::REGISTRY {
+        if cursor.position == position {
             return Ok(());
         }
 

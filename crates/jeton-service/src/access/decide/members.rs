@@ -13,15 +13,6 @@ impl MemberReports {
         self.0.insert(member, has_server);
     }
 
-    /// Forgets the nodes that are no longer among the `members`.
-    pub(crate) fn retain(&mut self, members: &BTreeSet<NodeId>) {
-        self.0.retain(|node, _| members.contains(node));
-    }
-
-    pub(crate) fn has_answered(&self, member: NodeId) -> bool {
-        self.0.contains_key(&member)
-    }
-
     /// Returns `true` if a verdict is incomplete without `member`. A server has reported to the
     /// ledger from the machine of each node in `reporting`.
     ///
@@ -36,13 +27,8 @@ impl MemberReports {
         reporting.contains(&member) || has_server != Some(false)
     }
 
-    /// Returns the ids of the members without a server, one on each line, for [`Self::restore`].
-    pub(crate) fn save(&self) -> String {
-        let without_server = self.0.iter().filter(|(_, has_server)| !**has_server);
-        without_server.map(|(node, _)| format!("{node}\n")).collect()
-    }
-
-    /// Adds the reports that were `saved`, unless a newer one is known. Skips damaged lines.
+    /// Notes that the members in `saved`, one ID on each line, have no server, unless a newer report
+    /// is known. Skips damaged lines.
     pub(crate) fn restore(&mut self, saved: &str) {
         for node in saved.lines().filter_map(|line| line.parse().ok()) {
             self.0.entry(node).or_insert(false);
@@ -77,18 +63,7 @@ mod tests {
                 is_needed,
                 "{last_report:?}"
             );
-            assert_eq!(reports.has_answered(member), last_report.is_some());
         }
-    }
-
-    #[test]
-    fn saves_the_members_without_a_server() {
-        let mut reports = MemberReports::default();
-        for (node, has_server) in [(1, false), (2, false), (2, true), (3, false)] {
-            reports.note(NodeId(node), has_server);
-        }
-        reports.retain(&[NodeId(1), NodeId(2)].into());
-        assert_eq!(reports.save(), "0000000000000001\n");
     }
 
     #[test]

@@ -7,10 +7,10 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use jeton_core::token::UserName;
 use jeton_ledger::raft::PeerAddress;
-use jeton_ledger::{NodeId, RegistryChange, StateVersion, WatchTopic};
+use jeton_ledger::{NodeId, RegistryChange, WatchTopic};
 use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use crate::access::state::{Access, NoteFile};
 use crate::error::ServiceError;
@@ -20,9 +20,11 @@ use crate::wake;
 /// How long a member gets to say whether it has a VPN server.
 const REPORT_WITHIN: Duration = Duration::from_secs(2);
 
-/// How often that is found out again, and how often while there is no answer.
-const ASK_EVERY: Duration = Duration::from_secs(10);
-const ASK_NEW_EVERY: Duration = Duration::from_secs(1);
+/// How often this node looks for a VPN server on its own machine.
+const LOOK_EVERY: Duration = Duration::from_secs(10);
+
+/// How long to wait before the ledger is tried again.
+const RETRY: Duration = Duration::from_secs(1);
 
 /// What the members have said that have, or may have, a VPN server.
 pub(in crate::access) struct MemberAnswers<T> {
@@ -111,30 +113,26 @@ impl Access {
     }
 
     /// Finds out whether `node` has a VPN server. It asks for the problems of the reserved name,
-    /// which has none, because jeton 0.4.0 understands that question, too.
+    /// which has none.
     async fn ask_for_report(&self, node: &PeerAddress) {
         let (topic, nobody) = (NodeTopic::AccessProblems, UserName::doctor());
         // Without an answer, the member's last report stands.
         let _ = self.ask_member::<IgnoredAny>(node, topic, &nobody, REPORT_WITHIN).await;
     }
 
-    /// Keeps track of which members have a VPN server. Each member reports that to the ledger. Until
-    /// the state version allows that, this node asks them, and keeps a file in the ledger's directory
-    /// `dir`. Never returns.
+    /// Reports to the ledger whether this member has a VPN server. Until the other members have done
+    /// the same, a file in the ledger's directory `dir` may list those that have none. Never returns.
     pub(crate) async fn follow_members(&self, dir: &Path) {
         let mut file = NoteFile::open(dir.join("members-without-server"), b"");
         self.members.lock().restore(&String::from_utf8_lossy(&file.saved));
-        tokio::select! {
-            biased;
-            () = self.version_in_force(StateVersion::NODES) => {}
-            () = self.keep_asking_members(&mut file) => {}
-        }
 
         let mut changes = self.ledger.watch(WatchTopic::Access);
         let mut settings = self.machine.watch();
         while !self.state().nodes().is_ephemeral(self.ledger.status().node_id) {
             let members = self.member_ids();
-            if members.iter().all(|member| self.state().nodes().traits(*member).is_some()) {
+            let has_reported = |member: &NodeId| self.state().nodes().traits(*member).is_some();
+            // A node that has just started may not know its members yet.
+            if !self.is_stale() && members.iter().all(has_reported) {
                 file.remove().await;
             }
             if members.is_empty() {
@@ -145,8 +143,7 @@ impl Access {
             } else {
                 let is_reported = self.report_own_server().await.is_ok();
                 // A server that no setting names starts without an event.
-                wake::changed(&mut settings, if is_reported { ASK_EVERY } else { ASK_NEW_EVERY })
-                    .await;
+                wake::changed(&mut settings, if is_reported { LOOK_EVERY } else { RETRY }).await;
             }
         }
         std::future::pending::<()>().await;
@@ -162,41 +159,5 @@ impl Access {
             self.ledger.register(vec![RegistryChange::SetHostsVpn { node, hosts_vpn }]).await?;
         }
         Ok(())
-    }
-
-    /// Asks the members whether they have a VPN server, and saves the answers. Never returns.
-    async fn keep_asking_members(&self, file: &mut NoteFile) {
-        let mut changes = self.ledger.watch(WatchTopic::Access);
-        let mut ask_all_at = Instant::now();
-        loop {
-            let has_answered = |node: &PeerAddress| self.members.lock().has_answered(node.node_id);
-            let reporting = self.coordinator.nodes_with_servers();
-            let mut nodes = self.nodes.members();
-            let is_alone = nodes.is_empty();
-            nodes.retain(|node| !reporting.contains(&node.node_id));
-            if ask_all_at <= Instant::now() {
-                ask_all_at = Instant::now() + ASK_EVERY;
-            } else {
-                nodes.retain(|node| !has_answered(node));
-            }
-            join_all(nodes.iter().map(|node| self.ask_for_report(node))).await;
-
-            // A node that has just started may not know its members yet.
-            if !is_alone {
-                let members = self.member_ids();
-                self.members.lock().retain(&members);
-            }
-            let current = self.members.lock().save();
-            file.save(current.into_bytes()).await;
-
-            let pause = if is_alone {
-                Duration::MAX
-            } else if nodes.iter().all(has_answered) {
-                ask_all_at.saturating_duration_since(Instant::now())
-            } else {
-                ASK_NEW_EVERY
-            };
-            wake::changed(&mut changes, pause).await;
-        }
     }
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::{LedgerError, NodeId, RegistryChange, StateVersion};
+use jeton_ledger::{LedgerError, NodeId, RegistryChange};
 
 use crate::access::state::{Access, NoteFile};
 use crate::wake;
@@ -16,13 +16,12 @@ use crate::wake;
 const RETRY: Duration = Duration::from_secs(1);
 
 impl Access {
-    /// Follows the setting. Moves the time that jeton 0.5.0 kept in the ledger's directory `dir` into
+    /// Follows the setting. If the ledger's directory `dir` has the time in a file, moves it into
     /// the ledger. Never returns.
     pub(crate) async fn follow_common_names(&self, dir: &Path) {
         let mut file = NoteFile::open(dir.join("plain-names-until"), b"");
         *self.plain_names_until.lock() = saved_time(&file.saved, self.ledger.now());
         let mut settings = self.machine.watch();
-        self.version_in_force(StateVersion::NODES).await;
         loop {
             let has_plain_names = settings.borrow_and_update().has_plain_names;
             if self.record_common_names(has_plain_names).await.is_ok() {
@@ -52,7 +51,7 @@ impl Access {
     }
 }
 
-/// Parses the file of jeton 0.5.0, which contains `still` or a time in Unix seconds.
+/// Parses the file `plain-names-until`, which contains `still` or a time in Unix seconds.
 fn saved_time(saved: &[u8], now: UnixSeconds) -> Option<UnixSeconds> {
     match str::from_utf8(saved).ok()?.trim() {
         "still" => Some(now),

@@ -107,22 +107,23 @@ async fn knows_after_a_restart_that_older_devices_have_plain_names() {
     assert_eq!(node.block("mira").await.doubts, [""; 0]);
 }
 
-#[tokio::test]
-async fn the_upgrade_moves_the_end_of_plain_names_from_its_file_into_the_ledger() {
+#[tokio::test(start_paused = true)]
+async fn moves_the_end_of_plain_names_from_its_file_into_the_ledger() {
     let earlier = day(0).minus(9);
     for (saved, expected) in [
         ("still\n".to_owned(), Some(day(0))),
         (format!("{}\n", earlier.get()), Some(earlier)),
         ("damaged".to_owned(), None),
     ] {
-        let (site, dir) = (Site::before_upgrade(), tempfile::tempdir().unwrap());
+        let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
+        *site.ledger.cut_off.lock().unwrap() = Duration::from_secs(60);
         let (node, file) = (site.bare_node(), dir.path().join("plain-names-until"));
         fs::write(&file, saved).unwrap();
         let mut task = Box::pin(node.access.follow_common_names(dir.path()));
         run_until(&mut task, || node.access.last_plain_name() == expected).await;
         assert!(file.exists());
 
-        site.ledger.upgrade();
+        *site.ledger.cut_off.lock().unwrap() = Duration::ZERO;
         run_until(&mut task, || !file.exists()).await;
         assert_eq!(site.bare_node().access.last_plain_name(), expected);
     }

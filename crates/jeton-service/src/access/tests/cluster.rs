@@ -10,7 +10,7 @@ use jeton_ledger::raft::PeerAddress;
 use jeton_ledger::{Ledger as _, NodeId, RegistryChange};
 use jeton_openvpn::findings::UnnamedServer;
 use serde_json::json;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use super::blocks::requests;
 use super::site::{Site, TestNode, add_pki, run_until};
@@ -145,15 +145,13 @@ async fn a_server_on_a_member_without_settings_counts_at_each_node() {
 #[tokio::test]
 async fn a_member_that_is_down_is_a_doubt_unless_its_last_report_listed_no_server() {
     for (has_server, expected) in [(Some(false), Out), (Some(true), Unchecked), (None, Unchecked)] {
-        let site = Site::before_upgrade();
+        let site = Site::new();
         let ([first, second], [to_second, _]) = cluster(&site).await;
         if has_server == Some(true) {
             start_unnamed_server(&second, "b");
         }
         if has_server.is_some() {
-            let dir = tempfile::tempdir().unwrap();
-            let has_answered = || first.access.members.lock().has_answered(NodeId(2));
-            run_until(first.access.follow_members(dir.path()), has_answered).await;
+            first.block("mira").await;
         }
         to_second.is_down.store(true, Ordering::Relaxed);
         assert_eq!(first.block("mira").await.verdict, Some(expected), "{has_server:?}");
@@ -161,18 +159,14 @@ async fn a_member_that_is_down_is_a_doubt_unless_its_last_report_listed_no_serve
 }
 
 #[tokio::test]
-async fn the_report_of_a_member_outlasts_a_restart() {
-    let (site, dir) = (Site::before_upgrade(), tempfile::tempdir().unwrap());
-    let ([first, second], _lines) = cluster(&site).await;
-    let file = dir.path().join("members-without-server");
-    run_until(first.access.follow_members(dir.path()), || file.exists()).await;
-    assert_eq!(fs::read_to_string(&file).unwrap(), "0000000000000002\n");
-
-    let restarted = site.node().await;
-    line(&restarted, &second, 2).is_down.store(true, Ordering::Relaxed);
-    let has_answered = || restarted.access.members.lock().has_answered(NodeId(2));
-    run_until(restarted.access.follow_members(dir.path()), has_answered).await;
-    assert_eq!(restarted.block("mira").await.verdict, Some(Out));
+async fn a_member_that_the_stored_file_lists_is_no_doubt_while_it_is_down() {
+    let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
+    let ([first, _], [to_second, _]) = cluster(&site).await;
+    to_second.is_down.store(true, Ordering::Relaxed);
+    fs::write(dir.path().join("members-without-server"), "0000000000000002\n").unwrap();
+    let has_reported = || first.access.state().nodes().traits(NodeId(1)).is_some();
+    run_until(first.access.follow_members(dir.path()), has_reported).await;
+    assert_eq!(first.block("mira").await.verdict, Some(Out));
 }
 
 #[tokio::test]
@@ -188,14 +182,13 @@ async fn a_node_that_never_met_a_member_goes_by_its_report_in_the_ledger() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_the_upgrade_each_member_reports_its_server_and_the_file_goes() {
-    let (site, dir) = (Site::before_upgrade(), tempfile::tempdir().unwrap());
+async fn each_member_reports_its_server_and_then_the_stored_file_goes() {
+    let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
     let (node, file) = (site.bare_node(), dir.path().join("members-without-server"));
     line(&node, &site.bare_node(), 2);
+    fs::write(&file, "0000000000000002\n").unwrap();
     let mut task = Box::pin(node.access.follow_members(dir.path()));
-    run_until(&mut task, || file.exists()).await;
 
-    site.ledger.upgrade();
     let reported = || node.access.state().nodes().traits(NodeId(1)).map(|it| it.hosts_vpn);
     run_until(&mut task, || reported() == Some(false)).await;
     let servers = vec!["server.conf".into()];
@@ -265,28 +258,6 @@ async fn a_node_without_a_server_refers_to_the_member_that_has_one() {
         let people = node.access.view(ViewScope::Devices, ViewOf::All).await.unwrap();
         assert_eq!(people.server_node.as_deref(), expected);
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn asks_a_new_member_for_its_servers_each_second_and_a_known_one_every_ten() {
-    let (site, dir) = (Site::before_upgrade(), tempfile::tempdir().unwrap());
-    let ([first, second], [to_second, _]) = cluster(&site).await;
-    let file = dir.path().join("members-without-server");
-    fs::write(&file, "0000000000000009\n").unwrap();
-    let mut task = Box::pin(first.access.follow_members(dir.path()));
-    let mut saved_after = async |milliseconds| {
-        timeout(Duration::from_millis(milliseconds), &mut task).await.unwrap_err();
-        fs::read_to_string(&file).unwrap()
-    };
-
-    to_second.is_down.store(true, Ordering::Relaxed);
-    assert_eq!(saved_after(500).await, "");
-    to_second.is_down.store(false, Ordering::Relaxed);
-    assert_eq!(saved_after(1_000).await, "0000000000000002\n");
-    start_unnamed_server(&second, "b");
-    site.block("mira").await;
-    assert_eq!(saved_after(8_000).await, "0000000000000002\n");
-    assert_eq!(saved_after(1_000).await, "");
 }
 
 #[tokio::test]

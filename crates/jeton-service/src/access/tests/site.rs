@@ -17,7 +17,7 @@ use jeton_ledger::volatile::VolatileLedger;
 use jeton_ledger::{
     AccessChange, DeviceOrigin, DeviceRef, DeviceSpend, DownloadId, Issuance, Ledger, MemberList,
     Membership, MembershipFuture, NodeId, Note, Platform, PublicKeyHash, RegistryChange, RequestId,
-    ServerReport, StateVersion, TokenRecord,
+    ServerReport, TokenRecord,
 };
 use jeton_openvpn::findings::{Admissions, ServerAdmission};
 use jeton_openvpn::pki::reader::PkiPlaces;
@@ -151,13 +151,6 @@ impl Site {
     pub(crate) fn new() -> Self {
         let clock = Arc::new(ManualClock::at(day(0)));
         Self { ledger: Arc::new(VolatileLedger::new(day(0), clock.clone())), clock }
-    }
-
-    /// Returns a site whose ledger has the state version of jeton 0.5.0.
-    pub(super) fn before_upgrade() -> Self {
-        let clock = Arc::new(ManualClock::at(day(0)));
-        let ledger = VolatileLedger::with_version(day(0), clock.clone(), StateVersion::REGISTRY);
-        Self { ledger: Arc::new(ledger), clock }
     }
 
     pub(crate) fn redeemer(&self) -> Arc<Redeemer> {

@@ -7,9 +7,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::{
-    AccessChange, CLOCK_OFFSET_MAX, CrlDate, DownloadRules, Ledger, State, StateVersion,
-};
+use jeton_ledger::{AccessChange, CLOCK_OFFSET_MAX, CrlDate, DownloadRules, Ledger, State};
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
@@ -118,9 +116,8 @@ impl CrlCache {
 
     /// Returns the date of the next CRL, the time at which the state was read, and that state.
     ///
-    /// If the ledger takes no date, as on a full disk or beside an older jeton, the CRL is still
-    /// dated after this node's last, `untaken` date. A server that has a later CRL sends it for
-    /// adoption.
+    /// If the ledger takes no date, as on a full disk, the CRL is still dated after this node's last,
+    /// `untaken` date. A server that has a later CRL sends it for adoption.
     async fn take_date(&self, untaken: Option<UnixSeconds>) -> (UnixSeconds, Instant, State) {
         let by = self.ledger.status().node_id;
         let mut attempts = 1;
@@ -130,20 +127,15 @@ impl CrlCache {
                 CrlDate { date: untaken.into_iter().fold(taken.date, UnixSeconds::max), ..taken }
             };
             let mut state = self.ledger.copy().state;
-            // Older issuers date by their clocks alone.
-            let is_old = state.version() < StateVersion::ACCESS_CHANGES;
-            if is_old && !state.download_rules().is_empty() || self.time().must_wait(last(&state)) {
+            if self.time().must_wait(last(&state)) {
                 sleep(SECOND).await;
                 state = self.ledger.copy().state;
             }
 
             let next = self.time().next_date(last(&state));
             let take = AccessChange::DateCrl { last: state.access().list().date, next, by };
-            let is_applied = !is_old
-                && matches!(
-                    timeout(AGREED_WITHIN, self.ledger.change_access(take)).await,
-                    Ok(Ok(()))
-                );
+            let is_applied =
+                matches!(timeout(AGREED_WITHIN, self.ledger.change_access(take)).await, Ok(Ok(())));
 
             let made = Instant::now();
             let state = self.ledger.copy().state;

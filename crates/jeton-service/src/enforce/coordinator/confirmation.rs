@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::{RevocationPosition, ServerName, ServerReport, State, StateVersion, Unready};
+use jeton_ledger::{RevocationPosition, ServerName, ServerReport, State, Unready};
 use tokio::time::Instant;
 
 use super::machines::{machine_and_file, servers_on_machine};
@@ -36,7 +36,7 @@ impl Coordinator {
 
         let mut confirmation = ServerConfirmation::default();
         for (name, report) in self.expected_servers(&state) {
-            confirmation.servers.push(self.server_info(&state, &name, report, (first, last)));
+            confirmation.servers.push(self.server_info(&name, report, (first, last)));
         }
         for (path, file) in self.files.lock().iter() {
             confirmation.files.extend(judge_file(path.clone(), file, last));
@@ -102,7 +102,6 @@ impl Coordinator {
 
     pub(super) fn server_info(
         &self,
-        state: &State,
         name: &ServerName,
         report: Option<&ServerReport>,
         range: RevokedRange,
@@ -111,11 +110,7 @@ impl Coordinator {
             .map(|stored| ServerReport { at: self.reported_at(name, stored), ..stored.clone() });
         let mut info = judge(name.to_string(), report.as_ref(), range, self.ledger.now());
         info.label = self.label(name).to_owned();
-        if state.version() < StateVersion::ACCESS_CHANGES {
-            info.cause =
-                Some("a node with an older jeton keeps servers from confirming".to_owned());
-            info.remedy = Some("finish the upgrade".to_owned());
-        } else if matches!(info.state, ServerState::Pending | ServerState::Silent)
+        if matches!(info.state, ServerState::Pending | ServerState::Silent)
             && let Err(Unready::Disk(fault)) = self.ledger.status().ready
         {
             let cause = format!("jeton cannot store the server's report, because {fault}");

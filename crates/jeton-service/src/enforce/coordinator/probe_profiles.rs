@@ -6,7 +6,7 @@
 use jeton_core::profile::{Download, DownloadName, Profile, UseNumber};
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
-use jeton_ledger::{AccessChange, StateVersion};
+use jeton_ledger::AccessChange;
 use jeton_openvpn::probe::{ProbeProfiles, remotes};
 use zeroize::Zeroizing;
 
@@ -83,9 +83,6 @@ impl Coordinator {
     }
 
     fn base_profile(&self) -> Result<BaseProfile, String> {
-        if self.ledger.copy().state.version() < StateVersion::REGISTRY {
-            return Err("test devices need all nodes to be upgraded".to_owned());
-        }
         if self.ledger.status().clock_fault.is_some() {
             return Err("jeton makes no test device while its clock may be wrong".to_owned());
         }

@@ -98,7 +98,7 @@ impl Coordinator {
         let position = state.access().position();
         let mut servers = Vec::new();
         for (name, report) in self.expected_servers(&state) {
-            let server = self.server_info(&state, &name, report, (position, position));
+            let server = self.server_info(&name, report, (position, position));
             servers.push((server, report.and_then(parse_facts).unwrap_or_default()));
         }
         servers

@@ -334,6 +334,9 @@ const fn enforcement_status(error: &EnforcementError) -> StatusCode {
     }
 }
 
+const UPGRADE_MEMBERS: &str =
+    "upgrade or remove the older members that `jeton cluster status` lists";
+
 const fn ledger_code_and_hint(error: &LedgerError) -> (&'static str, &'static str) {
     match error {
         LedgerError::OutcomeUnknown(_) => {
@@ -346,6 +349,9 @@ const fn ledger_code_and_hint(error: &LedgerError) -> (&'static str, &'static st
         ),
         LedgerError::Unavailable(Unavailable::Unready(Unready::RolledBack)) => {
             ("ledger_unavailable", "run `jeton ledger restore` on jeton's machine")
+        }
+        LedgerError::Unavailable(Unavailable::Unready(Unready::OldStateVersion(_))) => {
+            ("ledger_unavailable", UPGRADE_MEMBERS)
         }
         LedgerError::Overloaded | LedgerError::Unavailable(_) => (
             "ledger_unavailable",
@@ -396,9 +402,7 @@ const fn membership_code_and_hint(error: &MembershipError) -> (&'static str, &'s
         MembershipError::IsEphemeral(_) => {
             ("is_ephemeral", "choose a learner that keeps its ledger; see `jeton cluster status`")
         }
-        MembershipError::OldMember => {
-            ("old_member", "upgrade or remove the older members that `jeton cluster status` lists")
-        }
+        MembershipError::OldMember => ("old_member", UPGRADE_MEMBERS),
         MembershipError::Silent(_) => {
             ("silent", "check that it is running, that its address is right, and its disk")
         }

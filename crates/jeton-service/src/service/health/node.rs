@@ -26,6 +26,8 @@ const CLOCK_WRONG: &str = "clock-wrong";
 
 const RESTORE_LEDGER: &str =
     "run `jeton ledger restore`, and then send new links. Until then, blocks and revocations work";
+const FINISH_UPGRADE: &str = "upgrade and start every member, or remove one that is gone with \
+    `jeton cluster remove`; `jeton cluster status` shows their versions";
 const START_VOTERS: &str = "start the voters that are down, and check the network between them";
 
 fn fault(name: &'static str, cause: impl Into<String>, remedy: impl Into<String>) -> Problem {
@@ -71,6 +73,7 @@ fn readiness(status: &LedgerStatus) -> Option<Problem> {
             ("node-refused", "`jeton cluster status` on another node shows the others")
         }
         Unready::NoLeader(_) | Unready::Stale(_) => (NO_MAJORITY, START_VOTERS),
+        Unready::OldStateVersion(_) => ("upgrade-unfinished", FINISH_UPGRADE),
         Unready::RolledBack => ("ledger-rolled-back", RESTORE_LEDGER),
         Unready::Clock(wrong) => return Some(clock(*wrong)),
     };
@@ -350,6 +353,7 @@ mod tests {
             (Err(Unready::Disk(full)), Some(full), None, DISK_FAULT, full.remedy()),
             (Err(Unready::Disk(full)), None, None, DISK_FAULT, full.remedy()),
             (Err(Unready::RolledBack), None, None, "ledger-rolled-back", RESTORE_LEDGER),
+            (Err(Unready::OldStateVersion(vec![])), None, None, "upgrade-unfinished", "remove"),
             (Err(Unready::Doubtful), None, None, "node-refused", "on another node"),
             (Err(Unready::Clock(clock)), None, Some(clock), CLOCK_WRONG, "trust-clock"),
             (status(11, None).ready, None, None, NO_MAJORITY, START_VOTERS),

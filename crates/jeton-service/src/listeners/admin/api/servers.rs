@@ -7,7 +7,7 @@ use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_core::os::random;
 use jeton_core::token::AdminRole;
-use jeton_ledger::{AccessChange, RegistryChange, RevocationPosition, StateVersion};
+use jeton_ledger::{AccessChange, RegistryChange, RevocationPosition};
 use zeroize::Zeroizing;
 
 use super::body::RequestBody;
@@ -83,12 +83,6 @@ pub(super) async fn add(
     let operator = operator.changing(AccessEvent::credential(server.clone(), Some(&stored)));
 
     let add = |node: Changeable| async move {
-        if node.ledger.copy().state.version() < StateVersion::REGISTRY {
-            return node
-                .ledger
-                .change_access(AccessChange::Report { server, report: stored.to_report() })
-                .await;
-        }
         node.ledger
             .register(vec![RegistryChange::AddMachine { name: server, credential: stored }])
             .await

@@ -29,8 +29,6 @@ pub(super) struct Deployment {
     /// This machine's host name, which `/etc/hosts` often maps to a loopback address.
     pub(super) hostname: Hostname,
     pub(super) has_other_nodes: bool,
-    /// Whether a node may answer that is too old to identify its ledger.
-    pub(super) may_have_old_nodes: bool,
     /// Whether an earlier check has found this ledger at the URL.
     pub(super) has_answered: bool,
 }
@@ -119,9 +117,6 @@ impl Deployment {
                 let why = format!("{url} leads to a jeton with another ledger, at {address}");
                 let remedy = "point DNS and any proxy to this service, or correct `public_url`";
                 return LinkOutcome::dead(LINKS_UNREACHABLE, why, remedy);
-            }
-            UrlAnswer::Stranger(..500) if self.may_have_old_nodes => {
-                return LinkOutcome::unchecked("a node may still run an older release");
             }
             // A proxy may admit only the recipients' networks, or limit this machine's rate.
             UrlAnswer::Stranger(status) => (

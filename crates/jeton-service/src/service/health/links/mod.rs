@@ -20,7 +20,6 @@ use std::path::Path;
 use jeton_core::problem::Problem;
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
-use jeton_ledger::StateVersion;
 use jeton_openvpn::probe::Hostname;
 use tokio::time::Instant;
 
@@ -73,16 +72,13 @@ impl PublicEndpoint {
             has_other_nodes,
             is_container: observe::is_container(),
             hostname: Hostname::of_this_machine(),
-            may_have_old_nodes: false,
             has_answered: false,
         }
     }
 }
 
 fn check_url(deployment: &Deployment, ledger_mark: Option<&str>, now: UnixSeconds) -> LinkOutcome {
-    // jeton 0.5.0 would count the check as a refused link.
-    let path = if deployment.may_have_old_nodes { "/healthz" } else { CHECK_PATH };
-    decide::decide(deployment, &observe::observe(&deployment.url, path, ledger_mark, now))
+    decide::decide(deployment, &observe::observe(&deployment.url, CHECK_PATH, ledger_mark, now))
 }
 
 impl Service {
@@ -122,10 +118,7 @@ impl Service {
             has_tls: self.certificate.is_some(),
             has_other_nodes,
         };
-        let may_have_old_nodes =
-            has_other_nodes && self.ledger.copy().state.version() < StateVersion::NODES;
-        let deployment =
-            Deployment { may_have_old_nodes, has_answered, ..endpoint.into_deployment() };
+        let deployment = Deployment { has_answered, ..endpoint.into_deployment() };
         let (mark, now) = (target.ledger_mark.clone(), self.now());
         let checked = on_own_thread(move || check_url(&deployment, Some(&mark), now));
         checked.await.unwrap_or_else(|error| LinkOutcome::unchecked(error.to_string()))

@@ -28,7 +28,6 @@ fn listening(listen: &str) -> Deployment {
         is_container: false,
         hostname: Hostname::new("gateway"),
         has_other_nodes: false,
-        may_have_old_nodes: false,
         has_answered: false,
     }
 }
@@ -43,10 +42,6 @@ fn forwarded() -> Deployment {
 
 fn proxied() -> Deployment {
     Deployment { has_tls: false, ..listening("127.0.0.1:8080") }
-}
-
-fn upgrading() -> Deployment {
-    Deployment { may_have_old_nodes: true, ..proxied() }
 }
 
 fn localhost(is_container: bool) -> Deployment {
@@ -79,7 +74,6 @@ fn a_url_that_evidently_does_not_lead_to_jeton_is_an_error() {
         ("a site that answers everything", proxied(), OWN, Stranger(200)),
         ("a redirect", proxied(), OWN, Stranger(302)),
         ("the wrong upstream", proxied(), OWN, Stranger(502)),
-        ("the same during an upgrade", upgrading(), OWN, Stranger(502)),
         ("no X-Forwarded-For", proxied(), OTHER, NO_CLIENT),
         ("the wrong port", forwarded(), OWN, Missing(Refused)),
         ("the same on loopback", localhost(false), "127.0.0.1", Missing(Refused)),
@@ -123,7 +117,6 @@ fn a_healthy_layout_has_no_problem() {
         ("a tunnel to a cluster", trial, "127.0.0.1", Missing(Refused), Unchecked),
         ("the machine's own name", named, "127.0.0.1", Missing(Refused), Unchecked),
         ("an allow list", proxied(), OWN, Stranger(403), Unchecked),
-        ("an older node", upgrading(), OWN, Stranger(200), Unchecked),
     ] {
         assert_eq!(outcome(&deployment, &[(address, answer)]), (expected, ""), "{layout}");
     }
@@ -140,7 +133,6 @@ fn a_url_that_has_answered_before_and_has_stopped_is_a_warning() {
         (direct(), vec![], stopped),
         (direct(), vec![(OTHER, Missing(TimedOut)), (OWN, jeton(None))], (Working, "")),
         (proxied(), vec![(OWN, Missing(Refused))], (Dead, LINKS_UNREACHABLE)),
-        (upgrading(), vec![(OTHER, Stranger(200))], (Unchecked, "")),
     ] {
         assert_eq!(outcome(&Deployment { has_answered: true, ..deployment }, &answers), expected);
     }
