@@ -12,6 +12,8 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
+use crate::text::encoding;
+
 /// The most bytes of a line outside of a block, with its line end (`OPTION_LINE_SIZE` - 1).
 const LINE_LEN_MAX: usize = 255;
 
@@ -146,7 +148,8 @@ pub fn key_direction(options: &[ConfigOption]) -> Option<&str> {
     })
 }
 
-fn each_option(
+/// Parses each option of `text` only when it is asked for, so that the caller can stop at a limit.
+pub(super) fn each_option(
     text: &[u8],
     file: &Path,
 ) -> impl Iterator<Item = Result<ConfigOption, RefusedLine>> {
@@ -155,8 +158,7 @@ fn each_option(
         loop {
             let (line, number) = lines.next()?;
             let place = ConfigLine { file: file.to_owned(), line: number };
-            let following = lines.by_ref().map(|(line, _)| line);
-            if let Some(result) = parse_option(line, place, following).transpose() {
+            if let Some(result) = parse_option(line, place, &mut lines).transpose() {
                 return Some(result);
             }
         }
@@ -168,14 +170,14 @@ fn each_option(
 fn parse_option<'a>(
     mut line: &[u8],
     place: ConfigLine,
-    following: impl Iterator<Item = &'a [u8]>,
+    following: &mut (impl Iterator<Item = (&'a [u8], usize)> + Clone),
 ) -> Result<Option<ConfigOption>, RefusedLine> {
     let refused = |what: &str| RefusedLine { place: place.clone(), what: what.to_owned() };
     if line.len() > LINE_LEN_MAX {
         return Err(refused("is longer than the 255 bytes that OpenVPN reads"));
     }
     if place.line == 1 {
-        line = line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(line);
+        line = encoding::without_bom(line);
     }
 
     let mut words = split_words(line).map_err(refused)?;
@@ -202,24 +204,24 @@ fn parse_option<'a>(
 }
 
 /// Returns the lines before the end tag, which may be indented and followed by anything.
-fn block<'a>(tag: &str, lines: impl Iterator<Item = &'a [u8]>) -> Option<Zeroizing<String>> {
+fn block<'a>(
+    tag: &str,
+    lines: &mut (impl Iterator<Item = (&'a [u8], usize)> + Clone),
+) -> Option<Zeroizing<String>> {
     let end = format!("</{tag}>");
-    let mut body: Vec<&[u8]> = Vec::new();
-    for line in lines {
+    let body = lines.clone().map(|(line, _)| line);
+    let body = body.take(lines.position(|(line, _)| {
         let indent = line.iter().take_while(|byte| is_space(**byte)).count();
-        if line.get(indent..).is_some_and(|rest| rest.starts_with(end.as_bytes())) {
-            // Reserved up front, because a reallocation would leave an unwiped copy of a key.
-            let len = body.iter().map(|line| line.len() + 1).sum();
-            let mut text = Zeroizing::new(String::with_capacity(len));
-            for line in body {
-                text.push_str(String::from_utf8_lossy(line).trim_end_matches(['\r', '\n']));
-                text.push('\n');
-            }
-            return Some(text);
-        }
-        body.push(line);
+        line.get(indent..).is_some_and(|rest| rest.starts_with(end.as_bytes()))
+    })?);
+
+    // Reserved up front, because a reallocation would leave an unwiped copy of a key.
+    let mut text = Zeroizing::new(String::with_capacity(body.clone().map(<[u8]>::len).sum()));
+    for line in body {
+        text.push_str(String::from_utf8_lossy(line).trim_end_matches(['\r', '\n']));
+        text.push('\n');
     }
-    None
+    Some(text)
 }
 
 /// Where in a line a byte is.
