@@ -20,7 +20,7 @@ use zeroize::Zeroizing;
 use crate::text::encoding;
 use crate::token::{SigningKey, VerifyingKey};
 use crate::x509::KeyKind;
-use crate::x509::pem_text::{self, Pem};
+use crate::x509::pem::{self, Pem};
 
 use super::encryption::{self, Encryption};
 use super::{KeyFileError, traditional};
@@ -105,7 +105,7 @@ pub fn decode_any_private(
 
 /// Returns the one block of `text` that has a private key.
 fn only_private_key(text: &str) -> Result<Pem<'_>, KeyFileError> {
-    let blocks = pem_text::blocks(text);
+    let blocks = pem::blocks(text);
     if text.matches("-----BEGIN ").count() > blocks.len() {
         return Err(KeyFileError::DamagedBlock);
     }

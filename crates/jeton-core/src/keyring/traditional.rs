@@ -12,6 +12,7 @@
 use aes::{Aes128, Aes192, Aes256};
 use cbc::cipher::block_padding::Pkcs7;
 use cbc::cipher::{BlockCipherDecrypt, BlockModeDecrypt as _, KeyInit, KeyIvInit as _};
+use data_encoding::HEXUPPER_PERMISSIVE;
 use des::{Des, TdesEde3};
 use md5::{Digest as _, Md5};
 use pkcs8::der::Decode as _;
@@ -19,7 +20,7 @@ use pkcs8::der::asn1::AnyRef;
 use zeroize::Zeroizing;
 
 use super::KeyFileError;
-use crate::x509::pem_text::Pem;
+use crate::x509::pem::Pem;
 
 /// How many bytes at the start of the initialization vector are the salt.
 const SALT_LEN: usize = 8;
@@ -34,7 +35,8 @@ pub(super) fn decrypt(
 ) -> Result<Zeroizing<Vec<u8>>, KeyFileError> {
     let header = block.header("DEK-Info").ok_or(KeyFileError::Malformed)?;
     let (cipher, iv) = header.split_once(',').ok_or(KeyFileError::Malformed)?;
-    let iv = parse_iv(iv.trim()).ok_or(KeyFileError::Malformed)?;
+    let iv =
+        HEXUPPER_PERMISSIVE.decode(iv.trim().as_bytes()).map_err(|_| KeyFileError::Malformed)?;
     let mut key = block.decode().ok_or(KeyFileError::Malformed)?;
 
     match cipher.to_ascii_uppercase().as_str() {
@@ -84,15 +86,6 @@ fn derive_key(passphrase: &str, salt: [u8; SALT_LEN], len: usize) -> Zeroizing<V
     }
     key.truncate(len);
     key
-}
-
-/// Parses the hex digits of an initialization vector of 8 or 16 bytes.
-fn parse_iv(digits: &str) -> Option<Vec<u8>> {
-    match digits.len() {
-        16 => Some(u64::from_str_radix(digits, 16).ok()?.to_be_bytes().to_vec()),
-        32 => Some(u128::from_str_radix(digits, 16).ok()?.to_be_bytes().to_vec()),
-        _ => None,
-    }
 }
 
 /// Shows `name` only if it looks like the name of a cipher. In a damaged file it could be anything.

@@ -9,7 +9,7 @@ use ed25519_dalek::SigningKey;
 use super::ProfileError;
 use super::serial::Serial;
 use crate::token::{UnixSeconds, UserName};
-use crate::x509::pem_text::{self, Pem};
+use crate::x509::pem::{self, Pem};
 use crate::x509::{self, CLIENT_AUTH, name};
 
 /// The fields of a certificate that decide whether its profile is delivered.
@@ -39,7 +39,7 @@ impl Certificate {
     /// [`ProfileError::NoPem`] if there is no certificate, [`ProfileError::Certificate`] if it is
     /// damaged.
     pub(super) fn first_in(text: &str, path: &Path) -> Result<Self, ProfileError> {
-        let first = pem_text::blocks(text).into_iter().find(|pem| pem.label == "CERTIFICATE");
+        let first = pem::blocks(text).into_iter().find(|pem| pem.label == "CERTIFICATE");
         let first = first
             .ok_or_else(|| ProfileError::NoPem { path: path.to_owned(), what: "certificate" })?;
         let Some(Ok(parsed)) = x509::Certificate::parse_pem(first.text.as_bytes()).next() else {
@@ -72,7 +72,7 @@ impl Certificate {
     /// Returns `false` if the private key in `text` belongs to another certificate. A key that is
     /// encrypted or of an unknown form passes.
     pub(super) fn may_be_of(&self, text: &str) -> bool {
-        let keys = pem_text::blocks(text);
+        let keys = pem::blocks(text);
         let key = keys.iter().find(|pem| pem.is_private_key() && !pem.is_encrypted());
         let Some(key) = key.and_then(Pem::decode) else { return true };
 

@@ -85,7 +85,7 @@ use zeroize::Zeroizing;
 use self::download::CertificateTerms;
 use self::tls_crypt_v2::ServerKey;
 use crate::token::{ProfileKind, UnixSeconds, UserName};
-use crate::x509::{self, pem_text as pem};
+use crate::x509::{self, pem};
 
 pub use check::check_all;
 #[doc(hidden)]

@@ -16,7 +16,6 @@ pub mod openssl;
 #[cfg(feature = "program")]
 pub mod params;
 pub mod pem;
-pub(crate) mod pem_text;
 mod pki_serial;
 mod secret_keys;
 #[cfg(feature = "program")]
@@ -37,7 +36,7 @@ pub use self::key::KeyCurve;
 pub(crate) use self::key::KeyKind;
 #[cfg(feature = "program")]
 pub use self::name_hash::name_hash;
-pub use self::pem_text::blocks_labeled;
+pub use self::pem::blocks_labeled;
 pub use self::pki_serial::{PkiDevice, PkiSerial, PkiSerialError};
 pub use self::secret_keys::{KeySearch, SecretKind};
 #[cfg(feature = "program")]

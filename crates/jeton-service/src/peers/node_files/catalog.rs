@@ -109,7 +109,7 @@ impl NodeFile {
             FilePart::PrivateKey => |label| label.ends_with("PRIVATE KEY"),
         };
         let text = Zeroizing::new(String::from_utf8_lossy(&bytes).into_owned());
-        let blocks = x509::blocks_labeled(text.trim_start_matches('\u{feff}'), is_wanted);
+        let blocks = x509::blocks_labeled(&text, is_wanted);
         Zeroizing::new(blocks.as_bytes().to_vec())
     }
 
