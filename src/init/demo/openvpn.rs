@@ -1,10 +1,9 @@
 //! The OpenVPN files of the demo: the server configuration, the client template, and the key they
 //! share.
 
-use std::fmt::Write as _;
-
 use jeton_core::failure::Failure;
 use jeton_core::os::random;
+use jeton_core::text::hex;
 use zeroize::Zeroizing;
 
 use crate::init::staging::Staging;
@@ -24,11 +23,7 @@ fn static_key() -> Result<Zeroizing<String>, Failure> {
     text.push_str("#\n# 2048 bit OpenVPN static key\n#\n");
     text.push_str("-----BEGIN OpenVPN Static key V1-----\n");
     for line in bits.chunks(16) {
-        for byte in line {
-            // Writing to a string cannot fail.
-            let _ = write!(text, "{byte:02x}");
-        }
-        text.push('\n');
+        text.extend([Zeroizing::new(hex::lower(line)).as_str(), "\n"]);
     }
     text.push_str("-----END OpenVPN Static key V1-----\n");
     Ok(text)

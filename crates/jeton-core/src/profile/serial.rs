@@ -20,8 +20,8 @@ impl Serial {
 
     /// Returns the number in big-endian order, without leading zeros.
     pub(super) fn to_bytes(&self) -> Vec<u8> {
-        let byte = |digits| u8::from_str_radix(str::from_utf8(digits).ok()?, 16).ok();
-        self.0.as_bytes().rchunks(2).rev().filter_map(byte).collect()
+        // Zero has no digits, and so no bytes.
+        hex::parse_number(&self.0).unwrap_or_default()
     }
 
     /// Takes the content octets of a DER integer.

@@ -27,7 +27,7 @@ impl FromStr for KeyId {
     type Err = KeyIdError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        hex4(text).map(Self).ok_or(KeyIdError)
+        hex::parse_lower(text).map(Self).ok_or(KeyIdError)
     }
 }
 
@@ -35,15 +35,6 @@ impl FromStr for KeyId {
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
 #[error("a key id is written as 8 hex digits in lower case, such as 3f2a9c01")]
 pub struct KeyIdError;
-
-/// Reads exactly eight lower-case hex digits.
-pub(super) fn hex4(text: &str) -> Option<[u8; 4]> {
-    let is_digit = |byte: &u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
-    if text.len() != 8 || !text.as_bytes().iter().all(is_digit) {
-        return None;
-    }
-    u32::from_str_radix(text, 16).ok().map(u32::to_be_bytes)
-}
 
 /// What a key is trusted to sign. A key has exactly one purpose.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]

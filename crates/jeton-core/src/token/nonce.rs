@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::KeyId;
-use super::key::hex4;
 use super::text_form::text_form;
+use crate::text::hex;
 
 /// The first four bytes of a nonce. All tokens of a mint run share them, so that one revocation
 /// covers the whole run. Written as 8 hex digits.
@@ -27,7 +27,7 @@ impl FromStr for Batch {
     type Err = NonceError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        hex4(text).map(Self).ok_or(NonceError::Batch)
+        hex::parse_lower(text).map(Self).ok_or(NonceError::Batch)
     }
 }
 

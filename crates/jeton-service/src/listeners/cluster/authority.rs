@@ -253,16 +253,7 @@ impl FromStr for AuthorityFingerprint {
     type Err = AuthorityError;
 
     fn from_str(text: &str) -> Result<Self, AuthorityError> {
-        let mut bytes = [0; 32];
-        let pairs = text.as_bytes().chunks(2);
-        if text.len() != 64 || !text.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f')) {
-            return Err(AuthorityError::Damaged);
-        }
-        for (byte, pair) in bytes.iter_mut().zip(pairs) {
-            let pair = std::str::from_utf8(pair).map_err(|_| AuthorityError::Damaged)?;
-            *byte = u8::from_str_radix(pair, 16).map_err(|_| AuthorityError::Damaged)?;
-        }
-        Ok(Self(bytes))
+        hex::parse_lower(text).map(Self).ok_or(AuthorityError::Damaged)
     }
 }
 

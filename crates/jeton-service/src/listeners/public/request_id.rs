@@ -7,6 +7,7 @@ use std::fmt::Debug;
 use std::io;
 
 use jeton_core::os::random;
+use jeton_core::text::hex;
 use jeton_ledger::RequestId;
 
 /// A source of request ids. Each id must be new: the ledger takes two requests with the same id for
@@ -32,12 +33,10 @@ impl RequestIds for RandomRequestIds {
 
 /// Reads what [`to_hex`] wrote.
 pub(super) fn from_hex(text: &str) -> Option<RequestId> {
-    let is_hex = text.len() == 32 && text.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
-    let id = is_hex.then(|| u128::from_str_radix(text, 16).ok()).flatten()?;
-    Some(RequestId(id.to_be_bytes()))
+    hex::parse_lower(text).map(RequestId)
 }
 
 /// Returns a request id as 32 hexadecimal digits.
 pub(super) fn to_hex(id: RequestId) -> String {
-    format!("{:032x}", u128::from_be_bytes(id.0))
+    hex::lower(&id.0)
 }
