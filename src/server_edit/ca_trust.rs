@@ -55,12 +55,11 @@ impl TrustPlan {
     ) -> Result<Self, Failure> {
         let file = if file.is_dir() { ca_certificate_file(file) } else { file.to_owned() };
         let unreadable = Failure::cannot("read", &file, "name the certificate of a CA");
-        let bytes = input::bytes(&file, input::KEY_MAX).map_err(unreadable)?;
-        let converted = encoding::from_utf16(&bytes);
-        let text = converted.as_ref().map_or(bytes.as_slice(), |text| text.as_bytes());
+        let bytes = input::bytes(&file, input::KEY_MAX);
+        let bytes = bytes.and_then(|bytes| Ok(encoding::to_utf8(&bytes)?)).map_err(unreadable)?;
         let certificates = match Certificate::from_der(&bytes) {
             Ok(only) => vec![only],
-            Err(_) => Certificate::parse_pem(text).collect::<Result<_, _>>().unwrap_or_default(),
+            Err(_) => Certificate::parse_pem(&bytes).collect::<Result<_, _>>().unwrap_or_default(),
         };
         Self::new(&chain_of_first(&certificates, &file, now)?, own, servers, now)
     }

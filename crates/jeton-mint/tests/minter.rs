@@ -141,6 +141,34 @@ fn an_encrypted_key_needs_its_passphrase_in_any_encoding() {
 }
 
 #[test]
+fn names_utf16_without_a_byte_order_mark() {
+    let unmarked = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+    let laptop = Laptop::empty();
+    jeton_core::os::durable::write_new(&laptop.path("secret"), 0o600, b"tea\n").unwrap();
+    laptop.succeeds("keygen laptop.pem --passphrase-file secret");
+
+    fs::write(laptop.path("secret"), unmarked("tea\n")).unwrap();
+    laptop.fails(&format!("{MINT} --passphrase-file secret"), "UTF-16");
+    laptop.fails("keygen other.pem --passphrase-file secret", "UTF-16");
+
+    fs::write(laptop.path("laptop.pem"), unmarked(&laptop.read("laptop.pem"))).unwrap();
+    laptop.fails(MINT, "UTF-16");
+}
+
+#[test]
+fn a_key_that_was_encrypted_with_nuls_still_opens() {
+    let laptop = Laptop::with_key();
+    let key = jeton_core::keyring::decode_private(&laptop.read("laptop.pem"), None).unwrap();
+    let passphrase = "t\0e\0a\0";
+    let encryption = jeton_core::keyring::Encryption { passphrase, salt: [1; 16], iv: [2; 16] };
+    let encrypted = jeton_core::keyring::encode_private(&key, Some(&encryption));
+    fs::write(laptop.path("laptop.pem"), encrypted).unwrap();
+    jeton_core::os::durable::write_new(&laptop.path("secret"), 0o600, passphrase.as_bytes())
+        .unwrap();
+    assert_eq!(laptop.claims("--passphrase-file secret").user.as_str(), "alice");
+}
+
+#[test]
 fn names_the_cause_of_a_mistake() {
     let laptop = Laptop::with_key();
     laptop.succeeds("keygen other.pem");

@@ -256,6 +256,7 @@ class Lists(Case):
         for parts in [
             {"xl/sharedStrings.xml": b" " * (65 << 20)},
             strings | sheet('<row><c t="s"><v>0</v></c></row>' * 2_000),
+            {"xl/sharedStrings.xml": f"<sst>{'<si/>' * 2_000_001}</sst>"},
             {"xl/styles.xml": f"<styleSheet><cellXfs>{'<xf/>' * 200_000}</cellXfs></styleSheet>"},
             sheet("".join(cell(f"XFD{row}", 1) for row in range(1, 5_000))),
         ]:
@@ -269,8 +270,8 @@ class Lists(Case):
     def test_an_endless_table_is_refused_by_a_limit(self):
         mint = shlex.join(map(str, [JETON, "mint", "--config", self.world.config, "--csv", "-"]))
         for source, words in {
-            "yes | tr -d '\\n'": "line 1 is longer than the limit of 8 MiB",
-            "yes": "more lines than the limit",
+            "yes | tr -d '\\n' | head -c 9M": "line 1 is longer than the limit of 8 MiB",
+            "yes | head -c 3M": "more lines than the limit",
             f"yes {'a' * 999}": "limit of 64 MiB",
             "yes , | head -20000 | tr -d '\\n'": "more cells than the limit",
         }.items():

@@ -67,7 +67,9 @@ fn hint(error: &KeyringError) -> String {
             "`jeton init` creates the directories and first keys; for a node that joined, copy them \
              from another machine; [keys] in the configuration names the directories"
         }
-        KeyringError::Io { .. } => "check the disk and the permissions",
+        KeyringError::Io { source, .. } => {
+            crate::os::input::remedy(source).unwrap_or("check the disk and the permissions")
+        }
         KeyringError::Exposed { .. } | KeyringError::Writable { .. } => {
             "find out who could have read or changed it; after a theft, make a new key and revoke this one"
         }

@@ -163,9 +163,14 @@ fn check_writable(path: &Path, file: &Metadata) -> Result<(), KeyringError> {
 /// and the UTF-16 that PowerShell's `>` writes.
 #[doc(hidden)]
 pub fn file_text(path: &Path, bytes: &[u8]) -> Result<Zeroizing<String>, KeyringError> {
-    let converted = encoding::from_utf16(bytes);
-    let bytes = converted.as_ref().map_or(bytes, |text| text.as_bytes());
-    encoding::decode(bytes).map_err(|_| bad_file(path, KeyFileError::Pem))
+    encoding::to_utf8(bytes).and_then(|utf8| encoding::decode(&utf8)).map_err(|error| {
+        // Other bytes than text are more likely a key in another format than in another encoding.
+        if matches!(error, EncodingError::NotUtf8 { .. }) {
+            bad_file(path, KeyFileError::Pem)
+        } else {
+            io_error("read", path)(error.into())
+        }
+    })
 }
 
 fn bad_file(path: &Path, source: KeyFileError) -> KeyringError {

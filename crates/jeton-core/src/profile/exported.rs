@@ -84,8 +84,7 @@ impl ExportedProfile {
     ///
     /// [`ProfileError`] if the encoding or the certificate is invalid.
     pub fn parse(bytes: &[u8], path: &Path) -> Result<Self, ProfileError> {
-        let converted = encoding::from_utf16(bytes).filter(|text| text.starts_with('\u{feff}'));
-        let text = file::normalize(converted.as_ref().map_or(bytes, |text| text.as_bytes()));
+        let text = encoding::to_utf8(bytes).and_then(|utf8| file::normalize(&utf8));
         Self::from_text(text.map_err(|error| file::wrong_encoding(path, error))?, path)
     }
 

@@ -3,6 +3,7 @@
 
 use std::io;
 
+use encoding_rs::{DecoderResult, Encoding, UTF_8};
 use thiserror::Error;
 use zeroize::Zeroizing;
 
@@ -21,6 +22,9 @@ pub enum EncodingError {
     /// The text is UTF-16, as Windows PowerShell writes it.
     #[error("the text is UTF-16, from line 1 on: save it as UTF-8")]
     Utf16,
+    /// The text has the byte order mark of UTF-16, but an odd length or an unpaired surrogate.
+    #[error("the text begins like UTF-16, but is not valid UTF-16")]
+    InvalidUtf16,
     /// The text is RTF, as TextEdit writes it.
     #[error("the text is rich text (RTF): save it as plain text in UTF-8")]
     RichText,
@@ -41,6 +45,7 @@ impl EncodingError {
                 "choose UTF-8 under `Save as`, or convert it: iconv -f WINDOWS-1252 -t UTF-8"
             }
             Self::Utf16 => "choose UTF-8 under `Save as`, or convert it: iconv -f UTF-16 -t UTF-8",
+            Self::InvalidUtf16 => "copy the file again, or save it as UTF-8",
             Self::RichText => "in TextEdit, choose Format, Make Plain Text",
             Self::Der => {
                 "`openssl x509`, `openssl crl` and `openssl pkey` convert with `-inform DER`; \
@@ -57,6 +62,28 @@ impl From<EncodingError> for io::Error {
     fn from(error: EncodingError) -> Self {
         Self::new(io::ErrorKind::InvalidData, error)
     }
+}
+
+/// Converts `bytes` to UTF-8 if their byte order mark says that they are UTF-16, as the `>` of
+/// Windows PowerShell writes it. The mark stays, and all other input is copied unchanged.
+///
+/// Files that OpenVPN reads must not pass through this function, because OpenVPN would refuse them.
+///
+/// # Errors
+///
+/// [`EncodingError::InvalidUtf16`]. No character is ever replaced.
+pub fn to_utf8(bytes: &[u8]) -> Result<Zeroizing<Vec<u8>>, EncodingError> {
+    let encoding = Encoding::for_bom(bytes).map_or(UTF_8, |(encoding, _)| encoding);
+    if encoding == UTF_8 {
+        return Ok(Zeroizing::new(bytes.to_vec()));
+    }
+    // The decoder gets a buffer that is wiped, because its own would keep a secret after an error.
+    let mut decoder = encoding.new_decoder_without_bom_handling();
+    let capacity = decoder.max_utf8_buffer_length_without_replacement(bytes.len());
+    let mut utf8 = Zeroizing::new(vec![0; capacity.unwrap_or_default()]);
+    let (result, _, len) = decoder.decode_to_utf8_without_replacement(bytes, &mut utf8, true);
+    utf8.truncate(len);
+    if result == DecoderResult::InputEmpty { Ok(utf8) } else { Err(EncodingError::InvalidUtf16) }
 }
 
 /// Returns `bytes` as text without a byte order mark, and with LF for each CRLF and CR.
@@ -112,6 +139,7 @@ pub fn without_bom(bytes: &[u8]) -> &[u8] {
 }
 
 /// Returns `true` if `bytes` begin like UTF-16, with a byte order mark or with two ASCII characters.
+/// This only names the cause of a refusal.
 pub const fn is_utf16(bytes: &[u8]) -> bool {
     matches!(
         bytes,
@@ -120,23 +148,6 @@ pub const fn is_utf16(bytes: &[u8]) -> bool {
             | [1..=127, 0, 1..=127, 0, ..]
             | [0, 1..=127, 0, 1..=127, ..]
     )
-}
-
-/// Converts UTF-16 of either byte order to UTF-8, and keeps a byte order mark. Returns `None` if
-/// `bytes` do not [begin like UTF-16](is_utf16), or are not valid UTF-16.
-pub fn from_utf16(bytes: &[u8]) -> Option<Zeroizing<String>> {
-    let (units, rest) = bytes.as_chunks::<2>();
-    if !is_utf16(bytes) || !rest.is_empty() {
-        return None;
-    }
-    let is_big_endian = matches!(bytes, [0xfe | 0, ..]);
-    let unit = if is_big_endian { u16::from_be_bytes } else { u16::from_le_bytes };
-    // A unit takes at most three bytes, so no reallocation leaves a copy of a secret.
-    let mut text = Zeroizing::new(String::with_capacity(units.len() * 3));
-    for character in char::decode_utf16(units.iter().copied().map(unit)) {
-        text.push(character.ok()?);
-    }
-    Some(text)
 }
 
 fn has_binary(bytes: &[u8]) -> bool {
@@ -196,6 +207,20 @@ mod tests {
     fn takes_a_byte_order_mark_and_any_line_end() {
         for text in ["a\n\nb", "\u{feff}a\r\n\r\nb", "a\r\rb", "a\r\r\n\nb"] {
             assert_eq!(*decode(text.as_bytes()).unwrap(), "a\n\nb", "{text:?}");
+        }
+    }
+
+    #[test]
+    fn converts_utf16_only_if_it_has_a_byte_order_mark() {
+        for (bytes, expected) in [
+            (&b"\xff\xfe\xfc\0\x3d\xd8\x11\xdd"[..], Ok("\u{feff}\u{fc}\u{1f511}".as_bytes())),
+            (b"\xfe\xff\0a", Ok("\u{feff}a".as_bytes())),
+            (b"\xef\xbb\xbf# \xfc", Ok(b"\xef\xbb\xbf# \xfc")),
+            (b"a\0b\0", Ok(b"a\0b\0")),
+            (b"\xff\xfea", Err(EncodingError::InvalidUtf16)),
+            (b"\xff\xfe\x3d\xd8a\0", Err(EncodingError::InvalidUtf16)),
+        ] {
+            assert_eq!(to_utf8(bytes), expected.map(|utf8| utf8.to_vec().into()), "{bytes:x?}");
         }
     }
 

@@ -25,8 +25,8 @@ impl KeySearch {
         if is_binary_key(content) {
             return Some(SecretKind::PrivateKey);
         }
-        let text = content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(content);
-        let lines = text.split(|byte| matches!(byte, b'\r' | b'\n'));
+        let lines =
+            crate::text::encoding::without_bom(content).split(|byte| matches!(byte, b'\r' | b'\n'));
         lines.filter_map(|line| self.find_in_line(line.trim_ascii())).max()
     }
 

@@ -70,7 +70,11 @@ pub fn load(
             ),
         ));
     }
-    passphrase.or_typed(|passphrase| read_private(path, passphrase)).map_err(explain)
+    let key = passphrase.or_typed(|passphrase| read_private(path, passphrase));
+    if let Err(KeyringError::File { source: KeyFileError::WrongPassphrase, .. }) = key {
+        passphrase.check_encoding()?;
+    }
+    key.map_err(explain)
 }
 
 fn read_private(path: &Path, passphrase: &Passphrase) -> Result<SigningKey, KeyringError> {
@@ -143,7 +147,9 @@ fn explain(error: KeyringError) -> Failure {
                   key NAME.pub.pem for the server"
             }
         },
-        KeyringError::Io { source, .. } if source.kind() == ErrorKind::PermissionDenied => {
+        KeyringError::Io { source, .. }
+            if matches!(source.kind(), ErrorKind::PermissionDenied | ErrorKind::InvalidData) =>
+        {
             return error.into();
         }
         KeyringError::Io { .. } | KeyringError::NotAFile(_) | KeyringError::TooLarge(_) => {

@@ -73,7 +73,20 @@ impl Passphrase {
         let passphrase = self.as_str().filter(|text| !text.is_empty()).ok_or_else(|| {
             Failure::say("the passphrase to encrypt the key with is missing", HOW_TO_GIVE)
         })?;
+        self.check_encoding()?;
         Ok(Encryption { passphrase, salt: random::bytes()?, iv: random::bytes()? })
+    }
+
+    /// Rejects a passphrase whose file is UTF-16 without a byte order mark, which passes as UTF-8
+    /// with NULs. Nobody can type that, but it still opens a key that was encrypted with it.
+    pub(super) fn check_encoding(&self) -> Result<(), Failure> {
+        if self.as_str().is_some_and(|text| text.contains('\0')) {
+            return Err(Failure::say(
+                "the passphrase file has NUL characters, so it may be UTF-16 without a byte order mark",
+                EncodingError::Utf16.remedy(),
+            ));
+        }
+        Ok(())
     }
 
     /// Reads a key. If it needs a passphrase and there is none, asks for it on the terminal, if
@@ -94,7 +107,7 @@ impl Passphrase {
                     }
                 }
             }
-            // OpenSSL and jeton 0.1.0 make the mark a part of the passphrase.
+            // A stored key may have the mark as a part of its passphrase, as OpenSSL reads it.
             Err(error @ KeyringError::File { source: KeyFileError::WrongPassphrase, .. }) => {
                 let marked = self.0.as_deref().filter(|text| text.starts_with(BOM));
                 let marked = marked.map(|text| Self(Some(Zeroizing::new([BOM, text].concat()))));
@@ -185,11 +198,10 @@ fn from_file(path: &Path) -> Result<Zeroizing<String>, Failure> {
             "write the passphrase, and nothing else, into a file of its own",
         )
     })?;
-    // Without a byte order mark, UTF-16 may be valid UTF-8, and so the passphrase of an older key.
-    let converted = encoding::from_utf16(&bytes).filter(|text| text.starts_with(BOM));
-    let bytes = converted.as_ref().map_or(bytes.as_slice(), |text| text.as_bytes());
-    let text = std::str::from_utf8(bytes).map_err(|_| {
-        failed(encoding::decode(bytes).err().unwrap_or(EncodingError::NotUtf8 { line: 1 }).into())
+    let utf8 = encoding::to_utf8(&bytes).map_err(|error| failed(error.into()))?;
+    // `encoding::decode` would drop the byte order mark and each CR, which a key may depend on.
+    let text = std::str::from_utf8(&utf8).map_err(|_| {
+        failed(encoding::decode(&utf8).err().unwrap_or(EncodingError::NotUtf8 { line: 1 }).into())
     })?;
 
     let line = text.lines().next().unwrap_or_default();

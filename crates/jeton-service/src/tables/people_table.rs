@@ -21,7 +21,9 @@ use super::excerpts::{excerpt, listed};
 use super::heading::{Heading, TableOptions};
 use super::people::{LineKind, People, is_blank, user_name};
 use super::spreadsheet::Spreadsheet;
-use super::table_error::{CellProblem, FirstFew, LEN_MAX, LineError, TableError, warning};
+use super::table_error::{
+    COLUMNS_MAX, CellProblem, FirstFew, LEN_MAX, LineError, TableError, warning,
+};
 use super::{user_column, workbook};
 use crate::names::without_domain;
 
@@ -69,6 +71,9 @@ impl PeopleTable {
     /// Reads a text table or a workbook, and finds its header and the column of the users.
     pub(super) fn parse(file: impl Read, options: &TableOptions<'_>) -> Result<Self, TableError> {
         let bytes = input::start(file, LEN_MAX)?;
+        if bytes.len() > LEN_MAX {
+            return Err(TableError::TooLong);
+        }
         let (sheet, sheet_remark) = if bytes.starts_with(workbook::MAGIC) {
             choose_sheet(workbook::sheets(&bytes, options.worksheet.as_deref())?, options)?
         } else {
@@ -83,6 +88,9 @@ impl PeopleTable {
         }
         check_formulas(&sheet, heading.as_ref().ok())?;
         let heading = heading?;
+        if heading.width() > COLUMNS_MAX {
+            return Err(TableError::TooManyColumns { count: heading.width() });
+        }
 
         let accounts = AccountColumns::find(&heading.names, heading.user);
         let mut table = Self {

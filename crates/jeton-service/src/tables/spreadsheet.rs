@@ -2,10 +2,10 @@
 
 use std::mem;
 
-use jeton_core::text::encoding::{self, EncodingError};
+use jeton_core::text::encoding;
 
 use super::appearance::Appearance;
-use super::table_error::{LEN_MAX, LINE_LEN_MAX, LINES_MAX, TableError};
+use super::table_error::{LINE_LEN_MAX, LINES_MAX, TableError};
 
 /// The first bytes of files that people take for tables, and what they are.
 const OTHER_FORMATS: [(&[u8], &str); 5] = [
@@ -28,26 +28,20 @@ pub(super) struct Spreadsheet {
 }
 
 impl Spreadsheet {
-    /// Reads UTF-8, or UTF-16, which spreadsheets call `Unicode text`. `bytes` may be the start of
-    /// a file that is longer than [`LEN_MAX`].
-    pub(super) fn decode(mut bytes: Vec<u8>) -> Result<Self, TableError> {
+    /// Reads UTF-8, or UTF-16 with a byte order mark, which spreadsheets call `Unicode text`.
+    pub(super) fn decode(bytes: Vec<u8>) -> Result<Self, TableError> {
         let start = encoding::without_bom(&bytes);
         if let Some((_, format)) = OTHER_FORMATS.iter().find(|(magic, _)| start.starts_with(magic))
         {
             return Err(TableError::Format(format));
         }
-        if encoding::is_utf16(&bytes) && bytes.len() <= LEN_MAX {
-            let mut text = encoding::from_utf16(&bytes).ok_or(TableError::NotUtf16)?;
-            bytes = mem::take(&mut *text).into_bytes();
-        }
-        check_limits(&bytes)?;
-
         let mut text = match String::from_utf8(bytes) {
             // Most tables need no copy.
-            Ok(text) if !text.contains('\r') && !text.starts_with('\u{feff}') => text,
-            Ok(text) => normalized(text.as_bytes())?,
-            Err(error) => normalized(error.as_bytes())?,
+            Ok(text) if !text.contains(['\r', '\0']) && !text.starts_with('\u{feff}') => text,
+            Ok(text) => normalized(text.into_bytes())?,
+            Err(error) => normalized(error.into_bytes())?,
         };
+        check_lines(&text)?;
         if let Some((before, _)) = text.split_once('\0') {
             return Err(TableError::Nul { line: before.split('\n').count() as u64 });
         }
@@ -67,33 +61,18 @@ fn is_json(text: &str) -> bool {
     start.starts_with("{\"") || start == "[{\"" || start == "[]"
 }
 
-fn normalized(bytes: &[u8]) -> Result<String, TableError> {
-    match encoding::decode(bytes) {
-        Ok(mut text) => Ok(mem::take(&mut *text)),
-        Err(EncodingError::NotUtf8 { line }) => Err(TableError::NotUtf8 { line: line as u64 }),
-        Err(_) => Err(TableError::NotUtf8 { line: 1 }),
-    }
+/// Returns `bytes` in UTF-8 with LF, and never holds more than two copies.
+fn normalized(bytes: Vec<u8>) -> Result<String, TableError> {
+    let utf8 = encoding::to_utf8(&bytes)?;
+    drop(bytes);
+    Ok(mem::take(&mut *encoding::decode(&utf8)?))
 }
 
-/// Rejects the table by the first limit that it exceeds.
-fn check_limits(bytes: &[u8]) -> Result<(), TableError> {
-    // Old programs of the Macintosh end lines with CR alone.
-    let start = bytes.get(..LINE_LEN_MAX).unwrap_or(bytes);
-    let end = if start.contains(&b'\n') { b'\n' } else { b'\r' };
-
-    let mut rest = bytes;
-    let mut line = 0_usize;
-    while !rest.is_empty() {
-        line += 1;
-        if line > LINES_MAX {
-            return Err(TableError::TooManyLines);
-        }
-        let start = rest.get(..=LINE_LEN_MAX).unwrap_or(rest);
-        let len = memchr::memchr(end, start).unwrap_or(start.len());
-        if len > LINE_LEN_MAX {
-            return Err(TableError::LineTooLong { line: line as u64 });
-        }
-        rest = rest.get(len + 1..).unwrap_or_default();
+/// Rejects a table with too many lines, or with a line that is too long.
+fn check_lines(text: &str) -> Result<(), TableError> {
+    let mut lines = text.lines();
+    if let Some(at) = lines.by_ref().take(LINES_MAX).position(|line| line.len() > LINE_LEN_MAX) {
+        return Err(TableError::LineTooLong { line: at as u64 + 1 });
     }
-    if bytes.len() > LEN_MAX { Err(TableError::TooLong) } else { Ok(()) }
+    if lines.next().is_some() { Err(TableError::TooManyLines) } else { Ok(()) }
 }

@@ -3,11 +3,13 @@
 use std::{fmt, io};
 
 use jeton_core::problem::Problem;
+use jeton_core::text::encoding::EncodingError;
 use thiserror::Error;
 
 use super::appearance::CellAddress;
 use super::excerpts::{excerpt, listed};
 use super::leaver_question::LeaverQuestion;
+use super::workbook::WorkbookLimit;
 use crate::api::staff::{ColumnQuestion, LIST_LEN_MAX, QuestionKind, STAFF_MAX};
 
 /// The most bytes of a table, which is held in memory, and of an unpacked workbook: a million lines
@@ -22,6 +24,10 @@ pub(super) const LINES_MAX: usize = 1 << 20;
 
 /// The most cells of a line, as in Excel and LibreOffice.
 pub(super) const CELLS_MAX: usize = 1 << 14;
+
+/// Maximum number of columns, without the empty cells that spreadsheets write at the end of a line.
+/// Each column is surveyed, and copied beside each link.
+pub(super) const COLUMNS_MAX: usize = 1_000;
 
 /// The number of errors, names or lines that a message has. Further ones are only counted.
 const NAMED_MAX: usize = 5;
@@ -45,10 +51,10 @@ pub(super) enum TableError {
     TooManyLines,
     #[error("line {line} has more cells than the limit of {CELLS_MAX}")]
     TooManyCells { line: u64 },
-    #[error("line {line} is not UTF-8")]
-    NotUtf8 { line: u64 },
-    #[error("it begins like UTF-16, but is not valid UTF-16")]
-    NotUtf16,
+    #[error("it has {count} columns, more than the limit of {COLUMNS_MAX}")]
+    TooManyColumns { count: usize },
+    #[error(transparent)]
+    Encoding(#[from] EncodingError),
     #[error("line {line} has a NUL character")]
     Nul { line: u64 },
     #[error("it is {0}, which jeton does not read")]
@@ -60,7 +66,7 @@ pub(super) enum TableError {
     #[error("the workbook is damaged: {0}")]
     Workbook(String),
     #[error("the workbook is too large: {0}")]
-    LargeWorkbook(&'static str),
+    LargeWorkbook(WorkbookLimit),
     #[error("{what}; its sheets are {}", listed(sheets))]
     Worksheet { what: &'static str, sheets: Vec<String> },
     #[error("line {line} has an opening quote without a closing one")]
@@ -162,10 +168,11 @@ impl TableError {
             Self::TooLong | Self::TooManyLines | Self::LargeWorkbook(_) => {
                 "split the table, or export fewer columns"
             }
+            Self::TooManyColumns { .. } => "export fewer columns",
             Self::LineTooLong { .. } | Self::TooManyCells { .. } => {
                 "check that this is the right file, and that it has its line ends"
             }
-            Self::NotUtf8 { .. } | Self::NotUtf16 | Self::Nul { .. } => {
+            Self::Encoding(_) | Self::Nul { .. } => {
                 "save it as `CSV UTF-8`, which spreadsheets offer as well as plain CSV, or as .xlsx; in \
                  PowerShell, add `-Encoding UTF8`"
             }

@@ -259,6 +259,23 @@ fn the_hint_for_another_encoding_names_the_format() {
 }
 
 #[test]
+fn reads_utf16_only_with_a_byte_order_mark() {
+    let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+    assert_eq!(users(&orders(&utf16("\u{feff}user\ralice\r"), None).unwrap()), ["alice"]);
+    assert_refused(&utf16("user\nalice\n"), "is UTF-16");
+}
+
+#[test]
+fn limits_the_columns_but_not_the_empty_cells_after_them() {
+    let table = |columns: usize, empty: usize| {
+        let names: String = (1..columns).map(|number| format!(",c{number}")).collect();
+        format!("user{names}{}\nalice{}\n", ",".repeat(empty), ",".repeat(columns - 1 + empty))
+    };
+    assert_eq!(users(&orders(table(1_000, 15_384).as_bytes(), None).unwrap()), ["alice"]);
+    assert_refused(table(1_001, 0).as_bytes(), "1001 columns, more than the limit of 1000");
+}
+
+#[test]
 fn skips_what_spreadsheets_add() {
     for text in [
         "sep=;\r\nuser;uses\r\nalice;2\r\n",

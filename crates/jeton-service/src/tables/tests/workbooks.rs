@@ -23,6 +23,7 @@ struct Book {
     /// The number format of each cell that is a number.
     format: String,
     calculation: &'static str,
+    strings: String,
 }
 
 impl Book {
@@ -50,7 +51,7 @@ impl Book {
     }
 
     fn bytes(&self) -> Vec<u8> {
-        let Self { rows, columns, merges, format, calculation } = self;
+        let Self { rows, columns, merges, format, calculation, strings } = self;
         let relationship = |kind, target| {
             format!(
                 "<Relationships><Relationship Id='r' Type='/relationships/{kind}' \
@@ -75,6 +76,7 @@ impl Book {
             ("xl/_rels/workbook.xml.rels", relationship("worksheet", "/xl/Staff.xml")),
             ("xl/workbook.xml", workbook),
             ("xl/styles.xml", styles),
+            ("xl/sharedStrings.xml", format!("<sst>{strings}</sst>")),
             ("xl/staff.xml", sheet),
         ] {
             zip.start_file(name, SimpleFileOptions::default()).unwrap();
@@ -240,4 +242,28 @@ fn a_merged_cell_cannot_multiply_beyond_the_limit() {
     let mut book = Book::new(&[&["user", &"x".repeat(100_000)]]).merged("B1:B1000");
     book.rows += &"<row><c><v>1</v></c></row>".repeat(999);
     assert_refused(&book.bytes(), "exceed the limit of 64 MiB");
+}
+
+#[test]
+fn a_shared_string_cannot_multiply_below_a_merged_cell() {
+    let mut book = Book::new(&[&["user"], &["mira"]]).merged("A2:A1000");
+    book.strings = format!("<si><t>{}</t></si>", "x".repeat(100_000));
+    book.rows += "<row><c t='s'><v>0</v></c></row>";
+    assert_eq!(book.orders().len(), 1);
+    book.rows += &"<row><c t='s'><v>0</v></c></row>".repeat(900);
+    assert_refused(&book.bytes(), "exceed the limit of 64 MiB");
+}
+
+#[test]
+fn limits_the_depth_of_a_sheet_and_of_the_shared_strings() {
+    let nested = |depth| "<a>".repeat(depth) + &"</a>".repeat(depth);
+    let book = |in_sheet, in_strings| Book {
+        merges: nested(in_sheet),
+        strings: nested(in_strings),
+        ..Book::new(&[&["user"], &["mira"]])
+    };
+    assert_eq!(book(98, 99).orders().len(), 1);
+    for book in [book(99, 0), book(0, 100)] {
+        assert_refused(&book.bytes(), "deeper than the limit of 100 elements");
+    }
 }

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::io::{self, BufReader, Cursor, Read as _};
+use std::io::{self, BufReader, Cursor, Read};
 
 use jeton_core::os::input;
 use quick_xml::Reader;
 use quick_xml::events::Event;
+use thiserror::Error;
 use zip::ZipArchive;
 
 use crate::tables::excerpts::excerpt;
@@ -18,10 +19,41 @@ pub(super) const PARTS_MAX: usize = 2_000;
 /// The most bytes of a part that is neither a sheet nor its texts, such as the styles.
 const MINOR_PART_LEN_MAX: usize = 8 << 20;
 
+/// How the names of those parts end.
+const MINOR_PARTS: [&str; 4] = ["workbook.xml", "styles.xml", "theme1.xml", ".rels"];
+
 /// The most tags of the styles, and the most bytes of one. calamine copies a font into each style
 /// that uses it. Excel allows 65,490 styles.
 const STYLE_TAGS_MAX: usize = 100_000;
 const STYLE_TAG_LEN_MAX: usize = 2_048;
+
+/// Maximum number of shared strings, which calamine holds in memory. The cells that use this many
+/// would not fit into [`LEN_MAX`].
+const STRINGS_MAX: usize = 2_000_000;
+
+/// Maximum depth of XML elements. The parser keeps the name of each open element.
+const DEPTH_MAX: usize = 100;
+
+/// The limit that a workbook exceeds.
+#[derive(Clone, Copy, Debug, Error)]
+pub(in crate::tables) enum WorkbookLimit {
+    #[error("it has more parts than the limit of {PARTS_MAX}")]
+    Parts,
+    #[error("it has more sheets than the limit of {PARTS_MAX}")]
+    Sheets,
+    #[error("it unpacks to more than the limit of {} MiB", LEN_MAX >> 20)]
+    Unpacked,
+    #[error("its cells exceed the limit of {} MiB", LEN_MAX >> 20)]
+    Cells,
+    #[error("its styles or names exceed the limit of {} MiB", MINOR_PART_LEN_MAX >> 20)]
+    MinorPart,
+    #[error("its styles exceed the limit of {STYLE_TAGS_MAX} tags of {STYLE_TAG_LEN_MAX} bytes")]
+    Styles,
+    #[error("it has more shared strings than the limit of {STRINGS_MAX}")]
+    Strings,
+    #[error("its XML is nested deeper than the limit of {DEPTH_MAX} elements")]
+    Depth,
+}
 
 /// An archive that is within the limits.
 pub(super) struct WorkbookArchive<'a> {
@@ -32,38 +64,47 @@ pub(super) struct WorkbookArchive<'a> {
 
 impl<'a> WorkbookArchive<'a> {
     pub(super) fn open(bytes: &'a [u8]) -> Result<Self, TableError> {
-        if bytes.len() > LEN_MAX {
-            return Err(TableError::TooLong);
-        }
         let mut zip = ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
         let unread = check_parts(&mut zip)?;
         Ok(Self { zip, unread })
     }
 
-    /// Passes the XML of the part `name` to `visit`. An empty element is a start and an end.
+    /// Passes the XML of the part `name` to `visit`, as [`read_events`] does.
     ///
     /// Each part can be read once, so that sheets which share a part cannot multiply the work.
     pub(super) fn read_xml(
         &mut self,
         name: &str,
-        mut visit: impl FnMut(&Event<'_>),
+        visit: impl FnMut(&Event<'_>),
     ) -> Result<(), TableError> {
         let index = self.unread.remove(&part_key(name));
         let index = index.ok_or_else(|| damaged(format_args!("{name} is missing")))?;
-        let part = self.zip.by_index(index).map_err(damaged)?;
-        let mut reader = Reader::from_reader(BufReader::new(part));
-        reader.config_mut().expand_empty_elements = true;
-        reader.config_mut().check_end_names = false;
+        read_events(self.zip.by_index(index).map_err(damaged)?, visit)
+    }
+}
 
-        let mut buffer = Vec::new();
-        loop {
-            let event = reader.read_event_into(&mut buffer).map_err(damaged)?;
-            if event == Event::Eof {
-                return Ok(());
-            }
-            visit(&event);
-            buffer.clear();
+/// Passes `xml` to `visit`, unless it is nested too deeply. An empty element is a start and an end.
+fn read_events(xml: impl Read, mut visit: impl FnMut(&Event<'_>)) -> Result<(), TableError> {
+    let mut reader = Reader::from_reader(BufReader::new(xml));
+    reader.config_mut().expand_empty_elements = true;
+    reader.config_mut().check_end_names = false;
+
+    let mut buffer = Vec::new();
+    let mut depth = 0_usize;
+    loop {
+        let event = reader.read_event_into(&mut buffer).map_err(damaged)?;
+        if event == Event::Eof {
+            return Ok(());
+        } else if let Event::Start(_) = event {
+            depth += 1;
+        } else if let Event::End(_) = event {
+            depth = depth.saturating_sub(1);
         }
+        if depth > DEPTH_MAX {
+            return Err(TableError::LargeWorkbook(WorkbookLimit::Depth));
+        }
+        visit(&event);
+        buffer.clear();
     }
 }
 
@@ -82,10 +123,10 @@ fn check_parts(
     archive: &mut ZipArchive<Cursor<&[u8]>>,
 ) -> Result<BTreeMap<String, usize>, TableError> {
     if archive.len() > PARTS_MAX {
-        return Err(TableError::LargeWorkbook("it has more than 2000 parts"));
+        return Err(TableError::LargeWorkbook(WorkbookLimit::Parts));
     }
 
-    let too_large = || TableError::LargeWorkbook("it unpacks to more than the limit of 64 MiB");
+    let too_large = || TableError::LargeWorkbook(WorkbookLimit::Unpacked);
     let mut room = LEN_MAX as u64;
     let mut parts = BTreeMap::new();
     for index in 0..archive.len() {
@@ -97,10 +138,9 @@ fn check_parts(
 
         let len = part.size();
         room = room.checked_sub(len).ok_or_else(too_large)?;
-        let is_minor =
-            ["workbook.xml", "styles.xml", ".rels"].iter().any(|end| name.ends_with(end));
+        let is_minor = MINOR_PARTS.iter().any(|end| name.ends_with(end));
         if is_minor && len > MINOR_PART_LEN_MAX as u64 {
-            return Err(TableError::LargeWorkbook("its styles or names exceed the limit of 8 MiB"));
+            return Err(TableError::LargeWorkbook(WorkbookLimit::MinorPart));
         }
 
         // The stated size may be false.
@@ -112,6 +152,10 @@ fn check_parts(
         if found > len {
             return Err(damaged("a part is larger than it says"));
         }
+        drop(part);
+        if name.ends_with("sharedstrings.xml") {
+            check_strings(archive.by_index(index).map_err(damaged)?)?;
+        }
         parts.insert(name, index);
     }
 
@@ -121,6 +165,20 @@ fn check_parts(
     Ok(parts)
 }
 
+/// Rejects shared strings that would take much memory.
+fn check_strings(xml: impl Read) -> Result<(), TableError> {
+    let mut count = 0;
+    read_events(xml, |event| {
+        if matches!(event, Event::Start(tag) if tag.local_name().as_ref() == "si") {
+            count += 1;
+        }
+    })?;
+    if count > STRINGS_MAX {
+        return Err(TableError::LargeWorkbook(WorkbookLimit::Strings));
+    }
+    Ok(())
+}
+
 /// Rejects styles that would take much memory. Returns their length.
 fn check_styles(xml: &[u8]) -> Result<u64, TableError> {
     let mut tags = xml.split(|byte| *byte == b'<');
@@ -128,5 +186,5 @@ fn check_styles(xml: &[u8]) -> Result<u64, TableError> {
     if is_short && tags.next().is_none() {
         return Ok(xml.len() as u64);
     }
-    Err(TableError::LargeWorkbook("its styles exceed the limit of 100000 tags of 2 KiB"))
+    Err(TableError::LargeWorkbook(WorkbookLimit::Styles))
 }

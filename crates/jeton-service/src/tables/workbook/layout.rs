@@ -1,8 +1,5 @@
 //! Reads the merged cells, the hidden rows and columns, and the formulas without a result from the
 //! XML of a workbook. Source: ECMA-376, part 1, sections 18.2 and 18.3.
-//!
-//! Hidden rows get links, with a warning: a filter that was left on must not make people vanish
-//! from a list.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;

@@ -13,6 +13,7 @@ use std::io::Cursor;
 
 use calamine::{Reader as _, SheetType, SheetVisible, Xlsx};
 
+pub(super) use self::archive::WorkbookLimit;
 use self::archive::{PARTS_MAX, WorkbookArchive, damaged};
 use self::cell_text::CellText;
 use self::layout::{SheetIndex, SheetLayout};
@@ -31,9 +32,10 @@ pub(super) fn sheets(
     bytes: &[u8],
     wanted: Option<&str>,
 ) -> Result<Vec<(String, Spreadsheet)>, TableError> {
+    // calamine has no limits, so `archive` reads each large part before it does.
     let mut archive = WorkbookArchive::open(bytes)?;
-    let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(damaged)?;
     let index = SheetIndex::read(&mut archive)?;
+    let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(damaged)?;
 
     let mut sheets = Vec::new();
     let mut room = LEN_MAX;
@@ -60,7 +62,7 @@ fn sheet_names(workbook: &Workbook<'_>, wanted: Option<&str>) -> Result<Vec<Stri
         return Err(TableError::Worksheet { what: "the workbook has no such sheet", sheets });
     }
     if names.len() > PARTS_MAX {
-        return Err(TableError::LargeWorkbook("it has more than 2000 sheets"));
+        return Err(TableError::LargeWorkbook(WorkbookLimit::Sheets));
     }
     Ok(names)
 }

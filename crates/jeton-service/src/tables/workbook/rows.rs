@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::iter;
 
-use super::archive::damaged;
+use super::archive::{WorkbookLimit, damaged};
 use super::cell_text::CellText;
 use crate::tables::appearance::{CellAddress, CellOrigin, SpecialCell};
 use crate::tables::table_error::{CELLS_MAX, LINES_MAX, TableError};
@@ -59,8 +59,9 @@ impl<'a> RowWriter<'a> {
             return Err(damaged("its cells are out of order"));
         }
         // LibreOffice can keep the values that a merged cell covers. No spreadsheet shows them.
+        // They count all the same, because each can be another copy of a long shared string.
         if self.is_covered(address) {
-            return Ok(());
+            return self.take_room(cell.text.len());
         }
 
         if self.end.is_some_and(|end| end.line < address.line) {
@@ -152,7 +153,7 @@ impl<'a> RowWriter<'a> {
 
     fn take_room(&mut self, len: usize) -> Result<(), TableError> {
         if len > *self.room {
-            return Err(TableError::LargeWorkbook("its cells exceed the limit of 64 MiB"));
+            return Err(TableError::LargeWorkbook(WorkbookLimit::Cells));
         }
         *self.room -= len;
         Ok(())

@@ -38,9 +38,7 @@ pub(crate) enum CrlRefusal {
 /// Returns the latest CRL of each CA in `input`, except those of jeton's CAs. `input` is in PEM or
 /// DER.
 pub(crate) fn parse_new_crls(input: &[u8], now: UnixSeconds) -> Result<Vec<Crl>, CrlRefusal> {
-    // PowerShell writes UTF-16 when it redirects output.
-    let converted = encoding::from_utf16(input);
-    let repaired = repair(converted.as_ref().map_or(input, |text| text.as_bytes()));
+    let repaired = repair(&encoding::to_utf8(input).map_err(|_| CrlRefusal::Unreadable)?);
     let all: Result<Vec<_>, _> = Crl::parse_pem(&repaired.text).collect();
     let all = all.ok().filter(|all| !all.is_empty() && !repaired.has_lost_crl);
     let all = all.ok_or(CrlRefusal::Unreadable)?;
