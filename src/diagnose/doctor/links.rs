@@ -104,7 +104,7 @@ fn verified_client(config: &Config, url: &PublicUrl) -> (bool, Option<LinkClient
     let own = config
         .certificate_file()
         .and_then(|path| input::regular_or_linked(&path, input::KEY_MAX).ok());
-    let pinned = own.map(|pem| LinkClient::public(url, trusted_roots::only(&pem, &[])));
+    let pinned = own.map(|pem| LinkClient::public(url, trusted_roots::only(&pem)));
     (false, pinned.filter(LinkClient::completes_request))
 }
 

@@ -226,7 +226,7 @@ class Acme(ClusterCase):
         server = self.stack.enter_context(BadDirectory(self.world.dir, lambda _: None))
         use_acme(self.world, server)
         self.world.change(f'ca_file = "{server.ca_file}"', "")
-        with mock.patch.dict(ENVIRONMENT, SSL_CERT_FILE=str(self.world.dir / "missing")):
+        with mock.patch.dict(ENVIRONMENT, SSL_CERT_FILE=str(self.world.dir / "missing"), SSL_CERT_DIR=""):
             self.world.start()
         self.assertRegex(wait_for_failure(self.world)[0], "no root certificates.*ca-certificates")
 

@@ -1,44 +1,36 @@
 //! The authorities that jeton trusts when it asks another server over HTTPS.
 
 use std::env;
-use std::path::Path;
 use std::sync::Arc;
 
-use jeton_core::os::input;
 use rustls::CertificateError;
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
-use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
+use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
-/// Where distributions keep the certificates of the authorities that they trust.
-const ROOTS: [&str; 5] = [
-    // Debian, Ubuntu and Arch.
-    "/etc/ssl/certs/ca-certificates.crt",
-    // RHEL, and older releases of Fedora.
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    // Alpine.
-    "/etc/ssl/cert.pem",
-    // Fedora, which may have no link to it at the paths above.
-    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
-    // openSUSE.
-    "/etc/ssl/ca-bundle.pem",
-];
-
-/// Returns a configuration that trusts `more`, and the authorities that this machine trusts or those
-/// in the file that `SSL_CERT_FILE` names.
+/// Returns a configuration that trusts `more`, and the authorities that this machine trusts.
 pub fn with(more: &[CertificateDer<'_>]) -> TlsConfig {
-    only(&system_roots(), more)
+    trusting(&[&system_roots(), more].concat())
 }
 
-/// Returns the certificates of the authorities that this machine trusts, PEM.
-pub(crate) fn system_roots() -> Vec<u8> {
-    let read = |file: &Path| input::bytes(file, input::LIST_MAX).ok();
-    let roots = match env::var_os("SSL_CERT_FILE") {
-        Some(file) => read(Path::new(&file)),
-        None => ROOTS.iter().map(Path::new).find_map(read),
-    };
-    roots.unwrap_or_default().to_vec()
+/// Returns a configuration that trusts the certificates in `pem`, and no others.
+pub fn only(pem: &[u8]) -> TlsConfig {
+    trusting(&CertificateDer::pem_slice_iter(pem).flatten().collect::<Vec<_>>())
+}
+
+fn trusting(roots: &[CertificateDer<'_>]) -> TlsConfig {
+    let roots = roots.iter().map(|root| Certificate::from_der(root).to_owned());
+    TlsConfig::builder()
+        .unversioned_rustls_crypto_provider(Arc::new(aws_lc_rs::default_provider()))
+        .root_certs(RootCerts::Specific(Arc::new(roots.collect())))
+        .build()
+}
+
+/// Returns the certificates of the authorities that this machine trusts, or those that
+/// `SSL_CERT_FILE` and `SSL_CERT_DIR` name. An unreadable file is skipped, so that the others work.
+pub(crate) fn system_roots() -> Vec<CertificateDer<'static>> {
+    rustls_native_certs::load_native_certs().certs
 }
 
 /// Returns what is wrong with the server's certificate, if that is why a request has failed.
@@ -59,25 +51,13 @@ pub(crate) fn remedy(error: &CertificateError, setting: &str) -> String {
     if *error != CertificateError::UnknownIssuer {
         return format!("check the server's name and this machine's clock; {private}");
     }
-    if matches!(CertificateDer::pem_slice_iter(&system_roots()).next(), Some(Ok(_))) {
+    if !system_roots().is_empty() {
         return private;
     }
-    let place = match env::var_os("SSL_CERT_FILE") {
-        Some(_) => "the file that SSL_CERT_FILE names",
-        None => "this machine",
+    let place = match ["SSL_CERT_FILE", "SSL_CERT_DIR"].map(env::var_os) {
+        [Some(_), _] => "the file that SSL_CERT_FILE names",
+        [None, Some(_)] => "the directory that SSL_CERT_DIR names",
+        [None, None] => "this machine",
     };
     format!("{place} has no root certificates, so install the package ca-certificates; {private}")
-}
-
-/// Returns a configuration that trusts the certificates in `pem` and `more`, and no others.
-pub fn only(pem: &[u8], more: &[CertificateDer<'_>]) -> TlsConfig {
-    let certificates = parse_pem(pem).filter_map(|item| match item {
-        Ok(PemItem::Certificate(certificate)) => Some(certificate),
-        Ok(_) | Err(_) => None,
-    });
-    let more = more.iter().map(|root| Certificate::from_der(root).to_owned());
-    TlsConfig::builder()
-        .unversioned_rustls_crypto_provider(Arc::new(aws_lc_rs::default_provider()))
-        .root_certs(RootCerts::Specific(Arc::new(certificates.chain(more).collect())))
-        .build()
 }

@@ -65,7 +65,11 @@ impl ReloadingCertificate {
 
     /// Presents `pem`, a key and its chain, from now on and after a restart. `roots` has the
     /// certificates of the trusted CAs.
-    pub(crate) fn take_renewal(&self, pem: &str, roots: &[u8]) -> Result<(), RenewalRefusal> {
+    pub(crate) fn take_renewal(
+        &self,
+        pem: &str,
+        roots: &[CertificateDer<'_>],
+    ) -> Result<(), RenewalRefusal> {
         let store = self.store.as_ref().ok_or_else(|| io::Error::other("there is no store"))?;
         let present = self.current.load().certified.cert.clone();
         check(pem, &present, roots, &store.host, self.clock.now())?;
@@ -78,7 +82,7 @@ impl ReloadingCertificate {
 fn check(
     pem: &str,
     present: &[CertificateDer<'_>],
-    roots: &[u8],
+    roots: &[CertificateDer<'_>],
     host: &str,
     now: UnixSeconds,
 ) -> Result<(), RenewalRefusal> {
@@ -97,7 +101,7 @@ fn check(
     // has the key of a self-signed certificate, which therefore vouches for nothing.
     let above: Vec<_> = CertificateDer::pem_slice_iter(pem.as_bytes()).flatten().skip(1).collect();
     let mut anchors = RootCertStore::empty();
-    anchors.add_parsable_certificates(CertificateDer::pem_slice_iter(roots).flatten());
+    anchors.add_parsable_certificates(roots.iter().cloned());
     let candidates = present.iter().filter_map(parse).chain(above.iter().filter_map(parse));
     for issuer in candidates.filter(|ca| !old.is_self_issued() && old.is_issued_by(ca)) {
         anchors.add_parsable_certificates([CertificateDer::from(issuer.der())]);
@@ -195,7 +199,9 @@ mod tests {
             let dir = tempfile::tempdir().unwrap();
             configure(dir.path(), present);
             let node = start(dir.path(), HOST);
-            let result = node.take_renewal(&offered, roots.as_bytes());
+            let roots: Vec<_> =
+                CertificateDer::pem_slice_iter(roots.as_bytes()).flatten().collect();
+            let result = node.take_renewal(&offered, &roots);
             assert!(format!("{result:?}").contains(expected), "{result:?}, not {expected}");
             assert_eq!(node.not_after(), NOW.plus(if result.is_ok() { 200 } else { 100 }));
             assert_eq!(node.received_file().is_some(), result.is_ok());
@@ -208,7 +214,7 @@ mod tests {
         let dir = temp.path();
         configure(dir, &ca.issue(HOST, 100, &[&ca]));
         for seconds in [200, 300] {
-            start(dir, HOST).take_renewal(&ca.issue(HOST, seconds, &[&ca]), b"").unwrap();
+            start(dir, HOST).take_renewal(&ca.issue(HOST, seconds, &[&ca]), &[]).unwrap();
             assert_eq!(start(dir, HOST).not_after(), NOW.plus(seconds));
         }
         assert_eq!(start(dir, "other.example.com").not_after(), NOW.plus(100));
@@ -227,7 +233,7 @@ mod tests {
         let fingerprint = start(dir, HOST).presented().unwrap().fingerprint();
         let header = format!("jeton https certificate 1\n{fingerprint} {HOST}\n");
         let file = dir.join("https/certificate.pem");
-        start(dir, HOST).take_renewal(&renewed, b"").unwrap();
+        start(dir, HOST).take_renewal(&renewed, &[]).unwrap();
         assert_eq!(fs::read_to_string(&file).unwrap(), format!("{header}{renewed}"));
 
         for (stored, is_replaced) in
@@ -236,7 +242,7 @@ mod tests {
             fs::write(&file, stored).unwrap();
             let node = start(dir, HOST);
             assert_eq!(node.not_after(), NOW.plus(100));
-            assert_eq!(node.take_renewal(&renewed, b"").is_ok(), is_replaced);
+            assert_eq!(node.take_renewal(&renewed, &[]).is_ok(), is_replaced);
         }
     }
 }
