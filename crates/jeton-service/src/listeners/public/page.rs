@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, LazyLock};
 
 use actix_web::http::StatusCode;
-use actix_web::http::header::{self, HeaderName};
+use actix_web::http::header::{self, AcceptLanguage, Header as _, HeaderName};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use askama::Template;
 use base64::Engine as _;
@@ -145,9 +145,8 @@ struct NoticePage<'a> {
 
 impl<'a> Site<'a> {
     pub(super) fn for_request(request: &HttpRequest, listener: &'a PublicListener) -> Self {
-        let lines = request.headers().get_all(header::ACCEPT_LANGUAGE);
-        let accepted: Vec<_> = lines.filter_map(|line| line.to_str().ok()).collect();
-        let language = listener.sender.languages.negotiate(&accepted.join(","));
+        let accepted = AcceptLanguage::parse(request).unwrap_or(AcceptLanguage(Vec::new()));
+        let language = listener.sender.languages.negotiate(&accepted);
         Self { host: listener.public_url().host(), sender: &listener.sender, language }
     }
 

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
+use actix_web::http::header::{ACCEPT_LANGUAGE, AcceptLanguage, Header as _};
+use actix_web::test::TestRequest;
 use fluent_bundle::FluentResource;
 use jeton_core::token::UnixSeconds;
 use jiff::tz::{TimeZone, offset};
@@ -176,8 +178,10 @@ fn chooses_the_offered_language_with_the_greatest_weight() {
         ("de;q=2,pl;q=x,tr;q=,es;q=0.001", "es", "fr"),
         ("ZH-Hans-CN", "zh", "fr"),
     ] {
-        assert_eq!(Languages::default().negotiate(header).tag(), of_all, "{header}");
-        assert_eq!(two.negotiate(header).tag(), of_two, "{header}");
+        let request = TestRequest::default().insert_header((ACCEPT_LANGUAGE, header));
+        let accepted = AcceptLanguage::parse(&request.to_http_request()).unwrap();
+        assert_eq!(Languages::default().negotiate(&accepted).tag(), of_all, "{header}");
+        assert_eq!(two.negotiate(&accepted).tag(), of_two, "{header}");
     }
 }
 
