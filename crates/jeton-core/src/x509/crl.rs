@@ -145,7 +145,8 @@ pub const EXPIRIES: ObjectIdentifier = ObjectIdentifier::new_unwrap(
     "1.2.840.113556.1.8000.2554.23280.1958.60067.18185.38809.8874929.464026",
 );
 
-/// Returns `true` if a CA of jeton has made `crl`. For jeton 0.1.0, only the name shows that.
+/// Returns `true` if a CA of jeton has made `crl`. A stored CRL may lack [`EXPIRIES`], and then
+/// only the name shows that.
 pub fn is_jeton_crl(crl: &Crl) -> bool {
     crl.extension(EXPIRIES).is_some()
         || crl.issuer_common_name().is_some_and(|name| is_jeton_ca_name(&name))

@@ -160,7 +160,7 @@ fn with_line(
 }
 
 /// Returns where argument `index` of `option` leads, if that is a path in a line that jeton may add.
-/// `setup` may spell such a path differently than an earlier release did.
+/// `setup` may respell such a path in a stored configuration, which needs no restart.
 fn named_path(option: &ConfigOption, index: usize, paths: &ServerPaths<'_>) -> Option<PathBuf> {
     let path = match (option.name(), index) {
         ("capath" | "crl-verify" | "tmp-dir", 0) | ("port-share", 2) => {
