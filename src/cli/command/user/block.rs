@@ -38,7 +38,8 @@ If the user can still connect in a way that jeton cannot stop, such as with a pa
 an exported profile, the output says what you must do.
 
 Exit codes: 0 the users are out, or jeton lists what it could not check; 1 a user can still
-connect, a name seems to be mistyped, or the block failed.";
+connect, or the block failed. A name that seems to be mistyped gives 1, too, but in a table
+only a warning.";
 
 const UNBLOCK_EXAMPLES: &str = "\
 Examples:
@@ -51,7 +52,7 @@ Examples:
 /// links that are minted offline. The revoked links and devices stay revoked even then.
 ///
 /// On a terminal and without --format, jeton asks before it blocks an unknown name that resembles a
-/// known one. Otherwise it blocks that name, and fails if the known user still has access.
+/// known one. Otherwise it blocks that name, and says so if the known user still has access.
 #[derive(clap::Args)]
 #[command(after_help = BLOCK_EXAMPLES)]
 pub(super) struct BlockArgs {
