@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicI32, Ordering};
 
-use jeton_core::profile::{Profile, ProfileError};
+use jeton_core::profile::{Fingerprint, Profile, ProfileError};
 use jeton_ledger::{DeviceRef, Ledger as _, Note, PkiDevice, RegistryChange};
 
 use super::*;
@@ -107,12 +107,16 @@ async fn a_pasted_name_leads_to_its_address() {
     }
 }
 
-/// Profiles whose directory disappears after this many listings.
+/// Profiles whose directory disappears after this many views of the users.
 #[derive(Debug)]
 struct VanishingProfiles(Arc<AtomicI32>);
 
 impl ProfileSource for VanishingProfiles {
     fn users(&self) -> Result<Vec<UserName>, ProfileError> {
+        Ok(Vec::new())
+    }
+
+    fn possible_users(&self, _: &mut Fingerprint) -> Result<Vec<UserName>, ProfileError> {
         if self.0.fetch_sub(1, Ordering::SeqCst) <= 0 {
             return Err(ProfileError::NotADirectory { path: "profiles".into() });
         }
