@@ -32,10 +32,14 @@ def build():
 
     def packages(crates, edges):
         tree = f"cargo tree --locked {crates} --no-default-features --prefix none --edges {edges}"
-        lines = subprocess.run(tree.split(), cwd=ROOT, check=True, capture_output=True, text=True).stdout
+        lines = subprocess.run(
+            tree.split(), cwd=ROOT, check=True, capture_output=True, text=True
+        ).stdout
         return {"@".join(found) for found in re.findall(r"(?m)^(\S+) v(\S+)", lines)}
 
-    unused = sorted(packages("-p jeton", "normal,dev") - packages("-p jeton -p jeton-ledger", "normal"))
+    unused = sorted(
+        packages("-p jeton", "normal,dev") - packages("-p jeton -p jeton-ledger", "normal")
+    )
     options = [f'--config=profile.dist.package."{name}".opt-level=0' for name in unused]
     subprocess.run([*BUILD.split(), *options], cwd=ROOT, check=True)
 

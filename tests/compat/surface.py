@@ -289,7 +289,9 @@ def main() -> int:
     """Returns the exit code."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program")
-    parser.add_argument("--write", action="store_true", help=f"replace {LIST.name} with the program's list")
+    parser.add_argument(
+        "--write", action="store_true", help=f"replace {LIST.name} with the program's list"
+    )
     arguments = parser.parse_args()
     os.umask(0o077)
     now = surface(arguments.program)
