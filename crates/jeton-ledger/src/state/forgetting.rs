@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jeton_core::token::UnixSeconds;
 
 use super::registry::DAY;
-use super::renewals::RenewalIndex;
+use super::renewal_index::RenewalIndex;
 use super::{State, TimeHorizon};
 use crate::{Revocation, StateVersion, TokenRecord};
 

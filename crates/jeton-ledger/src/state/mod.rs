@@ -21,6 +21,7 @@ pub(super) mod owners;
 mod recovery;
 mod registering;
 pub(super) mod registry;
+mod renewal_index;
 mod renewals;
 mod revoking;
 pub(super) mod seen_parts;
@@ -45,7 +46,7 @@ use self::emails::Emails;
 use self::nodes::NodeRecords;
 use self::owners::Owners;
 use self::registry::Registry;
-use self::renewals::RenewalIndex;
+use self::renewal_index::RenewalIndex;
 use self::shared_map::SharedMap;
 use self::token_table::TokenTable;
 use self::verdicts::Verdicts;
@@ -302,24 +303,6 @@ impl State {
         }
         self.parts.version = self.version().max(version);
         self.migrate_credentials();
-    }
-
-    /// Adds a token that is not known yet. If it is known with the same claims, only its note
-    /// changes, and not to an empty one.
-    fn apply_record(&mut self, record: &TokenRecord, note: &Note) {
-        if record.expires_at <= self.log_time() {
-            return;
-        }
-        match self.token(record.token) {
-            None => {
-                let (record, note) = (record.clone(), note.clone());
-                self.tokens.insert(&TokenUse { record, used: 0, note });
-            }
-            Some(known) if known.record == *record && known.note != *note && !note.is_empty() => {
-                self.tokens.insert(&TokenUse { note: note.clone(), ..known });
-            }
-            Some(_) => {}
-        }
     }
 
     fn permit(&mut self, user: &UserName, autologin: bool) {

@@ -6,8 +6,8 @@ use jeton_core::token::TokenId;
 use super::State;
 use super::registry::Registry;
 use crate::{
-    DeviceRef, EmailOutcome, EmailUpdate, Emails, InvitationTerms, LinkDetails, RegistryChange,
-    SignInLimits, StateVersion, TokenRecord, TokenUse,
+    DeviceRef, EmailOutcome, EmailUpdate, Emails, InvitationTerms, LinkDetails, Note,
+    RegistryChange, SignInLimits, StateVersion, TokenRecord, TokenUse,
 };
 
 /// The address to which state version 5 noted an expired invitation as mailed.
@@ -81,6 +81,24 @@ impl State {
             RegistryChange::EndPlainNames { node, at } => {
                 self.nodes_mut().end_plain_names(*node, *at);
             }
+        }
+    }
+
+    /// Adds a token that is not known yet. If it is known with the same claims, only its note
+    /// changes, and not to an empty one.
+    pub(super) fn apply_record(&mut self, record: &TokenRecord, note: &Note) {
+        if record.expires_at <= self.log_time() {
+            return;
+        }
+        match self.token(record.token) {
+            None => {
+                let (record, note) = (record.clone(), note.clone());
+                self.tokens.insert(&TokenUse { record, used: 0, note });
+            }
+            Some(known) if known.record == *record && known.note != *note && !note.is_empty() => {
+                self.tokens.insert(&TokenUse { note: note.clone(), ..known });
+            }
+            Some(_) => {}
         }
     }
 

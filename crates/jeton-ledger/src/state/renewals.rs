@@ -1,32 +1,9 @@
 //! What follows from the records of renewal links. [`State::apply`] reads none of it. Pure.
 
-use jeton_core::token::{TokenId, UnixSeconds};
+use jeton_core::token::UnixSeconds;
 
-use super::registry::Registry;
-use super::shared_map::SharedMap;
-use super::{NO_TOKEN, State};
+use super::State;
 use crate::{DeviceId, DeviceRef, LinkDetails, PkiRevocation, TokenRecord, TokenState, TokenUse};
-
-/// Finds the links that renew a device without a scan of all links. Snapshots do not contain it.
-#[derive(Clone, Debug, Eq, PartialEq)]
-pub(super) struct RenewalIndex(SharedMap<(DeviceId, TokenId)>);
-
-impl RenewalIndex {
-    pub(super) fn of(registry: &Registry) -> Self {
-        let links = registry.links.iter();
-        Self(links.filter_map(|(link, details)| Some(((details.renews?, *link), ()))).collect())
-    }
-
-    pub(super) fn insert(&mut self, device: DeviceId, link: TokenId) {
-        self.0.insert((device, link), ());
-    }
-
-    fn links(&self, device: DeviceId) -> impl Iterator<Item = TokenId> {
-        // No token sorts before `NO_TOKEN`.
-        let entries = self.0.range_from((device, NO_TOKEN));
-        entries.map_while(move |((renewed, link), ())| (*renewed == device).then_some(*link))
-    }
-}
 
 impl State {
     /// Returns the unused links that renew `device` and are valid at `now`.
