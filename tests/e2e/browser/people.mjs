@@ -27,6 +27,12 @@ await runScenario(async (browser, options) => {
 async function addUser(page, options) {
   const dialog = page.getByRole('dialog');
   await page.getByRole('button', { name: 'Add user' }).click();
+  // A pasted name stands for its address, which this answer shows as taken.
+  await page.route(/related=anna%40example\.com$/, (route) => route.fulfill({ json: { users: [{ user: 'anna@example.com' }] } }));
+  await dialog.getByLabel('User name').fill('Anna Holt <anna@example.com>');
+  await page.keyboard.press('Enter');
+  await dialog.getByText('The user anna@example.com already exists').waitFor();
+
   await dialog.getByLabel('User name').fill('Mira');
   await page.keyboard.press('Enter');
   await dialog.getByText('The user mira already exists').waitFor();
