@@ -138,6 +138,15 @@ fn an_encrypted_key_needs_its_passphrase_in_any_encoding() {
     let [utf16, ..] = saved_on_windows(passphrase);
     fs::write(laptop.path("secret"), utf16).unwrap();
     assert_eq!(laptop.claims("--passphrase-file secret").user.as_str(), "alice");
+
+    for (text, words) in [
+        ("Tee \n", "ends with a space"),
+        ("Tee\r", "ends with a space"),
+        ("Tee\r\n", "check the passphrase"),
+    ] {
+        fs::write(laptop.path("secret"), text).unwrap();
+        laptop.fails(&format!("{MINT} --passphrase-file secret"), words);
+    }
 }
 
 #[test]

@@ -71,8 +71,13 @@ pub fn load(
         ));
     }
     let key = passphrase.or_typed(|passphrase| read_private(path, passphrase));
-    if let Err(KeyringError::File { source: KeyFileError::WrongPassphrase, .. }) = key {
+    if let Err(error @ KeyringError::File { source: KeyFileError::WrongPassphrase, .. }) = &key {
         passphrase.check_encoding()?;
+        if passphrase.ends_with_blank() {
+            let hint = "the passphrase ends with a space or a carriage return, which counts as a \
+                        part of it; remove that, or check that this is the right key";
+            return Err(Failure::new(error, hint));
+        }
     }
     key.map_err(explain)
 }

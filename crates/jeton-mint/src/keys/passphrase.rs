@@ -89,6 +89,11 @@ impl Passphrase {
         Ok(())
     }
 
+    /// Returns `true` if the passphrase ends with a space or a CR, which an editor does not show.
+    pub(super) fn ends_with_blank(&self) -> bool {
+        self.as_str().is_some_and(|text| text.ends_with(char::is_whitespace))
+    }
+
     /// Reads a key. If it needs a passphrase and there is none, asks for it on the terminal, if
     /// there is one.
     pub fn or_typed<T>(
