@@ -8,11 +8,10 @@
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::durable;
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_core::text::shell;
 
 use super::archive::{ArchiveItems, ItemContent};
-use crate::host::plan::problem_names;
 
 /// The versions of one certificate, which certbot calls a lineage.
 pub(super) struct Lineage {
@@ -59,7 +58,7 @@ impl Lineage {
             shell::path(&self.live),
             shell::path(&self.archive)
         );
-        let warning = Problem::warning(cause).named(problem_names::CERTBOT_MISSING);
+        let warning = Problem::warning(cause).named(ProblemName::CertbotMissing);
         (!saved.contains_key(&self.renewal)).then(|| warning.about(Topic::File(self.live.clone())))
     }
 }

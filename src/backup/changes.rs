@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
+use jeton_core::problem::ProblemName;
 use jeton_core::text::counted;
 use zeroize::Zeroizing;
 
@@ -16,8 +17,8 @@ use super::merging::{self, IndexRelation};
 use super::network::{self, RULE_FILES, SubnetChange};
 use super::placing::HostFiles;
 use super::saving::PIVPN;
-use crate::host::plan::problem_names::about_server;
-use crate::host::plan::{ChangeKind, PlanStep, RunPlan, problem_names};
+use crate::host::plan::about_server;
+use crate::host::plan::{ChangeKind, PlanStep, RunPlan};
 use crate::host::wording;
 
 const UNCHANGED: &str = "nothing was changed. Fix that, and run this again";
@@ -165,7 +166,7 @@ impl RestoredFiles {
                  forwarding, NAT or firewall rules"
             );
             return self.deviations.add_problem(about_server(
-                problem_names::SERVER_NOT_INSTALLED,
+                ProblemName::ServerNotInstalled,
                 file,
                 cause,
             ));
@@ -175,7 +176,7 @@ impl RestoredFiles {
             let cause = format!(
                 "{name} will use {port} instead of {present_port}, so open that port in your firewall"
             );
-            self.deviations.add_problem(about_server(problem_names::PORT_CHANGES, file, cause));
+            self.deviations.add_problem(about_server(ProblemName::PortChanges, file, cause));
         }
         let subnet = SubnetChange::between(&present, saved);
         if let Some(text) = network::with_present_address(&present, saved) {
@@ -193,7 +194,7 @@ impl RestoredFiles {
                      firewall rules cover it, or clients will reach nothing"
                 );
                 return self.deviations.add_problem(about_server(
-                    problem_names::SUBNET_CHANGES,
+                    ProblemName::SubnetChanges,
                     file,
                     cause,
                 ));

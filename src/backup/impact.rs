@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use jeton_core::os::address::is_own;
 use jeton_core::os::durable;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::text::counted;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::PkiSerial;
@@ -24,7 +24,7 @@ use super::old_address;
 use super::preview::RestorePreview;
 use super::summary::valid_certificates;
 use crate::host::plan::PlanStep;
-use crate::host::plan::problem_names::{self, about_server};
+use crate::host::plan::about_server;
 use crate::host::systemd;
 use crate::init::openvpn_server::servers_in;
 use crate::setup::Surroundings;
@@ -145,7 +145,7 @@ impl RestoreImpact {
             lost_profiles(server, machine.now),
             connected_users(connected)
         );
-        self.warnings.push(about_server(problem_names::KEYS_REPLACED, &server.file, cause));
+        self.warnings.push(about_server(ProblemName::KeysReplaced, &server.file, cause));
     }
 
     /// Notes whether `server`, which the restore leaves in place, is in the way of a restored one.
@@ -176,7 +176,7 @@ impl RestoreImpact {
             lost_profiles(server, machine.now)
         };
         let cause = format!("{}. Once it is disabled, {effect}.", conflict.cause());
-        self.warnings.push(about_server(problem_names::SERVER_CONFLICTS, &server.file, cause));
+        self.warnings.push(about_server(ProblemName::ServerConflicts, &server.file, cause));
         self.conflicts.push(conflict);
     }
 
@@ -197,7 +197,7 @@ impl RestoreImpact {
                 taken.join(" and "),
                 restored.file.display()
             );
-            self.warnings.push(about_server(problem_names::PORT_TAKEN, &restored.file, cause));
+            self.warnings.push(about_server(ProblemName::PortTaken, &restored.file, cause));
         }
     }
 }

@@ -12,12 +12,12 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::{Failure, SUDO};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{durable, input};
+use jeton_core::problem::ProblemName;
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::UserName;
 use jeton_ledger::raft::{Identity, LedgerCopy};
 use jeton_ledger::{AccessChange, Revocation, State};
-use jeton_service::api::problem_names::SERVER_NOT_MANAGED;
 use jeton_service::node::config::Config;
 use jeton_service::node::opening::explain_ledger;
 use rustix::process::geteuid;
@@ -210,7 +210,7 @@ impl RestorePlan {
         {
             let task =
                 old_address::host_task(&first.host, &self.impact.lost_addresses, surroundings);
-            tasks.extend(task.map(|task| task.fixing(SERVER_NOT_MANAGED)));
+            tasks.extend(task.map(|task| task.fixing(ProblemName::ServerNotManaged)));
         }
         tasks
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use jeton_core::failure::Failure;
 use jeton_core::keyring::{self, Keyring};
 use jeton_core::os::durable;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyId, KeyPurpose, TrustedKey, VerifyingKey};
 use jeton_openvpn::probe::routes::wait;
@@ -25,7 +25,7 @@ use super::setting_changes::SensitiveChange;
 use super::starting::NodeStart;
 use crate::client::other_nodes;
 use crate::host::layout::Layout;
-use crate::host::plan::{ChangeKind, PlanStep, RunPlan, TaskKind, problem_names};
+use crate::host::plan::{ChangeKind, PlanStep, RunPlan, TaskKind};
 use crate::host::settings_file::{SettingsEdit, restart_service};
 use crate::host::systemd;
 
@@ -136,8 +136,7 @@ impl<'a> FollowPlan<'a> {
         let reasons = &self.comparison.unanswered;
         let files = if reasons.len() == 1 { "its files" } else { "their files" };
         let cause = format!("{}, so jeton could not compare {files}", reasons.join("; "));
-        (!reasons.is_empty())
-            .then(|| Problem::warning(cause).named(problem_names::NODE_NOT_COMPARED))
+        (!reasons.is_empty()).then(|| Problem::warning(cause).named(ProblemName::NodeNotCompared))
     }
 
     /// Returns `true` if there are other nodes, and none could be asked. Each node trusts a key.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::CertificateKey;
@@ -21,7 +21,7 @@ use crate::client::AdminClient;
 use crate::client::enforcement::EnforcementClient;
 use crate::client::query::DeviceFilter;
 use crate::grant::local_pki::{self, LocalPki};
-use crate::host::plan::{ChangeKind, PlanStep, RunPlan, TaskKind, problem_names};
+use crate::host::plan::{ChangeKind, PlanStep, RunPlan, TaskKind};
 use crate::host::wording;
 
 /// The PKIs of this machine, and the certificates in them that must not be valid.
@@ -79,7 +79,7 @@ impl<'a> RestoredPki<'a> {
              lost. Repeat them.",
             self.name
         );
-        Problem::warning(cause).named(problem_names::PKI_MAY_BE_OLD)
+        Problem::warning(cause).named(ProblemName::PkiMayBeOld)
     }
 
     /// Revokes the certificates. Returns what the administrator has to do if some stay valid.

@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 
 use jeton_core::failure::Failure;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::pki::read_certificates;
 use jeton_service::listeners::cluster::JoinLine;
@@ -20,7 +20,7 @@ use super::restored_pki::RestoredPki;
 use super::starting::{NodeStart, StartOutcome};
 use crate::dialog::{ConsentQuestions, Dialog};
 use crate::host::key_trust::is_joined;
-use crate::host::plan::{ChangeKind, NoteKind, PlanStep, RunPlan, TaskKind, problem_names};
+use crate::host::plan::{ChangeKind, NoteKind, PlanStep, RunPlan, TaskKind};
 use crate::setup::{SetupRequest, Surroundings};
 
 /// The options of `jeton setup` that concern a cluster.
@@ -304,7 +304,7 @@ impl<'a, 'console> MemberRun<'a, 'console> {
         }
         // The plan for the server comes next, and may repair what keeps the node from starting.
         if let Err(failure) = self.wait_until_ready() {
-            self.warn(Problem::warning(failure.reason()).named(problem_names::NODE_NOT_READY))?;
+            self.warn(Problem::warning(failure.reason()).named(ProblemName::NodeNotReady))?;
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::os::input;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_openvpn::server::process::ServerProcess;
 use jeton_openvpn::server::{VpnServer, openvpn_program};
 use jeton_service::node::config::Config;
@@ -13,9 +13,6 @@ use super::check::is_needed_by;
 use crate::server_edit::confinement::Confinement;
 use crate::server_edit::named_file::NamedFile;
 use crate::server_edit::own_lines;
-
-pub(super) const CANNOT_START: &str = "server-cannot-start";
-const RULES_MISSING: &str = "apparmor-rules-missing";
 
 pub(super) fn servers(config: &Config) -> impl Iterator<Item = VpnServer> {
     config.openvpn.config.iter().flat_map(|file| VpnServer::read(file))
@@ -37,7 +34,7 @@ pub(crate) fn find(config: &Config) -> Vec<Problem> {
 
 /// Returns `true` if this result of [`find`] explains why a server does not run.
 pub(super) fn prevents_start(problem: &Problem) -> bool {
-    problem.is_fault() || problem.name == Some(CANNOT_START)
+    problem.is_fault() || problem.is_named(ProblemName::ServerCannotStart)
 }
 
 pub(crate) fn missing_address(server: &VpnServer) -> Option<Problem> {
@@ -47,7 +44,7 @@ pub(crate) fn missing_address(server: &VpnServer) -> Option<Problem> {
          not have that address"
     );
     let remedy = "if the machine has a new address, run `jeton setup`";
-    Some(Problem::warning(cause).named(CANNOT_START).with_remedy(remedy))
+    Some(Problem::warning(cause).named(ProblemName::ServerCannotStart).with_remedy(remedy))
 }
 
 /// Returns `true` if `server` is installed on this machine, and has neither a process nor a port.
@@ -99,8 +96,11 @@ pub(crate) fn of_server(
     for cause in causes {
         let problem =
             Problem::fault(format!("the VPN server {name} cannot start, because {cause}"));
-        problems
-            .push(problem.named(CANNOT_START).with_remedy("run `jeton setup`, which repairs that"));
+        problems.push(
+            problem
+                .named(ProblemName::ServerCannotStart)
+                .with_remedy("run `jeton setup`, which repairs that"),
+        );
     }
     if let Some(file) = &confinement.apparmor_rules
         && !own_lines::missing_apparmor_rules(&lines, server, confinement).is_empty()
@@ -116,8 +116,11 @@ pub(crate) fn of_server(
                 Problem::warning(format!("{cause}, so a system upgrade may stop the VPN"))
             }
         };
-        problems
-            .push(problem.named(RULES_MISSING).with_remedy("run `jeton setup`, which adds them"));
+        problems.push(
+            problem
+                .named(ProblemName::ApparmorRulesMissing)
+                .with_remedy("run `jeton setup`, which adds them"),
+        );
     }
     problems
 }

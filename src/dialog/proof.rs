@@ -283,7 +283,7 @@ mod tests {
 
     #[test]
     fn is_not_ready_with_another_port_in_the_profiles_unless_a_remote_has_answered() {
-        let problem = Problem::warning("").named(FindingName::PortDiffers.as_str());
+        let problem = Problem::warning("").named(FindingName::PortDiffers);
         let reports = Some(KnownProblem::new(ProblemSource::Findings, problem.clone()).into());
         let port_differs = DoctorCheck { reports, ..problem.into() };
         let of_remote = |result, name| DoctorCheck {

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::VecDeque;
 
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 
 use super::*;
 use crate::diagnose::doctor::{CheckResult, DoctorCheck};
@@ -38,7 +38,8 @@ impl ScriptedConsole {
         let failure = command(&mut dialog).err();
         let checks = dialog.checks_to_show();
         let own = dialog.shown.problems.iter().chain(dialog.problems_to_show());
-        let mut problems: Vec<_> = own.map(|it| it.name.unwrap_or_default().to_owned()).collect();
+        let mut problems: Vec<_> =
+            own.map(|it| it.name.map_or("", ProblemName::as_str).to_owned()).collect();
         problems.extend(dialog.obstacles_to_show(&checks).into_iter().map(|it| it.name.clone()));
         problems.extend(checks.into_iter().filter_map(|check| Some(check.reports?.name)));
         let has_tasks = dialog.result.has_required_tasks();
@@ -142,8 +143,8 @@ fn offering(port: u16, is_recommended: bool) -> ConsentQuestions {
     ConsentQuestions { after: Some(offer), ..ConsentQuestions::default() }
 }
 
-fn warning(name: &'static str) -> Problem {
-    Problem::warning(format!("cause of {name}")).named(name).about(Topic::Port(80))
+fn warning() -> Problem {
+    Problem::warning("the cause").named(ProblemName::DiskFault).about(Topic::Port(80))
 }
 
 fn known(problem: Problem) -> KnownProblem {
@@ -207,19 +208,19 @@ fn showing_a_plan_is_not_consent() {
 
 #[test]
 fn a_warning_appears_once_whether_a_plan_a_check_or_a_task_tells_it() {
-    let task = || PlanStep::new(TaskKind::OpenFirewall, "cause of x").fixing("x");
+    let task = || PlanStep::new(TaskKind::OpenFirewall, "the cause").fixing(ProblemName::DiskFault);
     for (in_plan, has_task, is_obstacle) in
         [(false, false, false), (true, false, true), (false, true, true), (false, false, true)]
     {
         let record = ScriptedConsole::default().record(YES, |dialog| {
-            let problems = Vec::from_iter(in_plan.then(|| warning("x")));
+            let problems = Vec::from_iter(in_plan.then(warning));
             dialog.show_plan(&RunPlan { steps: Vec::new(), problems })?;
             dialog.result.extend(has_task.then(task));
-            dialog.result.proof = Some(reporting(CheckResult::Warning, warning("x")));
-            dialog.record_no_changes(|| Vec::from_iter(is_obstacle.then(|| known(warning("x")))));
+            dialog.result.proof = Some(reporting(CheckResult::Warning, warning()));
+            dialog.record_no_changes(|| Vec::from_iter(is_obstacle.then(|| known(warning()))));
             dialog.conclude(Ok(()))
         });
-        assert_eq!(record.screen.matches("cause of x").count(), 1, "{}", record.screen);
+        assert_eq!(record.screen.matches("the cause").count(), 1, "{}", record.screen);
         assert!(record.failure.is_none() && !record.screen.contains("error"));
         assert_eq!(record.says_nothing_changes(), !is_obstacle);
     }
@@ -228,7 +229,7 @@ fn a_warning_appears_once_whether_a_plan_a_check_or_a_task_tells_it() {
 #[test]
 fn a_problem_that_two_checks_and_the_service_report_appears_once() {
     let record = ScriptedConsole::default().record(YES, |dialog| {
-        let failed = || Problem::fault("open the port").named("x");
+        let failed = || Problem::fault("open the port").named(ProblemName::DiskFault);
         let mut proof = reporting(CheckResult::Fault, failed());
         let first = proof.checks[0].clone();
         proof.checks.push(DoctorCheck { name: "links", result: CheckResult::Warning, ..first });
@@ -243,9 +244,13 @@ fn a_problem_that_two_checks_and_the_service_report_appears_once() {
 #[test]
 fn an_error_of_the_checks_fails_the_run_and_keeps_its_tasks() {
     let record = ScriptedConsole::default().record(YES, |dialog| {
-        dialog.result.add(PlanStep::new(TaskKind::OpenFirewall, "open it").fixing("x"));
-        dialog.result.proof =
-            Some(reporting(CheckResult::Fault, Problem::fault("broken").named("x")));
+        dialog
+            .result
+            .add(PlanStep::new(TaskKind::OpenFirewall, "open it").fixing(ProblemName::DiskFault));
+        dialog.result.proof = Some(reporting(
+            CheckResult::Fault,
+            Problem::fault("broken").named(ProblemName::DiskFault),
+        ));
         dialog.record_no_changes(Vec::new);
         dialog.conclude(Ok(()))
     });

@@ -8,7 +8,7 @@ use jeton_core::failure::Failure;
 use jeton_core::keyring::Keyring;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_core::text::plain_text::one_line;
 use jeton_core::text::shell;
 use jeton_core::token::{CLOCK_ALLOWANCE, KeyId, KeyPurpose, UnixSeconds};
@@ -22,7 +22,7 @@ use super::damaged_ledger;
 use super::ledger::{become_owner_above, create_from, explain};
 use super::takeover::{Takeover, take_over};
 use super::unprivileged::as_controller_of;
-use crate::host::plan::{Due, NoteKind, PlanStep, RunPlan, TaskKind, problem_names};
+use crate::host::plan::{Due, NoteKind, PlanStep, RunPlan, TaskKind};
 
 /// Maximum size in bytes of a backup on stdin, which is enough for ten million links.
 const BACKUP_LEN_MAX: usize = 2 << 30;
@@ -87,7 +87,7 @@ fn restored_credential(machine: &str, added_at: UnixSeconds) -> Problem {
          and run `jeton enforce remove {}`",
         shell::word(machine)
     );
-    let problem = Problem::warning(cause).named(problem_names::CREDENTIAL_RESTORED);
+    let problem = Problem::warning(cause).named(ProblemName::CredentialRestored);
     problem.about(Topic::Machine(machine.to_owned())).with_remedy(remedy)
 }
 

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::os::acl::{ENTER, WRITE};
 use jeton_core::os::{durable, input};
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_openvpn::findings::FindingName;
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::{
@@ -25,7 +25,7 @@ use super::named_file::NamedFile;
 use super::node_needs::NodeNeeds;
 use super::{ca_directory, gate_script, own_lines};
 use crate::host::config_block::{LinePosition, ONLY_ROOT};
-use crate::host::plan::{RunPlan, problem_names};
+use crate::host::plan::RunPlan;
 
 const SOCKETS: &str = "jeton-sockets";
 
@@ -112,7 +112,7 @@ pub(crate) fn beside_own_key_check(
                     with `metadata_type` 1, begin with `jeton init`";
         return Err(Failure::say(what, hint));
     }
-    let problem = Problem::warning(what).named(FindingName::OwnKeyCheck.as_str());
+    let problem = Problem::warning(what).named(FindingName::OwnKeyCheck);
     remarks.add_problem(problem.about(Topic::Server(server.file.clone())));
     Ok(Vec::new())
 }
@@ -125,7 +125,7 @@ pub(crate) fn missing(
     remarks: &mut RunPlan,
 ) -> Vec<Addition> {
     if let Some(why) = unchangeable(server) {
-        let problem = Problem::warning(why).named(problem_names::SERVER_OUT_OF_REACH);
+        let problem = Problem::warning(why).named(ProblemName::ServerOutOfReach);
         remarks.add_problem(problem.about(Topic::Server(server.file.clone())));
         return Vec::new();
     }

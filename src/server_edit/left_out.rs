@@ -3,13 +3,12 @@
 use std::path::PathBuf;
 
 use jeton_core::os::durable;
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_openvpn::findings::FindingName;
 use jeton_openvpn::server::{PoolObstacle, VpnServer};
 use rustix::fs::{Access, access};
 
 use super::ca_directory::CaPathObstacle;
-use crate::host::plan::problem_names;
 use crate::init::openvpn_server::copy_warning;
 
 /// OpenVPN's packages create this directory at each boot, and SELinux allows sockets in it.
@@ -83,30 +82,30 @@ impl OptionalLine {
     pub(super) fn left_out(self, server: &VpnServer, why: &LeftOut) -> Problem {
         let (name, line, loss) = match self {
             Self::Crl => (
-                FindingName::CrlVerifyMissing.as_str(),
+                FindingName::CrlVerifyMissing.into(),
                 "`crl-verify`",
                 "the server does not refuse revoked devices",
             ),
             Self::CaDirectory => (
-                problem_names::CA_PATH_MISSING,
+                ProblemName::CaPathMissing,
                 "`capath` for jeton's CA",
                 "apps such as Passepartout cannot connect: see \"Clients that send no chain\" in the manual",
             ),
             Self::Gate => (
-                FindingName::GateMissing.as_str(),
+                FindingName::GateMissing.into(),
                 "gate",
                 "only revocations in the PKI take effect. See \"The gate\" in the manual",
             ),
             Self::TmpDir => {
-                (problem_names::TMP_DIR_MISSING, "`tmp-dir`", "a full /tmp locks everyone out")
+                (ProblemName::TmpDirMissing, "`tmp-dir`", "a full /tmp locks everyone out")
             }
             Self::Socket => (
-                problem_names::SOCKET_MISSING,
+                ProblemName::SocketMissing,
                 "management socket",
                 "jeton cannot disconnect revoked devices",
             ),
             Self::PortShare => {
-                (problem_names::PORT_SHARE_MISSING, "`port-share`", "the links need another port")
+                (ProblemName::PortShareMissing, "`port-share`", "the links need another port")
             }
         };
         let cause = format!("{} gets no {line}, because {why}. So {loss}", server.name());

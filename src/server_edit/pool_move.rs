@@ -64,7 +64,7 @@ impl<'a> PoolMove<'a> {
         };
         Problem::warning(format!("{}: {}", server.name(), self.cause))
             .with_remedy(remedy)
-            .named(FindingName::FixedAddressInPool.as_str())
+            .named(FindingName::FixedAddressInPool)
             .about(Topic::Server(server.file.clone()))
     }
 }

@@ -6,7 +6,7 @@ mod template_lines;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::{GATE_SCRIPT, KeyHandover, Restart, VpnServer};
 use jeton_service::enforce::ClosedCrl;
@@ -27,7 +27,7 @@ use super::server_file::ServerFile;
 use super::task_limit::TaskLimitDropIn;
 use super::{ca_directory, line_paths, own_lines};
 use crate::host::config_block::{self, LineReplacement};
-use crate::host::plan::{RunPlan, problem_names};
+use crate::host::plan::RunPlan;
 use crate::host::restart::{RestartReasons, WaitingCost};
 use crate::host::systemd::{self, ServerStart};
 
@@ -433,8 +433,7 @@ fn password_only_warning(server: &VpnServer, needs: &NodeNeeds) -> Option<Proble
     );
     let remedy = "`verify-client-cert require` fixes that, but LOCKS OUT every existing profile without \
                   a certificate.\nSo setup does not add that line: send everyone a new link first";
-    let problem =
-        Problem::warning(cause).with_remedy(remedy).named(problem_names::PASSWORD_IS_ENOUGH);
+    let problem = Problem::warning(cause).with_remedy(remedy).named(ProblemName::PasswordIsEnough);
     Some(problem.about(Topic::Server(server.file.clone())))
 }
 

@@ -4,7 +4,7 @@
 use clap::{Args, Subcommand};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::text::counted;
 use jeton_core::text::plain_text::one_line;
 use jeton_service::node::config::{Config, EXAMPLE, Environment};
@@ -14,7 +14,6 @@ use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::cluster::automatic;
-use crate::diagnose::check::CANNOT_LISTEN;
 use crate::diagnose::check::{self, Use};
 use crate::diagnose::problems::{self, Asker, KnownProblem, ProblemSource};
 use crate::grant::{Granting, grant};
@@ -171,7 +170,9 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
         ));
     }
     // An address may be missing only for now, as in a script that runs before the tunnel is up.
-    if args.strict && warnings.iter().any(|warning| warning.name != Some(CANNOT_LISTEN)) {
+    if args.strict
+        && warnings.iter().any(|warning| !warning.is_named(ProblemName::ServiceCannotListen))
+    {
         return Err(Failure::say(
             format!("{} for {file}, see above", counted(warnings.len(), "warning")),
             "without --strict, warnings do not make this command fail",
@@ -183,7 +184,7 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
 /// Returns `true` for a problem that a change of the files can solve.
 fn is_in_files(known: &KnownProblem) -> bool {
     matches!(known.source, ProblemSource::Settings | ProblemSource::Findings)
-        || known.name == CANNOT_LISTEN
+        || known.name == ProblemName::ServiceCannotListen
 }
 
 /// Returns the note about a serious problem outside the files, which does not change the exit code.

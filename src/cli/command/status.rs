@@ -3,10 +3,10 @@
 use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::ProblemName;
 use jeton_core::text::counted;
 use jeton_service::api::links::{LinkHealth, LinkOverview, ProfileOverview};
 use jeton_service::api::people::{Overview, ProblemInfo, ServerOverview};
-use jeton_service::api::problem_names::{LINKS_UNREACHABLE, VPN_ADDRESS_UNREACHABLE};
 use jeton_service::api::servers::ServerState;
 use jeton_service::node::config::Config;
 
@@ -94,13 +94,16 @@ fn for_people(overview: &Overview) -> String {
         facts.add("cluster", counted(overview.nodes, "node"));
     }
     if let Some(links) = &overview.links {
-        facts.add("links", describe_links(links, has_problem(overview, LINKS_UNREACHABLE)));
+        facts.add(
+            "links",
+            describe_links(links, has_problem(overview, ProblemName::LinksUnreachable)),
+        );
     }
     facts.add("certificate", describe_certificate(overview));
     if let Some(profiles) = &overview.profiles {
         facts.add(
             "profiles",
-            describe_profiles(profiles, has_problem(overview, VPN_ADDRESS_UNREACHABLE)),
+            describe_profiles(profiles, has_problem(overview, ProblemName::VpnAddressUnreachable)),
         );
     }
 
@@ -127,8 +130,8 @@ fn for_people(overview: &Overview) -> String {
     facts.to_text() + &problems
 }
 
-fn has_problem(overview: &Overview, name: &str) -> bool {
-    overview.problems.iter().any(|problem| problem.name.as_deref() == Some(name))
+fn has_problem(overview: &Overview, name: ProblemName) -> bool {
+    overview.problems.iter().any(|problem| problem.is_named(name))
 }
 
 fn describe_profiles(profiles: &ProfileOverview, has_stopped: bool) -> String {

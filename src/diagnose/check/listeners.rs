@@ -4,15 +4,12 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::os::unix::fs::FileTypeExt as _;
 
 use jeton_core::os::durable;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_openvpn::server::{VpnListener, VpnProtocol, VpnServer};
 use jeton_service::node::config::Config;
 use jeton_service::node::opening;
 
 use crate::host::network::ListeningSocket;
-
-/// The name of the warning that the service would not start now.
-pub(crate) const CANNOT_LISTEN: &str = "service-cannot-listen";
 
 /// Returns the addresses at which the service listens, with their settings.
 fn listeners(config: &Config) -> impl Iterator<Item = (&'static str, SocketAddr)> {
@@ -39,7 +36,9 @@ pub(crate) fn unavailable(config: &Config, sockets: &[ListeningSocket]) -> Vec<P
             continue;
         };
         let cause = format!("the service cannot start with `{setting}` at {address}: {why}");
-        problems.push(Problem::warning(cause).named(CANNOT_LISTEN).with_remedy(remedy));
+        problems.push(
+            Problem::warning(cause).named(ProblemName::ServiceCannotListen).with_remedy(remedy),
+        );
     }
     problems.extend(unavailable_socket(config));
     problems
@@ -60,7 +59,7 @@ fn unavailable_socket(config: &Config) -> Option<Problem> {
     let cause =
         format!("the service cannot start with `admin.socket` at {}: {why}", path.display());
     let remedy = "choose a new name in a directory of the user that runs jeton";
-    Some(Problem::warning(cause).named(CANNOT_LISTEN).with_remedy(remedy))
+    Some(Problem::warning(cause).named(ProblemName::ServiceCannotListen).with_remedy(remedy))
 }
 
 /// Returns a fault for each listener that collides with an earlier listener.

@@ -33,9 +33,7 @@ use jeton_service::node::config::{
 use jeton_service::node::{audit_target, opening};
 use rustix::fs::{Access, access};
 
-pub(crate) use self::listeners::{
-    CANNOT_LISTEN, collide, is_needed_by, tcp_addresses, unavailable,
-};
+pub(crate) use self::listeners::{collide, is_needed_by, tcp_addresses, unavailable};
 use super::sign_in;
 use crate::init::openvpn_server;
 

@@ -1,7 +1,7 @@
 //! One line of the doctor's report.
 
 use jeton_core::failure::Failure;
-use jeton_core::problem::{Level, Problem, Topic};
+use jeton_core::problem::{Level, Problem, ProblemName, Topic};
 use jeton_core::text::plain_text::one_line;
 use serde::Serialize;
 
@@ -91,7 +91,8 @@ impl From<Problem> for DoctorCheck {
             Some(subject) => format!("{subject}: {cause}"),
             None => cause,
         };
-        let check = Self::new(level.into(), name.unwrap_or("configuration"), detail);
+        let check =
+            Self::new(level.into(), name.unwrap_or(ProblemName::Configuration).as_str(), detail);
         Self { hint: remedy.as_deref().map(one_line), ..check }
     }
 }

@@ -1,19 +1,18 @@
 //! Turns the collected problems into checks. Pure.
 
-use jeton_service::api::problem_names::{LINKS_PORT_CLOSED, LINKS_UNREACHABLE, SERVER_NOT_RUNNING};
-use jeton_service::service::CertificateState;
+use jeton_core::problem::ProblemName;
 
 use super::check::DoctorCheck;
 use crate::diagnose::problems::{KnownProblem, ProblemSource};
 
 /// The problems that the checks `links` and `handshake` report.
-const IN_OTHER_CHECKS: [&str; 6] = [
-    CertificateState::REFUSED,
-    "links-certificate-self-signed",
-    LINKS_UNREACHABLE,
-    SERVER_NOT_RUNNING,
-    "test-device-refused",
-    "test-device-untried",
+const IN_OTHER_CHECKS: [ProblemName; 6] = [
+    ProblemName::LinksCertificateRefused,
+    ProblemName::LinksCertificateSelfSigned,
+    ProblemName::LinksUnreachable,
+    ProblemName::ServerNotRunning,
+    ProblemName::TestDeviceRefused,
+    ProblemName::TestDeviceUntried,
 ];
 
 /// Returns the check for a problem, unless another check reports it. With ACME, `certificate` does.
@@ -25,8 +24,10 @@ pub(super) fn to_check(
     has_acme: bool,
     is_setup: bool,
 ) -> Option<DoctorCheck> {
-    let name = known.name.as_str();
-    if IN_OTHER_CHECKS.contains(&name) || (has_acme && name == CertificateState::OVERDUE) {
+    let name = &known.name;
+    if known.is_any_of(&IN_OTHER_CHECKS)
+        || (has_acme && *name == ProblemName::LinksCertificateOverdue)
+    {
         return None;
     }
     let check = DoctorCheck {
@@ -36,7 +37,7 @@ pub(super) fn to_check(
     };
     Some(match known.source {
         ProblemSource::Service => DoctorCheck { name: "service", ..check.into_warning() },
-        ProblemSource::Machine if name == LINKS_PORT_CLOSED => {
+        ProblemSource::Machine if *name == ProblemName::LinksPortClosed => {
             DoctorCheck { name: "firewall", ..check }
         }
         ProblemSource::Machine if is_setup => check.into_warning(),
@@ -60,7 +61,10 @@ mod tests {
             (Service, "way-in-open", "service", [false, false]),
             (Service, "links-certificate-overdue", "service", [false, false]),
         ] {
-            let known = KnownProblem::new(source, Problem::fault("").named(name));
+            let known = KnownProblem::new(
+                source,
+                Problem::fault("").named(ProblemName::parse(name).unwrap()),
+            );
             let checks = [false, true].map(|is_setup| to_check(&known, false, is_setup).unwrap());
             assert!(checks.iter().all(|check| check.is_obstacle && check.name == shown_as));
             assert_eq!(checks.map(|check| check.is_fault()), fails, "{name}");

@@ -3,8 +3,8 @@
 //! A tool such as Puppet may take the line that `setup` has added out again. Without this check, the
 //! first sign of that is a blocked user whose tunnel stays up.
 
+use jeton_core::problem::ProblemName;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::api::problem_names::SOCKET_UNUSABLE;
 use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::check::{CheckResult, DoctorCheck};
@@ -15,7 +15,8 @@ pub(super) fn check(config: &Config, server: &VpnServer) -> Option<DoctorCheck> 
     let openvpn = &config.openvpn;
     let issues = matches!(config.profiles, Some(ProfilesConfig::Issue { .. }));
     let server = openvpn.management.apply_to(server.clone());
-    if openvpn.ignores(SOCKET_UNUSABLE) || !needs_socket(&server, issues || openvpn.revoke_in_pki) {
+    let name = ProblemName::ManagementSocketUnusable;
+    if openvpn.ignores(name) || !needs_socket(&server, issues || openvpn.revoke_in_pki) {
         return None;
     }
 
@@ -23,7 +24,7 @@ pub(super) fn check(config: &Config, server: &VpnServer) -> Option<DoctorCheck> 
         format!("{} has no management interface, so a block disconnects nobody", server.name());
     let hint = format!(
         "run `jeton setup`, and if a tool such as Puppet writes that file, give it the same lines; \
-         to accept this, add \"{SOCKET_UNUSABLE}\" to `openvpn.ignore`"
+         to accept this, add \"{name}\" to `openvpn.ignore`"
     );
-    Some(DoctorCheck::new(CheckResult::Warning, SOCKET_UNUSABLE, detail).hint(hint))
+    Some(DoctorCheck::new(CheckResult::Warning, name.as_str(), detail).hint(hint))
 }

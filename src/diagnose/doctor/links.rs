@@ -2,16 +2,15 @@
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
-use jeton_core::problem::{Level, Problem};
+use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::probe::routes;
 use jeton_service::api::links::LinkHealth;
-use jeton_service::api::problem_names::LINKS_UNREACHABLE;
 use jeton_service::certificates::acme::{AcmeStatus, LETS_ENCRYPT};
 use jeton_service::net::trusted_roots;
 use jeton_service::node::config::Config;
-use jeton_service::service::{CertificateState, PublicEndpoint};
+use jeton_service::service::PublicEndpoint;
 
 use super::check::CheckResult::{self, Fault, NotTested, Warning};
 use super::check::DoctorCheck;
@@ -59,8 +58,9 @@ fn describe_order(status: &AcmeStatus) -> DoctorCheck {
 
     let has_failed = !status.has_certificate && status.last_error.is_some();
     let level = if has_failed { Level::Fault } else { Level::Warning };
-    let problem =
-        Problem::new(level, trouble).named(CertificateState::OVERDUE).with_remedy(status.remedy());
+    let problem = Problem::new(level, trouble)
+        .named(ProblemName::LinksCertificateOverdue)
+        .with_remedy(status.remedy());
     let known = KnownProblem::new(ProblemSource::Service, problem.clone());
     let reports = (!status.has_certificate).then(|| known.into());
     DoctorCheck { name: CERTIFICATE, reports, ..problem.into() }
@@ -89,7 +89,7 @@ pub(super) fn public_url(
     // `setup` does not fail while the administrator still has to set up a proxy.
     let may_await_proxy = is_setup
         && check.is_fault()
-        && diagnosis.problems.iter().any(|known| known.name == LINKS_UNREACHABLE)
+        && diagnosis.problems.iter().any(|known| known.name == ProblemName::LinksUnreachable)
         && !routes::resolve(url.host(), url.port()).iter().any(|it| it.ip().is_loopback());
     let is_explained = order.is_some_and(DoctorCheck::is_fault);
     (if may_await_proxy || is_explained { check.into_warning() } else { check }, client)
@@ -116,10 +116,8 @@ fn describe(
     acme_directory: Option<&str>,
 ) -> DoctorCheck {
     const NAME: &str = "links";
-    let names = [LINKS_UNREACHABLE, CertificateState::REFUSED];
-    if let Some(known) =
-        diagnosis.problems.iter().find(|known| names.contains(&known.name.as_str()))
-    {
+    let names = [ProblemName::LinksUnreachable, ProblemName::LinksCertificateRefused];
+    if let Some(known) = diagnosis.problems.iter().find(|known| known.is_any_of(&names)) {
         let reports = Some(known.clone().into());
         return DoctorCheck {
             name: NAME,
@@ -184,7 +182,8 @@ mod tests {
             (Dead, Some(Level::Fault), true, (Fault, true)),
             (Dead, None, false, (Fault, true)),
         ] {
-            let problem = level.map(|level| Problem::new(level, "").named(LINKS_UNREACHABLE));
+            let problem =
+                level.map(|level| Problem::new(level, "").named(ProblemName::LinksUnreachable));
             let problems =
                 Vec::from_iter(problem.map(|it| KnownProblem::new(ProblemSource::Service, it)));
             let links = Some(LinkOverview { url: String::new(), state, detail: None });
@@ -225,7 +224,7 @@ mod tests {
                     && !links.detail.contains("open the port")
             );
             for check in [order, links] {
-                assert_eq!(check.reports.unwrap().name, CertificateState::OVERDUE);
+                assert_eq!(check.reports.unwrap().name, ProblemName::LinksCertificateOverdue);
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{FindingName, Problem, Topic};
 use jeton_openvpn::probe::Handshake::{self, Dropped, Silent, Unresolved};
 use jeton_openvpn::probe::LeadsHere::{self, CannotTell, No, Yes};
 use jeton_openvpn::probe::Probe;
@@ -245,7 +245,7 @@ fn reports_only_the_lines_that_clients_refuse() {
 
 #[test]
 fn a_problem_becomes_one_check() {
-    let finding = Problem { name: Some("crl-expired"), ..Problem::fault("old") };
+    let finding = Problem::fault("old").named(FindingName::CrlExpired);
     for (problem, expected) in [
         (
             finding.about(Topic::Server("/etc/s.conf".into())).with_remedy("renew"),

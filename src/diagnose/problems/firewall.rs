@@ -1,9 +1,8 @@
 //! Notices a firewall that keeps recipients out. The service's own request does not pass it.
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::probe::is_loopback_host;
-use jeton_service::api::problem_names::LINKS_PORT_CLOSED;
 use jeton_service::node::config::{Config, Public};
 
 use crate::host::firewall::Firewalls;
@@ -12,7 +11,10 @@ use crate::host::network;
 /// Warns if this machine's firewall closes the port of the links for everyone. Only root can read
 /// the rules.
 pub(super) fn closed_port(config: &Config) -> Option<Problem> {
-    let url = config.public_url.as_ref().filter(|_| !config.openvpn.ignores(LINKS_PORT_CLOSED))?;
+    let url = config
+        .public_url
+        .as_ref()
+        .filter(|_| !config.openvpn.ignores(ProblemName::LinksPortClosed))?;
     let port = incoming_port(url, &config.public, has_public_listener)?;
     let firewalls = Firewalls::read(url.host());
     if !firewalls.is_closed(port) {
@@ -20,7 +22,7 @@ pub(super) fn closed_port(config: &Config) -> Option<Problem> {
     }
     let cause = format!("recipients cannot open links, because a firewall closes TCP port {port}");
     let remedy = firewalls.remedies(port).join("\n").replace('\n', "  # ");
-    Some(Problem::warning(cause).named(LINKS_PORT_CLOSED).with_remedy(remedy))
+    Some(Problem::warning(cause).named(ProblemName::LinksPortClosed).with_remedy(remedy))
 }
 
 /// Returns the port at which recipients arrive on this machine. There is none if they come through

@@ -1,24 +1,18 @@
 //! A collected problem, with the place where it was found. Pure.
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_openvpn::findings::FindingName;
 use jeton_service::api::people::ProblemInfo;
-use jeton_service::api::problem_names::{
-    LINKS_PORT_CLOSED, LINKS_UNREACHABLE, SERVER_NOT_RUNNING, VPN_ADDRESS_UNREACHABLE,
-};
-
-use crate::diagnose::check::CANNOT_LISTEN;
-use crate::diagnose::start_problems::CANNOT_START;
 
 /// The warnings with which probably nobody can connect.
-const OBSTACLES: [&str; 7] = [
-    CANNOT_LISTEN,
-    CANNOT_START,
-    FindingName::AddressDiffers.as_str(),
-    LINKS_PORT_CLOSED,
-    LINKS_UNREACHABLE,
-    SERVER_NOT_RUNNING,
-    VPN_ADDRESS_UNREACHABLE,
+const OBSTACLES: [ProblemName; 7] = [
+    ProblemName::ServiceCannotListen,
+    ProblemName::ServerCannotStart,
+    ProblemName::Finding(FindingName::AddressDiffers),
+    ProblemName::LinksPortClosed,
+    ProblemName::LinksUnreachable,
+    ProblemName::ServerNotRunning,
+    ProblemName::VpnAddressUnreachable,
 ];
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -43,12 +37,20 @@ pub(crate) struct KnownProblem {
 
 impl KnownProblem {
     pub(crate) fn new(source: ProblemSource, problem: Problem) -> Self {
-        Self { source, name: problem.name.unwrap_or("configuration").to_owned(), problem }
+        Self {
+            source,
+            name: problem.name.unwrap_or(ProblemName::Configuration).to_string(),
+            problem,
+        }
+    }
+
+    pub(crate) fn is_any_of(&self, names: &[ProblemName]) -> bool {
+        names.iter().any(|name| self.name == *name)
     }
 
     /// Returns `true` for an error, and for a warning with which probably nobody can connect.
     pub(crate) fn is_obstacle(&self) -> bool {
-        self.problem.is_fault() || OBSTACLES.contains(&self.name.as_str())
+        self.problem.is_fault() || self.is_any_of(&OBSTACLES)
     }
 
     /// Returns a problem that prints with its name.
@@ -76,7 +78,7 @@ impl From<ProblemInfo> for KnownProblem {
         let name = info.name.take().unwrap_or_else(|| "service".to_owned());
         let problem = info.to_problem();
         match FindingName::parse(&name) {
-            Some(finding) => Self::new(ProblemSource::Findings, problem.named(finding.as_str())),
+            Some(finding) => Self::new(ProblemSource::Findings, problem.named(finding)),
             None => Self { source: ProblemSource::Service, name, problem },
         }
     }

@@ -1,19 +1,17 @@
 //! Makes one list from what the service and the command have found, with each cause once. Pure.
 
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_openvpn::findings::FindingName;
 use jeton_service::api::people::ProblemInfo;
-use jeton_service::api::problem_names::SERVER_NOT_RUNNING;
-use jeton_service::service::CertificateState;
 
 use super::known::{KnownProblem, ProblemSource};
 use crate::diagnose::start_problems::prevents_start;
 
-const PROFILES_UNREADABLE: &str = FindingName::ProfilesUnreadable.as_str();
+const PROFILES_UNREADABLE: ProblemName = ProblemName::Finding(FindingName::ProfilesUnreadable);
 
 /// The settings whose errors are also reported under a name.
-const NAMED_SETTINGS: [(&str, &str); 2] =
-    [("public.tls_cert", CertificateState::REFUSED), ("profiles", PROFILES_UNREADABLE)];
+const NAMED_SETTINGS: [(&str, ProblemName); 2] =
+    [("public.tls_cert", ProblemName::LinksCertificateRefused), ("profiles", PROFILES_UNREADABLE)];
 
 #[derive(Default)]
 pub(super) struct ProblemLists {
@@ -59,7 +57,7 @@ pub(super) fn merge(lists: ProblemLists) -> Vec<KnownProblem> {
     // A reason why the server cannot start replaces the warning that it does not run. That warning has
     // no subject, so with several servers it may be about another one.
     if has_one_server && machine.iter().any(prevents_start) {
-        all.retain(|known| known.name != SERVER_NOT_RUNNING);
+        all.retain(|known| known.name != ProblemName::ServerNotRunning);
     }
     add_new(&mut all, ProblemSource::Machine, machine);
     all.sort_by_key(|known| known.problem.level);
@@ -68,7 +66,7 @@ pub(super) fn merge(lists: ProblemLists) -> Vec<KnownProblem> {
 
 /// Returns `true` if a command cannot find the problem with this name by comparing the files.
 fn needs_service(name: &str) -> bool {
-    name == PROFILES_UNREADABLE
+    name == PROFILES_UNREADABLE.as_str()
         || name == FindingName::ComparisonFailed.as_str()
         // Once the files are right, this problem stays with the devices in the ledger.
         || name == FindingName::NameRulesBypassed.as_str()
@@ -78,8 +76,9 @@ fn needs_service(name: &str) -> bool {
 /// Puts `problems` in front of `all`, except those that it already has by name and at least as severe.
 fn add_new(all: &mut Vec<KnownProblem>, source: ProblemSource, mut problems: Vec<Problem>) {
     problems.retain(|new| {
-        !all.iter()
-            .any(|known| new.name == Some(known.name.as_str()) && known.problem.level <= new.level)
+        !all.iter().any(|known| {
+            new.name.is_some_and(|name| known.name == name) && known.problem.level <= new.level
+        })
     });
     all.splice(..0, problems.into_iter().map(|problem| KnownProblem::new(source, problem)));
 }

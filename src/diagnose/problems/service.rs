@@ -7,11 +7,11 @@ use std::time::Duration;
 use jeton_core::keyring::SigningKeys;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
+use jeton_core::problem::ProblemName;
 use jeton_core::token::KeyPurpose;
 use jeton_ledger::raft::Identity;
 use jeton_service::api::links::LinkOverview;
 use jeton_service::api::people::ProblemInfo;
-use jeton_service::api::problem_names::LINKS_UNREACHABLE;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::net::tls;
 use jeton_service::node::config::Config;
@@ -85,7 +85,7 @@ impl ServiceProblems {
     pub(super) fn with_configured_url(mut self, config: &Config) -> Self {
         let (Some(url), public) = (&config.public_url, &config.public) else { return self };
         if self.links.as_ref().is_some_and(|links| links.url == url.to_string())
-            || config.openvpn.ignores(LINKS_UNREACHABLE)
+            || config.openvpn.ignores(ProblemName::LinksUnreachable)
             || !config.admin.socket.exists()
             || !matches!(
                 health::ask(&health::local(public), ProxyHeader::expected_by(public)),
@@ -102,7 +102,7 @@ impl ServiceProblems {
         };
         let ledger_id = Identity::read(&config.ledger.dir).ok().map(|identity| identity.ledger_id);
         let (links, problem) = endpoint.check(ledger_id, SystemClock.now());
-        self.problems.retain(|known| known.name.as_deref() != Some(LINKS_UNREACHABLE));
+        self.problems.retain(|known| !known.is_named(ProblemName::LinksUnreachable));
         self.problems.extend(problem.map(Into::into));
         Self { links: Some(links), ..self }
     }

@@ -1,6 +1,6 @@
 //! The decisions of the collector. `tests/problems.rs` runs the commands themselves.
 
-use jeton_core::problem::{Level, Problem};
+use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_service::node::config::Public;
 
 use super::*;
@@ -12,7 +12,7 @@ fn problems(words: &'static str, cause: &str) -> Vec<Problem> {
         let (problem, name) = (Problem::new(level, cause), word.trim_start_matches('?'));
         match name.strip_prefix('=') {
             Some(setting) => problem.about_setting(setting),
-            None => problem.named(name),
+            None => problem.named(ProblemName::parse(name).unwrap()),
         }
     });
     parsed.collect()

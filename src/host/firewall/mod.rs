@@ -16,8 +16,8 @@ use std::net::IpAddr;
 
 use access::ClientSources;
 pub(crate) use access::{PortAccess, PortClients};
+use jeton_core::problem::ProblemName;
 use jeton_openvpn::server::IpFamily;
-use jeton_service::api::problem_names::LINKS_PORT_CLOSED;
 use nftables::ClosingChain;
 pub(crate) use rule::FirewallRule;
 
@@ -135,7 +135,7 @@ impl Firewalls {
             self.0.first()?.access(port) != PortAccess::Nobody && self.rule_for(port).is_some();
         let task = PlanStep::new(TaskKind::OpenFirewall, remedies.join("\n")).about(port);
         let task = task.due(if is_limited { Due::Later } else { Due::Now });
-        (!remedies.is_empty()).then(|| task.fixing(LINKS_PORT_CLOSED))
+        (!remedies.is_empty()).then(|| task.fixing(ProblemName::LinksPortClosed))
     }
 
     /// Returns `true` if no client can reach `port` over the first address family.

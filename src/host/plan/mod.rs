@@ -4,11 +4,12 @@
 //! consent and the tests never depend on a sentence.
 
 mod kind;
-pub(crate) mod problem_names;
 mod step;
 
 use jeton_core::failure::Failure;
-use jeton_core::problem::Problem;
+use std::path::Path;
+
+use jeton_core::problem::{Problem, ProblemName, Topic};
 
 pub(crate) use self::kind::{ChangeKind, Due, NoteKind, StepKind, StepTopic, TaskKind};
 pub(crate) use self::step::{PlanStep, StepId};
@@ -106,6 +107,11 @@ pub(crate) struct StepOffer {
     pub(crate) if_declined: Option<Failure>,
 }
 
+/// Returns the warning `name` about the VPN server with the configuration `file`.
+pub(crate) fn about_server(name: ProblemName, file: &Path, cause: String) -> Problem {
+    Problem::warning(cause).named(name).about(Topic::Server(file.to_owned()))
+}
+
 /// Returns `problem` as a plan shows it: without its name, and with the lines of its texts.
 pub(crate) fn paragraph(problem: &Problem) -> String {
     let hint = problem.remedy.as_ref().map(|remedy| format!("\nhint: {remedy}"));
@@ -128,8 +134,6 @@ impl FromIterator<PlanStep> for RunPlan {
 
 #[cfg(test)]
 mod tests {
-    use jeton_core::problem::Topic;
-
     use super::*;
 
     #[test]
@@ -148,8 +152,8 @@ mod tests {
 
         let problem =
             |name, port, cause: &str| Problem::warning(cause).named(name).about(Topic::Port(port));
-        for (name, port, cause) in [("x", 80, "a"), ("x", 80, "b"), ("x", 443, "a"), ("y", 80, "a")]
-        {
+        let (x, y) = (ProblemName::PortTaken, ProblemName::PortChanges);
+        for (name, port, cause) in [(x, 80, "a"), (x, 80, "b"), (x, 443, "a"), (y, 80, "a")] {
             plan.add_problem(problem(name, port, cause));
         }
         assert_eq!(plan.problems.len(), 3);

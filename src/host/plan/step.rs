@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use jeton_core::problem::ProblemName;
+
 use super::kind::{Due, StepKind, StepTopic};
 use crate::host::wording;
 
@@ -23,7 +25,7 @@ pub(crate) struct PlanStep {
     /// When a task is due.
     due: Due,
     /// The name of the warning that a task resolves. A result then shows only the task.
-    fixes: Option<&'static str>,
+    fixes: Option<ProblemName>,
 }
 
 impl PlanStep {
@@ -58,7 +60,7 @@ impl PlanStep {
         Self { due, ..self }
     }
 
-    pub(crate) fn fixing(self, warning: &'static str) -> Self {
+    pub(crate) fn fixing(self, warning: ProblemName) -> Self {
         Self { fixes: Some(warning), ..self }
     }
 
@@ -85,7 +87,7 @@ impl PlanStep {
     }
 
     pub(crate) fn fixes(&self, warning: &str) -> bool {
-        self.fixes == Some(warning)
+        self.fixes.is_some_and(|name| name.as_str() == warning)
     }
 }
 

@@ -32,7 +32,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::text::shell;
 use jeton_openvpn::client::{VpnAddress, login};
@@ -52,7 +52,7 @@ use super::authority::files::{CERTIFICATE, DIR};
 use super::authority::parent::Parent;
 use super::authority::{self, installed};
 use crate::host::layout::Layout;
-use crate::host::plan::{self, NoteKind, PlanStep, RunPlan, problem_names};
+use crate::host::plan::{self, NoteKind, PlanStep, RunPlan};
 
 pub(crate) use container::{copy_warning, suggest_container};
 pub(crate) use error::SearchError;
@@ -323,7 +323,7 @@ fn limitations(instances: &Instances) -> RunPlan {
             let cause = format!("{}, so REVOKED DEVICES WILL STILL CONNECT", failure.reason());
             let problem = Problem::warning(cause).with_remedy(failure.hint());
             let subject = Topic::Server(server.file.clone());
-            remarks.add_problem(problem.named(problem_names::SERVER_OUT_OF_REACH).about(subject));
+            remarks.add_problem(problem.named(ProblemName::ServerOutOfReach).about(subject));
         }
     }
     for place in instances.all().filter_map(|server| server.unknown_options.first()) {

@@ -2,12 +2,12 @@
 //! common name, so the choice decides whether a user's phone disconnects her laptop.
 
 use jeton_core::failure::Failure;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_openvpn::findings::{UserFiles, is_of_pivpn};
 use jeton_openvpn::server::{ConfigLine, NameRule, VpnServer};
 use jeton_service::node::config::{Config, ProfilesConfig};
 
-use crate::host::plan::{NoteKind, PlanStep, RunPlan, problem_names};
+use crate::host::plan::{NoteKind, PlanStep, RunPlan};
 
 const ONE_DEVICE: &str = "A user can connect only one device at a time";
 
@@ -168,7 +168,7 @@ pub(super) fn choose(
             // Without a rule that needs the user's name, the limit is probably unwanted.
             if is_chosen_by_jeton && facts.rule.is_none() {
                 let problem = Problem::warning(facts.one_device());
-                remarks.add_problem(problem.named(problem_names::ONE_DEVICE_AT_A_TIME));
+                remarks.add_problem(problem.named(ProblemName::OneDeviceAtATime));
             } else if is_chosen_by_jeton {
                 remarks.add(PlanStep::new(NoteKind::DevicesAtOnce, facts.one_device()));
             }

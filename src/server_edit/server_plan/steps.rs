@@ -106,7 +106,7 @@ impl ServerPlan {
             ),
         };
         let task = PlanStep::new(TaskKind::RestartServer, text).about(file).due(due);
-        Some(task.fixing(FindingName::ServerNotRestarted.as_str()))
+        Some(task.fixing(FindingName::ServerNotRestarted.into()))
     }
 
     /// Says what the new lines are for, without OpenVPN's terms.

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_core::profile::{Finding, Rule};
 use jeton_core::text::{counted, shell};
 use jeton_core::token::{UnixSeconds, UserName};
@@ -21,7 +21,7 @@ use jeton_service::node::config::{AS_EXPORTED, Config, ProfilesConfig};
 use self::matching::{DuplicateExport, ExportMatch, UserExport};
 use super::changes::{ClusterWideChange, NodeChanges, path_value, real};
 use crate::host::layout::Layout;
-use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, TaskKind, problem_names};
+use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, TaskKind};
 use crate::host::wording::indented;
 
 const NAMED_BY_FILE: &str = "without a certificate, the file's name is the user's name. For further \
@@ -119,7 +119,7 @@ impl ExportPlan {
     fn skip(&mut self, label: &str, reason: &str) {
         let problem = Problem::warning(format!("skipped {label}: {reason}."));
         self.skipped
-            .push(problem.named(problem_names::EXPORT_SKIPPED).about(Topic::File(label.into())));
+            .push(problem.named(ProblemName::ExportSkipped).about(Topic::File(label.into())));
     }
 
     /// Returns why `export` must be left out, and what to do about it.

@@ -10,9 +10,9 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use jeton_core::failure::Failure;
+use jeton_core::problem::ProblemName;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::api::problem_names::LINKS_PORT_CLOSED;
 use jeton_service::certificates::acme::LETS_ENCRYPT;
 use jeton_service::node::config::{Config, ProfilesConfig, with_value};
 
@@ -92,7 +92,8 @@ pub(super) fn observe(
         },
         acme_offer,
         closed_ports: ports.filter_map(|port| Some((port, firewalls.openable(port)?))).collect(),
-        ignores_closed_port: config.is_some_and(|it| it.openvpn.ignores(LINKS_PORT_CLOSED)),
+        ignores_closed_port: config
+            .is_some_and(|it| it.openvpn.ignores(ProblemName::LinksPortClosed)),
         links,
         ..MachineFacts::default()
     };

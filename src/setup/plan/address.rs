@@ -128,5 +128,5 @@ pub(super) fn renewal_task(old: &Config, new: &[VpnAddress], layout: &Layout) ->
         text += "\nBefore that, run `jeton setup` on each other node.";
     }
     let task = PlanStep::new(TaskKind::RenewDevices, text).due(Due::Last);
-    Some(task.fixing(FindingName::DevicesOutdated.as_str()))
+    Some(task.fixing(FindingName::DevicesOutdated.into()))
 }

@@ -1,16 +1,14 @@
 //! What `jeton setup` cannot do itself: the router, a proxy, a firewall, and the declined offers.
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::text::shell;
 use jeton_openvpn::client::is_private;
 use jeton_openvpn::server::port_number;
-use jeton_service::api::problem_names::LINKS_PORT_CLOSED;
-use jeton_service::api::problem_names::VPN_ADDRESS_UNREACHABLE;
 use jeton_service::node::config::Config;
 
 use super::SetupPlan;
 use crate::diagnose::problems::{KnownProblem, ProblemSource};
-use crate::host::plan::{Due, PlanStep, RunPlan, TaskKind, problem_names};
+use crate::host::plan::{Due, PlanStep, RunPlan, TaskKind};
 use crate::server_edit::link_route::LinkRoute;
 use crate::server_edit::server_plan::ServerPlan;
 use crate::setup::decide::{PlanChoice, PortHolder};
@@ -33,12 +31,12 @@ impl SetupPlan<'_> {
 
     fn closed_port(&self) -> Option<KnownProblem> {
         let port = self.ports_left_closed().find(|port| self.state.firewalls.is_closed(*port))?;
-        Some(obstacle(LINKS_PORT_CLOSED, format!("a firewall closes TCP port {port}")))
+        Some(obstacle(ProblemName::LinksPortClosed, format!("a firewall closes TCP port {port}")))
     }
 
     fn outdated_address(&self) -> Option<KnownProblem> {
         let change = self.addresses.open.iter().find(|change| change.is_urgent)?;
-        Some(obstacle(problem_names::OUTDATED_ADDRESS, change.reason()))
+        Some(obstacle(ProblemName::OutdatedAddress, change.reason()))
     }
 
     fn missing_proxy(&self) -> Option<KnownProblem> {
@@ -48,7 +46,7 @@ impl SetupPlan<'_> {
             && !links.is_reached
             && matches!(links.holders.get(&links.url_port), None | Some(PortHolder::Other(_)));
         let cause = format!("jeton finds no reverse proxy that passes {} on", self.node.url);
-        is_missing.then(|| obstacle(problem_names::PROXY_MISSING, cause))
+        is_missing.then(|| obstacle(ProblemName::ProxyMissing, cause))
     }
 
     /// Returns the rules that a router needs, if this machine is behind one. A cluster has a load
@@ -110,7 +108,7 @@ impl SetupPlan<'_> {
         let command = self.request.command();
         for change in &self.addresses.open {
             let task = PlanChoice::ChangeAddress(change.clone()).task(&command);
-            tasks.add(task.fixing(problem_names::OUTDATED_ADDRESS));
+            tasks.add(task.fixing(ProblemName::OutdatedAddress));
         }
         // The task for a closed port has the firewall's own command, which is shorter.
         let offers = self.decision.unanswered.iter();
@@ -122,7 +120,10 @@ impl SetupPlan<'_> {
                 doubt.reason(),
                 shell::option("--vpn-host", &doubt.new)
             );
-            tasks.add(PlanStep::new(TaskKind::CheckVpnHost, text).fixing(VPN_ADDRESS_UNREACHABLE));
+            tasks.add(
+                PlanStep::new(TaskKind::CheckVpnHost, text)
+                    .fixing(ProblemName::VpnAddressUnreachable),
+            );
         }
         // New profiles would replace working ones with profiles that may not connect.
         tasks.extend(self.node.renewal_task.clone().map(|task| match &self.addresses.doubt {
@@ -170,7 +171,7 @@ impl SetupPlan<'_> {
             let program = self.proxy_program();
             let lines = proxy::lines_for(program.as_deref(), url, config.public.listen);
             tasks.push(
-                PlanStep::new(TaskKind::ConfigureProxy, lines).fixing(problem_names::PROXY_MISSING),
+                PlanStep::new(TaskKind::ConfigureProxy, lines).fixing(ProblemName::ProxyMissing),
             );
             if program.is_none() && matches!(self.decision.links.route, LinkRoute::Custom(_)) {
                 let text = format!("If you have no proxy: {} --no-proxy", self.request.command());
@@ -201,7 +202,7 @@ impl SetupPlan<'_> {
 }
 
 /// Returns a warning that only `setup` knows, and whose `name` is therefore not printed.
-fn obstacle(name: &str, cause: String) -> KnownProblem {
+fn obstacle(name: ProblemName, cause: String) -> KnownProblem {
     let problem = Problem::warning(cause);
-    KnownProblem { source: ProblemSource::Machine, name: name.to_owned(), problem }
+    KnownProblem { source: ProblemSource::Machine, name: name.to_string(), problem }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::certificates::acme::LETS_ENCRYPT;
@@ -16,7 +16,7 @@ use jeton_service::peers::node_files::{LINKS_CERTIFICATE, LINKS_KEY};
 
 use crate::diagnose::check::is_self_signed;
 use crate::host::layout::Layout;
-use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, TaskKind, problem_names};
+use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, TaskKind};
 use crate::host::public_host::is_public;
 use crate::init::certificate;
 use crate::init::new_node::{self, Front};
@@ -225,7 +225,7 @@ fn challenge_blocked(url: &PublicUrl) -> Problem {
                   in the manual";
     Problem::warning(cause)
         .with_remedy(remedy)
-        .named(problem_names::CERTIFICATE_UNOBTAINABLE)
+        .named(ProblemName::CertificateUnobtainable)
         .about(Topic::Port(80))
 }
 
@@ -296,7 +296,7 @@ impl OutdatedCertificate {
             let problem = Problem::warning(format!("{} is not for {host}", file.display()))
                 .with_remedy("replace that certificate");
             plan.add_problem(
-                problem.named(problem_names::CERTIFICATE_FOR_OTHER_HOST).about(Topic::File(file)),
+                problem.named(ProblemName::CertificateForOtherHost).about(Topic::File(file)),
             );
         }
         None
@@ -331,7 +331,7 @@ fn add_effects_of_new_url(
     let host = new.host();
     if config.acme.as_ref().is_some_and(|acme| acme.directory == LETS_ENCRYPT) && !is_public(host) {
         let cause = format!("Let's Encrypt certifies only public hosts, and {host} is not public");
-        let problem = Problem::warning(cause).named(problem_names::CERTIFICATE_UNOBTAINABLE);
+        let problem = Problem::warning(cause).named(ProblemName::CertificateUnobtainable);
         changes.plan.add_problem(problem.about(Topic::Machine(host.to_owned())));
     }
 }

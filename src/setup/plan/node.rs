@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::client::VpnAddress;
 use jeton_service::certificates::acme;
@@ -15,7 +15,7 @@ use serde_json::Value;
 use super::link_settings::{OutdatedCertificate, WantedListener, order_step};
 use super::profile_refit::ProfileRefit;
 use super::{address, option_settings, pki_offer};
-use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, StepTopic, TaskKind, problem_names};
+use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, StepTopic, TaskKind};
 use crate::host::settings_file::{self, SettingsEdit};
 use crate::host::{managed, wording};
 use crate::init::authority::files::{CERTIFICATE, KEY};
@@ -305,7 +305,7 @@ fn follow_servers(
             );
             let problem = Problem::warning(cause)
                 .with_remedy("add --pki or --ca-key, or see \"Replace the CA\" in the manual");
-            changes.plan.add_problem(problem.named(problem_names::CA_CANNOT_BE_REPLACED));
+            changes.plan.add_problem(problem.named(ProblemName::CaCannotBeReplaced));
             return Ok(None);
         }
     };

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::input;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::url::PublicUrl;
 use jeton_service::node::config::{Config, ControlKey};
 
-use crate::host::plan::{ChangeKind, NoteKind, PlanStep, problem_names};
+use crate::host::plan::{ChangeKind, NoteKind, PlanStep};
 use crate::init::openvpn_server::FoundServer;
 use crate::setup::certificate_choice::CertificateChoice;
 use crate::setup::changes::{NodeChanges, changed_lines, whole};
@@ -53,7 +53,7 @@ impl ProfileRefit<'_> {
             Err(failure) => {
                 let cause = format!("jeton cannot repair profiles: {}", failure.reason());
                 let problem = Problem::warning(cause).with_remedy(failure.hint());
-                changes.plan.add_problem(problem.named(problem_names::PROFILES_CANNOT_BE_REPAIRED));
+                changes.plan.add_problem(problem.named(ProblemName::ProfilesCannotBeRepaired));
                 return Ok(());
             }
         };

@@ -1,7 +1,7 @@
 //! Whenever a hint names `jeton setup`, that command has a step or an instruction for the problem.
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_openvpn::findings::Sampling;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::node::config::Config;
@@ -67,7 +67,9 @@ fn problems(model: &ModelMachine, config: &Config) -> Vec<Problem> {
     problems.extend(CertificateState { is_self_signed, ..Default::default() }.problems());
     // The model stands in for the service's request to the public URL.
     if let (None, Err(why)) = (&model.router, model.check_links()) {
-        problems.push(Problem::fault(why).named("links-unreachable").with_remedy("jeton setup"));
+        problems.push(
+            Problem::fault(why).named(ProblemName::LinksUnreachable).with_remedy("jeton setup"),
+        );
     }
     problems
 }
@@ -89,14 +91,15 @@ pub(super) fn follow_hints(model: &ModelMachine) -> Vec<&'static str> {
         let request = SetupRequest { moves_pool, ..plain(model, is_interactive) };
         let text = said(&model.plan(&request, None).unwrap());
         for problem in &problems {
-            let rows = RESPONSES.iter().filter(|(name, _)| problem.name == Some(*name));
+            let rows =
+                RESPONSES.iter().filter(|(name, _)| problem.name == ProblemName::parse(name));
             assert!(
                 rows.flat_map(|(_, words)| *words).any(|word| text.contains(word)),
                 "{problem:?} leads to:\n{text}"
             );
         }
     }
-    problems.iter().filter_map(|problem| problem.name).collect()
+    problems.iter().filter_map(|problem| Some(problem.name?.as_str())).collect()
 }
 
 fn installed(url: &str) -> ModelMachine {

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::pki;
 use jeton_openvpn::server::VpnServer;
@@ -28,10 +28,8 @@ use crate::grant;
 use crate::host::firewall::FirewallRule;
 use crate::host::firewall::opened::OpenedPorts;
 use crate::host::layout::Layout;
-use crate::host::plan::problem_names::about_server;
-use crate::host::plan::{
-    ChangeKind, Due, NoteKind, PlanStep, RunPlan, StepOffer, TaskKind, problem_names,
-};
+use crate::host::plan::about_server;
+use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, StepOffer, TaskKind};
 use crate::host::restart::{self, Outage, RestartReasons};
 use crate::host::systemd::{self, SERVICES, ServerStart};
 use crate::host::{config_block, package, wording};
@@ -152,7 +150,7 @@ impl UndoPlan {
         {
             let condition = plan.condition_to_connect();
             if let Some(report) = gated::report(&plan.config, &plan.servers, &condition) {
-                plan.warnings.push(Problem::warning(report).named(problem_names::DEVICES_STAY));
+                plan.warnings.push(Problem::warning(report).named(ProblemName::DevicesStay));
             }
         }
         Ok(Some(plan))
@@ -182,14 +180,14 @@ impl UndoPlan {
                      with profiles from jeton.",
                     server.name()
                 );
-                self.warnings.push(about_server(problem_names::CA_PATH_GOES, &server.file, cause));
+                self.warnings.push(about_server(ProblemName::CaPathGoes, &server.file, cause));
             }
         }
         if has_ca {
             let condition = self.condition_to_connect();
             let Self { ca_certificates, config, servers, .. } = &*self;
             let report = issued::report(count, &condition, ca_certificates, config, servers);
-            self.warnings.push(Problem::warning(report).named(problem_names::ISSUED_DEVICES_STAY));
+            self.warnings.push(Problem::warning(report).named(ProblemName::IssuedDevicesStay));
         }
     }
 
@@ -199,7 +197,7 @@ impl UndoPlan {
             Ok(opened) => self.firewall_rules = opened.rules,
             Err(failure) => {
                 let cause = format!("No port is closed: {}", failure.reason());
-                self.warnings.push(Problem::warning(cause).named(problem_names::UNREADABLE));
+                self.warnings.push(Problem::warning(cause).named(ProblemName::Unreadable));
             }
         }
         self.firewall_rules
@@ -219,11 +217,7 @@ impl UndoPlan {
                  `crl-verify`.",
                 path.display()
             );
-            self.warnings.push(about_server(
-                problem_names::TEMPLATE_KEEPS_LINES,
-                &server.file,
-                cause,
-            ));
+            self.warnings.push(about_server(ProblemName::TemplateKeepsLines, &server.file, cause));
         }
         let has_pool = lines.iter().any(|line| config_block::sets_pool(line));
         lines.retain(|line| !config_block::outlasts(line));
@@ -404,7 +398,7 @@ fn rule_name(rule: &FirewallRule) -> String {
 }
 
 fn unreadable(file: &Path, cause: String) -> Problem {
-    Problem::warning(cause).named(problem_names::UNREADABLE).about(Topic::File(file.to_owned()))
+    Problem::warning(cause).named(ProblemName::Unreadable).about(Topic::File(file.to_owned()))
 }
 
 /// Returns the settings that can be read from a faulty `file`, and the usual ones for the service.
@@ -449,7 +443,7 @@ fn dependencies(server: &VpnServer) -> Vec<Problem> {
              and restart the server.",
             command.place
         );
-        warnings.push(about_server(problem_names::GATE_GOES, &server.file, cause));
+        warnings.push(about_server(ProblemName::GateGoes, &server.file, cause));
     }
 
     if let Some(line) = &server.crl
@@ -462,7 +456,7 @@ fn dependencies(server: &VpnServer) -> Vec<Problem> {
             line.place,
             file.display()
         );
-        warnings.push(about_server(problem_names::CRL_GOES, &server.file, cause));
+        warnings.push(about_server(ProblemName::CrlGoes, &server.file, cause));
     }
     warnings
 }

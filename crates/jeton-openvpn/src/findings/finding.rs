@@ -3,162 +3,9 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+pub use jeton_core::problem::FindingName;
 use jeton_core::problem::{Level, Problem, Topic};
 use jeton_core::token::UnixSeconds;
-
-/// Defines the names of findings.
-macro_rules! names {
-    ($($variant:ident $word:literal,)*) => {
-        /// What a finding is about. Its word is in `openvpn.ignore`, the API and a metric label, so
-        /// it never changes.
-        #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-        pub enum FindingName {
-            $($variant,)*
-        }
-
-        impl FindingName {
-            pub const ALL: &[Self] = &[$(Self::$variant,)*];
-
-            pub fn parse(word: &str) -> Option<Self> {
-                Self::ALL.iter().copied().find(|name| name.as_str() == word)
-            }
-
-            pub const fn as_str(self) -> &'static str {
-                match self {
-                    $(Self::$variant => $word,)*
-                }
-            }
-        }
-    };
-}
-
-names! {
-    ComparisonFailed "comparison-failed",
-    ServerUnreadable "server-unreadable",
-    ServerNotRestarted "server-not-restarted",
-    OpenVpnTooOld "openvpn-too-old",
-    ProfilesUnreadable "profiles-unreadable",
-    RemoteNoHost "remote-no-host",
-    AddressDiffers "address-differs",
-    PortDiffers "port-differs",
-    ProtocolDiffers "protocol-differs",
-    DeviceDiffers "device-differs",
-    RouteMissing "route-missing",
-    CipherDiffers "cipher-differs",
-    DigestDiffers "digest-differs",
-    FramingDiffers "framing-differs",
-    TlsDiffers "tls-differs",
-    GroupsDiffer "groups-differ",
-    ControlKeyDiffers "control-key-differs",
-    KeyDirectionDiffers "key-direction-differs",
-    ServerNotTrusted "server-not-trusted",
-    ServerNameDiffers "server-name-differs",
-    ClientNotTrusted "client-not-trusted",
-    ClientNameRefused "client-name-refused",
-    ClientRevoked "client-revoked",
-    CertificateExpired "certificate-expired",
-    CertificateExpires "certificate-expires",
-    AuthorityRevoked "authority-revoked",
-    AuthorityCopyOutdated "authority-copy-outdated",
-    AuthoritySignsServers "authority-signs-servers",
-    CrlExpired "crl-expired",
-    CrlExpires "crl-expires",
-    CrlInvalid "crl-invalid",
-    PasswordRequired "password-required",
-    PasswordUnchecked "password-unchecked",
-    CodeNotAsked "code-not-asked",
-    CertificateRequired "certificate-required",
-    NameRulesBypassed "name-rules-bypassed",
-    UserNotAdmitted "user-not-admitted",
-    ClientConfigUnreadable "client-config-unreadable",
-    FixedAddressInPool "fixed-address-in-pool",
-    FixedAddressShared "fixed-address-shared",
-    ScriptCannotRun "script-cannot-run",
-    OwnKeyCheck "own-key-check",
-    CrlVerifyMissing "crl-verify-missing",
-    CrlFileDiffers "crl-file-differs",
-    CrlUnreadable "crl-unreadable",
-    CrlVerifyOverridden "crl-verify-overridden",
-    PkiRevocationsMissing "pki-revocations-missing",
-    GateMissing "gate-missing",
-    GateCannotRun "gate-cannot-run",
-    GateRulesUnread "gate-rules-unread",
-    GateTmpDirFull "gate-tmp-dir-full",
-    GateTaskLimitLow "gate-task-limit-low",
-    ManagementSocketExposed "management-socket-exposed",
-    OtherAuthority "other-authority",
-    RevokedUserHasDownloads "revoked-user-has-downloads",
-    DevicesExpire "devices-expire",
-    DevicesOutdated "devices-outdated",
-    DevicesHaveOldCa "devices-have-old-ca",
-}
-
-impl FindingName {
-    pub fn is_among(self, words: &[String]) -> bool {
-        words.iter().any(|word| word == self.as_str())
-    }
-
-    /// Returns `true` if the finding comes from the view of users, which only a node can build.
-    pub const fn is_about_people(self) -> bool {
-        matches!(
-            self,
-            Self::RevokedUserHasDownloads
-                | Self::DevicesExpire
-                | Self::DevicesOutdated
-                | Self::DevicesHaveOldCa
-        )
-    }
-
-    /// Returns `true` if the finding concerns one user, even when there is no other user.
-    pub(super) const fn is_personal(self) -> bool {
-        matches!(self, Self::ClientRevoked | Self::UserNotAdmitted)
-    }
-
-    /// Returns `true` if the finding follows from the CRL, which a running server reads again.
-    pub(super) const fn is_about_crl(self) -> bool {
-        matches!(
-            self,
-            Self::AuthorityRevoked
-                | Self::ClientRevoked
-                | Self::CrlExpired
-                | Self::CrlInvalid
-                | Self::CrlUnreadable
-        )
-    }
-
-    /// Returns `true` if the remedy changes what profiles contain, which existing devices do not get.
-    pub const fn changes_profiles(self) -> bool {
-        self.is_mended_in_profile()
-            || matches!(
-                self,
-                Self::PasswordRequired
-                    | Self::PasswordUnchecked
-                    | Self::CodeNotAsked
-                    | Self::CertificateRequired
-            )
-    }
-
-    /// Returns `true` if the usual remedy is to edit the profile.
-    pub const fn is_mended_in_profile(self) -> bool {
-        matches!(
-            self,
-            Self::RemoteNoHost
-                | Self::AddressDiffers
-                | Self::PortDiffers
-                | Self::ProtocolDiffers
-                | Self::DeviceDiffers
-                | Self::CipherDiffers
-                | Self::DigestDiffers
-                | Self::FramingDiffers
-                | Self::TlsDiffers
-                | Self::GroupsDiffer
-                | Self::ControlKeyDiffers
-                | Self::KeyDirectionDiffers
-                | Self::ServerNotTrusted
-                | Self::ServerNameDiffers
-        )
-    }
-}
 
 /// The result of a check, which is printed as a [`Problem`]. It holds no secret.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -228,7 +75,7 @@ impl VpnFinding {
 
     pub fn to_problem(&self) -> Problem {
         Problem {
-            name: Some(self.name.as_str()),
+            name: Some(self.name.into()),
             subject: self.server.clone().map(Topic::Server),
             ..Problem::new(self.level, &self.cause).with_remedy(&self.remedy)
         }
@@ -274,20 +121,5 @@ impl VpnFinding {
 impl fmt::Display for VpnFinding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.to_problem().fmt(f)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_manual_has_each_finding_and_no_other() {
-        let page = include_str!("../../../../docs/reference/problems.md");
-        let (_, section) = page.split_once("\n## Profiles and the VPN server\n").unwrap();
-        let rows = section.split("\n## ").next().unwrap().lines();
-        let named = rows.filter_map(|row| Some(row.strip_prefix("| `")?.split_once('`')?.0));
-        let names = FindingName::ALL.iter().map(|name| name.as_str());
-        assert_eq!(named.collect::<Vec<_>>(), names.collect::<Vec<_>>());
     }
 }

@@ -256,8 +256,7 @@ pub(super) fn admission(inspection: &ServerInspection, has_plain_name: bool) -> 
 
     if !causes.is_empty() {
         let cause = format!("the server accepts only users {}", causes.join(" and "));
-        let name = Some(FindingName::UserNotAdmitted.as_str());
-        admission.cause = Some(Problem { name, ..Problem::fault(cause) });
+        admission.cause = Some(Problem::fault(cause).named(FindingName::UserNotAdmitted));
     }
     admission
 }

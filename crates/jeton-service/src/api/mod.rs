@@ -17,7 +17,6 @@ pub mod notice;
 pub mod owners;
 pub mod people;
 pub mod probe;
-pub mod problem_names;
 pub mod renewals;
 pub mod revocations;
 pub(crate) mod schemas;

@@ -1,6 +1,6 @@
 //! Users with their settings and devices, and the overview of a node.
 
-use jeton_core::problem::{Level, Problem};
+use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::profile::DownloadName;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_fields::plain;
@@ -325,6 +325,10 @@ pub struct ProblemInfo {
 }
 
 impl ProblemInfo {
+    pub fn is_named(&self, name: ProblemName) -> bool {
+        self.name.as_deref() == Some(name.as_str())
+    }
+
     pub fn is_fault(&self) -> bool {
         Level::parse(&self.level) == Some(Level::Fault)
     }
@@ -340,7 +344,7 @@ impl ProblemInfo {
 impl From<Problem> for ProblemInfo {
     fn from(problem: Problem) -> Self {
         Self {
-            name: problem.name.map(str::to_owned),
+            name: problem.name.map(|name| name.to_string()),
             level: problem.level.as_str().to_owned(),
             cause: match problem.subject {
                 Some(subject) => format!("{subject}: {}", problem.cause),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use jeton_core::problem::{Level, Problem};
+use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::token::KeyPurpose;
 use jeton_ledger::{ClockFault, LedgerStatus, MemberRole, MemberStatus};
 use jeton_openvpn::findings::FindingName;
@@ -101,7 +101,7 @@ impl Service {
 fn count_names(problems: &[Problem], level: Level) -> Vec<(&'static str, usize)> {
     let mut counts = BTreeMap::from([("all", 0)]);
     for problem in problems.iter().filter(|problem| problem.level == level) {
-        for name in problem.name.into_iter().chain(["all"]) {
+        for name in problem.name.map(ProblemName::as_str).into_iter().chain(["all"]) {
             *counts.entry(name).or_default() += 1;
         }
     }
@@ -111,6 +111,6 @@ fn count_names(problems: &[Problem], level: Level) -> Vec<(&'static str, usize)>
 /// Returns how many `problems` of `level` have each name of a finding.
 fn count_findings(problems: &[Problem], level: Level) -> Vec<(&'static str, usize)> {
     let count =
-        |name| problems.iter().filter(|one| (one.name, one.level) == (Some(name), level)).count();
-    FindingName::ALL.iter().map(|name| (name.as_str(), count(name.as_str()))).collect()
+        |name| problems.iter().filter(|one| one.is_named(name) && one.level == level).count();
+    FindingName::ALL.iter().map(|name| (name.as_str(), count(*name))).collect()
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Token, UnixSeconds, UserName};
@@ -19,7 +19,6 @@ use jeton_service::api::access_limits::AccessLimits;
 use jeton_service::api::inspection::Forecast;
 use jeton_service::api::notice::ServiceNotice;
 use jeton_service::api::people::ProblemInfo;
-use jeton_service::api::problem_names::WAY_IN_OPEN;
 use jeton_service::api::users::{UserInfo, UserList};
 use jeton_service::mint::Minted;
 use jeton_service::mint::order_check::OrderCheck;
@@ -232,7 +231,7 @@ impl MintService {
 
 /// Returns `true` if this run has warned of a lost key, which the service reports as `problem` too.
 fn is_repetition(problem: &ProblemInfo, has_lost_key: bool) -> bool {
-    has_lost_key && problem.name.as_deref() == Some(WAY_IN_OPEN)
+    has_lost_key && problem.is_named(ProblemName::WayInOpen)
 }
 
 /// Says why the links are not recorded.
@@ -255,16 +254,14 @@ fn dates_remark(link: &Minted, profile_valid_until: Option<UnixSeconds>) -> Stri
 
 #[cfg(test)]
 mod tests {
-    use jeton_service::api::problem_names::LINKS_UNREACHABLE;
-
     use super::*;
 
     #[test]
     fn the_warning_of_a_lost_key_hides_no_other_problem() {
         for (name, has_lost_key, is_hidden) in [
-            (WAY_IN_OPEN, true, true),
-            (WAY_IN_OPEN, false, false),
-            (LINKS_UNREACHABLE, true, false),
+            (ProblemName::WayInOpen, true, true),
+            (ProblemName::WayInOpen, false, false),
+            (ProblemName::LinksUnreachable, true, false),
         ] {
             let problem = Problem::fault("a cause").named(name).into();
             assert_eq!(is_repetition(&problem, has_lost_key), is_hidden, "{name}");

@@ -1,6 +1,6 @@
 //! `jeton restore` on a new machine.
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_ledger::raft::LedgerCopy;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
@@ -87,7 +87,8 @@ fn only_a_final_backup_leaves_no_loss_to_acknowledge() {
 fn can_be_repeated_after_an_error_of_the_checks() {
     let mut model = installed("");
     move_to(&mut model, ADDRESS);
-    (model.is_started, model.problems) = (true, vec![Problem::fault("cause").named("x")]);
+    (model.is_started, model.problems) =
+        (true, vec![Problem::fault("cause").named(ProblemName::DiskFault)]);
     let run = restore(&model, YES, pipe());
     assert!(run.failure.is_some() && run.step(RepeatLaterChanges).is_some());
     model.problems.clear();

@@ -1,6 +1,6 @@
 //! A first `jeton setup`, a repeat, and a new address.
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 
 use super::*;
 use crate::dialog::tests::Ending;
@@ -137,14 +137,14 @@ fn a_repeat_changes_nothing_and_makes_no_test_device() {
 
 #[test]
 fn a_repair_is_ready_only_after_the_checks_have_passed() {
-    let warning = |name| Problem::warning("cause").named(name);
+    let warning = |name| Problem::warning("cause").named(ProblemName::parse(name).unwrap());
     for (problem, options, ending, fails) in [
         (None, "--restart-openvpn", Ending::Ready, false),
         (None, "", Ending::TasksRemain, false),
-        (Some(warning("ca-expires")), "--restart-openvpn", Ending::Ready, false),
+        (Some(warning("certificate-expires")), "--restart-openvpn", Ending::Ready, false),
         (Some(warning("server-cannot-start")), "--restart-openvpn", Ending::WarningsRemain, false),
         (
-            Some(Problem::fault("cause").named("x")),
+            Some(Problem::fault("cause").named(ProblemName::DiskFault)),
             "--restart-openvpn",
             Ending::WarningsRemain,
             true,
@@ -156,7 +156,7 @@ fn a_repair_is_ready_only_after_the_checks_have_passed() {
         let run = setup(&model, &format!("--yes {options}"), pipe());
         assert_eq!(run.stdout.contains("Ready."), ending == Ending::Ready);
         assert_eq!((run.ending, run.failure.is_some()), (Some(ending), fails), "{}", run.screen);
-        assert_eq!(run.problems, Vec::from_iter(problem.and_then(|it| it.name)));
+        assert_eq!(run.problems, Vec::from_iter(problem.and_then(|it| Some(it.name?.as_str()))));
         assert_eq!(model.diagnoses.take(), [true]);
     }
 }
@@ -164,7 +164,7 @@ fn a_repair_is_ready_only_after_the_checks_have_passed() {
 #[test]
 fn a_warning_that_remains_is_shown_once_and_as_a_warning() {
     let mut model = installed("");
-    model.problems.push(Problem::warning("the cause").named("server-cannot-start"));
+    model.problems.push(Problem::warning("the cause").named(ProblemName::ServerCannotStart));
     for options in ["--yes", "--dry-run"] {
         let run = setup(&model, options, pipe()).succeeded();
         assert_eq!(run.problems, ["server-cannot-start"]);

@@ -5,7 +5,7 @@ use std::io;
 use std::pin::Pin;
 use std::time::Duration;
 
-use jeton_core::problem::{Level, Problem};
+use jeton_core::problem::{Level, Problem, ProblemName};
 
 use super::RaftLedger;
 use crate::autopilot::VoterCount;
@@ -202,7 +202,7 @@ impl Membership for RaftLedger {
                 let found = all.iter().find(|(node_id, _)| *node_id == member.node_id);
                 let Some(((node_id, why), level)) = found.zip(level) else { continue };
                 let problem = Problem::fault(format!("node {node_id}: {why}"))
-                    .named("node-error")
+                    .named(ProblemName::NodeError)
                     .with_remedy("`jeton status` on that node, or its log, says more");
                 problems.push(Problem { level, ..problem });
             }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 
 use crate::raft::peers::{Peers, View};
 
@@ -59,6 +59,6 @@ impl Reachability {
              others run and no firewall is in the way, the address is wrong",
             since_start.as_secs()
         );
-        Some(Problem::fault(cause).named("node-unreached").with_remedy(correction))
+        Some(Problem::fault(cause).named(ProblemName::NodeUnreached).with_remedy(correction))
     }
 }

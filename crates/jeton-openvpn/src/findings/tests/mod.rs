@@ -91,8 +91,7 @@ impl Case {
         let result = site.examine();
 
         let cause_for_alice = result.stops.users.get(&site::user("alice"));
-        let stops_alice =
-            cause_for_alice.is_some_and(|cause| cause.name == Some(self.name.as_str()));
+        let stops_alice = cause_for_alice.is_some_and(|cause| cause.is_named(self.name));
         let judge = |finding: &&VpnFinding| {
             if finding.stops_downloads || stops_alice {
                 Outcome::Stops

@@ -78,7 +78,7 @@ fn an_ignored_finding_stops_nothing() {
     let mut site = Site::new();
     site.server(OTHER_CIPHER);
     let stops = site.examine().stops;
-    assert_eq!(stops.cause_for_all(UserLocked).unwrap().name, Some("cipher-differs"));
+    assert_eq!(stops.cause_for_all(UserLocked).unwrap().name, Some(CipherDiffers.into()));
 
     site.ignore.push("cipher-differs".to_owned());
     let result = site.examine();

@@ -5,13 +5,13 @@
 
 use std::path::PathBuf;
 
+use jeton_core::problem::ProblemName;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::{UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::intrusions::Intrusion;
 use crate::api::owners::UNASSIGNED;
-use crate::api::problem_names::{SERVER_NOT_MANAGED, SOCKET_UNUSABLE};
 
 /// The most names that one sentence lists.
 pub(super) const NAMES_MAX: usize = 8;
@@ -62,8 +62,8 @@ impl Limitation {
     /// Returns the word for `openvpn.ignore`, which never changes.
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
-            Self::ServerNotNamed => "server-not-named",
-            Self::ServerNotManaged => SERVER_NOT_MANAGED,
+            Self::ServerNotNamed => ProblemName::ServerNotNamed.as_str(),
+            Self::ServerNotManaged => ProblemName::ServerNotManaged.as_str(),
             Self::ServerElsewhere => "server-elsewhere",
             Self::ServerNotTested => "server-not-tested",
             Self::OtherCa => "other-ca-trusted",
@@ -71,9 +71,9 @@ impl Limitation {
             Self::DeviceUnknown => "device-unknown",
             Self::UnknownFingerprint => "fingerprint-unknown",
             Self::SessionTokens => "session-tokens",
-            Self::PkiUnreadable => "pki-unreadable",
+            Self::PkiUnreadable => ProblemName::PkiUnreadable.as_str(),
             Self::IndexIncomplete => "index-incomplete",
-            Self::SocketUnusable => SOCKET_UNUSABLE,
+            Self::SocketUnusable => ProblemName::ManagementSocketUnusable.as_str(),
             Self::UnknownTunnelOwner => "tunnel-owner-unknown",
             Self::Unassigned => UNASSIGNED,
         }

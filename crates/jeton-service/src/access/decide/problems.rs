@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use jeton_core::problem::{Level, Problem};
+use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::text::counted;
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{UnixSeconds, UserName};
@@ -16,7 +16,6 @@ use super::reasons::Reasons;
 use super::servers::ServerEvidence;
 use super::verdict::{JudgedUser, unmanaged_way};
 use crate::api::connections::{SocketLoss, SocketState};
-use crate::api::problem_names::WAY_IN_OPEN;
 use crate::api::ways_in::{WayIn, WayInKind};
 use crate::people::Person;
 
@@ -29,21 +28,15 @@ const PASSWORDS_MAX: usize = 60;
 /// For how many seconds after a last day jeton may still be about to act on it.
 const OVERDUE_AFTER_S: u64 = 5;
 
-/// The names under which the manual explains the problems.
-const CONNECTED: &str = "blocked-user-connected";
-pub(crate) const BLOCKED_LOGIN: &str = "blocked-login-in-use";
-const UNCHECKED: &str = "block-unchecked";
-pub(crate) const LAST_DAY_HELD: &str = "last-day-held";
-
 /// The problems that only the node on a server's machine can find.
-const RELAYED: [&str; 7] = [
-    WAY_IN_OPEN,
-    CONNECTED,
-    BLOCKED_LOGIN,
-    UNCHECKED,
-    Limitation::ServerNotNamed.as_str(),
-    Limitation::ServerNotManaged.as_str(),
-    Limitation::SocketUnusable.as_str(),
+const RELAYED: [ProblemName; 7] = [
+    ProblemName::WayInOpen,
+    ProblemName::BlockedUserConnected,
+    ProblemName::BlockedLoginInUse,
+    ProblemName::BlockUnchecked,
+    ProblemName::ServerNotNamed,
+    ProblemName::ServerNotManaged,
+    ProblemName::ManagementSocketUnusable,
 ];
 
 /// A problem, and the user whom it is about.
@@ -65,7 +58,7 @@ impl NodeProblem {
     pub(crate) fn new((user, problem): UserProblem) -> Self {
         Self {
             user,
-            name: problem.name.unwrap_or_default().to_owned(),
+            name: problem.name.map(|name| name.to_string()).unwrap_or_default(),
             is_fault: problem.is_fault(),
             cause: problem.cause,
             remedy: problem.remedy.unwrap_or_default(),
@@ -81,7 +74,7 @@ pub(crate) fn from_node(
 ) -> Vec<UserProblem> {
     let mut problems = Vec::new();
     for NodeProblem { user, name, is_fault, cause, remedy } in theirs {
-        let Some(name) = RELAYED.into_iter().find(|known| *known == name) else { continue };
+        let Some(name) = RELAYED.into_iter().find(|known| name == *known) else { continue };
         let level = if is_fault { Level::Fault } else { Level::Warning };
         let problem = Problem::new(level, cause).named(name).with_remedy(&remedy);
         if own.iter().all(|(_, known)| *known != problem) {
@@ -162,11 +155,15 @@ fn blocked_user_problems(
         if let Doubt::BlockedLogin { server, holder, device, .. } = doubt {
             let (cause, remedy) =
                 blocked_login((server, user, holder), device.as_deref(), commands);
-            problems.push(Problem::warning(cause).named(BLOCKED_LOGIN).with_remedy(remedy));
+            problems.push(
+                Problem::warning(cause).named(ProblemName::BlockedLoginInUse).with_remedy(remedy),
+            );
         }
     }
     if let Some((cause, remedy)) = connection {
-        problems.push(Problem::fault(cause).named(CONNECTED).with_remedy(remedy));
+        problems.push(
+            Problem::fault(cause).named(ProblemName::BlockedUserConnected).with_remedy(remedy),
+        );
     }
     problems
 }
@@ -188,7 +185,7 @@ fn revoked_device_problems(person: &Person, files: &FileEvidence<'_>) -> Vec<Pro
 
 fn way_problem(subject: &str, way: &WayIn) -> Problem {
     let cause = format!("{subject} can still connect: {}", way.cause);
-    Problem::fault(cause).named(WAY_IN_OPEN).with_remedy(&way.remedy)
+    Problem::fault(cause).named(ProblemName::WayInOpen).with_remedy(&way.remedy)
 }
 
 /// Returns the problem of a last day that has passed, and on which jeton has not acted.
@@ -218,14 +215,14 @@ fn held_last_day(person: &Person, now: UnixSeconds, commands: &CommandLines) -> 
         ),
         LastDayState::Pending | LastDayState::Enforced => return None,
     };
-    Some(Problem::fault(cause).named(LAST_DAY_HELD).with_remedy(remedy))
+    Some(Problem::fault(cause).named(ProblemName::LastDayHeld).with_remedy(remedy))
 }
 
 /// Returns the problems that will affect the next block, too.
 fn server_problems(files: &FileEvidence<'_>, servers: &ServerEvidence) -> Vec<Problem> {
     let facts = &files.facts;
     let limited = |limitation: Limitation, problem: Problem, remedy: &str| {
-        let problem = problem.named(limitation.as_str()).with_remedy(limitation.offer(remedy));
+        let problem = problem.with_remedy(limitation.offer(remedy));
         (!limitation.is_among(&facts.ignore)).then_some(problem)
     };
 
@@ -233,10 +230,11 @@ fn server_problems(files: &FileEvidence<'_>, servers: &ServerEvidence) -> Vec<Pr
     for server in &facts.unnamed {
         let trusts = if server.has_unknown_cas { "may trust" } else { "trusts" };
         let cause = format!("{} {trusts} the same CA, but no setting names it", server.label());
-        problems.extend(limited(Limitation::ServerNotNamed, Problem::warning(cause), NAME_IT));
+        let problem = Problem::warning(cause).named(ProblemName::ServerNotNamed);
+        problems.extend(limited(Limitation::ServerNotNamed, problem, NAME_IT));
     }
     for WayIn { cause, remedy, .. } in servers.unmanaged(facts).iter().map(unmanaged_way) {
-        let name = Limitation::ServerNotManaged.as_str();
+        let name = ProblemName::ServerNotManaged;
         problems.push(Problem::fault(cause).named(name).with_remedy(remedy));
     }
     for list in servers.lists.iter().filter(|list| list.loss == Some(SocketLoss::ServerRuns)) {
@@ -245,7 +243,8 @@ fn server_problems(files: &FileEvidence<'_>, servers: &ServerEvidence) -> Vec<Pr
             facts.server(&list.server).is_some_and(|it| it.restart.may_lack("management"));
         if !awaits_restart && let Some(SocketState::Unusable(why)) = &list.socket {
             let cause = format!("jeton cannot disconnect the clients of {}", list.server);
-            problems.extend(limited(Limitation::SocketUnusable, Problem::warning(cause), why));
+            let problem = Problem::warning(cause).named(ProblemName::ManagementSocketUnusable);
+            problems.extend(limited(Limitation::SocketUnusable, problem, why));
         }
     }
     problems
@@ -292,7 +291,7 @@ impl UncheckedBlocks {
             let doubt = doubt.text(commands);
             let cause = format!("jeton could not check that the block of {whose} holds: {doubt}");
             Problem::warning(cause)
-                .named(UNCHECKED)
+                .named(ProblemName::BlockUnchecked)
                 .with_remedy("`jeton user block NAME` checks again")
         };
         passwords.chain(self.users_by_doubt).take(DOUBTS_MAX).map(warning).collect()

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use jeton_core::problem::ProblemName;
 use jeton_ledger::raft::PeerAddress;
 use jeton_ledger::{Ledger as _, NodeId, RegistryChange};
 use jeton_openvpn::findings::UnnamedServer;
@@ -271,7 +272,7 @@ async fn the_page_of_a_user_shows_only_the_problems_of_that_user_on_each_node() 
         let people = node.access.view(ViewScope::Everything, ViewOf::All).await.unwrap();
         let found = node.access.problems_of(&people, people.user(&user("mira")).unwrap()).await;
         let found: Vec<_> = found.into_iter().map(|(user, problem)| (user, problem.name)).collect();
-        assert_eq!(found, [(Some(user("mira")), Some("way-in-open"))]);
+        assert_eq!(found, [(Some(user("mira")), Some(ProblemName::WayInOpen))]);
     }
 }
 

@@ -357,7 +357,12 @@ impl TestNode {
     pub(super) async fn problems(&self) -> Vec<&'static str> {
         self.access.people.connections.refresh_within(PATIENCE).await;
         let people = self.access.view(ViewScope::Everything, ViewOf::All).await.unwrap();
-        self.access.problems(&people).await.iter().filter_map(|(_, it)| it.name).collect()
+        self.access
+            .problems(&people)
+            .await
+            .iter()
+            .filter_map(|(_, it)| Some(it.name?.as_str()))
+            .collect()
     }
 }
 

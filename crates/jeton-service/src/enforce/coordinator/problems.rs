@@ -1,6 +1,6 @@
 //! What the reports of the VPN servers add to the list of problems.
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_openvpn::probe::{ControlFailure, ProbeObstacle, ProbeOutcome};
 use jeton_openvpn::server::ServerFaultKind;
 
@@ -9,12 +9,6 @@ use super::startup;
 use super::state::Coordinator;
 use crate::api::enforcement::ServerFacts;
 use crate::api::servers::{Proof, ServerInfo, ServerState};
-
-/// The name of a problem that keeps a server from refusing revoked devices.
-const NOT_IN_EFFECT: &str = "revocations-not-in-effect";
-
-/// The name of a problem with a server's file that jeton has worked around.
-const FILE_DISTURBED: &str = "server-file-disturbed";
 
 /// A server that has failed the valid test device.
 pub(crate) struct FailingServer {
@@ -48,7 +42,7 @@ impl Coordinator {
             }
             if let Some(alarm) = facts.alarm() {
                 let cause = format!("the VPN server {label}: {}", alarm.cause);
-                problems.push(Problem { cause, ..alarm.named(FILE_DISTURBED) });
+                problems.push(Problem { cause, ..alarm.named(ProblemName::ServerFileDisturbed) });
             }
         }
 
@@ -58,9 +52,11 @@ impl Coordinator {
                 && !server_faults.contains(fault)
             {
                 let problem = Problem::fault(&fault.cause).with_remedy(&fault.remedy);
-                problems.push(problem.named(NOT_IN_EFFECT));
+                problems.push(problem.named(ProblemName::RevocationsNotInEffect));
             }
-            problems.extend(file.facts.alarm().map(|alarm| alarm.named(FILE_DISTURBED)));
+            problems.extend(
+                file.facts.alarm().map(|alarm| alarm.named(ProblemName::ServerFileDisturbed)),
+            );
         }
         problems
     }
@@ -108,7 +104,11 @@ impl Coordinator {
         let cause =
             server.cause.as_ref().filter(|_| self.may_admit_revoked_devices(server, facts))?;
         let cause = format!("the VPN server {} may admit revoked devices: {cause}", server.label);
-        Some(Problem::fault(cause).named(NOT_IN_EFFECT).with_remedy(server.remedy.as_ref()?))
+        Some(
+            Problem::fault(cause)
+                .named(ProblemName::RevocationsNotInEffect)
+                .with_remedy(server.remedy.as_ref()?),
+        )
     }
 
     fn may_admit_revoked_devices(&self, server: &ServerInfo, facts: &ServerFacts) -> bool {
@@ -132,5 +132,9 @@ fn untried(label: &str, facts: &ServerFacts) -> Option<Problem> {
         return None;
     }
     let cause = format!("jeton cannot test that profiles connect to {label}: {}", obstacle.cause());
-    Some(Problem::warning(cause).named("test-device-untried").with_remedy(obstacle.remedy()?))
+    Some(
+        Problem::warning(cause)
+            .named(ProblemName::TestDeviceUntried)
+            .with_remedy(obstacle.remedy()?),
+    )
 }

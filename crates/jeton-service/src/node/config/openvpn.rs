@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
+use jeton_core::problem::ProblemName;
 use jeton_openvpn::findings::FindingName;
 use jeton_openvpn::server::{ManagementChoice, ManagementSettings};
 
 use super::document::Settings;
 use super::setting::{FromSetting, Raw, list};
 use crate::access::Limitation;
-use crate::api::problem_names::IGNORABLE;
 
 /// The most instances of OpenVPN on one machine.
 const SERVERS_MAX: usize = 64;
@@ -33,8 +33,8 @@ pub struct OpenVpnConfig {
 impl OpenVpnConfig {
     /// Returns `true` if `openvpn.ignore` lists the problem with this name.
     #[must_use]
-    pub fn ignores(&self, name: &str) -> bool {
-        self.ignore.iter().any(|ignored| ignored == name)
+    pub fn ignores(&self, name: ProblemName) -> bool {
+        name.is_among(&self.ignore)
     }
 
     pub(super) fn read(settings: &mut Settings<'_>) -> Self {
@@ -100,6 +100,13 @@ impl FromSetting for ServerFiles {
     }
 }
 
+/// The problems that `openvpn.ignore` accepts besides the findings and the limitations.
+const IGNORABLE: [ProblemName; 3] = [
+    ProblemName::LinksUnreachable,
+    ProblemName::LinksPortClosed,
+    ProblemName::VpnAddressUnreachable,
+];
+
 #[derive(Default)]
 struct FindingNames(Vec<String>);
 
@@ -107,8 +114,10 @@ impl FromSetting for FindingNames {
     fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
         let names: Vec<String> = list(raw, "port-differs")?;
         let findings = FindingName::ALL.iter().map(|name| name.as_str());
-        let known: Vec<_> =
-            findings.chain(Limitation::ALL.map(Limitation::as_str)).chain(IGNORABLE).collect();
+        let known: Vec<_> = findings
+            .chain(Limitation::ALL.map(Limitation::as_str))
+            .chain(IGNORABLE.map(ProblemName::as_str))
+            .collect();
         let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) else {
             return Ok(Self(names));
         };

@@ -13,6 +13,7 @@ use jeton_core::os::account::Account;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::durable;
 use jeton_core::os::file_version::FileWatch;
+use jeton_core::problem::ProblemName;
 use jeton_core::profile::{ProfileError, ProfileSource};
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::findings::{
@@ -26,7 +27,6 @@ use tokio::time::{Instant, sleep, timeout};
 
 use self::crl_wait::CrlWait;
 use crate::access::{AccessSettings, Limitation};
-use crate::api::problem_names::VPN_ADDRESS_UNREACHABLE;
 use crate::node::config::{Config, ControlKey, ProfilesConfig, source};
 use crate::people::sources::PeopleSettings;
 use crate::service::Service;
@@ -322,7 +322,8 @@ fn vpn_target(config: &Config, result: &Examination) -> VpnTarget {
     let may_contact_others = !Limitation::ServerNotManaged.is_among(&openvpn.ignore);
     VpnTarget {
         addresses: result.addresses.clone(),
-        is_checked: !openvpn.config.is_empty() && !openvpn.ignores(VPN_ADDRESS_UNREACHABLE),
+        is_checked: !openvpn.config.is_empty()
+            && !openvpn.ignores(ProblemName::VpnAddressUnreachable),
         sample: result.sample.clone().filter(|_| may_contact_others),
     }
 }

@@ -1,6 +1,6 @@
 //! The problems of a cluster in which too few nodes can sign certificates or admit other nodes.
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_ledger::{MemberList, MemberRole};
 
 use crate::peers::calls::NodeCallError;
@@ -75,13 +75,13 @@ fn no_signer(members: &[MemberAbilities<'_>]) -> Option<Problem> {
     };
     let cause =
         "downloads fail, because no reachable node can sign certificates: none has the CA's key";
-    Some(Problem::warning(cause).named("no-signer").with_remedy(remedy))
+    Some(Problem::warning(cause).named(ProblemName::NoSigner).with_remedy(remedy))
 }
 
 fn single_signer(members: &[MemberAbilities<'_>]) -> Option<Problem> {
     let only = only_member(members, |abilities| abilities.can_sign)?;
     let cause = format!("only {only} can sign certificates, so downloads fail while it is down");
-    Some(Problem::warning(cause).named("single-signer").with_remedy(COPY_CA_KEY))
+    Some(Problem::warning(cause).named(ProblemName::SingleSigner).with_remedy(COPY_CA_KEY))
 }
 
 fn single_admitter(members: &[MemberAbilities<'_>]) -> Option<Problem> {
@@ -91,7 +91,7 @@ fn single_admitter(members: &[MemberAbilities<'_>]) -> Option<Problem> {
     );
     let remedy = "copy the secret to the other voters, set `cluster.secret_file` and \
                   `cluster.peers` there, and restart them one at a time";
-    Some(Problem::warning(cause).named("single-admitter").with_remedy(remedy))
+    Some(Problem::warning(cause).named(ProblemName::SingleAdmitter).with_remedy(remedy))
 }
 
 /// Returns the address of the only member that `is_able`. Returns `None` if there is a single voter,
@@ -150,7 +150,7 @@ mod tests {
             let members: Vec<_> = words.split_whitespace().map(member).collect();
             let found = problems(&members, needs_signer);
             assert!(!found.iter().any(Problem::is_fault));
-            let names: Vec<_> = found.iter().filter_map(|problem| problem.name).collect();
+            let names: Vec<_> = found.iter().filter_map(|it| Some(it.name?.as_str())).collect();
             assert_eq!(names.join(" "), expected, "{words}");
         }
     }

@@ -27,15 +27,15 @@ pub(crate) fn without_consequences(
 
 /// Returns `true` for an expired CA and its devices, which cannot be renewed before the CA is.
 fn is_expired_with(cause: &Problem, effect: &Problem) -> bool {
-    cause.name == Some(FindingName::CertificateExpired.as_str())
+    cause.is_named(FindingName::CertificateExpired)
         && cause.is_fault()
         && cause.subject.is_none()
-        && effect.name == Some(FindingName::DevicesExpire.as_str())
+        && effect.is_named(FindingName::DevicesExpire)
 }
 
 fn explains(cause: &Problem, effect: &Problem, server: &ServerStanding) -> bool {
     let is_finding = |problem: &Problem, name: FindingName| {
-        problem.name == Some(name.as_str())
+        problem.is_named(name)
             && matches!(&problem.subject, Some(Topic::Server(file)) if is_file_of(server, file))
     };
     let is_not_in_effect = |problem: &Problem| server.not_in_effect.as_ref() == Some(problem);
@@ -66,10 +66,13 @@ fn is_file_of(server: &ServerStanding, file: &Path) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::problem::ProblemName;
+
     use super::*;
 
     fn not_in_effect() -> Problem {
-        Problem::fault("a.conf may admit revoked devices").named("revocations-not-in-effect")
+        Problem::fault("a.conf may admit revoked devices")
+            .named(ProblemName::RevocationsNotInEffect)
     }
 
     fn server(label: &str) -> ServerStanding {
@@ -81,8 +84,8 @@ mod tests {
         let problem = |word: &'static str| {
             let Some((name, server)) = word.split_once('@') else { return not_in_effect() };
             let problem = match name.strip_prefix('?') {
-                Some(name) => Problem::warning("").named(name),
-                None => Problem::fault("").named(name),
+                Some(name) => Problem::warning("").named(ProblemName::parse(name).unwrap()),
+                None => Problem::fault("").named(ProblemName::parse(name).unwrap()),
             };
             problem.about(Topic::Server(format!("/etc/openvpn/{server}.conf").into()))
         };

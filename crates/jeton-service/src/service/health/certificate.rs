@@ -1,12 +1,9 @@
 //! The problems of the certificate of the links.
 
-use jeton_core::problem::{Level, Problem};
+use jeton_core::problem::{Level, Problem, ProblemName};
 
 use crate::certificates::acme::AcmeStatus;
 use crate::service::Service;
-
-/// The name of the problem about a certificate that should have been issued or renewed.
-pub(super) const OVERDUE: &str = "links-certificate-overdue";
 
 const SEE_GUIDE: &str = "see \"HTTPS\" in the manual";
 
@@ -24,12 +21,6 @@ pub struct CertificateState {
 }
 
 impl CertificateState {
-    /// The name of the fault about a certificate that clients refuse.
-    pub const REFUSED: &str = "links-certificate-refused";
-
-    /// The name of the problem about a certificate that should have been issued or renewed.
-    pub const OVERDUE: &str = OVERDUE;
-
     /// Returns the problems of the certificate.
     #[must_use]
     pub fn problems(&self) -> Vec<Problem> {
@@ -37,9 +28,9 @@ impl CertificateState {
         if let Some(fault) = &self.fault {
             let cause = format!("the HTTPS certificate {fault}");
             let problem = if self.is_refused {
-                Problem::fault(cause).named(Self::REFUSED)
+                Problem::fault(cause).named(ProblemName::LinksCertificateRefused)
             } else {
-                Problem::warning(cause).named(OVERDUE)
+                Problem::warning(cause).named(ProblemName::LinksCertificateOverdue)
             };
             problems.push(problem.with_remedy(SEE_GUIDE));
         }
@@ -49,11 +40,15 @@ impl CertificateState {
         {
             let is_dead = self.is_self_signed && order.last_error.is_some();
             let level = if is_dead { Level::Fault } else { Level::Warning };
-            problems.push(Problem::new(level, cause).named(OVERDUE).with_remedy(order.remedy()));
+            problems.push(
+                Problem::new(level, cause)
+                    .named(ProblemName::LinksCertificateOverdue)
+                    .with_remedy(order.remedy()),
+            );
         } else if self.is_self_signed {
             let cause = "the HTTPS certificate is self-signed, so browsers show recipients a \
                          security warning, and VPN apps may refuse the link";
-            let problem = Problem::warning(cause).named("links-certificate-self-signed");
+            let problem = Problem::warning(cause).named(ProblemName::LinksCertificateSelfSigned);
             let remedy = "`jeton setup` gets a trusted certificate. In a cluster, run it on the first \
                           node, and then on the others";
             problems.push(problem.with_remedy(remedy));
@@ -90,7 +85,7 @@ mod tests {
         let text = || Some("text".to_owned());
 
         assert_eq!(names(CertificateState::default()), []);
-        assert_eq!(names(self_signed()), [(Some("links-certificate-self-signed"), false)]);
+        assert_eq!(names(self_signed()), [(Some(ProblemName::LinksCertificateSelfSigned), false)]);
         for (last_error, is_self_signed, is_fault) in
             [(None, true, false), (text(), true, true), (text(), false, false)]
         {
@@ -98,11 +93,11 @@ mod tests {
             let order =
                 Some(AcmeStatus { has_certificate: false, next_attempt, last_error, reload });
             let unissued = CertificateState { order, is_self_signed, ..Default::default() };
-            assert_eq!(names(unissued), [(Some(OVERDUE), is_fault)]);
+            assert_eq!(names(unissued), [(Some(ProblemName::LinksCertificateOverdue), is_fault)]);
         }
         let expiring = CertificateState { fault: text(), ..Default::default() };
-        assert_eq!(names(expiring), [(Some(OVERDUE), false)]);
+        assert_eq!(names(expiring), [(Some(ProblemName::LinksCertificateOverdue), false)]);
         let expired = CertificateState { fault: text(), is_refused: true, ..Default::default() };
-        assert_eq!(names(expired), [(Some(CertificateState::REFUSED), true)]);
+        assert_eq!(names(expired), [(Some(ProblemName::LinksCertificateRefused), true)]);
     }
 }

@@ -1,13 +1,11 @@
 //! The problems of nodes whose keys, files or settings differ from those of the rest. Pure.
 
-use jeton_core::problem::{Level, Problem};
+use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{MemberList, MemberStatus};
 
 use crate::peers::calls::NodeCallError;
 use crate::peers::node_files::{Difference, KnownDigests, NodeDigests, TEMPLATE};
-
-const NODES_DIFFER: &str = "nodes-differ";
 
 /// The most keys that one problem names, and the most characters of another node's text.
 const KEYS_NAMED: usize = 5;
@@ -26,7 +24,7 @@ pub(super) fn problems(known: &KnownDigests, list: &MemberList) -> Vec<Problem> 
             Some(Ok(digests)) => nodes.push((member, digests)),
             Some(Err(error @ NodeCallError::TooOld)) => {
                 let cause = format!("{} {error}, so its files are not compared", name(member));
-                let problem = Problem::warning(cause).named("node-not-compared");
+                let problem = Problem::warning(cause).named(ProblemName::NodeNotCompared);
                 problems.push(problem.with_remedy("upgrade it"));
             }
             // A silent node is a problem of its own.
@@ -68,8 +66,11 @@ fn certificate_problems(
                 holder.address,
                 UnixSeconds::new(own.not_after)
             );
-            problems
-                .push(Problem::warning(cause).named(NODES_DIFFER).with_remedy(run_setup(member)));
+            problems.push(
+                Problem::warning(cause)
+                    .named(ProblemName::NodesDiffer)
+                    .with_remedy(run_setup(member)),
+            );
         }
     }
     problems
@@ -126,7 +127,7 @@ fn describe(
             (Level::Warning, format!("{node} has a different `profiles.source` from {other}"))
         }
     };
-    Problem::new(level, cause).named(NODES_DIFFER).with_remedy(remedy)
+    Problem::new(level, cause).named(ProblemName::NodesDiffer).with_remedy(remedy)
 }
 
 fn key_ids(keys: &[String]) -> String {

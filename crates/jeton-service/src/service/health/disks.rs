@@ -4,11 +4,8 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 
 use jeton_core::os::disk_fault::DiskFault;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use rustix::fs::{StatVfs, StatVfsMountFlags, statvfs};
-
-/// The name of a problem with a disk.
-pub(super) const DISK_FAULT: &str = "disk-fault";
 
 /// A file system with fewer free bytes is full. Some refuse writes before their last block is used.
 const FREE_MIN: u64 = 64 << 10;
@@ -29,7 +26,7 @@ fn problems(dirs: impl IntoIterator<Item = (PathBuf, u64, StatVfs)>) -> Vec<Prob
         {
             seen_devices.push(device);
             let problem = Problem::fault(format!("{}: {fault}", dir.display()));
-            problems.push(problem.named(DISK_FAULT).with_remedy(fault.remedy()));
+            problems.push(problem.named(ProblemName::DiskFault).with_remedy(fault.remedy()));
         }
     }
     problems
@@ -86,7 +83,7 @@ mod tests {
         assert_eq!(found.len(), 2);
         for (problem, dir) in found.iter().zip(["/a", "/d"]) {
             assert!(problem.is_fault() && problem.cause.contains(dir), "{problem:?}");
-            assert_eq!(problem.name, Some(DISK_FAULT));
+            assert_eq!(problem.name, Some(ProblemName::DiskFault));
         }
     }
 }

@@ -31,9 +31,9 @@ mod test_device;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use jeton_core::problem::{Problem, Topic};
+use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_ledger::{MemberList, Unready};
-use jeton_openvpn::findings::{FindingName, VpnFinding};
+use jeton_openvpn::findings::VpnFinding;
 
 pub use self::certificate::CertificateState;
 use self::survey::Survey;
@@ -89,7 +89,7 @@ impl Service {
         problems.extend(link_problems);
         problems.extend(self.provider_problem(survey));
         if self.sign_in.settings().is_some() && state.holds_bindings() {
-            problems.push(binding::hold_warning().named("bindings-lost"));
+            problems.push(binding::hold_warning().named(ProblemName::BindingsLost));
         }
 
         problems.sort_by_key(|problem| problem.level);
@@ -106,11 +106,16 @@ impl Service {
     /// that need no survey and no link check, and a certificate that is not renewed.
     pub(crate) fn alarms(&self, members: &MemberList) -> Vec<String> {
         let mut problems = self.problems_with(members, &Survey::default(), Vec::new());
-        problems.retain(|problem| problem.is_fault() || problem.name == Some(certificate::OVERDUE));
+        problems.retain(|problem| {
+            problem.is_fault() || problem.is_named(ProblemName::LinksCertificateOverdue)
+        });
 
-        let text = |problem: &Problem| match problem.name.and_then(FindingName::parse) {
-            Some(_) => problem.to_string(),
-            None => problem.to_unnamed_line(),
+        let text = |problem: &Problem| {
+            if matches!(problem.name, Some(ProblemName::Finding(_))) {
+                problem.to_string()
+            } else {
+                problem.to_unnamed_line()
+            }
         };
         problems.iter().map(text).collect()
     }
@@ -118,7 +123,9 @@ impl Service {
     fn provider_problem(&self, survey: &Survey) -> Option<Problem> {
         if let Some(cause) = &survey.provider_error {
             let remedy = "links and `jeton admin-link` still work; `jeton sign-in test` shows more";
-            return Some(Problem::fault(cause).named("sign-in-unavailable").with_remedy(remedy));
+            return Some(
+                Problem::fault(cause).named(ProblemName::SignInUnavailable).with_remedy(remedy),
+            );
         }
         if !self.sign_in.is_secret_suspect() {
             return None;
@@ -128,7 +135,8 @@ impl Service {
                      the client secret";
         let remedy = "compare `client_id` and the secret with the provider's, reload jeton, and run \
                       `jeton sign-in test`";
-        let problem = Problem::warning(cause).named("sign-in-secret-refused").with_remedy(remedy);
+        let problem =
+            Problem::warning(cause).named(ProblemName::SignInSecretRefused).with_remedy(remedy);
         Some(problem.about(Topic::Section("sign_in")))
     }
 }

@@ -1,6 +1,6 @@
 //! The problems of the ledger, of the nodes that share it, and of the audit log. Pure.
 
-use jeton_core::problem::{Level, Problem};
+use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::text::counted;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::autopilot::{self, AutopilotStep, VoterCount};
@@ -9,7 +9,6 @@ use jeton_ledger::{
     Unready,
 };
 
-use super::disks::DISK_FAULT;
 use crate::activity::AuditLoss;
 use crate::api::ways_in::{REVOKE_UNLISTED, unlisted_certificates};
 use crate::service::membership::is_reachable;
@@ -21,16 +20,13 @@ const LAG_MAX: u64 = 1_000;
 /// How long a lost line of the audit log is a problem, in seconds.
 const AUDIT_LOSS_SHOWN: u64 = 3_600;
 
-const NO_MAJORITY: &str = "no-majority";
-const CLOCK_WRONG: &str = "clock-wrong";
-
 const RESTORE_LEDGER: &str =
     "run `jeton ledger restore`, and then send new links. Until then, blocks and revocations work";
 const FINISH_UPGRADE: &str = "upgrade and start every member, or remove one that is gone with \
     `jeton cluster remove`; `jeton cluster status` shows their versions";
 const START_VOTERS: &str = "start the voters that are down, and check the network between them";
 
-fn fault(name: &'static str, cause: impl Into<String>, remedy: impl Into<String>) -> Problem {
+fn fault(name: ProblemName, cause: impl Into<String>, remedy: impl Into<String>) -> Problem {
     Problem::fault(cause).named(name).with_remedy(remedy)
 }
 
@@ -45,7 +41,7 @@ pub(super) fn ledger_problems(
     let is_reported = matches!(status.ready, Err(Unready::NoLeader(_) | Unready::Stale(_)));
     if status.leader.is_none() && !is_reported {
         let cause = "no leader is known: counted links wait until a majority of the voters runs";
-        problems.push(fault(NO_MAJORITY, cause, START_VOTERS));
+        problems.push(fault(ProblemName::NoMajority, cause, START_VOTERS));
     }
     problems.extend(status.clock_fault.map(clock));
     problems.extend(voters(list));
@@ -60,21 +56,21 @@ fn readiness(status: &LedgerStatus) -> Option<Problem> {
     let unready = status.ready.as_ref().err().filter(|why| !matches!(why, Unready::Clock(_)));
     if let Some(disk) = status.disk {
         let cause = unready.map_or_else(|| disk.to_string(), ToString::to_string);
-        return Some(fault(DISK_FAULT, cause, disk.remedy()));
+        return Some(fault(ProblemName::DiskFault, cause, disk.remedy()));
     }
 
     let why = unready?;
     let (name, remedy) = match why {
-        Unready::Disk(disk) => (DISK_FAULT, disk.remedy()),
+        Unready::Disk(disk) => (ProblemName::DiskFault, disk.remedy()),
         Unready::Log(_) | Unready::Stopped(_) => {
-            ("ledger-stopped", "jeton exits; if it does so again, its log says why")
+            (ProblemName::LedgerStopped, "jeton exits; if it does so again, its log says why")
         }
         Unready::Refused(_) | Unready::Doubtful => {
-            ("node-refused", "`jeton cluster status` on another node shows the others")
+            (ProblemName::NodeRefused, "`jeton cluster status` on another node shows the others")
         }
-        Unready::NoLeader(_) | Unready::Stale(_) => (NO_MAJORITY, START_VOTERS),
-        Unready::OldStateVersion(_) => ("upgrade-unfinished", FINISH_UPGRADE),
-        Unready::RolledBack => ("ledger-rolled-back", RESTORE_LEDGER),
+        Unready::NoLeader(_) | Unready::Stale(_) => (ProblemName::NoMajority, START_VOTERS),
+        Unready::OldStateVersion(_) => (ProblemName::UpgradeUnfinished, FINISH_UPGRADE),
+        Unready::RolledBack => (ProblemName::LedgerRolledBack, RESTORE_LEDGER),
         Unready::Clock(wrong) => return Some(clock(*wrong)),
     };
     Some(fault(name, why.to_string(), remedy))
@@ -87,18 +83,22 @@ fn clock(wrong: ClockFault) -> Problem {
             "correct it and run NTP, or, if it is right, `jeton ledger trust-clock`"
         }
     };
-    fault(CLOCK_WRONG, wrong.to_string(), remedy)
+    fault(ProblemName::ClockWrong, wrong.to_string(), remedy)
 }
 
 fn voters(list: &MemberList) -> Option<Problem> {
     let count = list.members.iter().filter(|member| member.role == MemberRole::Voter).count();
     if list.is_half_changed {
         let remedy = "the leader finishes it once most of the old and most of the new voters run";
-        return Some(fault("voters-half-changed", "a change of the voters is half done", remedy));
+        return Some(fault(
+            ProblemName::VotersHalfChanged,
+            "a change of the voters is half done",
+            remedy,
+        ));
     }
     (count.is_multiple_of(2) && count > 0).then(|| {
         let cause = format!("the number of voters is even, {count}");
-        fault("voters-even", cause, "promote or demote one")
+        fault(ProblemName::VotersEven, cause, "promote or demote one")
     })
 }
 
@@ -117,7 +117,10 @@ fn member_problem(
         );
         let cause = format!("node {id} at {} {silence}", member.address);
         let remedy = silence_remedy(member, list, wanted);
-        return Some(Problem { level: member.absence()?, ..fault("node-silent", cause, remedy) });
+        return Some(Problem {
+            level: member.absence()?,
+            ..fault(ProblemName::NodeSilent, cause, remedy)
+        });
     }
     if !list.is_by_leader {
         return None;
@@ -125,11 +128,18 @@ fn member_problem(
     // An ephemeral node is behind after each start.
     if let Some(lag) = member.lag.filter(|lag| *lag > LAG_MAX && !member.traits.is_ephemeral) {
         let cause = format!("node {id} is {lag} log entries behind the leader");
-        return Some(fault("node-behind", cause, "if that grows, check its disk and its network"));
+        return Some(fault(
+            ProblemName::NodeBehind,
+            cause,
+            "if that grows, check its disk and its network",
+        ));
     }
     let offset = member.clock_offset.filter(|offset| offset.unsigned_abs() > CLOCK_OFFSET_MAX)?;
     let cause = format!("the clock of node {id} is {offset:+} s off the leader's");
-    Some(Problem { level: level_at(member), ..fault(CLOCK_WRONG, cause, "run NTP there") })
+    Some(Problem {
+        level: level_at(member),
+        ..fault(ProblemName::ClockWrong, cause, "run NTP there")
+    })
 }
 
 /// Returns the level of a problem that a running member has.
@@ -164,14 +174,14 @@ pub(super) fn set_back(loss: Loss) -> Option<Problem> {
         loss.adopted_at?
     );
     let remedy = "revoke those links again, then run `jeton ledger acknowledge-loss`";
-    Some(fault("ledger-set-back", cause, remedy))
+    Some(fault(ProblemName::LedgerSetBack, cause, remedy))
 }
 
 /// Returns the warning for certificates that a restore may have lost, until they have expired.
 pub(super) fn unlisted_devices(loss: Loss, now: UnixSeconds) -> Option<Problem> {
     let gap = loss.gap.filter(|gap| now < gap.expires_at)?;
     let cause = format!("{}, so a block may miss them", unlisted_certificates(gap));
-    Some(Problem::warning(cause).named("devices-unlisted").with_remedy(REVOKE_UNLISTED))
+    Some(Problem::warning(cause).named(ProblemName::DevicesUnlisted).with_remedy(REVOKE_UNLISTED))
 }
 
 pub(super) fn audit_loss(loss: AuditLoss, now: UnixSeconds) -> Option<Problem> {
@@ -184,7 +194,7 @@ pub(super) fn audit_loss(loss: AuditLoss, now: UnixSeconds) -> Option<Problem> {
         None => ("the disk does not keep up".to_owned(), "move `log.audit` to a faster disk"),
     };
     let cause = format!("lines lost from the audit log: {lines}, the last one at {last_at}; {why}");
-    Some(fault("audit-lines-lost", cause, remedy))
+    Some(fault(ProblemName::AuditLinesLost, cause, remedy))
 }
 
 #[cfg(test)]
@@ -289,9 +299,9 @@ mod tests {
     fn a_member_is_a_problem_only_beyond_each_limit() {
         for (lag, offset, is_by_leader, expected) in [
             (1_000, -60, true, None),
-            (1_001, 61, true, Some("node-behind")),
-            (0, 61, true, Some(CLOCK_WRONG)),
-            (0, -61, true, Some(CLOCK_WRONG)),
+            (1_001, 61, true, Some(ProblemName::NodeBehind)),
+            (0, 61, true, Some(ProblemName::ClockWrong)),
+            (0, -61, true, Some(ProblemName::ClockWrong)),
             (1_001, 61, false, None),
         ] {
             let mut members = three();
@@ -349,14 +359,20 @@ mod tests {
     fn each_reason_for_not_being_ready_is_one_problem() {
         let (full, clock) = (DiskFault::Full, ClockFault::Uptime(90));
         for (ready, disk, clock_fault, name, remedy) in [
-            (Ok(()), Some(full), None, DISK_FAULT, full.remedy()),
-            (Err(Unready::Disk(full)), Some(full), None, DISK_FAULT, full.remedy()),
-            (Err(Unready::Disk(full)), None, None, DISK_FAULT, full.remedy()),
-            (Err(Unready::RolledBack), None, None, "ledger-rolled-back", RESTORE_LEDGER),
-            (Err(Unready::OldStateVersion(vec![])), None, None, "upgrade-unfinished", "remove"),
-            (Err(Unready::Doubtful), None, None, "node-refused", "on another node"),
-            (Err(Unready::Clock(clock)), None, Some(clock), CLOCK_WRONG, "trust-clock"),
-            (status(11, None).ready, None, None, NO_MAJORITY, START_VOTERS),
+            (Ok(()), Some(full), None, ProblemName::DiskFault, full.remedy()),
+            (Err(Unready::Disk(full)), Some(full), None, ProblemName::DiskFault, full.remedy()),
+            (Err(Unready::Disk(full)), None, None, ProblemName::DiskFault, full.remedy()),
+            (Err(Unready::RolledBack), None, None, ProblemName::LedgerRolledBack, RESTORE_LEDGER),
+            (
+                Err(Unready::OldStateVersion(vec![])),
+                None,
+                None,
+                ProblemName::UpgradeUnfinished,
+                "remove",
+            ),
+            (Err(Unready::Doubtful), None, None, ProblemName::NodeRefused, "on another node"),
+            (Err(Unready::Clock(clock)), None, Some(clock), ProblemName::ClockWrong, "trust-clock"),
+            (status(11, None).ready, None, None, ProblemName::NoMajority, START_VOTERS),
         ] {
             let status = LedgerStatus { ready, disk, clock_fault, ..status(0, Some(1)) };
             let problems = ledger_problems(&status, &list(three(), true), None);

@@ -1,14 +1,12 @@
 //! Chooses the one problem that everyday commands and the admin pages mention.
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::findings::VpnFinding;
 
 use super::causes::without_consequences;
-use super::certificate::OVERDUE;
 use super::links::LinkInquiry;
 use crate::api::notice::{ServiceNotice, is_about_links};
-use crate::api::problem_names::{LINKS_UNREACHABLE, VPN_ADDRESS_UNREACHABLE};
 use crate::service::Service;
 
 /// An expiry is urgent from this many seconds before it.
@@ -19,8 +17,9 @@ impl Service {
     pub(crate) fn urgent_problem(&self) -> Option<Problem> {
         let problems = without_consequences(&self.recent_problems(), &self.coordinator.standings());
         // The same warning also reports a failed renewal, which jeton repeats by itself for weeks.
-        let is_https_ending = self.link_problems().iter().any(|it| it.name == Some(OVERDUE))
-            || self.certificate_state().fault.is_some();
+        let is_https_ending =
+            self.link_problems().iter().any(|it| it.is_named(ProblemName::LinksCertificateOverdue))
+                || self.certificate_state().fault.is_some();
         most_urgent(problems, &self.findings.load(), is_https_ending, self.now())
     }
 
@@ -73,10 +72,14 @@ fn most_urgent(
     }
     for problem in problems {
         let urgency = match (problem.is_fault(), problem.name) {
-            (true, Some(name)) if is_about_links(name) => Urgency::DeadLinks,
+            (true, Some(name)) if is_about_links(name.as_str()) => Urgency::DeadLinks,
             (true, _) => Urgency::OtherError,
-            (false, Some(LINKS_UNREACHABLE | VPN_ADDRESS_UNREACHABLE)) => Urgency::SilentAddress,
-            (false, Some(OVERDUE)) if is_https_ending => Urgency::HttpsEnding,
+            (false, Some(ProblemName::LinksUnreachable | ProblemName::VpnAddressUnreachable)) => {
+                Urgency::SilentAddress
+            }
+            (false, Some(ProblemName::LinksCertificateOverdue)) if is_https_ending => {
+                Urgency::HttpsEnding
+            }
             (false, _) => continue,
         };
         ranked.push((urgency, problem));
@@ -104,14 +107,14 @@ mod tests {
         stop.stops_downloads = true;
         let findings = [expiring(15), expiring(14), expiring(5), stop];
         let mut all = vec![
-            Problem::warning("self-signed").named("links-certificate-self-signed"),
-            Problem::warning("overdue").named(OVERDUE),
-            Problem::warning("url").named(LINKS_UNREACHABLE),
-            Problem::warning("remote").named(VPN_ADDRESS_UNREACHABLE),
-            Problem::fault("disk").named("disk-fault"),
+            Problem::warning("self-signed").named(ProblemName::LinksCertificateSelfSigned),
+            Problem::warning("overdue").named(ProblemName::LinksCertificateOverdue),
+            Problem::warning("url").named(ProblemName::LinksUnreachable),
+            Problem::warning("remote").named(ProblemName::VpnAddressUnreachable),
+            Problem::fault("disk").named(ProblemName::DiskFault),
         ];
         all.extend(findings.iter().map(VpnFinding::to_problem));
-        all.push(Problem::fault("dead").named("links-unreachable"));
+        all.push(Problem::fault("dead").named(ProblemName::LinksUnreachable));
 
         for (is_https_ending, expected) in [
             (true, "dead stop disk url remote 5d 14d overdue"),
@@ -129,7 +132,7 @@ mod tests {
 
     #[test]
     fn recognizes_a_listed_finding_by_its_name_and_server_but_not_its_text() {
-        let reworded = Problem::warning("other words").named("crl-expires");
+        let reworded = Problem::warning("other words").named(FindingName::CrlExpires);
         let elsewhere = reworded.clone().about(jeton_core::problem::Topic::Server("b.conf".into()));
         for (listed, is_mentioned) in
             [(reworded, true), (elsewhere, false), (Problem::warning("5d"), false)]

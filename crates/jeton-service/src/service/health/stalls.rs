@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_ledger::{MemberList, StalledMember};
 use tokio::time::sleep;
 
@@ -51,7 +51,7 @@ fn problems(stalled: &[StalledMember], list: &MemberList) -> Vec<Problem> {
         );
         let remedy = "check its disk, and that the network from the leader carries large packets and \
                       at least 300 kbit/s";
-        let problem = Problem::fault(cause).named("node-stalled").with_remedy(remedy);
+        let problem = Problem::fault(cause).named(ProblemName::NodeStalled).with_remedy(remedy);
         Some(Problem { level: level_at(member), ..problem })
     };
     stalled.iter().filter_map(problem).collect()
@@ -82,7 +82,7 @@ mod tests {
                 MemberList { members: vec![member], is_by_leader: true, is_half_changed: false };
             let found = problems(&stalled, &list);
             assert_eq!(found.len(), faults, "{id}: {lag:?}");
-            assert!(found.iter().all(|it| it.is_fault() && it.name == Some("node-stalled")));
+            assert!(found.iter().all(|it| it.is_fault() && it.is_named(ProblemName::NodeStalled)));
         }
     }
 }

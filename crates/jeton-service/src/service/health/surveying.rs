@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jeton_core::os::file_version::FileWatch;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::UserName;
 use jeton_ledger::WatchTopic;
 use jeton_openvpn::findings::VpnFinding;
@@ -16,7 +16,6 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::disks;
 use super::survey::Survey;
-use crate::access::Limitation;
 use crate::people::People;
 use crate::people::findings::check_people;
 use crate::service::Service;
@@ -113,10 +112,9 @@ impl Service {
 
         let mut user_problems: Vec<_> = faults.into_iter().map(|(_, fault)| fault).collect();
         let remedy = "check `pki` in [openvpn], and run `jeton config grant` as root";
-        let unreadable = Limitation::PkiUnreadable;
+        let unreadable = ProblemName::PkiUnreadable;
         if !unreadable.is_among(&self.people_sources.settings.load().ignore) {
-            let warning =
-                |doubt| Problem::warning(doubt).named(unreadable.as_str()).with_remedy(remedy);
+            let warning = |doubt| Problem::warning(doubt).named(unreadable).with_remedy(remedy);
             user_problems.extend(people.pki_doubts.iter().map(warning));
         }
         Survey { user_problems, full_disks: self.full_disks().await, ..Survey::default() }

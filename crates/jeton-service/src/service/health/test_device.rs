@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use jeton_core::problem::{Level, Problem};
+use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_openvpn::probe::{ControlFailure, FailureStage};
@@ -13,7 +13,6 @@ use jeton_openvpn::server::TunnelNames;
 
 use super::survey::DeviceConnections;
 use crate::api::connections::Tunnel;
-use crate::api::problem_names::SERVER_NOT_RUNNING;
 use crate::enforce::coordinator::FailingServer;
 use crate::people::{Device, People, Person};
 use crate::service::Service;
@@ -47,7 +46,7 @@ impl Service {
     /// Returns a problem for each program that has to run, and has stopped.
     pub(crate) fn outages(&self) -> Vec<Problem> {
         let mut outages = self.test_device_problems();
-        outages.retain(|problem| problem.name == Some(SERVER_NOT_RUNNING));
+        outages.retain(|problem| problem.is_named(ProblemName::ServerNotRunning));
         // A service that runs as root writes the server's files itself, so no error may show this.
         if self.access.machine.misses_enforcer()
             && self.coordinator.standings().iter().all(|server| server.not_in_effect.is_none())
@@ -119,7 +118,7 @@ pub fn server_not_running(server: &str, is_certain: bool) -> Problem {
         shell::word(&format!("openvpn-server@{name}")),
         shell::word(&format!("openvpn@{name}")),
     );
-    Problem::warning(cause).named(SERVER_NOT_RUNNING).with_remedy(remedy)
+    Problem::warning(cause).named(ProblemName::ServerNotRunning).with_remedy(remedy)
 }
 
 fn judge(server: &str, failure: &ControlFailure, clients: RealClients) -> Option<Problem> {
@@ -153,7 +152,7 @@ fn judge(server: &str, failure: &ControlFailure, clients: RealClients) -> Option
         "the VPN server {server} refuses a valid test device at {address}, and no device from jeton \
          has connected since the server changed: {how}"
     );
-    Some(Problem::new(level, cause).named("test-device-refused").with_remedy(SEE_DOCTOR))
+    Some(Problem::new(level, cause).named(ProblemName::TestDeviceRefused).with_remedy(SEE_DOCTOR))
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use jeton_core::os::file_version::FileWatch;
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::raft::PeerAddress;
 use jeton_ledger::{
@@ -53,7 +53,7 @@ pub(crate) fn service(site: &Site, certificate: Option<Arc<dyn ServedCertificate
 fn names(service: &Service, survey: &Survey) -> Vec<&'static str> {
     let problems = service.problems(&service.cluster.members_known_here(), survey);
     assert!(problems.iter().all(|problem| problem.remedy.is_some()), "{problems:?}");
-    problems.iter().map(|problem| problem.name.unwrap()).collect()
+    problems.iter().map(|problem| problem.name.unwrap().as_str()).collect()
 }
 
 async fn surveyed(service: &Service) -> Vec<&'static str> {
@@ -65,8 +65,8 @@ fn lists_the_problems_of_each_source_with_the_errors_first() {
     let service = service(&Site::new(), Some(Arc::new(Overdue)));
     let problem = |problem: Problem, name| vec![problem.named(name).with_remedy("remedy")];
     let survey = Survey {
-        user_problems: problem(Problem::warning(""), "block-unchecked"),
-        full_disks: problem(Problem::fault(""), "disk-fault"),
+        user_problems: problem(Problem::warning(""), ProblemName::BlockUnchecked),
+        full_disks: problem(Problem::fault(""), ProblemName::DiskFault),
         provider_error: Some("no answer".to_owned()),
         people_findings: None,
     };
@@ -175,7 +175,8 @@ async fn an_error_is_not_repeated_once_a_changed_file_has_fixed_it() {
 async fn the_background_survey_follows_the_ledger_unless_the_node_is_cut_off() {
     let site = Site::new();
     let service = service(&site, None);
-    let is_held = || service.recent_problems().iter().any(|it| it.name == Some("last-day-held"));
+    let is_held =
+        || service.recent_problems().iter().any(|it| it.is_named(ProblemName::LastDayHeld));
     let steps = async {
         sleep(Duration::from_secs(10)).await;
         let change = RegistryChange::SetLastDay { user: user("mira"), until: Some(day(0).plus(9)) };
@@ -241,7 +242,8 @@ fn lagging_member() -> MemberList {
 }
 
 fn has_problem(service: &Service, name: &str) -> bool {
-    service.problems(&lagging_member(), &Survey::default()).iter().any(|it| it.name == Some(name))
+    let name = ProblemName::parse(name).unwrap();
+    service.problems(&lagging_member(), &Survey::default()).iter().any(|it| it.is_named(name))
 }
 
 /// Two other nodes, of which only node 1 knows that node 2 is stalled.

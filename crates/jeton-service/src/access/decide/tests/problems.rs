@@ -226,8 +226,10 @@ fn takes_from_another_node_only_what_this_one_cannot_find() {
     };
 
     let taken = from_node("vpn:7443", sent(), &[]);
-    let names: Vec<_> =
-        taken.iter().map(|(user, it)| (user.is_some(), it.name.unwrap(), it.is_fault())).collect();
+    let names: Vec<_> = taken
+        .iter()
+        .map(|(user, it)| (user.is_some(), it.name.unwrap().as_str(), it.is_fault()))
+        .collect();
     assert_eq!(names, [(true, "way-in-open", true), (false, "block-unchecked", false)]);
     assert!(taken[0].1.remedy.as_ref().unwrap().starts_with("at the node vpn:7443: as root"));
     assert_eq!(from_node("vpn:7443", sent(), &theirs), []);

@@ -1,10 +1,10 @@
 //! The pages on which a reader can do what the remedy of a problem says. Pure.
 
+use jeton_core::problem::ProblemName;
 use jeton_core::token::AdminRole;
 use jeton_openvpn::findings::FindingName;
 
 use super::link::{DEVICES, USERS, link};
-use crate::access::decide::problems::{BLOCKED_LOGIN, LAST_DAY_HELD};
 
 /// A link from a problem to the page that has the buttons for it.
 #[derive(Debug, Eq, PartialEq)]
@@ -14,23 +14,27 @@ pub(super) struct RemedyLink {
 }
 
 /// Returns the link for the problem with this `name`, if a reader with `role` may use the buttons.
+#[expect(clippy::wildcard_enum_match_arm, reason = "few problems have a button")]
 pub(super) fn remedy_link(name: &str, role: AdminRole) -> Option<RemedyLink> {
     use AdminRole::{Admin, Operator};
-    let (needed, text, section, state) = match (name, FindingName::parse(name)) {
-        (_, Some(FindingName::DevicesOutdated | FindingName::DevicesHaveOldCa)) => {
+    use ProblemName::Finding;
+    let (needed, text, section, state) = match ProblemName::parse(name)? {
+        Finding(FindingName::DevicesOutdated | FindingName::DevicesHaveOldCa) => {
             (Operator, "Renew the outdated devices", DEVICES, "outdated")
         }
-        (_, Some(FindingName::DevicesExpire)) => {
+        Finding(FindingName::DevicesExpire) => {
             (Operator, "Renew the devices that are due", DEVICES, "expiring")
         }
-        (_, Some(FindingName::NameRulesBypassed)) => {
+        Finding(FindingName::NameRulesBypassed) => {
             (Operator, "Renew or revoke existing devices", DEVICES, "valid")
         }
-        (_, Some(FindingName::RevokedUserHasDownloads)) => {
+        Finding(FindingName::RevokedUserHasDownloads) => {
             (Admin, "Choose a user to block", USERS, "all")
         }
-        (BLOCKED_LOGIN, _) => (Operator, "Choose a device to revoke", DEVICES, "valid"),
-        (LAST_DAY_HELD, _) => (Admin, "Confirm the last day on the user's page", USERS, "all"),
+        ProblemName::BlockedLoginInUse => (Operator, "Choose a device to revoke", DEVICES, "valid"),
+        ProblemName::LastDayHeld => {
+            (Admin, "Confirm the last day on the user's page", USERS, "all")
+        }
         _ => return None,
     };
     (role >= needed).then(|| RemedyLink { text, address: link(section.path, &[("state", state)]) })

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::text::hex;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{ProfileKind, UserName};
@@ -39,7 +39,7 @@ impl LinkOutcome {
         Self { health: LinkHealth::Unchecked, detail: Some(why.into()), problem: None }
     }
 
-    pub(super) fn dead(name: &'static str, why: String, remedy: &str) -> Self {
+    pub(super) fn dead(name: ProblemName, why: String, remedy: &str) -> Self {
         let problem = Problem::fault(format!("no link works, because {why}"));
         let problem = Some(problem.named(name).with_remedy(remedy));
         Self { health: LinkHealth::Dead, detail: Some(why), problem }

@@ -6,16 +6,14 @@
 
 use core::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::probe::{Hostname, LeadsHere};
 
 use super::checks::LinkOutcome;
 use crate::api::links::LinkHealth;
-use crate::api::problem_names::LINKS_UNREACHABLE;
 use crate::net::tls::CertificateFault;
 use crate::net::visit::VisitError;
-use crate::service::health::certificate::{CertificateState, OVERDUE};
 
 /// Debian's `/etc/hosts` gives this address to the machine's own name, whatever DNS says.
 const OWN_NAME_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 1);
@@ -108,7 +106,7 @@ impl Deployment {
             UrlAnswer::OwnLedger { lacks_client: true, .. } if !self.has_tls => {
                 let why = format!("the proxy at {url} does not send the client's address");
                 let remedy = "make it set X-Forwarded-For; see \"HTTPS\" in the manual";
-                return LinkOutcome::dead(LINKS_UNREACHABLE, why, remedy);
+                return LinkOutcome::dead(ProblemName::LinksUnreachable, why, remedy);
             }
             UrlAnswer::OwnLedger { fault, is_trusted, .. } => {
                 return self.judge_certificate(*fault, *is_trusted);
@@ -116,7 +114,7 @@ impl Deployment {
             UrlAnswer::OtherLedger => {
                 let why = format!("{url} leads to a jeton with another ledger, at {address}");
                 let remedy = "point DNS and any proxy to this service, or correct `public_url`";
-                return LinkOutcome::dead(LINKS_UNREACHABLE, why, remedy);
+                return LinkOutcome::dead(ProblemName::LinksUnreachable, why, remedy);
             }
             // A proxy may admit only the recipients' networks, or limit this machine's rate.
             UrlAnswer::Stranger(status) => (
@@ -130,7 +128,7 @@ impl Deployment {
             return self.unanswered(format!("{what} at {address}"));
         }
         let why = format!("{url} leads to this machine, where {what}");
-        LinkOutcome::dead(LINKS_UNREACHABLE, why, &with_way_out(&self.remedy()))
+        LinkOutcome::dead(ProblemName::LinksUnreachable, why, &with_way_out(&self.remedy()))
     }
 
     /// Returns the outcome of a failure that recipients may not meet.
@@ -140,7 +138,9 @@ impl Deployment {
                 format!("links may not work, because {} no longer answers: {why}", self.url);
             let remedy = "check DNS, your router and any proxy. If this machine has a new address, \
                           run `jeton setup --public-url https://HOST`";
-            Problem::warning(cause).named(LINKS_UNREACHABLE).with_remedy(with_way_out(remedy))
+            Problem::warning(cause)
+                .named(ProblemName::LinksUnreachable)
+                .with_remedy(with_way_out(remedy))
         });
         LinkOutcome { problem, ..LinkOutcome::unchecked(why) }
     }
@@ -151,9 +151,13 @@ impl Deployment {
             let why = format!("the HTTPS certificate at {} {fault}", self.url);
             let remedy = "replace it in the proxy or the node that serves it, and reload that";
             if fault.is_refused() {
-                return LinkOutcome::dead(CertificateState::REFUSED, why, remedy);
+                return LinkOutcome::dead(ProblemName::LinksCertificateRefused, why, remedy);
             }
-            problem = Some(Problem::warning(why).named(OVERDUE).with_remedy(remedy));
+            problem = Some(
+                Problem::warning(why)
+                    .named(ProblemName::LinksCertificateOverdue)
+                    .with_remedy(remedy),
+            );
         }
         let detail =
             (!is_trusted).then(|| "this machine does not trust the certificate".to_owned());
@@ -203,5 +207,6 @@ impl Deployment {
 /// Adds to `remedy` how to turn the check off, because a proxy or a firewall may admit only the
 /// recipients.
 fn with_way_out(remedy: &str) -> String {
-    format!("{remedy}. If links work from outside, add \"{LINKS_UNREACHABLE}\" to `openvpn.ignore`")
+    let name = ProblemName::LinksUnreachable;
+    format!("{remedy}. If links work from outside, add \"{name}\" to `openvpn.ignore`")
 }

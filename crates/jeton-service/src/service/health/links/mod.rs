@@ -17,7 +17,7 @@ mod vpn_address_tests;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::probe::Hostname;
@@ -28,9 +28,7 @@ pub(crate) use self::checks::{LinkInquiry, VpnTarget};
 use self::decide::{AddressResult, Deployment};
 use self::history::{AddressHistory, Sighting};
 pub(crate) use self::observe::{CHECK_PATH, LEDGER_HEADER, NO_CLIENT_HEADER};
-use super::certificate::{CertificateState, OVERDUE};
 use crate::api::links::{LinkHealth, LinkOverview};
-use crate::api::problem_names::LINKS_UNREACHABLE;
 use crate::net::https_client::on_own_thread;
 use crate::service::Service;
 
@@ -108,7 +106,7 @@ impl Service {
     }
 
     async fn check_links(&self, target: &LinkTarget, has_answered: bool) -> LinkOutcome {
-        if self.people_sources.settings.load().ignore.iter().any(|name| name == LINKS_UNREACHABLE) {
+        if ProblemName::LinksUnreachable.is_among(&self.people_sources.settings.load().ignore) {
             return LinkOutcome::unchecked("`openvpn.ignore` turns the check off");
         }
         let has_other_nodes = self.cluster.members_known_here().members.len() > 1;
@@ -129,8 +127,10 @@ impl Service {
         let mut problems = self.links.problems();
         problems.retain(|problem| match problem.name {
             // A load balancer sends no requests to nodes that are not ready.
-            Some(LINKS_UNREACHABLE) => self.ledger.status().ready.is_ok(),
-            Some(CertificateState::REFUSED | OVERDUE) => self.certificate_state().fault.is_none(),
+            Some(ProblemName::LinksUnreachable) => self.ledger.status().ready.is_ok(),
+            Some(ProblemName::LinksCertificateRefused | ProblemName::LinksCertificateOverdue) => {
+                self.certificate_state().fault.is_none()
+            }
             _ => true,
         });
         problems

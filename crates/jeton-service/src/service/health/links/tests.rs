@@ -60,7 +60,7 @@ fn judged(deployment: &Deployment, answers: &[(&str, UrlAnswer)]) -> LinkOutcome
 fn outcome(deployment: &Deployment, answers: &[(&str, UrlAnswer)]) -> (LinkHealth, &'static str) {
     let LinkOutcome { health, problem, .. } = judged(deployment, answers);
     assert_eq!(problem.as_ref().is_some_and(Problem::is_fault), health == Dead);
-    (health, problem.map_or("", |problem| problem.name.unwrap()))
+    (health, problem.map_or("", |problem| problem.name.unwrap().as_str()))
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn a_url_that_evidently_does_not_lead_to_jeton_is_an_error() {
     ] {
         assert_eq!(
             outcome(&deployment, &[(address, answer)]),
-            (Dead, LINKS_UNREACHABLE),
+            (Dead, "links-unreachable"),
             "{layout}"
         );
     }
@@ -90,8 +90,8 @@ fn a_url_that_evidently_does_not_lead_to_jeton_is_an_error() {
 #[test]
 fn a_certificate_in_front_of_this_ledger_counts_at_any_address() {
     for (fault, expected) in [
-        (Expired(DATE), (Dead, CertificateState::REFUSED)),
-        (OtherHost, (Dead, CertificateState::REFUSED)),
+        (Expired(DATE), (Dead, "links-certificate-refused")),
+        (OtherHost, (Dead, "links-certificate-refused")),
         (ExpiresSoon(DATE), (Working, "links-certificate-overdue")),
     ] {
         assert_eq!(outcome(&proxied(), &[(OTHER, jeton(Some(fault)))]), expected);
@@ -125,14 +125,14 @@ fn a_healthy_layout_has_no_problem() {
 
 #[test]
 fn a_url_that_has_answered_before_and_has_stopped_is_a_warning() {
-    let stopped = (Unchecked, LINKS_UNREACHABLE);
+    let stopped = (Unchecked, "links-unreachable");
     for (deployment, answers, expected) in [
         (proxied(), vec![(OTHER, Missing(Refused))], stopped),
         (proxied(), vec![(OTHER, Stranger(502))], stopped),
         (direct(), vec![(OTHER, Missing(TimedOut))], stopped),
         (direct(), vec![], stopped),
         (direct(), vec![(OTHER, Missing(TimedOut)), (OWN, jeton(None))], (Working, "")),
-        (proxied(), vec![(OWN, Missing(Refused))], (Dead, LINKS_UNREACHABLE)),
+        (proxied(), vec![(OWN, Missing(Refused))], (Dead, "links-unreachable")),
     ] {
         assert_eq!(outcome(&Deployment { has_answered: true, ..deployment }, &answers), expected);
     }

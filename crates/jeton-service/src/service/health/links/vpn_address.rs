@@ -8,7 +8,7 @@ use std::path::Path;
 use std::pin::pin;
 use std::time::Duration;
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::{ProfileKind, UserName};
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::probe::{LeadsHere, routes};
@@ -18,7 +18,6 @@ use super::checks::{CHECKED_EVERY, LinkOutcome, RETRIED_EVERY, VpnTarget};
 use super::history::{AddressHistory, Sighting};
 use super::observe;
 use crate::api::links::{LinkHealth, ProfileOverview};
-use crate::api::problem_names::VPN_ADDRESS_UNREACHABLE;
 use crate::net::https_client::on_own_thread;
 use crate::service::Service;
 
@@ -175,12 +174,13 @@ pub(super) fn judge(checked: &[CheckedAddress]) -> LinkOutcome {
             "profiles connect to {}, where jeton no longer finds the VPN server",
             stopped.join(" and to ")
         );
+        let name = ProblemName::VpnAddressUnreachable;
         let remedy = format!(
             "if the server has a new address, update DNS or run `jeton setup --vpn-host HOST`; \
              otherwise check your router. If profiles connect from outside, add \
-             \"{VPN_ADDRESS_UNREACHABLE}\" to `openvpn.ignore`"
+             \"{name}\" to `openvpn.ignore`"
         );
-        Problem::warning(cause).named(VPN_ADDRESS_UNREACHABLE).with_remedy(remedy)
+        Problem::warning(cause).named(name).with_remedy(remedy)
     });
     LinkOutcome { health, detail: None, problem }
 }

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
+use jeton_core::problem::ProblemName;
 use jeton_core::token::ProfileKind;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::probe::knock::KnockResult;
@@ -14,7 +15,6 @@ use super::vpn_address::{CheckedAddress, judge, sightings, state_without_knock};
 use super::*;
 use crate::access::tests::site::Site;
 use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
-use crate::api::problem_names::VPN_ADDRESS_UNREACHABLE;
 use crate::enforce::coordinator::ProberKind;
 use crate::people::tests::user;
 use crate::service::health::tests::service;
@@ -120,7 +120,7 @@ async fn an_address_behind_nat_that_stops_answering_is_mentioned_across_restarts
             () = service.keep_checking_vpn_addresses(dir.path()) => {}
         }
         let mentioned = service.urgent_problem().and_then(|problem| problem.name);
-        assert_eq!(mentioned, warns.then_some(VPN_ADDRESS_UNREACHABLE));
+        assert_eq!(mentioned, warns.then_some(ProblemName::VpnAddressUnreachable));
         assert_eq!(service.profile_overview().unwrap().is_confirmed, answers);
     }
 }

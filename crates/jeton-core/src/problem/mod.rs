@@ -2,11 +2,14 @@
 //!
 //! A [`Problem`] stays a value until it is printed, so no decision depends on its words.
 
+mod name;
+
 use std::fmt;
 use std::path::PathBuf;
 
 use serde::{Serialize, Serializer};
 
+pub use self::name::{FindingName, ProblemName};
 #[cfg(feature = "system")]
 use crate::failure::Failure;
 use crate::text::plain_text::one_line;
@@ -73,8 +76,7 @@ impl fmt::Display for Topic {
 /// A fault or a warning. It holds no secret.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Problem {
-    /// The permanent name. `docs/reference/problems.md` explains each one that is printed.
-    pub name: Option<&'static str>,
+    pub name: Option<ProblemName>,
     pub level: Level,
     pub subject: Option<Topic>,
     /// What is wrong: lower case, no period.
@@ -102,8 +104,12 @@ impl Problem {
         Self::new(level, failure.reason()).with_remedy(failure.hint())
     }
 
-    pub fn named(self, name: &'static str) -> Self {
-        Self { name: Some(name), ..self }
+    pub fn named(self, name: impl Into<ProblemName>) -> Self {
+        Self { name: Some(name.into()), ..self }
+    }
+
+    pub fn is_named(&self, name: impl Into<ProblemName>) -> bool {
+        self.name == Some(name.into())
     }
 
     pub fn with_remedy(self, remedy: impl Into<String>) -> Self {
@@ -144,7 +150,7 @@ impl Problem {
         })
     }
 
-    /// Returns `SUBJECT: CAUSE: REMEDY`, for a text whose start is older than the problem's name.
+    /// Returns `SUBJECT: CAUSE: REMEDY`, for a place that shows the name separately.
     pub fn to_unnamed_line(&self) -> String {
         Self { name: None, ..self.clone() }.to_string()
     }
@@ -152,7 +158,7 @@ impl Problem {
     /// Returns `NAME: SUBJECT: CAUSE`, without the parts that are missing.
     fn summary(&self) -> String {
         let subject = self.subject.as_ref().map(Topic::to_string);
-        let parts = [self.name, subject.as_deref(), Some(&self.cause)];
+        let parts = [self.name.map(ProblemName::as_str), subject.as_deref(), Some(&self.cause)];
         parts.into_iter().flatten().collect::<Vec<_>>().join(": ")
     }
 }
@@ -182,7 +188,7 @@ mod tests {
     #[test]
     fn is_one_string_in_json() {
         let plain = || Problem::fault("bad");
-        let named = Problem { name: Some("crl-expired"), ..plain().with_remedy("renew") };
+        let named = plain().with_remedy("renew").named(FindingName::CrlExpired);
         for (problem, expected) in [
             (plain(), "bad"),
             (plain().about_setting("ledger.dir"), "`ledger.dir`: bad"),
