@@ -9,7 +9,6 @@ use thiserror::Error;
 use super::appearance::CellAddress;
 use super::excerpts::{excerpt, listed};
 use super::leaver_question::LeaverQuestion;
-use super::workbook::WorkbookLimit;
 use crate::api::staff::{ColumnQuestion, LIST_LEN_MAX, QuestionKind, STAFF_MAX};
 
 /// The most bytes of a table, which is held in memory, and of an unpacked workbook: a million lines
@@ -28,6 +27,45 @@ pub(super) const CELLS_MAX: usize = 1 << 14;
 /// Maximum number of columns, without the empty cells that spreadsheets write at the end of a line.
 /// Each column is surveyed, and copied beside each link.
 pub(super) const COLUMNS_MAX: usize = 1_000;
+
+/// The most files in a workbook. One with a hundred sheets has some hundred.
+pub(super) const PARTS_MAX: usize = 2_000;
+
+/// The most bytes of a workbook's part that is neither a sheet nor its texts, such as the styles.
+pub(super) const MINOR_PART_LEN_MAX: usize = 8 << 20;
+
+/// The most tags of the styles, and the most bytes of one. calamine copies a font into each style
+/// that uses it. Excel allows 65,490 styles.
+pub(super) const STYLE_TAGS_MAX: usize = 100_000;
+pub(super) const STYLE_TAG_LEN_MAX: usize = 2_048;
+
+/// Maximum number of shared strings, which calamine holds in memory. The cells that use this many
+/// would not fit into [`LEN_MAX`].
+pub(super) const STRINGS_MAX: usize = 2_000_000;
+
+/// Maximum depth of XML elements. The parser keeps the name of each open element.
+pub(super) const DEPTH_MAX: usize = 100;
+
+/// The limit that a workbook exceeds.
+#[derive(Clone, Copy, Debug, Error)]
+pub(super) enum WorkbookLimit {
+    #[error("it has more parts than the limit of {PARTS_MAX}")]
+    Parts,
+    #[error("it has more sheets than the limit of {PARTS_MAX}")]
+    Sheets,
+    #[error("it unpacks to more than the limit of {} MiB", LEN_MAX >> 20)]
+    Unpacked,
+    #[error("its cells exceed the limit of {} MiB", LEN_MAX >> 20)]
+    Cells,
+    #[error("its styles or names exceed the limit of {} MiB", MINOR_PART_LEN_MAX >> 20)]
+    MinorPart,
+    #[error("its styles exceed the limit of {STYLE_TAGS_MAX} tags of {STYLE_TAG_LEN_MAX} bytes")]
+    Styles,
+    #[error("it has more shared strings than the limit of {STRINGS_MAX}")]
+    Strings,
+    #[error("its XML is nested deeper than the limit of {DEPTH_MAX} elements")]
+    Depth,
+}
 
 /// The number of errors, names or lines that a message has. Further ones are only counted.
 const NAMED_MAX: usize = 5;

@@ -7,53 +7,16 @@ use std::io::{self, BufReader, Cursor, Read};
 use jeton_core::os::input;
 use quick_xml::Reader;
 use quick_xml::events::Event;
-use thiserror::Error;
 use zip::ZipArchive;
 
 use crate::tables::excerpts::excerpt;
-use crate::tables::table_error::{LEN_MAX, TableError};
+use crate::tables::table_error::{
+    DEPTH_MAX, LEN_MAX, MINOR_PART_LEN_MAX, PARTS_MAX, STRINGS_MAX, STYLE_TAG_LEN_MAX,
+    STYLE_TAGS_MAX, TableError, WorkbookLimit,
+};
 
-/// The most files in a workbook. One with a hundred sheets has some hundred.
-pub(super) const PARTS_MAX: usize = 2_000;
-
-/// The most bytes of a part that is neither a sheet nor its texts, such as the styles.
-const MINOR_PART_LEN_MAX: usize = 8 << 20;
-
-/// How the names of those parts end.
+/// How the names of the parts end that are limited to [`MINOR_PART_LEN_MAX`].
 const MINOR_PARTS: [&str; 4] = ["workbook.xml", "styles.xml", "theme1.xml", ".rels"];
-
-/// The most tags of the styles, and the most bytes of one. calamine copies a font into each style
-/// that uses it. Excel allows 65,490 styles.
-const STYLE_TAGS_MAX: usize = 100_000;
-const STYLE_TAG_LEN_MAX: usize = 2_048;
-
-/// Maximum number of shared strings, which calamine holds in memory. The cells that use this many
-/// would not fit into [`LEN_MAX`].
-const STRINGS_MAX: usize = 2_000_000;
-
-/// Maximum depth of XML elements. The parser keeps the name of each open element.
-const DEPTH_MAX: usize = 100;
-
-/// The limit that a workbook exceeds.
-#[derive(Clone, Copy, Debug, Error)]
-pub(in crate::tables) enum WorkbookLimit {
-    #[error("it has more parts than the limit of {PARTS_MAX}")]
-    Parts,
-    #[error("it has more sheets than the limit of {PARTS_MAX}")]
-    Sheets,
-    #[error("it unpacks to more than the limit of {} MiB", LEN_MAX >> 20)]
-    Unpacked,
-    #[error("its cells exceed the limit of {} MiB", LEN_MAX >> 20)]
-    Cells,
-    #[error("its styles or names exceed the limit of {} MiB", MINOR_PART_LEN_MAX >> 20)]
-    MinorPart,
-    #[error("its styles exceed the limit of {STYLE_TAGS_MAX} tags of {STYLE_TAG_LEN_MAX} bytes")]
-    Styles,
-    #[error("it has more shared strings than the limit of {STRINGS_MAX}")]
-    Strings,
-    #[error("its XML is nested deeper than the limit of {DEPTH_MAX} elements")]
-    Depth,
-}
 
 /// An archive that is within the limits.
 pub(super) struct WorkbookArchive<'a> {

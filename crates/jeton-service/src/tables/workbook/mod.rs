@@ -13,14 +13,13 @@ use std::io::Cursor;
 
 use calamine::{Reader as _, SheetType, SheetVisible, Xlsx};
 
-pub(super) use self::archive::WorkbookLimit;
-use self::archive::{PARTS_MAX, WorkbookArchive, damaged};
+use self::archive::{WorkbookArchive, damaged};
 use self::cell_text::CellText;
 use self::layout::{SheetIndex, SheetLayout};
 use self::rows::RowWriter;
 use super::appearance::{Appearance, CellAddress, CellOrigin};
 use super::spreadsheet::Spreadsheet;
-use super::table_error::{LEN_MAX, TableError};
+use super::table_error::{LEN_MAX, PARTS_MAX, TableError, WorkbookLimit};
 
 /// The first bytes of a ZIP archive.
 pub(super) const MAGIC: &[u8] = b"PK\x03\x04";

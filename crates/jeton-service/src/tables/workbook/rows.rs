@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::iter;
 
-use super::archive::{WorkbookLimit, damaged};
+use super::archive::damaged;
 use super::cell_text::CellText;
 use crate::tables::appearance::{CellAddress, CellOrigin, SpecialCell};
-use crate::tables::table_error::{CELLS_MAX, LINES_MAX, TableError};
+use crate::tables::table_error::{CELLS_MAX, LINES_MAX, TableError, WorkbookLimit};
 
 /// The bytes that a [`SpecialCell`] counts toward the limit, so that merged cells cannot fill the
 /// memory. The XML of a cell with a format is longer.
