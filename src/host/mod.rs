@@ -9,6 +9,7 @@ pub(crate) mod firewall;
 pub(crate) mod key_trust;
 pub(crate) mod layout;
 pub(crate) mod managed;
+pub(crate) mod memory;
 #[cfg(test)]
 pub(crate) mod model_programs;
 pub(crate) mod network;

@@ -15,6 +15,7 @@ use jeton_service::node::{Node, logging, opening};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::cluster::automatic;
+use crate::host::memory;
 
 /// How often `--wait` looks for a node.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -55,6 +56,7 @@ pub(crate) struct ServeArgs {
 }
 
 pub(crate) fn run(args: &ServeArgs, global: &Global) -> Result<(), Failure> {
+    memory::release_in_background();
     runtime()?.block_on(Box::pin(serve(args.wait, global)))
 }
 
