@@ -20,11 +20,19 @@ import mail_servers
 from accounts import Visitor, add_sign_in
 from fixtures import World
 from operators import Operator, admin_token
-from processes import JETON, run
+from processes import JETON, must, run
 from scripted_provider import ScriptedProvider, account
 from web import REST
 
 NAME = "user{:06}"
+# It has a fixed length, as `NAME` has, so a copy of a certificate can replace both.
+SERIAL = "7E57{:012X}"
+# The sources of profiles. The last has the configuration of a VPN server, which is not started.
+DIRECTORIES = ("directory", "directory with a CRL", "directory with index.txt")
+BESIDE_SERVER = ("issue, beside a server",)
+ISSUING = ("issue", *BESIDE_SERVER)
+WITH_PKI = ("easy-rsa", *ISSUING)
+SOURCES = ("easy-rsa", *DIRECTORIES, *ISSUING)
 QUIET = ("--log-level", "warn")
 TIMEOUT_S = 3_600
 # A node is idle while it uses less than this share of a processor. The hourly count of expiring
@@ -33,6 +41,8 @@ IDLE_SHARE = 0.15
 IDLE_WAIT_S = 120
 # A job is repeated for this long, but no more often than a signed-in user may ask in all rounds.
 MEASURED_S, RUNS_MAX = 1, 50
+# The service returns freed memory to the system within this many seconds.
+RELEASED_WITHIN_S = 15
 CLIENTS = 16
 # The profile cache grows with the users, to its default size at 20,000. A fixed cache would hold ten
 # times the share of the smaller company, so a job with a constant cost per user would exceed its limit.
@@ -51,10 +61,12 @@ class Company:
     def __init__(self, stack: ExitStack, source: str, section: str, root: Path, count: int) -> None:
         self.source, self.root, self.count = source, root, count
         self.names = [NAME.format(number) for number in range(count)]
-        self.issues = source == "issue"
+        self.issues = source in ISSUING
         # The most memory of a command since the last reset, in KiB.
         self.command_memory = 0
         self.runs = self.blocked = 0
+        # The users whom `block_one` has not blocked yet.
+        self.leavers = iter(self.tenth(7))
 
         self.world = stack.enter_context(World(section))
         cached = math.ceil(count / USERS_PER_CACHED_PROFILE)
@@ -127,8 +139,22 @@ class Company:
 
     def memory(self) -> int:
         """Returns the most memory of the node plus that of a command since the reset, in KiB."""
+        return self.node_memory("VmHWM") + self.command_memory
+
+    def node_memory(self, field: str) -> int:
         status = Path(f"/proc/{self.world.node.pid}/status").read_text()
-        return int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) + self.command_memory
+        return int(re.findall(rf"{field}:\s*(\d+)", status)[0])
+
+    def idle_memory(self) -> int:
+        """Returns the memory of the node after it has looked at each user, in KiB."""
+        self.jeton("device", "list")
+        self.wait_until_idle()
+        time.sleep(RELEASED_WITHIN_S)
+        return self.node_memory("VmRSS")
+
+    def restart(self) -> None:
+        self.world.node.kill()
+        self.world.serve(*QUIET)
 
     def wait_until_idle(self) -> None:
         """Waits for the work that follows a change, which would otherwise count for the next job."""
@@ -153,8 +179,7 @@ class Job:
     title: str
     run: Callable[[Company], object]
     is_about_one: bool = False
-    # Whether it needs devices from jeton.
-    needs_devices: bool = False
+    sources: tuple[str, ...] = SOURCES
     # What comes before each run, and is not measured. Such a job runs once in a round.
     prepare: Callable[[Company], object] | None = None
 
@@ -163,7 +188,7 @@ class Job:
         return 2 if self.is_about_one else 12
 
     def applies_to(self, company: Company) -> bool:
-        return company.issues or not self.needs_devices
+        return company.source in self.sources
 
     @property
     def rounds(self) -> int:
@@ -185,9 +210,8 @@ class Start(Job):
     """From a crash to an idle node that has answered a question."""
 
     def measure(self, company: Company) -> Cost:
-        company.world.node.kill()
         company.command_memory = 0
-        company.world.serve(*QUIET)
+        company.restart()
         self.run(company)
         company.wait_until_idle()
         return Cost(process_seconds(company.world.node.pid), company.memory())
@@ -200,12 +224,6 @@ class AccountPage(Job):
         return super().measure(company)
 
 
-class Assignment(Job):
-    def applies_to(self, company: Company) -> bool:
-        # A directory of profiles has no PKI, and so no older certificates.
-        return not company.source.startswith("directory")
-
-
 def show_user(company: Company) -> None:
     assert company.names[-1] in company.jeton("user", "show", company.names[-1])
 
@@ -215,27 +233,79 @@ def set_user(company: Company) -> None:
     company.jeton("user", "set", company.names[-1], "--until", f"{1_000 + company.runs}d")
 
 
-def show_page(company: Company) -> None:
-    reply = company.operator.request("GET", f"/users/{company.names[-1]}")
+def show_page(company: Company, path: str) -> None:
+    reply = company.operator.request("GET", path)
     assert reply.status == HTTPStatus.OK, reply
 
 
 def list_all(company: Company, *words: object) -> None:
-    assert company.jeton(*words).count("\n") > company.count, f"{words} left users out"
+    lines = company.jeton(*words).splitlines()
+    assert len(lines) > company.count, f"{words} printed only {len(lines)} lines: {lines[-3:]}"
 
 
 def list_devices(company: Company) -> None:
     # Without an index, jeton knows no certificate that it has not delivered.
-    if company.source in ("directory", "directory with a CRL"):
+    if company.source in DIRECTORIES[:2]:
         company.jeton("device", "list")
     else:
         list_all(company, "device", "list")
 
 
-def assign_all(company: Company) -> None:
-    table = company.table("name,user", [f"{name},{name}" for name in company.names])
+def assign_all(company: Company, owners: list[str]) -> None:
+    rows = [f"{SERIAL.format(number)},{owner}" for number, owner in enumerate(owners)]
+    table = company.table("name,user", rows)
     done = company.jeton("device", "assign", "--csv", table, "--format", "json")
     assert len(json.loads(done)["devices"]) == company.count
+
+
+def assign_to_others(company: Company) -> None:
+    """Assigning a certificate to its present owner would write nothing."""
+    assign_all(company, company.names[::-1])
+    company.wait_until_idle()
+
+
+def assign_one(company: Company) -> None:
+    company.runs += 1
+    owner = {"device": SERIAL.format(company.count - 1), "user": company.names[company.runs % 2]}
+    assert company.operator.must("POST", "devices/owners", {"assignments": [owner]})["devices"]
+
+
+def mail_a_tenth(company: Company) -> None:
+    table = company.table("user,email", [f"{name},{name}@a.test" for name in company.tenth(0)])
+    # The journal of an earlier run would skip everyone.
+    table.with_suffix(".csv.mail-journal").unlink(missing_ok=True)
+    company.jeton("mint", "--csv", table, "--mail")
+    assert len(company.mail.mails) == len(company.tenth(0))
+
+
+def mint_without_device(company: Company) -> None:
+    assert company.names[0] not in company.jeton(
+        "mint", "--csv", people(company), "--without-device"
+    )
+
+
+def sign_crl(root: Path) -> None:
+    pki = root / "pki"
+    signer = ["-cert", pki / "ca.crt", "-keyfile", pki / "private/ca.key", "-md", "sha256"]
+    result = ["-gencrl", "-crldays", "90", "-out", pki / "crl.pem"]
+    must(["openssl", "ca", "-config", root / "ca.cnf", *signer, *result])
+
+
+def sign_later_crl(company: Company) -> None:
+    # This takes at least a second, and so the new CRL has a later date.
+    company.wait_until_idle()
+    sign_crl(company.root)
+
+
+def block_one(company: Company) -> None:
+    leaver = next(company.leavers)
+    # No server runs that could confirm the block, so the command ends with 1.
+    company.jeton("user", "block", leaver, "--wait", 0, codes=(0, 1))
+    assert company.operator.must("GET", f"users/{leaver}")["blocked"]
+
+
+def ask_for_verdict(company: Company) -> None:
+    company.operator.must("POST", "verdicts", {"users": company.tenth(7)[:1]})
 
 
 def set_last_days(company: Company) -> None:
@@ -274,24 +344,53 @@ def people(company: Company) -> Path:
 JOBS = {
     "user show": Job("`user show`", show_user, is_about_one=True),
     "user set": Job("`user set`", set_user, is_about_one=True),
-    "page": Job("one user's page", show_page, is_about_one=True),
-    "account": AccountPage(
-        "`/account`", lambda it: it.visitor.page(), is_about_one=True, needs_devices=True
+    "page": Job(
+        "one user's page", lambda it: show_page(it, f"/users/{it.names[-1]}"), is_about_one=True
     ),
-    "config check": Job("`config check`", lambda it: it.jeton("config", "check")),
+    "account": AccountPage("`/account`", lambda it: it.visitor.page(), True, ISSUING),
+    "config check": Job("`config check`", lambda it: it.jeton("config", "check", codes=(0, 1))),
     "user list": Job("`user list`", lambda it: list_all(it, "user", "list")),
     "device list": Job("`device list`", list_devices),
-    "status": Job("`status`", lambda it: it.jeton("status")),
+    "status": Job("`status`", lambda it: it.jeton("status", codes=(0, 1))),
     "user sync": Job("`user sync`, the plan", lambda it: it.jeton("user", "sync", people(it))),
     "mint --csv": Job("`mint --csv`", lambda it: list_all(it, "mint", "--csv", people(it))),
-    "assign": Assignment("`device assign --csv`", assign_all, prepare=Company.wait_until_idle),
+    "without device": Job("`mint --csv --without-device`", mint_without_device, sources=ISSUING),
+    "unassigned": Job(
+        "`device list --unassigned`",
+        lambda it: list_all(it, "device", "list", "--unassigned"),
+        sources=WITH_PKI,
+    ),
+    "unassigned page": Job(
+        "*Devices* without an owner",
+        lambda it: show_page(it, "/downloads?state=unassigned"),
+        sources=WITH_PKI,
+    ),
+    "assign one": Job("one assignment, by the API", assign_one, sources=WITH_PKI),
+    "assign": Job(
+        "`device assign --csv`",
+        lambda it: assign_all(it, it.names),
+        sources=WITH_PKI,
+        prepare=assign_to_others,
+    ),
+    "crl install": Job(
+        "`crl install`",
+        lambda it: it.jeton("crl", "install"),
+        sources=BESIDE_SERVER,
+        prepare=sign_later_crl,
+    ),
     "last days": Job("last days for a tenth", set_last_days, prepare=Company.wait_until_idle),
-    "renewals": Job("renewal emails for a tenth", renew, needs_devices=True, prepare=revoke_links),
+    "renewals": Job("renewal emails for a tenth", renew, sources=ISSUING, prepare=revoke_links),
+    "emails": Job("`mint --mail` for a tenth", mail_a_tenth, sources=ISSUING, prepare=revoke_links),
+    "list": Job("`list`", lambda it: it.jeton("list"), sources=ISSUING),
+    "links page": Job("*Links*", lambda it: show_page(it, "/tokens"), sources=ISSUING),
+    "activity page": Job("*Activity*", lambda it: show_page(it, "/activity"), sources=ISSUING),
+    "block": Job("`user block`", block_one, sources=ISSUING, prepare=Company.wait_until_idle),
+    "verdict": Job("one verdict, by the API", ask_for_verdict, sources=ISSUING),
     "blocks": Job(
         "`user sync` blocks a tenth",
         block_a_tenth,
-        needs_devices=True,
+        sources=ISSUING,
         prepare=Company.wait_until_idle,
     ),
-    "start": Start("start", show_user),
+    "start": Start("start, with the check for a rollback", show_user),
 }

@@ -1,10 +1,11 @@
 """`make bench-users`: how the processor time of each job grows from 2,000 to 20,000 users. Fails if
 a job about one user takes more than twice as long, or a job about all users more than twelve times
-the time or the memory. It only prints its table.
+the time or the memory, or if the service then keeps more than 1.5 times the memory that it needs
+after a restart. It only prints its table.
 
 A tenth as many certificates as there are users are revoked, and a tenth of the users' certificates
 are due for renewal. These certificates are copies of one, each with its own name and serial number,
-so their signatures do not hold. With the source "issue", each user also downloads two profiles.
+so their signatures do not hold. With the sources that issue, each user also downloads two profiles.
 """
 
 import argparse
@@ -22,12 +23,22 @@ from statistics import median
 from fixtures import directory_source, easy_rsa_source, vpn_directory
 from pages import table
 from processes import JETON, must
-from user_jobs import JOBS, NAME, Company, Job
+from user_jobs import (
+    BESIDE_SERVER,
+    DIRECTORIES,
+    ISSUING,
+    JOBS,
+    NAME,
+    SERIAL,
+    SOURCES,
+    Company,
+    Job,
+    Start,
+    sign_crl,
+)
 
 USERS, SMOKE_USERS = 2_000, 20
-SOURCES = ("easy-rsa", "directory", "directory with a CRL", "directory with index.txt", "issue")
-# It has a fixed length, as `NAME` has, so a copy can replace both.
-SERIAL = "7E57{:012X}"
+KEPT_MEMORY_MAX = 1.5
 
 
 def write_users(root: Path, count: int) -> None:
@@ -68,31 +79,43 @@ def write_users(root: Path, count: int) -> None:
     with (pki / "index.txt").open("a") as file:
         file.writelines(index)
     (root / "ca.cnf").write_text(f"[ca]\ndefault_ca = own\n[own]\ndatabase = {pki}/index.txt\n")
-    signer = ["-cert", pki / "ca.crt", "-keyfile", pki / "private/ca.key", "-md", "sha256"]
-    result = ["-gencrl", "-crldays", "90", "-out", pki / "crl.pem"]
-    must(["openssl", "ca", "-config", root / "ca.cnf", *signer, *result])
+    sign_crl(root)
     names = (NAME.format(number) for number in range(count))
     (root / "people.csv").write_text("\n".join(["user", *names]))
 
 
 def section(source: str, root: Path) -> str:
     """Returns `[profiles]` for one of `SOURCES`."""
-    if source == "issue":
-        return issuing_sections(root)
+    if source in ISSUING:
+        return issuing_sections(root, source in BESIDE_SERVER)
     if source == "easy-rsa":
         return str(easy_rsa_source(root))
-    crl = {SOURCES[2]: "crl.pem", SOURCES[3]: "index.txt"}.get(source)
+    crl = {DIRECTORIES[1]: "crl.pem", DIRECTORIES[2]: "index.txt"}.get(source)
     return str(directory_source(root / "profiles")) + (f'crl = "{root}/pki/{crl}"\n' if crl else "")
 
 
-def issuing_sections(root: Path) -> str:
+def issuing_sections(root: Path, has_server: bool) -> str:
     """Creates jeton's CA, and returns the sections for a certificate for each device."""
-    must([JETON, "ca", "new", "--dir", root / "ca", "--parent", root / "pki"])
-    return (
+    ca = Path(tempfile.mkdtemp(dir=root)) / "ca"
+    must([JETON, "ca", "new", "--dir", ca, "--parent", root / "pki"])
+    sections = (
         f'[profiles]\nsource = "issue"\ntemplate = "{root}/client-template.txt"\n'
-        f'ca_cert = "{root}/ca/ca.crt"\nca_key = "{root}/ca/ca.key"\n'
+        f'ca_cert = "{ca}/ca.crt"\nca_key = "{ca}/ca.key"\ntls_crypt = "{root}/tls-crypt.key"\n'
         f'[openvpn]\npki = "{root}/pki"\n'
     )
+    if not has_server:
+        return sections
+    shutil.copy(root / "pki/crl.pem", root)
+    server = (root / "certificate.conf").read_text().replace(str(vpn_directory()), str(root))
+    (root / "server.conf").write_text(server.replace("/pki/crl.pem", "/crl.pem"))
+    return f'{sections}config = ["{root}/server.conf"]\nprobe = false\n'
+
+
+def kept_memory(company: Company) -> tuple[int, int]:
+    """Returns the memory of the idle node in MB, now and after a restart."""
+    now = company.idle_memory()
+    company.restart()
+    return now >> 10, company.idle_memory() >> 10
 
 
 def compare(job: Job, few: Company, many: Company) -> tuple[list[str], bool]:
@@ -107,6 +130,24 @@ def compare(job: Job, few: Company, many: Company) -> tuple[list[str], bool]:
     cells = [f"{1e3 * median(cost.seconds for cost in size):,.1f} ms" for size in sizes]
     cells += [f"{time:.1f}", "" if job.is_about_one else f"{memory:.1f}", str(job.ratio_max)]
     return cells, time <= job.ratio_max and (job.is_about_one or memory <= job.ratio_max)
+
+
+def run_jobs(names: list[str], few: Company, many: Company) -> list[str]:
+    """Prints a row for each job, and returns those that are above their limit."""
+    failed = []
+    for name, job in JOBS.items():
+        if name not in names or not job.applies_to(few):
+            continue
+        # This job restarts the node, and is the last.
+        if isinstance(job, Start):
+            kept, needed = kept_memory(many)
+            failed += [] if kept <= KEPT_MEMORY_MAX * needed else ["memory"]
+            title = f"idle memory: {kept} MB, and {needed} MB after a restart"
+            print(f"| {few.source} | {title} | | | | {kept / needed:.1f} | {KEPT_MEMORY_MAX} |")
+        cells, is_kept = compare(job, few, many)
+        failed += [] if is_kept else [name]
+        print(f"| {' | '.join([few.source, job.title, *cells])} |", flush=True)
+    return [f"{name} with {few.source}" for name in failed]
 
 
 def smoke() -> None:
@@ -140,8 +181,9 @@ def main() -> None:
     print(table(head, []))
 
     failed = []
-    with tempfile.TemporaryDirectory() as directory:
-        roots = {count: Path(directory, str(count)) for count in counts}
+    # In one directory, jeton would take each PKI for a copy of the other.
+    with tempfile.TemporaryDirectory() as small, tempfile.TemporaryDirectory() as large:
+        roots = dict(zip(counts, (Path(small), Path(large)), strict=True))
         for count, root in roots.items():
             write_users(root, count)
         for source in options.source or SOURCES:
@@ -150,11 +192,7 @@ def main() -> None:
                     Company(stack, source, section(source, root), root, count)
                     for count, root in roots.items()
                 )
-                for name, job in JOBS.items():
-                    if name in (options.command or JOBS) and job.applies_to(few):
-                        cells, is_kept = compare(job, few, many)
-                        failed += [] if is_kept else [f"{name} with {source}"]
-                        print(f"| {' | '.join([source, job.title, *cells])} |", flush=True)
+                failed += run_jobs(options.command or list(JOBS), few, many)
 
     if failed:
         sys.exit(f"error: above the limit: {', '.join(failed)}")
