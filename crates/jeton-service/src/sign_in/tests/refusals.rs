@@ -58,16 +58,13 @@ async fn trust_email_gives_a_name_a_domain_and_an_address_for_reminders() {
 }
 
 #[tokio::test]
-async fn a_refusal_names_the_account_unless_an_older_node_relays_it() {
+async fn a_refusal_names_the_account() {
     let world = world();
     let outsider = changed(&member("1", "adm-dora\n"), &json!({ "groups": [] }));
     let (attempt, callback) = world.begin(&outsider).await.unwrap();
+    // An answering node may name the account only if the attempt says this.
+    assert_eq!(serde_json::to_value(&attempt).unwrap()["takes_account_name"], true);
     let answer = world.ask(AccountRequest::Finish(attempt, callback)).await;
     let Ok(AccountAnswer::Refused(refused)) = answer else { panic!("no account") };
     assert_eq!(refused.account.as_deref(), Some("adm-dora\u{fffd}"));
-
-    let (attempt, callback) = world.begin(&outsider).await.unwrap();
-    let only_secret = json!({ "secret": serde_json::to_value(attempt).unwrap()["secret"] });
-    let request = AccountRequest::Finish(serde_json::from_value(only_secret).unwrap(), callback);
-    assert_eq!(world.ask(request).await.err(), Some(SignInRefusal::NotAdmitted));
 }
