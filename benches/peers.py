@@ -202,9 +202,7 @@ class Contenders:
     def issuing_world(self, program=None, host=LOOPBACK):
         """Returns a stopped node of jeton that issues a certificate for each device."""
         root = shutil.copytree(vpn_directory(), self.directory() / "vpn")
-        world = World(issuing_sections(root), host, program=program)
-        world.change("\nca_cert =", f'\ntls_crypt = "{root}/tls-crypt.key"\nca_cert =')
-        return world
+        return World(issuing_sections(root, has_server=False), host, program=program)
 
     def issuing(self, program=None):
         """Starts such a node. Each of its links is for a new user."""

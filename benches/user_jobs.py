@@ -41,8 +41,8 @@ IDLE_SHARE = 0.15
 IDLE_WAIT_S = 120
 # A job is repeated for this long, but no more often than a signed-in user may ask in all rounds.
 MEASURED_S, RUNS_MAX = 1, 50
-# The service returns freed memory to the system within this many seconds.
-RELEASED_WITHIN_S = 15
+# The ledger forgets recent outcomes after 30 seconds, and the allocator returns their memory after 10.
+RELEASED_WITHIN_S = 45
 CLIENTS = 16
 # The profile cache grows with the users, to its default size at 20,000. A fixed cache would hold ten
 # times the share of the smaller company, so a job with a constant cost per user would exceed its limit.
@@ -148,9 +148,12 @@ class Company:
     def idle_memory(self) -> int:
         """Returns the memory of the node after it has looked at each user, in KiB."""
         self.jeton("device", "list")
-        self.wait_until_idle()
-        time.sleep(RELEASED_WITHIN_S)
-        return self.node_memory("VmRSS")
+        # A background task may hold a view of all users at any one moment.
+        samples = []
+        for _ in range(RELEASED_WITHIN_S):
+            time.sleep(1)
+            samples.append(self.node_memory("VmRSS"))
+        return min(samples)
 
     def restart(self) -> None:
         self.world.node.kill()
