@@ -150,7 +150,7 @@ impl Problem {
         })
     }
 
-    /// Returns `SUBJECT: CAUSE: REMEDY`, for a place that shows the name separately.
+    /// Returns `SUBJECT: CAUSE: REMEDY`, for a log line or a health check.
     pub fn to_unnamed_line(&self) -> String {
         Self { name: None, ..self.clone() }.to_string()
     }
