@@ -2,8 +2,9 @@
 """Checks that a program goes on with the files that a release keeps beside its ledger.
 
 These are the private keys, the ACME store, a journal of mails, the files of `jeton enforce`, and the
-reports and credentials of VPN servers, and renewal links. They are useless without their keys, so the
-archive is a whole demo, with keys that were made for it and protect nothing.
+reports and credentials of VPN servers, renewal links, recorded emails and the owners of older
+certificates. They are useless without their keys, so the archive is a whole demo, with keys that were
+made for it and protect nothing.
 """
 
 import argparse
@@ -95,6 +96,18 @@ def links_of(node: Node, user: str) -> Any:
     return [shown["email"], [[link["mailed_at"], link["renews"]] for link in shown["links"]]]
 
 
+def emails(node: Node) -> Any:
+    """Returns the latest email of each link that has one."""
+    links = node.json("list", "--state", "all")
+    fields = "mailed_to", "mailed_at", "mail_outcome"
+    return {link["id"]: [link[field] for field in fields] for link in links if link["mailed_to"]}
+
+
+def owners(node: Node) -> Any:
+    """Returns the user of each device."""
+    return {device["name"]: device["user"] for device in node.json("device", "list", "--all")}
+
+
 def served_certificate(node: Node) -> str:
     """Returns the certificate of the public listener."""
     return ssl.get_server_certificate(("127.0.0.1", node.public))
@@ -142,6 +155,7 @@ def write(node: Node, archive: Path, directory: str, roots: Path) -> None:
         renewal = node.json("device", "renew", "--from-pki", "--user", "alice", "--include-idle")
         node.run("mint", "--user", "gus", "--expires", "30d", "--mail", "gus@example.com")
         take_mailed_tokens(node)
+        node.run("device", "assign", "bob", "--user", "gus", "--yes")
         (node.home / "crash").touch()
         node.attempt(*MAIL_RUN)
         (node.home / "crash").unlink()
@@ -155,6 +169,8 @@ def write(node: Node, archive: Path, directory: str, roots: Path) -> None:
             credential=credential,
             renewal=renewal,
             links={user: links_of(node, user) for user in ("alice", "gus")},
+            emails=emails(node),
+            owners=owners(node),
         )
     (node.home / "expected.json").write_text(json.dumps(expected))
     for name in "ledger/clock", "log", "audit.jsonl":
@@ -193,6 +209,9 @@ def compare(node: Node, archive: Path) -> Iterator[Comparison]:
     with node.serving():
         yield "the certificate from ACME", served_certificate(node), expected["certificate"]
         yield "VPN servers", server_names(node), expected["servers"]
+        if "owners" in expected:
+            yield "recorded emails", emails(node), expected["emails"]
+            yield "owners", owners(node), expected["owners"]
         if "renewal" in expected:
             yield from compare_registry(node, expected)
         node.run(*MAIL_RUN)
