@@ -257,7 +257,7 @@ def list_devices(company: Company) -> None:
 def assign_all(company: Company, owners: list[str]) -> None:
     rows = [f"{SERIAL.format(number)},{owner}" for number, owner in enumerate(owners)]
     table = company.table("name,user", rows)
-    done = company.jeton("device", "assign", "--csv", table, "--format", "json")
+    done = company.jeton("device", "assign", "--csv", table, "--yes", "--format", "json")
     assert len(json.loads(done)["devices"]) == company.count
 
 
@@ -339,6 +339,17 @@ def block_a_tenth(company: Company) -> None:
     assert company.operator.must("GET", f"users/{company.names[company.blocked - 1]}")["blocked"]
 
 
+def plan_blocks(company: Company) -> None:
+    leavers = company.table("user", company.tenth(9))
+    # Without --yes, the command shows its plan and ends with 1.
+    assert company.tenth(9)[-1] in company.jeton("user", "block", "--csv", leavers, codes=(1,))
+
+
+def mint_first_link(company: Company) -> None:
+    company.runs += 1
+    company.jeton("mint", "--user", f"newcomer-{company.runs}", "--record")
+
+
 def people(company: Company) -> Path:
     return company.root / "people.csv"
 
@@ -356,6 +367,7 @@ JOBS = {
     "device list": Job("`device list`", list_devices),
     "status": Job("`status`", lambda it: it.jeton("status", codes=(0, 1))),
     "user sync": Job("`user sync`, the plan", lambda it: it.jeton("user", "sync", people(it))),
+    "block --csv": Job("`user block --csv`, the plan for a tenth", plan_blocks),
     "mint --csv": Job("`mint --csv`", lambda it: list_all(it, "mint", "--csv", people(it))),
     "without device": Job("`mint --csv --without-device`", mint_without_device, sources=ISSUING),
     "unassigned": Job(
@@ -395,5 +407,6 @@ JOBS = {
         sources=ISSUING,
         prepare=Company.wait_until_idle,
     ),
+    "first link": Job("`mint` for a new name", mint_first_link, sources=ISSUING),
     "start": Start("start, with the check for a rollback", show_user),
 }

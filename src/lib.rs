@@ -17,7 +17,8 @@
 //! This package is the top of jeton's six crates, which `ARCHITECTURE.md` maps. It contains the
 //! command line: `cli` parses arguments and prints output, and the other modules do the work.
 //! From the top, they are `backup`, `setup_run`, `cluster`, `setup`, `dialog`, `diagnose`,
-//! `server_edit`, `init`, `recovery`, `grant`, `host` and `client`. Start reading at `cli/command/mod.rs`.
+//! `server_edit`, `init`, `recovery`, `grant`, `host`, `mailing` and `client`.
+//! Start reading at `cli/command/mod.rs`.
 
 #![cfg_attr(
     test,
@@ -46,6 +47,8 @@ mod grant;
 mod host;
 #[cfg(feature = "server")]
 mod init;
+#[cfg(feature = "server")]
+mod mailing;
 #[cfg(feature = "server")]
 mod recovery;
 #[cfg(all(test, feature = "server"))]

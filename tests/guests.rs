@@ -13,7 +13,7 @@ use crate::support::process::{Running, free_port, jeton, text};
 pub(crate) struct ServerWithGuest {
     _service: Running,
     dir: TempDir,
-    admin_port: u16,
+    pub(crate) admin_port: u16,
 }
 
 impl ServerWithGuest {
@@ -32,7 +32,7 @@ impl ServerWithGuest {
         let settings = settings.replace(":8444", &format!(":{admin_port}"));
         fs::write(config, settings.replace("\n[openvpn]\n", "\n[openvpn]\nprobe = false\n"))
             .unwrap();
-        Self { _service: Running::serve(&node), dir, admin_port }
+        Self { _service: Running::serve(&node).without_log(), dir, admin_port }
     }
 
     pub(crate) fn node(&self) -> PathBuf {

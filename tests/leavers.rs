@@ -35,6 +35,11 @@ fn mint_skips_a_leaver_and_fails_for_a_blocked_user() {
     let (report, _) = server.run("mint --csv staff.csv --include-disabled --mail", 1);
     assert!(report.contains("ann,a@x.test,failed") && report.contains("ben,b@x.test,sent"));
     assert_ne!(server.run("mint --user ann --offline", 0).0, "");
+
+    server.run("user set ann --email a.berg@x.test", 0);
+    server.write("mail.csv", "email\na.berg@x.test\n");
+    let (links, notes) = server.run("mint --csv mail.csv --drop-domain", 1);
+    assert!(links.is_empty() && notes.contains("a.berg (ann is blocked)"), "{notes}");
 }
 
 #[test]
@@ -78,7 +83,7 @@ fn a_sync_blocks_the_others_but_fails_for_a_missing_contractor() {
     server.write("staff.csv", "user\nann\n");
     let (plan, notes) = server.run("user sync staff.csv --yes", 1);
     assert!(plan.contains("keep cleo: not in the list, but has access until"), "{plan}");
-    assert!(notes.contains("`--keep cleo`"), "{notes}");
+    assert!(notes.contains("user sync staff.csv --yes --keep cleo`"), "{notes}");
     assert_eq!(blocked(&server), "ben");
     server.run("user sync staff.csv --yes --keep cleo", 0);
 }
@@ -95,4 +100,103 @@ fn unblocking_removes_the_address_unless_it_is_kept_or_nothing_was_blocked() {
         assert_eq!(notes.contains("Removed the email address"), !is_kept, "{notes}");
         server.run(&format!("mint --user {user} --mail"), i32::from(!is_kept));
     }
+}
+
+#[test]
+fn each_command_that_ends_access_fails_for_a_typo_and_names_the_command_for_the_user() {
+    let server = MailingServer::new();
+    server.run("mint --user mira.holt", 0);
+    server.write("gone.csv", "user\nmira.hotl\n");
+    for (command, instead) in [
+        ("user block mria.holt", "user block mira.holt`"),
+        ("user block --csv gone.csv --yes", "user block mira.holt`"),
+        (
+            "user set miar.holt --until 2099-01-01T00:00:00Z",
+            "user set mira.holt --until 2099-01-01T00:00:00Z`",
+        ),
+        ("user block miar.holt", "user block mira.holt`"),
+        ("revoke --user mira.hlot", "revoke --user mira.holt`"),
+        ("user deny-autologin imra.holt", "user deny-autologin mira.holt`"),
+        ("sacli -u Mira.Holt -k prop_autologin UserPropDel", "user deny-autologin mira.holt`"),
+    ] {
+        let (_, notes) = server.run(command, 1);
+        assert!(notes.contains(&format!("run `jeton {instead}")), "{command}: {notes}");
+    }
+    assert_eq!(blocked(&server), "miar.holt mira.hotl mria.holt");
+
+    for command in [
+        "user set MIRA.holt, --until 9d",
+        "user deny-autologin <mira.holt>",
+        "user block Mira.Holt;",
+    ] {
+        let (_, notes) = server.run(command, 0);
+        assert!(notes.contains(" as mira.holt."), "{command}: {notes}");
+    }
+    assert_eq!(blocked(&server), "miar.holt mira.holt mira.hotl mria.holt");
+}
+
+#[test]
+fn a_table_of_leavers_sets_a_future_last_day_but_never_postpones_one() {
+    let server = MailingServer::new();
+    server.run("mint --user gil --user jose --user kim --user router", 0);
+    server.run("user set kim --until 9d", 0);
+    server.write(
+        "gone.csv",
+        "user,Last day\ngil,2020-01-31\nJose,2090-01-31\nkim,2090-01-31\nrouter,\n",
+    );
+    let stored = json(&server, "user show kim")["until"].clone();
+
+    let (_, notes) = server.run("user block --csv gone.csv --yes", 1);
+    assert!(notes.contains("--leaving-date-column") && blocked(&server).is_empty(), "{notes}");
+    let (plan, _) =
+        server.run("user block --csv gone.csv --leaving-date-column 2 --keep ROUTER --yes", 0);
+    assert!(plan.contains("keep kim: has an earlier last day"), "{plan}");
+    assert_eq!(blocked(&server), "gil");
+    assert!(json(&server, "user show jose")["until"].as_str().unwrap().starts_with("2090-0"));
+    assert_eq!(json(&server, "user show kim")["until"], stored);
+}
+
+#[test]
+fn a_table_of_leavers_needs_a_limit_to_block_most_users_and_names_the_option_for_domains() {
+    let server = MailingServer::new();
+    let names = ["a", "b", "c", "d", "e", "f", "g", "h"];
+    server.run(&format!("mint --user {}", names.join(" --user ")), 0);
+    server.write("gone.csv", &format!("user\n{}@x.test\n", names.join("@x.test\n")));
+    assert!(server.run("user block --csv gone.csv", 1).1.contains("add --drop-domain"));
+
+    let (_, notes) = server.run("user block --csv gone.csv --drop-domain --yes", 1);
+    assert!(notes.contains("--at-most 8") && blocked(&server).is_empty(), "{notes}");
+    server.run("user block --csv gone.csv --drop-domain --at-most 8 --yes", 0);
+    assert_eq!(blocked(&server), names.join(" "));
+}
+
+#[test]
+fn a_pasted_name_makes_no_stray_user_and_another_letter_case_gets_no_later_day() {
+    let server = MailingServer::new();
+    server.run("mint --user mira --access-until 9d", 0);
+    let stored = json(&server, "user show mira,")["until"].clone();
+    server.run("user set mira, --email m@x.test", 0);
+    server.run("user allow-autologin <mira>", 0);
+    let shown = json(&server, "user show mira");
+    assert_eq!((&shown["email"], &shown["autologin"]), (&"m@x.test".into(), &true.into()));
+    assert_eq!(json(&server, "list --user mira;").as_array().unwrap().len(), 1);
+
+    server.run("user set MIRA --until 90d", 1);
+    assert_eq!(json(&server, "user show mira")["until"], stored);
+    server.run("user block mira", 0);
+    server.run("user unblock mira,", 0);
+    assert_eq!(blocked(&server), "");
+}
+
+#[test]
+fn a_leaver_under_another_login_is_found_by_the_address_in_the_row() {
+    let server = MailingServer::new();
+    server.store_addresses(&["ann", "ben"]);
+    server.run("mint --user ann --user ben --user cem@x.test", 0);
+    let address = |user: &str| json(&server, &format!("user show {user}"))["email"].clone();
+    let rows = format!("ben,{}\n00417,{}\n00418,cem@x.test\n", address("ben"), address("ann"));
+    server.write("gone.csv", &format!("user,email\n{rows}"));
+    let (plan, _) = server.run("user block --csv gone.csv --yes", 1);
+    assert!(plan.contains("keep ann: ") && plan.contains("keep cem@x.test: "), "{plan}");
+    assert_eq!(blocked(&server), "00417 00418 ben");
 }

@@ -22,7 +22,11 @@ mod fuzz_seeds;
 mod guests;
 #[cfg(feature = "server")]
 mod join;
+#[cfg(feature = "server")]
+mod last_days;
 mod leavers;
+#[cfg(feature = "server")]
+mod names;
 #[cfg(feature = "server")]
 mod owners;
 #[cfg(feature = "server")]

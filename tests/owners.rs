@@ -44,11 +44,13 @@ fn each_form_gives_owners_and_a_wrong_one_changes_nothing() {
     expect(node, "device assign --csv owners.csv", false, "line 3: no device");
     assert_eq!(unassigned(node), ["alice", "bob", "gus"]);
 
-    let edited = table.replacen(",gus,", ",carl,", 1).replacen(",alice,", ",,", 1);
+    assert!(run(node, "status").1.contains(notice));
+    let edited = table.replacen(",,gus,", ",carl,gus,", 1).replacen(",,bob,", ",bob,bob,", 1);
     fs::write(node.join("owners.csv"), edited).unwrap();
     expect(node, "device assign --csv owners.csv", true, "assigned 2 certificates; 1 certificate");
     assert!(expect(node, "device list --user carl", true, "carl.pki-").contains("(gus)"));
     expect(node, "device assign gus --user dora", true, "now belongs to dora");
+    expect(node, "device assign --csv owners.csv", false, "takes the certificate gus from dora");
     expect(node, "user block gus --wait 0", false, "named gus belongs to dora");
 
     let output = expect(node, "device assign --as-named --yes --wait 0", true, "to alice");
@@ -56,12 +58,28 @@ fn each_form_gives_owners_and_a_wrong_one_changes_nothing() {
     assert_eq!(unassigned(node), [""; 0]);
     assert!(!run(node, "setup --yes --no-acme --dir .").1.contains("no owner"));
 
-    let (_, output) = run(node, "device assign bob --user anna --wait 0");
-    assert!(output.contains("this revokes the certificate \"bob\""), "{output}");
+    expect(node, "device assign bob --user anna", false, "this revokes the certificate \"bob\"");
+    expect(node, "device list --user bob", true, "bob.pki-");
+    run(node, "device assign bob --user anna --yes --wait 0");
+    expect(node, "device list --user anna --all", true, "(bob)");
 }
 
 #[test]
-fn an_unedited_table_leaves_out_what_as_named_leaves_out() {
+fn another_owner_ends_a_renewal_link_and_a_last_day_only_with_consent() {
+    let server = ServerWithGuest::new();
+    let node = &server.node();
+    expect(node, "device assign bob --user anna", true, "bob now belongs to anna");
+    let link = link_in(&expect(node, "device renew --from-pki --user anna --format url", true, ""));
+    expect(node, "device assign --as-named", false, "not invited");
+    expect(node, "user set anna --until 2d", true, "");
+
+    expect(node, "device assign bob --user bert", false, "from the last day of anna");
+    expect(node, "device assign bob --user bert --yes", true, "revoked 1 renewal link");
+    assert_eq!(fetch(node, &link).0, 410);
+}
+
+#[test]
+fn an_unedited_table_assigns_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let node = dir.path();
     drop(serve_pki(node));
@@ -72,8 +90,8 @@ fn an_unedited_table_leaves_out_what_as_named_leaves_out() {
 
     let table = jeton(node, &["device", "list", "--unassigned", "--format", "csv"]).output();
     fs::write(node.join("owners.csv"), table.unwrap().stdout).unwrap();
-    expect(node, "device assign --csv owners.csv", true, "now belongs to alice");
-    assert_eq!(unassigned(node), ["bob"]);
+    expect(node, "device assign --csv owners.csv", true, "No certificate was assigned");
+    assert_eq!(unassigned(node), ["alice", "bob"]);
 }
 
 /// Starts a node that delivers the certificates of alice and bob.
@@ -113,5 +131,5 @@ fn a_block_of_a_mistyped_name_is_recorded_but_fails() {
     expect(node, "user unblock ailce", true, "unblocked ailce");
     expect(node, "user block zachary --wait 0", true, "zachary");
     fs::write(node.join("left.csv"), "user\nailce\n").unwrap();
-    expect(node, "user block --csv left.csv --yes --wait 0", true, "alice still has access");
+    expect(node, "user block --csv left.csv --yes --wait 0", false, "alice still has access");
 }

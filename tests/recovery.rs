@@ -1,10 +1,13 @@
 //! A running service whose ledger is rolled back or lost, and the secrets that commands print.
 
 use std::fs::{self, File, Permissions};
+use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use tempfile::TempDir;
 
 use crate::serve::init;
@@ -34,13 +37,20 @@ fn serve_until(dir: &Path, words: &str) -> Running {
     service
 }
 
-/// Copies the ledger of a stopped service, and accepts the copy as a volume's snapshot would be.
+/// Copies the ledger of a stopped service.
 fn copy_ledger(dir: &Path, from: &str, to: &str) {
     for name in [to, "ledger.backups"] {
         let _ = fs::remove_dir_all(dir.join(name));
     }
     assert!(Command::new("cp").args(["-a", from, to]).current_dir(dir).status().unwrap().success());
+}
+
+/// Puts the copy `old` in place as a volume's snapshot would, so that the service starts on it.
+fn roll_back(dir: &Path) {
+    copy_ledger(dir, "old", "ledger");
+    fs::rename(dir.join("audit.jsonl"), dir.join("aside")).unwrap();
     said(dir, "ledger moved --is-newest", 0);
+    fs::rename(dir.join("aside"), dir.join("audit.jsonl")).unwrap();
 }
 
 /// Returns a stopped node with a used link, and with the copy `old` of its ledger from before.
@@ -55,20 +65,34 @@ fn after_a_download() -> (TempDir, String) {
     (dir, link)
 }
 
+fn rename_audit_log(dir: &Path) {
+    fs::rename(dir.join("audit.jsonl"), dir.join("audit.jsonl.1")).unwrap();
+}
+
+/// Does what logrotate's `copytruncate` and `compress` do, which can leave zeros in the present file.
+fn compress_audit_log(dir: &Path) {
+    let present = dir.join("audit.jsonl");
+    let rotated = File::create(dir.join("audit.jsonl.1.gz")).unwrap();
+    rotated.set_permissions(Permissions::from_mode(0o600)).unwrap();
+    let mut encoder = GzEncoder::new(rotated, Compression::fast());
+    io::copy(&mut File::open(&present).unwrap(), &mut encoder).unwrap();
+    encoder.finish().unwrap();
+    fs::write(present, [0; 300]).unwrap();
+}
+
 #[test]
 fn a_rollback_stops_links_until_a_restore_which_repeats_the_lost_block() {
-    for is_rotated in [false, true] {
+    let rotations: [fn(&Path); 3] = [|_| {}, rename_audit_log, compress_audit_log];
+    for rotate in rotations {
         let (dir, link) = after_a_download();
         let dir = dir.path();
-        copy_ledger(dir, "old", "ledger");
-        if is_rotated {
-            fs::rename(dir.join("audit.jsonl"), dir.join("audit.jsonl.1")).unwrap();
-        }
+        roll_back(dir);
+        rotate(dir);
 
         let service = serve_until(dir, "ledger-rolled-back");
         assert_eq!(fetch(dir, &link).0, 503);
         said(dir, "user deny-autologin alice", 0);
-        said(dir, "ledger acknowledge-loss", 0);
+        said(dir, "ledger acknowledge-loss", 1);
         assert_eq!(fetch(dir, &link).0, 503);
         assert!(said(dir, "ledger restore", 1).contains("stop jeton"));
         stop(service);
@@ -80,6 +104,41 @@ fn a_rollback_stops_links_until_a_restore_which_repeats_the_lost_block() {
 }
 
 #[test]
+fn a_rolled_back_ledger_gives_no_link_and_no_backup() {
+    let (dir, _) = after_a_download();
+    let dir = dir.path();
+    roll_back(dir);
+    let service = serve_until(dir, "ledger-rolled-back");
+    for line in [
+        "mint --user alice",
+        "sacli --user alice AddProfileToken",
+        "ledger backup copy",
+        "backup archive",
+    ] {
+        let refusal = said(dir, line, 1);
+        assert!(refusal.contains("rolled back") && !refusal.contains("http"), "{line}: {refusal}");
+    }
+    stop(service);
+    for line in ["mint --user alice", "backup archive"] {
+        assert!(said(dir, line, 1).contains("rolled back"), "{line}");
+    }
+    assert!(["copy", "archive", "ledger.backups"].iter().all(|name| !dir.join(name).exists()));
+}
+
+#[test]
+fn a_move_of_an_older_copy_is_refused_with_the_file_that_contradicts_it() {
+    let (dir, _) = after_a_download();
+    let dir = dir.path();
+    fs::rename(dir.join("ledger.backups"), dir.join("aside")).unwrap();
+    copy_ledger(dir, "old", "ledger");
+    assert!(said(dir, "ledger moved --is-newest", 1).contains("audit.jsonl"));
+    fs::remove_file(dir.join("audit.jsonl")).unwrap();
+    fs::rename(dir.join("aside"), dir.join("ledger.backups")).unwrap();
+    assert!(said(dir, "ledger moved --is-newest", 1).contains("ledger.backups"));
+    assert!(said(dir, "serve", 1).contains("a copy"), "a refusal accepts nothing");
+}
+
+#[test]
 fn a_crash_and_a_move_are_no_rollback() {
     let (dir, used) = after_a_download();
     let dir = dir.path();
@@ -88,6 +147,7 @@ fn a_crash_and_a_move_are_no_rollback() {
     drop(service);
     copy_ledger(dir, "ledger", "moved");
     copy_ledger(dir, "moved", "ledger");
+    said(dir, "ledger moved --is-newest", 0);
     let _service = Running::serve(dir);
     assert_eq!([used, unused].map(|link| fetch(dir, &link).0), [410, 200]);
 }

@@ -64,6 +64,15 @@ impl MailingServer {
         self.run(&format!("mint --csv staff.csv --mail{options}"), code)
     }
 
+    /// Returns the addresses that have a working link, sorted.
+    fn mailboxes_with_links(&self) -> String {
+        let (list, _) = self.run("list --format csv", 0);
+        let sent = list.lines().filter(|row| row.ends_with(",sent"));
+        let mut found: Vec<_> = sent.map(|row| row.rsplit(',').nth(2).unwrap()).collect();
+        found.sort_unstable();
+        found.join(" ")
+    }
+
     fn add_device(&self, user: &str) {
         let link = link_in(&self.run(&format!("mint --user {user}"), 0).0);
         assert_eq!(fetch(&self.0.node(), &link).0, 200);
@@ -111,6 +120,7 @@ fn an_emailed_link_comes_with_a_remark_on_another_address() {
     let server = MailingServer::new();
     let (_, notes) = server.run("mint --user maria --mail mario@example.com", 0);
     assert!(!notes.contains("still go to"), "{notes}");
+    server.add_device("maria");
     let (_, notes) = server.run("mint --user maria --mail maria@example.com --expires 1h", 0);
     assert!(notes.contains("warning: renewal emails for maria still go to mario@"), "{notes}");
 }
@@ -177,6 +187,7 @@ fn a_renewal_of_all_does_not_take_an_email_that_may_have_arrived_for_a_missing_o
 #[test]
 fn the_warning_about_another_address_has_a_command_that_revokes_only_the_earlier_link() {
     let server = MailingServer::new();
+    server.add_device("maria");
     let (wrong, _) = server.email("maria", "mario@example.com");
     let (right, notes) = server.email("maria", "maria@example.com");
     let (_, command) = notes.split_once("went there: jeton ").unwrap();
@@ -184,6 +195,17 @@ fn the_warning_about_another_address_has_a_command_that_revokes_only_the_earlier
     assert!(notes.contains("for maria that went to mario@example.com."), "{notes}");
     assert_ne!(fetch(&server.0.node(), &wrong).0, 200);
     assert_eq!(fetch(&server.0.node(), &right).0, 200);
+}
+
+#[test]
+fn a_single_email_corrects_the_address_of_a_user_without_a_device_even_if_it_fails() {
+    let server = MailingServer::new();
+    let (wrong, _) = server.email("maria", "mario@example.com");
+    server.write("refuse-maria@example.com", BROKEN);
+    let (_, notes) = server.run("mint --user maria --mail maria@example.com", 1);
+    assert!(notes.contains("from mario@example.com to maria@example.com."), "{notes}");
+    assert_ne!(fetch(&server.0.node(), &wrong).0, 200);
+    assert!(server.run("user show maria", 0).0.contains("  maria@example.com\n"));
 }
 
 #[test]
@@ -201,7 +223,8 @@ fn a_correction_first_names_the_device_of_a_used_link_and_keeps_it() {
         let first = notes.lines().find(|line| !line.starts_with("Copied to the output"));
         let (_, device) = first.unwrap().split_once("was used, and ").unwrap();
         let device = device.strip_suffix(" can connect").unwrap();
-        assert!(server.run("device list --user maria", 0).0.contains(device), "{notes}");
+        let (devices, _) = server.run("device list --user maria", 0);
+        assert!(devices.contains(device) && devices.contains("to a wrong address"), "{devices}");
         assert!(server.run("user show maria", 0).0.contains("  maria@example.com\n"));
     }
 }
@@ -233,7 +256,7 @@ fn no_output_and_no_email_promises_a_day_after_the_last() {
     server.run(&format!("{mint} --sheet cards.html"), 0);
     let [list, user] = ["list", "user show maria"].map(|command| server.run(command, 0).0);
     let [email, sheet] = ["mail-maria@example.com", "cards.html"].map(|file| server.read(file));
-    let valid_until = email.lines().find(|line| line.starts_with("Valid until")).unwrap();
+    let valid_until = email.lines().find(|line| line.starts_with("Link expires")).unwrap();
     for text in [&link, &notes, &list, &user, valid_until, &sheet] {
         assert!(has_day(text, last) && !has_day(text, expiry), "{text}");
     }
@@ -271,6 +294,21 @@ fn revoking_a_device_names_the_links_that_still_work() {
     let revoke = jeton(&server.0.node(), &["device", "revoke", &device, "--wait", "0"]).output();
     let notes = text(&revoke.unwrap().stderr);
     assert!(notes.contains(&format!("To revoke: jeton revoke {id}\n")), "{notes}");
+}
+
+#[test]
+fn revoking_a_strangers_device_does_not_name_the_link_in_the_users_mailbox() {
+    let server = MailingServer::new();
+    let (wrong, _) = server.email("maria", "mario@example.com");
+    assert_eq!(fetch(&server.0.node(), &wrong).0, 200);
+    let (_, notes) = server.send_table("maria,maria@example.com", "", 0);
+    let (_, device) = notes.split_once("`jeton device revoke ").unwrap();
+    let (device, _) = device.split_once('`').unwrap();
+
+    let revoke = jeton(&server.0.node(), &["device", "revoke", device, "--wait", "0"]).output();
+    let notes = text(&revoke.unwrap().stderr);
+    assert!(!notes.contains("working link"), "{notes}");
+    assert!(!server.run("device list --user maria", 0).0.contains(device), "{notes}");
 }
 
 #[test]
@@ -326,24 +364,90 @@ fn a_corrected_table_of_many_users_revokes_the_earlier_link_of_each() {
 }
 
 #[test]
-fn a_table_revokes_only_for_an_address_that_it_has_lost_once_the_new_email_is_accepted() {
+fn a_table_spares_only_the_addresses_that_it_has_for_the_same_user_and_stores_the_first() {
     let server = MailingServer::new();
     server.write("refuse-gone@x", NO_SUCH_USER);
-    for (rows, code, working) in [
-        ("maria,typo@x maria,home@x bob,bob@x", 0, "bob@x home@x typo@x"),
-        ("maria,gone@x maria,home@x bob,bob@x", 1, "bob@x home@x typo@x"),
-        ("maria,work@x maria,home@x bob,bob@x", 0, "bob@x home@x work@x"),
+    for (rows, code, working, stored) in [
+        ("maria,typo@x maria,home@x bob,bob@x", 0, "bob@x home@x typo@x", "typo@x"),
+        ("maria,gone@x maria,home@x bob,bob@x", 1, "bob@x home@x", "gone@x"),
+        ("maria,work@x maria,home@x bob,bob@x", 0, "bob@x home@x work@x", "work@x"),
         // The journal has this row, but its link is revoked.
-        ("maria,typo@x maria,home@x bob,bob@x", 0, "bob@x home@x typo@x"),
-        ("maria,typo@x bob,home@x bob,bob@x", 0, "bob@x home@x home@x typo@x"),
+        ("maria,typo@x maria,home@x bob,bob@x", 0, "bob@x home@x typo@x", "typo@x"),
+        ("maria,typo@x bob,home@x bob,bob@x", 0, "bob@x home@x typo@x", "typo@x"),
     ] {
         let (_, notes) = server.send_table(rows, "", code);
-        let (list, _) = server.run("list --format csv", 0);
-        let sent = list.lines().filter(|row| row.ends_with(",sent"));
-        let mut found: Vec<_> = sent.map(|row| row.rsplit(',').nth(2).unwrap()).collect();
-        found.sort_unstable();
-        assert_eq!(found.join(" "), working, "{rows}: {notes}");
-        assert_eq!(notes.contains("for another user"), rows.contains("bob,home"), "{notes}");
+        assert_eq!(server.mailboxes_with_links(), working, "{rows}: {notes}");
+        assert!(server.run("user show maria", 0).0.contains(&format!("  {stored}\n")), "{rows}");
+        assert!(!notes.contains("warning"), "{rows}: {notes}");
+    }
+}
+
+#[test]
+fn a_table_that_cannot_be_sent_corrects_nothing() {
+    let server = MailingServer::new();
+    server.send_table("maria,typo@x", "", 0);
+    server.send_table("maria,maria@x bob,nonsense", "", 1);
+    let (_, notes) = server.send_table("maria,maria@x", " --dry-run", 0);
+    assert!(notes.contains("maria gets the address maria@x instead of typo@x"), "{notes}");
+    assert_eq!(server.mailboxes_with_links(), "typo@x");
+}
+
+#[test]
+fn an_unchanged_row_does_not_undo_a_later_correction() {
+    for (refusal, code) in [(None, 0), (Some(NO_SUCH_USER), 1)] {
+        let server = MailingServer::new();
+        refusal.inspect(|refusal| server.write("refuse-typo@x", refusal));
+        server.send_table("maria,typo@x", "", code);
+        server.email("maria", "maria@x");
+        for options in ["", " --without-device"] {
+            let (_, notes) = server.send_table("maria,typo@x bob,bob@x", options, code);
+            assert!(notes.contains("the table still has typo@x for maria"), "{notes}");
+            assert_eq!(server.mailboxes_with_links(), "bob@x maria@x", "{notes}");
+        }
+    }
+}
+
+#[test]
+fn a_run_records_what_only_its_journal_has_before_it_corrects() {
+    let server = MailingServer::new();
+    server.send_table("maria,typo@x bob,bob@x", " --offline", 0);
+    let (_, notes) = server.send_table("maria,maria@x bob,bob@x", "", 0);
+    assert!(notes.contains("for maria that went to typo@x."), "{notes}");
+    assert!(!notes.contains("warning"), "{notes}");
+    assert_eq!(server.mailboxes_with_links(), "bob@x maria@x");
+}
+
+#[test]
+fn a_repeated_run_names_the_working_links_of_rows_that_have_gone() {
+    for options in ["", " --offline"] {
+        let server = MailingServer::new();
+        let send = |address: &str, options: &str| {
+            server.write("staff.csv", &format!("email\nanna@acme.test\n{address}\n"));
+            server.run(&format!("mint --csv staff.csv --mail{options}"), 0).1
+        };
+        assert!(!send("pia@acne.test", options).contains("no longer has"));
+        let notes = send("pia@acme.test", options);
+        let (_, line) = notes.split_once("\n  jeton ").unwrap();
+        let (command, remark) = line.split_once("  # ").unwrap();
+        assert!(remark.starts_with("for pia@acne.test,"), "{notes}");
+
+        server.run(command, 0);
+        send("pia@acme.test", "");
+        assert!(!send("pia@acme.test", "").contains("no longer has"));
+        assert_eq!(server.mailboxes_with_links(), "anna@acme.test pia@acme.test");
+    }
+}
+
+#[test]
+fn a_used_link_of_a_row_that_has_gone_is_named_only_beside_a_new_row() {
+    let server = MailingServer::new();
+    server.write("staff.csv", "email\npia@acne.test\nanna@acme.test\n");
+    let (links, _) = server.run("mint --csv staff.csv --mail --format text", 0);
+    assert_eq!(fetch(&server.0.node(), &link_in(&links)).0, 200);
+    for (rows, is_named) in [("anna@acme.test", false), ("pia@acme.test\nanna@acme.test", true)] {
+        server.write("staff.csv", &format!("email\n{rows}\n"));
+        let (_, notes) = server.run("mint --csv staff.csv --mail", 0);
+        assert_eq!(notes.contains("jeton revoke --downloads "), is_named, "{notes}");
     }
 }
 

@@ -77,6 +77,11 @@ def help_texts(words: list[str]) -> dict[str, str]:
     return texts
 
 
+def runs_by_itself(help_text: str) -> bool:
+    """Returns whether a command does something without a subcommand."""
+    return not re.search(r"(?m)^Usage: .*<COMMAND>", help_text)
+
+
 def commands() -> str:
     texts = help_texts(["jeton"])
     snapshots = {path.stem for path in (ROOT / HELP).glob("jeton*.txt")}
@@ -92,7 +97,7 @@ def commands() -> str:
         rows = [
             [f"`{name}`", text.splitlines()[0].removesuffix(".")]
             for name, text in texts.items()
-            if " " in name and name.split()[1] in group and "\nCommands:\n" not in text
+            if " " in name and name.split()[1] in group and runs_by_itself(text)
         ]
         parts += [f"## {title}\n", table(["command", "purpose"], rows)]
     parts += [

@@ -181,7 +181,8 @@ def photograph(node: Node) -> None:
     node.connect("erin", "project laptop", LAPTOP)
     node.mint("farid", "new laptop")
     node.mint("grace", "tablet")
-    wait_until("a link expires", lambda: "expired" in node.run("user", "show", "cleo"))
+    links_of_cleo = ["list", "--state", "all", "--user", "cleo"]
+    wait_until("a link expires", lambda: "expired" in node.run(*links_of_cleo))
     users = ["--user", "alice", "--user", "bob"]
     node.run("mint", *users, "--expires", "7d", "--offline", "--sheet", "sheet.html")
     admin = node.run("admin-link", "--user", "olga", "--format", "token")

@@ -5,8 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{durable, input};
 use jeton_core::problem::ProblemName;
+use jeton_core::profile::PkiLayout;
 use jeton_core::text::counted;
 use zeroize::Zeroizing;
 
@@ -48,7 +50,7 @@ impl RestoredFiles {
         saved: ArchiveItems,
     ) -> Result<Self, Failure> {
         let mut plan = Self { written: saved, ..Self::default() };
-        let indexes = plan.written.keys().filter(|path| path.ends_with("index.txt"));
+        let indexes = plan.written.keys().filter(|path| PkiLayout::is_index(path));
         for index in indexes.cloned().collect::<Vec<_>>() {
             plan.fit_pki(host, &index);
         }
@@ -84,7 +86,8 @@ impl RestoredFiles {
     ) -> io::Result<()> {
         if let Some((present, saved)) = present_text(host, path).zip(text_of(&item))
             && *present != saved
-            && let Some(merged) = merging::with_present_revocations(&present, saved)
+            && let Some(merged) =
+                merging::with_present_revocations(&present, saved, SystemClock.now())
         {
             let text = format!("keep the later revocations in {}", path.display());
             self.adjust(ChangeKind::KeepLaterRevocations, path, text);
@@ -117,7 +120,7 @@ impl RestoredFiles {
             IndexRelation::Covered => {}
             IndexRelation::Unrelated => {
                 // A damaged index looks unrelated, too.
-                let ca = pki.join("ca.crt");
+                let ca = PkiLayout::new(pki).ca_certificate();
                 if present_text(host, &ca).as_ref().map(|text| text.as_str())
                     != self.written.get(&ca).and_then(text_of)
                 {

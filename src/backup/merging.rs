@@ -5,8 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jeton_core::profile::IndexRow;
 use jeton_core::profile::server::syntax::readable_options;
-use jeton_core::x509::Crl;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::{CaCrls, Crl};
 use jeton_ledger::DownloadRules;
 
 /// How the machine's `index.txt` relates to the one in the backup.
@@ -20,27 +22,22 @@ pub(super) enum IndexRelation {
     Ahead(String),
 }
 
-/// Returns the expiry, the serial number and the subject in a line of `index.txt`.
-fn certificate_in(line: &str) -> Option<[&str; 3]> {
-    let fields: Vec<_> = line.split('\t').collect();
-    let [_, expiry, _, serial, _, subject] = *fields.as_slice() else { return None };
-    Some([expiry, serial, subject])
-}
-
 pub(super) fn compare_indexes(present: &str, saved: &str) -> IndexRelation {
-    let mut unmatched: BTreeMap<_, _> =
-        saved.lines().filter_map(|line| Some((certificate_in(line)?, line))).collect();
+    let mut unmatched = BTreeMap::new();
+    for line in saved.lines() {
+        unmatched.extend(IndexRow::split(line).map(|row| (row.certificate(), (row, line))));
+    }
     let (mut is_related, mut is_ahead) = (false, false);
     let mut lines = Vec::new();
     for line in present.lines() {
-        let Some(certificate) = certificate_in(line) else { continue };
-        let old = unmatched.remove(&certificate);
-        let current = old.filter(|old| old.starts_with('R') || !line.starts_with('R'));
+        let Some(row) = IndexRow::split(line) else { continue };
+        let old = unmatched.remove(&row.certificate());
+        let current = old.filter(|(old, _)| old.is_revoked() || !row.is_revoked());
         is_related |= old.is_some();
         is_ahead |= current.is_none();
-        lines.push(current.unwrap_or(line));
+        lines.push(current.map_or(line, |(_, old_line)| old_line));
     }
-    lines.extend(unmatched.into_values());
+    lines.extend(unmatched.into_values().map(|(_, line)| line));
     match (is_related, is_ahead) {
         (false, _) => IndexRelation::Unrelated,
         (true, false) => IndexRelation::Covered,
@@ -49,11 +46,15 @@ pub(super) fn compare_indexes(present: &str, saved: &str) -> IndexRelation {
 }
 
 /// Returns the text to write instead of `saved`, if that would drop a revocation in `present`.
-pub(super) fn with_present_revocations(present: &str, saved: &str) -> Option<String> {
+pub(super) fn with_present_revocations(
+    present: &str,
+    saved: &str,
+    now: UnixSeconds,
+) -> Option<String> {
     if has_more_rules(present, saved) || has_removed_fingerprints(present, saved) {
         return Some(present.to_owned());
     }
-    merge_crls(present, saved)
+    merge_crls(present, saved, now)
 }
 
 /// The ledger contains the saved rules too, so the service adds any that the present file is missing.
@@ -80,24 +81,23 @@ fn fingerprints(text: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// Takes each issuer's CRL from `present` if it revokes more than the one in `saved`.
-fn merge_crls(present: &str, saved: &str) -> Option<String> {
+/// Takes each CA's CRLs from `present` if they revoke more than those in `saved`.
+fn merge_crls(present: &str, saved: &str, now: UnixSeconds) -> Option<String> {
     let [own, mut merged]: [Vec<_>; 2] =
         [present, saved].map(|text| Crl::parse_pem(text.as_bytes()).flatten().collect());
     let (mut is_related, mut is_ahead) = (false, false);
+    let saved_crls = merged.clone();
     for crl in &own {
-        // easy-rsa gives every CA the same name by default.
-        let old = merged.iter_mut().find(|old| {
-            old.issuer() == crl.issuer() && old.authority_key_id() == crl.authority_key_id()
-        });
-        is_related |= old.is_some();
-        let known: BTreeSet<_> = old.iter().flat_map(|old| old.serials()).collect();
-        let revokes_more = crl.serials().any(|serial| !known.contains(serial));
+        let is_of_ca = |other: &Crl| other.has_same_ca(crl, &[]);
+        let [present, saved] =
+            [&own, &saved_crls].map(|all| CaCrls::new(all.iter().filter(|it| is_of_ca(it)), now));
+        let revokes_more = !present.listed().is_subset(&saved.listed());
+        is_related |= saved.latest().is_some();
         is_ahead |= revokes_more;
-        match old {
-            Some(old) if revokes_more => old.clone_from(crl),
-            Some(_) => {}
-            None => merged.push(crl.clone()),
+        if revokes_more || saved.latest().is_none() {
+            let at = merged.iter().position(is_of_ca).unwrap_or(merged.len());
+            merged.retain(|other| !is_of_ca(other));
+            merged.splice(at..at, present.current().cloned());
         }
     }
     if !is_related || !is_ahead {

@@ -17,7 +17,7 @@ use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::UserName;
 use jeton_ledger::raft::{Identity, LedgerCopy};
-use jeton_ledger::{AccessChange, Revocation, State};
+use jeton_ledger::{AccessChange, Integrity, Revocation, State};
 use jeton_service::node::config::Config;
 use jeton_service::node::opening::explain_ledger;
 use rustix::process::geteuid;
@@ -342,7 +342,7 @@ impl RestorePlan {
 
 /// Returns `true` if a ledger with this `state` waits for `jeton ledger acknowledge-loss`.
 fn has_loss(state: &State) -> bool {
-    state.access().loss().gap.is_some() || state.holds_bindings()
+    Integrity::of(state, None) != Integrity::Whole
 }
 
 fn read_archive(path: &Path) -> Result<BackupArchive, Failure> {

@@ -9,13 +9,14 @@ use jeton_core::failure::{Failure, SUDO};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{copies, durable, file_access};
 use jeton_core::profile::server::option_list::OptionList;
-use jeton_ledger::raft::{DailyBackups, encode_backup};
+use jeton_ledger::raft::{DailyBackups, OpenError, encode_backup};
 use jeton_openvpn::pki::is_world_writable;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::activity::audit_files;
 use jeton_service::enforce::kept_path;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig};
+use jeton_service::node::opening::explain_ledger_of;
 use rustix::process::geteuid;
 
 use super::archive::{BackupArchive, BackupManifest};
@@ -76,6 +77,12 @@ impl MachineBackup {
     pub(crate) fn collect(config: &Config, passphrase: &PassphraseArgs) -> Result<Self, Failure> {
         let file = own_settings(config)?;
         let ledger = read_ledger(config, passphrase)?;
+        if ledger.integrity().is_rolled_back() {
+            return Err(explain_ledger_of(
+                config,
+                &OpenError::RolledBack(config.ledger.dir.clone()),
+            ));
+        }
         let ledger = encode_backup(ledger.state(), ledger.others());
         let service = config.service_user()?;
         let host = HostFiles::new(service);

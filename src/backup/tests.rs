@@ -221,7 +221,7 @@ fn keeps_later_revocations_of_the_same_vpn_only() {
         (&other, &both, None),
     ] {
         assert_eq!(
-            with_present_revocations(present, saved).as_ref(),
+            with_present_revocations(present, saved, NOW).as_ref(),
             expected,
             "{present}\n{saved}"
         );

@@ -7,6 +7,7 @@
 mod choice;
 mod command;
 mod confirmation;
+mod ending;
 mod error;
 mod follow;
 mod global;
@@ -16,6 +17,8 @@ mod help;
 mod hint_tests;
 mod join_line;
 mod key_choice;
+mod link_formats;
+mod mail_run;
 mod minting;
 mod node_choice;
 mod notice;
@@ -48,6 +51,12 @@ struct Root {
     global: Global,
     #[command(subcommand)]
     command: CliCommand,
+}
+
+/// Returns all commands with their options, for tests that must cover each of them.
+#[must_use]
+pub fn command_line() -> clap::Command {
+    Root::command()
 }
 
 /// Runs a command line. The first argument is the name of the program.

@@ -1,7 +1,7 @@
 //! Passes the service's most urgent problem on, in one line on stderr.
 
 use jeton_core::failure::Failure;
-use jeton_service::api::notice::is_about_links;
+use jeton_core::problem::ProblemName;
 use jeton_service::api::people::ProblemInfo;
 
 use crate::cli::terminal::output;
@@ -18,7 +18,8 @@ pub(crate) fn around(
     let Some(before) = urgent_problem(node) else { return command() };
     let result = command();
     if let Some(after) = urgent_problem(node) {
-        let is_unrelated = !after.is_fault() || after.name.as_deref().is_some_and(is_about_links);
+        let name = after.name.as_deref().and_then(ProblemName::parse);
+        let is_unrelated = !after.is_fault() || name.is_some_and(ProblemName::is_about_links);
         // A command that fails reports the error behind that failure itself.
         if is_unrelated || (result.is_ok() && after.name == before.name) {
             mention(&after);

@@ -1,5 +1,8 @@
 //! The options of the commands that read a table of people.
 
+use jeton_core::failure::Failure;
+use jeton_core::token::UserName;
+use jeton_service::api::staff::KEEP_MAX;
 use jeton_service::tables::TableOptions;
 use jeton_service::tables::staff_table::StaffColumns;
 
@@ -45,6 +48,26 @@ pub(super) struct LeaverArgs {
     /// Column that does not say who has left. Can be repeated
     #[arg(long, value_name = "COLUMN")]
     ignore_column: Vec<String>,
+}
+
+// Whose access a table must not end.
+#[derive(clap::Args)]
+pub(super) struct KeepArgs {
+    /// Never block these users; `*` stands for any characters and `?` for one. Can be repeated
+    #[arg(long, value_name = "PATTERN")]
+    keep: Vec<UserName>,
+}
+
+impl KeepArgs {
+    pub(super) fn patterns(&self) -> Result<&[UserName], Failure> {
+        if self.keep.len() <= KEEP_MAX {
+            return Ok(&self.keep);
+        }
+        Err(Failure::say(
+            format!("--keep has {} patterns, more than the limit of {KEEP_MAX}", self.keep.len()),
+            "one pattern can match many users, such as 'router-*'; no one was blocked",
+        ))
+    }
 }
 
 impl TableArgs {

@@ -22,11 +22,13 @@ pub(crate) fn tokens() -> Vec<TokenInfo> {
         r#"[{"id":"AQEBAQICAgICAgICAgICAg","key_id":"3f2a9c01","batch":"01010101",
              "user":"alice","profile_type":"user-locked","uses":3,"used":1,"uses_left":2,
              "state":"in-use","note":"her phone",
-             "issued_at":"2026-11-23T12:00:00Z","expires_at":"2026-11-23T13:00:00Z"},
+             "issued_at":"2026-11-23T12:00:00Z","expires_at":"2026-11-23T13:00:00Z",
+             "ends_at":"2026-11-23T13:00:00Z"},
             {"id":"AQEBAQMDAwMDAwMDAwMDAw","key_id":"3f2a9c01","batch":"01010101",
              "user":"bob","profile_type":"autologin","uses":null,"used":0,"uses_left":null,
              "state":"unused","note":"",
-             "issued_at":"2026-11-23T12:00:00Z","expires_at":"2026-11-23T13:00:00Z"}]"#,
+             "issued_at":"2026-11-23T12:00:00Z","expires_at":"2026-11-23T13:00:00Z",
+             "ends_at":"2026-11-23T13:00:00Z"}]"#,
     )
     .unwrap()
 }

@@ -2,8 +2,8 @@
 
 use jeton_core::token::NewUserName;
 
-/// The variables to read the login name from, in this order.
-const VARIABLES: [&str; 2] = ["USER", "LOGNAME"];
+/// The variables to read the login name from, in this order. `sudo` and `doas` set the others to root.
+const VARIABLES: [&str; 4] = ["SUDO_USER", "DOAS_USER", "USER", "LOGNAME"];
 
 /// Returns the login name, if it is a valid user name. It proves nothing: a holder of the admin key
 /// can use any name.
@@ -21,14 +21,17 @@ mod tests {
 
     #[test]
     fn takes_the_first_valid_name() {
-        let named = |user: &str, login: &str| {
-            let (user, login) = (user.to_owned(), login.to_owned());
-            among(|name| Some(if name == "USER" { user.clone() } else { login.clone() }))
-                .map(|name| name.to_string())
-        };
-        assert_eq!(named("maria", "root").as_deref(), Some("maria"));
-        assert_eq!(named("a/b", "root").as_deref(), Some("root"));
-        assert_eq!(named("", ".."), None);
+        for (set, expected) in [
+            ([("USER", "maria"), ("LOGNAME", "root")], Some("maria")),
+            ([("USER", "a/b"), ("LOGNAME", "root")], Some("root")),
+            ([("USER", "root"), ("SUDO_USER", "anna")], Some("anna")),
+            ([("USER", "root"), ("DOAS_USER", "anna")], Some("anna")),
+            ([("USER", "root"), ("SUDO_USER", "")], Some("root")),
+            ([("USER", ""), ("LOGNAME", "..")], None),
+        ] {
+            let found = among(|name| Some(set.iter().find(|it| it.0 == name)?.1.to_owned()));
+            assert_eq!(found.map(|name| name.to_string()).as_deref(), expected, "{set:?}");
+        }
         assert_eq!(among(|_| None), None);
     }
 }

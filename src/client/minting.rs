@@ -4,15 +4,16 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::text::percent;
-use jeton_core::token::{AdminRole, KeyPurpose};
+use jeton_core::token::{AdminRole, KeyPurpose, UserName};
 use jeton_service::api::access_limits::AccessLimits;
 use jeton_service::api::notice::ServiceNotice;
 use jeton_service::api::renewals::{RenewalPlan, RenewalQuery};
+use jeton_service::api::users::UserList;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::signing::signing_key;
 use jeton_service::node::config::Config;
-use ureq::http::StatusCode;
 
+use super::query::SINGLE_QUESTIONS_MAX;
 use super::{AdminClient, ClientError, own_node};
 
 /// The time limit for the notice, which no command needs.
@@ -34,20 +35,27 @@ impl AdminClient {
         Self { agent: self.endpoint.agent_within(timeout), ..self }
     }
 
-    /// Returns the blocks and the last days of access; `None` if the node is too old for the route.
-    pub(crate) fn access_limits(&self) -> Result<Option<AccessLimits>, ClientError> {
-        let request = self.agent.get(self.url("access-limits"));
-        let response = request.header("Authorization", &*self.bearer(AdminRole::Viewer)?).call();
-        if response.as_ref().is_ok_and(|response| response.status() == StatusCode::NOT_FOUND) {
-            return Ok(None);
+    /// Returns the blocks and the last days of access.
+    pub(crate) fn access_limits(&self) -> Result<AccessLimits, ClientError> {
+        self.get("access-limits")
+    }
+
+    /// Returns a list with the users whom `names` may mean. Without names, or with many, it has all
+    /// users.
+    pub(crate) fn users_around(&self, names: &[&UserName]) -> Result<UserList, ClientError> {
+        let few = names.split_first().filter(|_| names.len() <= SINGLE_QUESTIONS_MAX);
+        let Some((first, others)) = few else { return self.users() };
+        let mut list = self.related_users(first)?;
+        for name in others {
+            list.users.extend(self.related_users(name)?.users);
         }
-        self.parse(&self.read_bytes(response)?).map(Some)
+        Ok(list)
     }
 
     /// Returns whether the node delivers exports, which it cannot revoke; `None` if it does not answer.
     /// With `--node`, the configuration on this machine does not show that.
     pub(crate) fn has_appliance(&self) -> Option<bool> {
-        Some(self.access_limits().ok()?.is_some_and(|limits| limits.ends_only_links))
+        Some(self.access_limits().ok()?.ends_only_links)
     }
 
     /// Returns the most urgent problem; `None` if the node is slow, or too old for the route.

@@ -6,7 +6,7 @@
 //!
 //! [`query`] selects tokens and downloads, and [`members`] nodes. [`other_nodes`] adds and mends
 //! nodes. [`recording`] records minted
-//! tokens, and [`typos`] finds revocations that may be mistyped. [`public`], [`fetch`] and
+//! tokens, and `names` asks whom names mean. [`public`], [`fetch`] and
 //! [`health`] ask the public listener. [`confirmation`] waits for the VPN servers, and
 //! [`enforcement`] speaks for one. Tests use a `fake_node`.
 
@@ -24,6 +24,7 @@ pub(crate) mod link_verifier;
 pub(crate) mod login_name;
 pub(crate) mod members;
 mod minting;
+mod names;
 pub(crate) mod other_nodes;
 mod people;
 pub(crate) mod public;
@@ -34,7 +35,6 @@ pub(crate) mod renewing;
 pub(crate) mod saving;
 mod sign_in;
 mod socket_transport;
-pub(crate) mod typos;
 pub(crate) mod work_feed;
 
 use std::fmt::Display;
@@ -442,7 +442,7 @@ mod tests {
     fn token_json(byte: u8, note: &str) -> String {
         let id = Nonce::new(Batch([1; 4]), [byte; 12]);
         format!(
-            r#"{{"id":"{id}","key_id":"3f2a9c01","batch":"01010101","user":"alice","profile_type":"user-locked","uses":3,"used":1,"uses_left":2,"state":"in-use","note":{note},"issued_at":"2026-11-23T12:00:00Z","expires_at":"2026-11-23T13:00:00Z"}}"#
+            r#"{{"id":"{id}","key_id":"3f2a9c01","batch":"01010101","user":"alice","profile_type":"user-locked","uses":3,"used":1,"uses_left":2,"state":"in-use","note":{note},"issued_at":"2026-11-23T12:00:00Z","expires_at":"2026-11-23T13:00:00Z","ends_at":"2026-11-23T13:00:00Z"}}"#
         )
     }
 

@@ -31,6 +31,15 @@ impl AdminClient {
         self.get(&format!("users?related={}", percent::encode(name.as_str())))
     }
 
+    /// Returns all users or those who are related to `name`, with their addresses.
+    pub(crate) fn users_with_addresses(
+        &self,
+        name: Option<&UserName>,
+    ) -> Result<UserList, ClientError> {
+        let related = name.map(|name| format!("?related={}", percent::encode(name.as_str())));
+        self.get_as(AdminRole::Operator, &format!("users{}", related.unwrap_or_default()))
+    }
+
     pub(crate) fn user(&self, user: &UserName) -> Result<UserDetails, ClientError> {
         self.get_as(AdminRole::Operator, &format!("users/{}", percent::encode(user.as_str())))
     }
@@ -41,7 +50,9 @@ impl AdminClient {
         new: &NewUserSettings,
     ) -> Result<ChangedUserSettings, ClientError> {
         let path = format!("users/{}/settings", percent::encode(user.as_str()));
-        self.post(AdminRole::Admin, &path, new)
+        let is_only_address =
+            new.until.is_none() && new.closed_elsewhere.is_none() && new.account.is_none();
+        self.post(if is_only_address { AdminRole::Operator } else { AdminRole::Admin }, &path, new)
     }
 
     pub(crate) fn set_last_days(&self, days: &[NewLastDay]) -> Result<ChangedUsers, ClientError> {

@@ -4,6 +4,9 @@ use jeton_core::text::percent;
 use jeton_core::token::{Batch, Nonce, ProfileKind, UserName};
 use jeton_ledger::StateFilter;
 
+/// The most names for which the service is asked one by one, which spares it a list of all users.
+pub(crate) const SINGLE_QUESTIONS_MAX: usize = 16;
+
 /// The conditions that a token must meet. The default is a token that may still be used.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TokenFilter {

@@ -6,15 +6,13 @@ use std::thread;
 use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::token::{AdminRole, Token};
-use jeton_ledger::{EmailOutcome, Note};
+use jeton_ledger::Note;
 use jeton_service::activity::Reason;
 use jeton_service::api::inspection::Forecast;
 use jeton_service::api::tokens::{
     LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX, RecordedToken,
 };
 use jeton_service::mint::Minted;
-use jeton_service::mint::order_check::OrderCheck;
-use jeton_service::mint::permission::Permissions;
 use parking_lot::Mutex;
 
 use crate::client::{AdminClient, ClientError};
@@ -48,12 +46,6 @@ impl Recorder {
     pub(crate) fn inspect(&self, minted: &Minted) -> Result<Forecast, ClientError> {
         let client = minted.claims.network.map(|network| network.address());
         self.node.inspect(minted.token.as_str(), client)
-    }
-
-    /// Asks the node for its users. Call this before minting, so that nothing is minted if the node
-    /// is unreachable.
-    pub(crate) fn ask(&self, given: Permissions) -> Result<OrderCheck, Failure> {
-        Ok(OrderCheck::from_users(self.node.users()?, given))
     }
 
     /// Rejects a link that the node would refuse, as it does all links of a key that it does not trust
@@ -106,18 +98,7 @@ impl Recorder {
 
     /// Records one link with its email.
     pub(crate) fn record_email(&self, link: LinkRecord) -> Result<Vec<RecordedToken>, ClientError> {
-        let post = |link| {
-            self.node.post(AdminRole::Operator, "records", &NewLinkRecords { links: vec![link] })
-        };
-        match post(link.clone()) {
-            // During a rolling upgrade, the node may know only emails that were sent.
-            Err(ClientError::Refused { status: 400, .. }) if link.outcome.is_some() => {
-                let LinkRecord { token, note, mailed_to, outcome, .. } = link;
-                let mailed_to = mailed_to.filter(|_| outcome == Some(EmailOutcome::Sent));
-                post(LinkRecord { token, note, mailed_to, ..LinkRecord::default() })
-            }
-            answer => answer,
-        }
+        self.node.post(AdminRole::Operator, "records", &NewLinkRecords { links: vec![link] })
     }
 
     /// Records links with their details, and returns the answers in any order. Stops at the first

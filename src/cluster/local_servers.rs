@@ -66,8 +66,10 @@ impl LocalServers {
                 found.left_out.push(PlanStep::new(NoteKind::ServerLeftOut, text).about(file));
                 continue;
             }
-            let pki = pki::find(&server).filter(|pki| revokes_in_pki && !found.pkis.contains(pki));
-            if let Some(pki) = pki {
+            for pki in pki::find_all(&server, &[]) {
+                if !revokes_in_pki || found.pkis.contains(&pki) {
+                    continue;
+                }
                 match check_can_revoke(&pki, SystemClock.now()) {
                     Ok(()) => found.pkis.push(pki),
                     Err(failure) => found.left_out.push(pki_offer::refusal(&pki, &failure)),

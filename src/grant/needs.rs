@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::os::acl::{ENTER, READ};
 use jeton_core::os::copies;
+use jeton_core::profile::PkiLayout;
 use jeton_core::token::{KeyPurpose, ProfileKind, UserName};
 use jeton_service::node::config::{Config, ControlKey, ProfilesConfig, source};
 use jeton_service::sign_in::SignInSettings;
@@ -106,7 +107,8 @@ impl Needs {
 
         match &config.profiles {
             Some(ProfilesConfig::EasyRsa { pki, template, .. }) => {
-                needs.add([pki.join("issued"), pki.join("private")], EntryThenCopy, AllProfiles);
+                let layout = PkiLayout::new(pki);
+                needs.add([layout.issued(), layout.private()], EntryThenCopy, AllProfiles);
                 needs.add([template], Copy, AllProfiles);
             }
             Some(ProfilesConfig::Issue { ca_cert, ca_key, template, .. }) => {
@@ -148,7 +150,7 @@ pub(crate) fn named_files(config: &Config) -> BTreeSet<PathBuf> {
 pub(crate) fn readable_secrets(config: &Config) -> Vec<PathBuf> {
     let mut secrets: Vec<_> = control_key(config).map(Path::to_owned).into_iter().collect();
     match &config.profiles {
-        Some(ProfilesConfig::EasyRsa { pki, .. }) => secrets.push(pki.join("private")),
+        Some(ProfilesConfig::EasyRsa { pki, .. }) => secrets.push(PkiLayout::new(pki).private()),
         Some(ProfilesConfig::Issue { ca_key, .. }) => secrets.extend(ca_key.clone()),
         Some(ProfilesConfig::Directory { root, .. }) => secrets.push(root.clone()),
         None => {}

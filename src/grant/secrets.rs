@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::{durable, input};
+use jeton_core::profile::PkiLayout;
 use jeton_core::x509::KeySearch;
 use jeton_openvpn::pki;
 use jeton_openvpn::server::process::path_in_container;
@@ -32,7 +33,7 @@ impl ServerSecrets {
     pub(super) fn read(config: &Config) -> Self {
         let mut secrets = Self::from_servers(&config.openvpn.config);
         if let Some(ProfilesConfig::EasyRsa { pki, .. }) = &config.profiles {
-            secrets.add_file(pki.join("private/ca.key"));
+            secrets.add_file(PkiLayout::new(pki).ca_key());
             secrets.key_dirs.push(pki.clone());
         }
         secrets
@@ -60,7 +61,7 @@ impl ServerSecrets {
     }
 
     fn add_server(&mut self, server: VpnServer) {
-        self.key_dirs.extend(pki::find(&server));
+        self.key_dirs.extend(pki::find_all(&server, &[]));
         for file in server.secret_files {
             self.add_file(file);
         }

@@ -4,6 +4,9 @@ use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use jeton_core::text::counted;
+use jeton_core::token::UnixSeconds;
+
 /// The width of a screen in columns.
 const COLUMNS: usize = 100;
 
@@ -46,6 +49,14 @@ pub(crate) fn indented(lines: impl IntoIterator<Item = impl AsRef<str>>) -> Stri
         text.push_str(line.as_ref());
     }
     text
+}
+
+/// Returns the sentence, after a space, that a CRL expires `at` this time; nothing if it never does.
+pub(crate) fn crl_expiry(at: Option<UnixSeconds>, now: UnixSeconds) -> String {
+    const DAY_S: u64 = 86_400;
+    let Some(at) = at else { return String::new() };
+    let days = (at.get().saturating_sub(now.get()) + DAY_S / 2) / DAY_S;
+    format!(" It expires in {}, at {at}.", counted(days, "day"))
 }
 
 #[cfg(test)]

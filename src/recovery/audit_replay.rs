@@ -5,11 +5,9 @@
 //! only if it gives less access than the copy. Owners give no access, and blocks need them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, BufRead as _, BufReader, Read};
+use std::io;
 use std::path::Path;
 
-use flate2::read::MultiGzDecoder;
-use jeton_core::os::input;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::raft::LedgerCopy;
@@ -18,17 +16,11 @@ use jeton_ledger::{
     RevocationCause, ServerName,
 };
 use jeton_openvpn::pki::reader::PkiReader;
-use jeton_service::activity::{AccessEvent, EventLine, audit_files};
+use jeton_service::activity::{AccessEvent, audit_files, read_audit_events};
 use jeton_service::node::config::Config;
 use jeton_service::people::with_owners;
 
 use super::unprivileged::as_controller_of;
-
-/// Maximum size in bytes of one file of the log, after decompression.
-const FILE_LEN_MAX: u64 = 4 << 30;
-
-/// Maximum size in bytes of a line. Longer lines are skipped.
-const LINE_LEN_MAX: u64 = 64 << 10;
 
 /// What a restore has taken from the audit log.
 #[derive(Debug, Default)]
@@ -93,24 +85,14 @@ fn read_events(
     since: UnixSeconds,
     events: &mut Vec<(UnixSeconds, AccessEvent)>,
 ) -> io::Result<()> {
-    let file = input::open_regular(path)?;
-    let is_compressed = path.extension().is_some_and(|extension| extension == "gz");
-    let text: Box<dyn Read> =
-        if is_compressed { Box::new(MultiGzDecoder::new(file)) } else { Box::new(file) };
-    let mut text = BufReader::new(text.take(FILE_LEN_MAX));
-    let mut line = Vec::new();
-    while text.by_ref().take(LINE_LEN_MAX).read_until(b'\n', &mut line)? > 0 {
-        // A crash or a full disk can leave a partial line.
-        if let Some(event) = serde_json::from_slice(&line).ok().and_then(EventLine::into_event)
-            && since <= event.at
+    read_audit_events(path, |event| {
+        if since <= event.at
             && !event.kind.user().is_some_and(UserName::is_doctor)
             && let Some(access) = event.access
         {
             events.push((event.at, *access));
         }
-        line.clear();
-    }
-    if text.get_ref().limit() == 0 { Err(io::ErrorKind::FileTooLarge.into()) } else { Ok(()) }
+    })
 }
 
 fn apply(

@@ -2,11 +2,13 @@
 //!
 //! [`ledger`] creates an empty ledger, [`restore`] creates one from an older copy, and
 //! [`damaged_ledger`] replaces one that does not open. [`takeover`] and [`audit_replay`] recover the
-//! revocations that the copy is missing. [`reading`] copies a ledger that works.
+//! revocations that the copy is missing. [`reading`] copies a ledger that works, and [`moved`] checks
+//! one that has come from another disk.
 
 pub(crate) mod audit_replay;
 pub(crate) mod damaged_ledger;
 pub(crate) mod ledger;
+pub(crate) mod moved;
 pub(crate) mod reading;
 pub(crate) mod restore;
 pub(crate) mod takeover;

@@ -174,7 +174,7 @@ fn check_no_member(
     if config.cluster.listener.is_none() || others_are_gone {
         return Ok(());
     }
-    Err(Failure::new(damage, opening::rejoining_hint(config)))
+    Err(Failure::new(damage, opening::member_repair_hint(config, damage)))
 }
 
 /// Reads the ledger in `from`. If it is damaged, also returns the damage, and uses the daily backups

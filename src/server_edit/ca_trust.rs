@@ -1,6 +1,7 @@
 //! Plans the certificates that the `ca` files of the servers and jeton's `ca.crt` have to gain, so
 //! that servers and new profiles trust each other: `jeton ca trust`.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
@@ -8,11 +9,14 @@ use jeton_core::os::{durable, input};
 use jeton_core::text::encoding;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{Certificate, name};
-use jeton_openvpn::pki::{PkiSearch, ca_certificate_file, certificates_at, read_certificates};
+use jeton_openvpn::pki::{
+    PkiSearch, ca_certificate_file, certificates_at, has_index, read_certificates,
+};
 use jeton_openvpn::server::{PemSource, VpnServer};
 use jeton_service::certificates::ca::CaError;
 
 use super::ca_bundle::{BundleChange, BundleError, with_ca};
+use super::ca_trust_check::TrustScope;
 use super::server_file::ServerFile;
 use crate::host::config_block::SecretText;
 use crate::init::authority::files::{AuthorityFiles, trusted_target};
@@ -23,6 +27,8 @@ pub(crate) struct TrustPlan {
     pub(crate) edits: Vec<CaFileEdit>,
     /// The servers whose own certificate leads to no CA that jeton has found.
     pub(crate) unverifiable: Vec<PathBuf>,
+    /// The PKIs whose CRLs the servers need at once, or they would admit revoked certificates.
+    pub(crate) crl_pkis: BTreeSet<PathBuf>,
 }
 
 /// The changes to one file.
@@ -38,22 +44,17 @@ pub(crate) struct CaFileEdit {
 impl TrustPlan {
     pub(crate) fn for_own_ca(
         own: &AuthorityFiles,
-        servers: &[VpnServer],
-        now: UnixSeconds,
+        scope: &TrustScope<'_>,
     ) -> Result<Self, Failure> {
         let certificates = Certificate::all_in(&own.chain()?.to_pem()?).unwrap_or_default();
-        let chain = chain_of_first(&certificates, &own.certificate, now)?;
-        Self::new(&chain, Some(&own.certificate), servers, now)
+        let chain = chain_of_first(&certificates, &own.certificate, scope.now)?;
+        Self::new(&chain, scope)
     }
 
-    /// Plans for the CA in `file`. `own` is jeton's `ca.crt`, if there is one.
-    pub(crate) fn for_root(
-        file: &Path,
-        own: Option<&Path>,
-        servers: &[VpnServer],
-        now: UnixSeconds,
-    ) -> Result<Self, Failure> {
+    /// Plans for the CA in `file`.
+    pub(crate) fn for_root(file: &Path, mut scope: TrustScope<'_>) -> Result<Self, Failure> {
         let file = if file.is_dir() { ca_certificate_file(file) } else { file.to_owned() };
+        scope.pkis.push(durable::parent(&file).to_owned());
         let unreadable = Failure::cannot("read", &file, "name the certificate of a CA");
         let bytes = input::bytes(&file, input::KEY_MAX);
         let bytes = bytes.and_then(|bytes| Ok(encoding::to_utf8(&bytes)?)).map_err(unreadable)?;
@@ -61,36 +62,56 @@ impl TrustPlan {
             Ok(only) => vec![only],
             Err(_) => Certificate::parse_pem(&bytes).collect::<Result<_, _>>().unwrap_or_default(),
         };
-        Self::new(&chain_of_first(&certificates, &file, now)?, own, servers, now)
+        Self::new(&chain_of_first(&certificates, &file, scope.now)?, &scope)
     }
 
-    fn new(
-        chain: &[Certificate],
-        own: Option<&Path>,
-        servers: &[VpnServer],
-        now: UnixSeconds,
-    ) -> Result<Self, Failure> {
+    fn new(chain: &[Certificate], scope: &TrustScope<'_>) -> Result<Self, Failure> {
         let mut plan = Self::default();
-        for server in servers {
-            plan.add_server(server, chain)?;
+        for server in scope.servers {
+            plan.add_server(server, chain, scope)?;
+        }
+        if let Some(own) = scope.own {
+            plan.add_own(own, chain, scope)?;
         }
 
-        let Some(own) = own else { return Ok(plan) };
+        for edit in &plan.edits {
+            let [old, new] = [edit.before.text(), &edit.text]
+                .map(|text| Certificate::parse_pem(text).flatten().collect::<Vec<_>>());
+            if edit.servers.is_empty() {
+                scope.check_profiles(&old, &new)?;
+            }
+            for server in scope.servers.iter().filter(|it| edit.servers.contains(&it.file)) {
+                plan.crl_pkis.extend(scope.check_server(server, &old, &new)?);
+            }
+        }
+        Ok(plan)
+    }
+
+    fn add_own(
+        &mut self,
+        own: &Path,
+        chain: &[Certificate],
+        scope: &TrustScope<'_>,
+    ) -> Result<(), Failure> {
         let present = read_certificates(own);
         // Profiles contain this file, so it gets the renewal of a CA that it has.
         let mut needed = chain.to_vec();
         needed.retain(|ca| present.iter().any(|old| is_same_ca(old, ca)));
-        for server in servers {
-            match cas_of(server, &present, now) {
+        for server in scope.servers {
+            match cas_of(server, &present, scope.now) {
                 Some(cas) => needed.extend(cas),
-                None => plan.unverifiable.push(server.file.clone()),
+                None => self.unverifiable.push(server.file.clone()),
             }
         }
-        plan.add_file(own, &needed, None)?;
-        Ok(plan)
+        self.add_file(own, &needed, None, scope)
     }
 
-    fn add_server(&mut self, server: &VpnServer, chain: &[Certificate]) -> Result<(), Failure> {
+    fn add_server(
+        &mut self,
+        server: &VpnServer,
+        chain: &[Certificate],
+        scope: &TrustScope<'_>,
+    ) -> Result<(), Failure> {
         let in_ca = certificates_at(server.ca.as_ref());
         let search = PkiSearch::new(server);
         let mut needed = chain.to_vec();
@@ -102,7 +123,7 @@ impl TrustPlan {
         let (cause, step) = match server.ca.as_ref().map(|line| (&line.value, &line.place)) {
             Some((PemSource::File(file), _)) => {
                 server.check_reach(file)?;
-                return self.add_file(file, &needed, Some(server));
+                return self.add_file(file, &needed, Some(server), scope);
             }
             _ if needed.iter().all(|ca| in_ca.contains(ca)) => return Ok(()),
             Some((PemSource::Inline(_), place)) => (
@@ -127,6 +148,7 @@ impl TrustPlan {
         file: &Path,
         needed: &[Certificate],
         server: Option<&VpnServer>,
+        scope: &TrustScope<'_>,
     ) -> Result<(), Failure> {
         let before = ServerFile::read(&trusted_target(file)?)?;
         let servers = Vec::from_iter(server.map(|server| server.file.clone()));
@@ -138,7 +160,7 @@ impl TrustPlan {
 
         for ca in needed {
             if let Some((text, change)) =
-                with_ca(&edit.text, ca).map_err(|error| explain(&error, file, ca))?
+                with_ca(&edit.text, ca).map_err(|error| explain(&error, file, ca, server, scope))?
             {
                 edit.text = text;
                 edit.changes.push((ca.label(), change));
@@ -205,7 +227,7 @@ fn cas_of(server: &VpnServer, have: &[Certificate], now: UnixSeconds) -> Option<
 fn check_outside_pki(file: &Path, server: Option<&VpnServer>) -> Result<(), Failure> {
     // OpenSSL's own layout has the certificate in `certs`, below the index.
     let mut dirs = file.ancestors().skip(1).take(2);
-    let Some(pki) = dirs.find(|dir| dir.join("index.txt").is_file()) else { return Ok(()) };
+    let Some(pki) = dirs.find(|dir| has_index(dir)) else { return Ok(()) };
     let cause = format!("{} is inside the PKI in {}", file.display(), pki.display());
     let Some(server) = server else {
         return Err(Failure::say(cause, "name the directory of jeton's own CA with --dir DIR"));
@@ -225,17 +247,33 @@ fn check_outside_pki(file: &Path, server: Option<&VpnServer>) -> Result<(), Fail
     Err(Failure::say(cause, hint))
 }
 
-fn explain(error: &BundleError, file: &Path, ca: &Certificate) -> Failure {
+fn explain(
+    error: &BundleError,
+    file: &Path,
+    ca: &Certificate,
+    server: Option<&VpnServer>,
+    scope: &TrustScope<'_>,
+) -> Failure {
     let file = file.display();
     match error {
         BundleError::Unreadable => Failure::say(
             format!("{file} has a damaged certificate, or none in PEM"),
             "repair that file, and run this again",
         ),
-        BundleError::SameName => Failure::say(
-            format!("{file} already has a CA named {} with another key", ca.label()),
-            "OpenVPN does not start with two CAs of one name. Remove the other CA if nobody needs \
-             it, or create the new CA under another name",
-        ),
+        BundleError::SameName => {
+            let effects =
+                server.map(|server| scope.without_namesake(server, ca)).unwrap_or_default();
+            let removal = match effects.locked_out_names() {
+                names if names.is_empty() => "if nobody needs it".to_owned(),
+                names => format!("if these no longer need access: {names}"),
+            };
+            Failure::say(
+                format!("{file} already has a CA named {} with another key", ca.label()),
+                format!(
+                    "OpenVPN does not start with two CAs of one name. Create the new CA under \
+                     another name, or remove the other CA {removal}"
+                ),
+            )
+        }
     }
 }

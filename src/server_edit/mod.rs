@@ -10,6 +10,7 @@
 //! pool_move     moves the pool away from fixed addresses
 //! ca_directory  the server's copy of jeton's CA
 //! ca_trust      the CAs that the server's `ca` and jeton's profiles need; `ca_bundle` adds one
+//! ca_trust_check  whom those CAs would lock out or let back in
 //! confinement   what would make a line fail; see also `apparmor` and `task_limit`
 //! server_file   edits jeton's block in a file
 //! rollback      brings back a server that does not start
@@ -21,6 +22,7 @@ pub(crate) mod apparmor;
 pub(crate) mod ca_bundle;
 pub(crate) mod ca_directory;
 pub(crate) mod ca_trust;
+pub(crate) mod ca_trust_check;
 pub(crate) mod confinement;
 mod crl_access;
 pub(crate) mod gate_script;

@@ -11,6 +11,8 @@
 //! ca       replaces and retires jeton's CA; `certificate_choice` says if there is such a CA
 //! exports  copies the profiles of an appliance, for a machine without a VPN server
 //! undo     takes it all back, and says what stays
+//!
+//! ledger_query  what `plan` and `undo` ask of the ledger
 //! ```
 
 mod apply;
@@ -19,6 +21,7 @@ mod certificate_choice;
 pub(crate) mod changes;
 mod decide;
 mod exports;
+mod ledger_query;
 pub(crate) mod observe;
 pub(crate) mod plan;
 pub(crate) mod request;

@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::{Restart, VpnServer};
+use jeton_service::enforce::CrlInstallation;
 
 use crate::dialog::{Dialog, NOTHING_TO_CHANGE};
 use crate::host::restart::{self, RestartReasons, WaitingCost};
@@ -37,9 +39,11 @@ pub(crate) fn trust(
             }
         }
     }
+    let crls = install_crls(plan, servers).or_else(|failure| put_back(&done).and(Err(failure)))?;
     for (edit, _, copy) in &done {
         dialog.show(&format!("{}. The old file is {}.\n", describe(edit), copy.display()))?;
     }
+    dialog.show(&crls)?;
     if done.is_empty() {
         dialog.show(NOTHING_TO_CHANGE)?;
     }
@@ -76,6 +80,32 @@ pub(crate) fn trust(
         dialog.say("If jeton is running, reload it: systemctl reload jeton, or kill -HUP.");
     }
     Ok(())
+}
+
+/// Installs the CRLs that the new CAs need before a restart. Returns a line for each.
+fn install_crls(plan: &TrustPlan, servers: &[VpnServer]) -> Result<String, Failure> {
+    let is_edited =
+        |server: &&VpnServer| plan.edits.iter().any(|it| it.servers.contains(&server.file));
+    let servers: Vec<_> = servers.iter().filter(is_edited).cloned().collect();
+    let now = SystemClock.now();
+    let mut lines = Vec::new();
+    for pki in &plan.crl_pkis {
+        let installation = CrlInstallation {
+            source: Some(pki),
+            servers: &servers,
+            named_pkis: std::slice::from_ref(pki),
+            drops_revocations: false,
+            now,
+        };
+        let mut installed = installation.run()?;
+        if let Some(failure) = installed.failures.pop() {
+            return Err(failure);
+        }
+        let places = wording::paths(&[installed.changed, installed.unchanged].concat());
+        let expiry = wording::crl_expiry(installed.expires_at, now);
+        lines.push(format!("Installed the CRL of {} in {places}.{expiry}\n", pki.display()));
+    }
+    Ok(lines.concat())
 }
 
 /// Returns `true` if `plan` changes the `ca` of `server`, or if an earlier change may not be loaded.

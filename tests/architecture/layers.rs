@@ -77,6 +77,7 @@ const CERTIFICATES: &Layers =
 
 const PROGRAM: &Layers = &[
     &[("client", &[])],
+    &[("mailing", &[])],
     &[("host", &[])],
     &[("grant", &[])],
     &[("recovery", &[])],
@@ -93,7 +94,7 @@ const PROGRAM: &Layers = &[
 ];
 
 const SETUP: &Layers = &[
-    &[("certificate_choice", &[]), ("changes", &[]), ("decide", &[])],
+    &[("certificate_choice", &[]), ("ledger_query", &[]), ("changes", &[]), ("decide", &[])],
     &[("exports", &[])],
     &[("request", &[])],
     &[("ca", &[])],
@@ -211,6 +212,24 @@ fn the_files_of_a_module_form_no_circle() {
     assert_eq!(circles, []);
 }
 
+/// Root runs all of `enforce/` but the coordinator, and must not rely on the service's state or
+/// judgment, because an intruder there could steer it.
+#[test]
+fn the_code_of_root_imports_only_what_is_listed() {
+    let is_of_root =
+        |file: &str| file.starts_with("enforce/") && !file.starts_with("enforce/coordinator/");
+    let listed = ["api/", "certificates/ca/", "names/", "people/connections/", "wake/"];
+    let imports = Imports::with_re_exports(&CRATES["jeton-service"]).into_iter();
+    let foreign: Vec<_> =
+        imports.filter(|(from, to)| is_of_root(from) && !is_of_root(to)).collect();
+
+    let unlisted = foreign.iter().filter(|(_, to)| !listed.iter().any(|it| to.starts_with(it)));
+    assert_eq!(Vec::from_iter(unlisted), [&("", ""); 0]);
+    for directory in listed {
+        assert!(foreign.iter().any(|(_, to)| to.starts_with(directory)), "{directory} is unused");
+    }
+}
+
 #[test]
 fn no_module_has_a_vague_name() {
     let vague = ["common", "util", "utils", "helper", "helpers", "misc", "shared"];
@@ -234,7 +253,7 @@ fn libraries_stay_in_their_modules() {
     };
     stays("jeton-ledger", "openraft", |path| path.starts_with("raft/"));
     stays("jeton-service", "utoipa", |path| {
-        path.contains("api/") || path.ends_with("activity/line.rs")
+        path.contains("api/") || path.ends_with("activity/line.rs") || path == "names/resolution.rs"
     });
     let in_service = users("jeton-service", &["actix_web"]);
     assert!(!in_service.iter().any(|path| path.starts_with("service/")), "{in_service:?}");

@@ -63,6 +63,13 @@ impl Running {
         running
     }
 
+    /// Discards the process's log, which would stop the process once it has filled the pipe.
+    pub(crate) fn without_log(mut self) -> Self {
+        let mut log = self.0.stderr.take().unwrap();
+        std::thread::spawn(move || std::io::copy(&mut log, &mut std::io::sink()));
+        self
+    }
+
     pub(crate) fn signal(&self, signal: Signal) {
         kill_process(Pid::from_child(&self.0), signal).unwrap();
     }

@@ -28,6 +28,7 @@ mod error;
 #[doc(hidden)]
 pub mod fuzzing;
 mod grant;
+mod integrity;
 pub mod log;
 mod machine_credential;
 mod member_traits;
@@ -82,6 +83,7 @@ pub use device::{
 pub use download_rules::{DownloadRule, DownloadRules, DownloadRulesError};
 pub use error::{CursorError, LedgerError, OutcomeUnknown, Unavailable};
 pub use grant::Grant;
+pub use integrity::Integrity;
 pub use jeton_core::x509::{CertificateKey, PkiDevice, PkiSerial, PkiSerialError};
 pub use machine_credential::MachineCredential;
 pub use member_traits::MemberTraits;
@@ -110,6 +112,7 @@ pub use state::mentions::Mention;
 pub use state::nodes::NodeRecords;
 pub use state::owners::Owners;
 pub use state::registry::Registry;
+pub use state::renewals::{SAME_DOWNLOAD_S, SuccessorSource};
 pub use state::seen_parts::SeenParts;
 pub use state::standing::{LinkAnswer, LinkRefusal, Standing};
 pub use state::verdicts::VERDICT_MEMORY;
@@ -257,6 +260,8 @@ pub struct StateAt {
 pub struct LedgerStatus {
     /// `Ok` if every good token can be redeemed now, else the reason why not.
     pub ready: Result<(), Unready>,
+    /// Whether entries are missing. Unlike in `ready`, no other problem hides a rollback here.
+    pub integrity: Integrity,
     /// What is wrong with the ledger's disk, if anything is.
     pub disk: Option<DiskFault>,
     /// What contradicts the clock of this node, if anything does.

@@ -251,6 +251,20 @@ pub enum MembershipError {
     /// A node was to be admitted while the state version is too old to serve.
     #[error("no node can join until all members are upgraded")]
     OldMember,
+    /// A node was to be added or promoted while the ledger is rolled back.
+    #[error("the ledger was rolled back to an older copy, so no node can join or be promoted")]
+    RolledBack,
+}
+
+impl MembershipError {
+    /// Returns the error in a form that every node can decode, whichever release it runs.
+    #[cfg(feature = "raft")]
+    pub(crate) fn for_other_node(self) -> Self {
+        if self == Self::RolledBack {
+            return Self::Unavailable(ChangeUnavailable::NotForwarded(self.to_string()));
+        }
+        self
+    }
 }
 
 /// Why the members cannot be changed now.

@@ -69,7 +69,7 @@ impl StateVersion {
     /// The ledger records the emails of links from this version on.
     pub const EMAILS: Self = Self(7);
     /// The lowest version with which this jeton delivers profiles and accepts commands.
-    pub const OLDEST_SERVED: Self = Self(6);
+    pub const OLDEST_SERVED: Self = Self(7);
     /// The highest version that this jeton supports.
     pub const NEWEST: Self = Self::OWNERS;
 

@@ -19,7 +19,7 @@ use super::{
 #[cfg(feature = "raft")]
 use crate::topic::{Topics, WatchTopic};
 #[cfg(feature = "raft")]
-use crate::{DownloadSpend, Requester};
+use crate::{DownloadSpend, Integrity, Requester};
 
 /// The state machine behind the [`Ledger`] trait, without durability.
 #[derive(Debug)]
@@ -217,6 +217,7 @@ impl Ledger for VolatileLedger {
         let clock_fault =
             (behind > CLOCK_OFFSET_MAX).then(|| ClockFault::Ledger(-behind.cast_signed()));
         LedgerStatus {
+            integrity: Integrity::of(&state, None),
             disk: None,
             ready: match clock_fault {
                 _ if is_stale => Err(Unready::Stale(staleness)),

@@ -29,6 +29,7 @@ pub struct Order {
 }
 
 /// A minted token. It is a bearer secret, so there is no `Debug`.
+#[derive(Clone)]
 pub struct Minted {
     /// The kind of profile.
     pub kind: ProfileKind,
@@ -51,6 +52,7 @@ impl Minted {
 }
 
 /// The links of one token. They contain the token, so there is no `Debug`.
+#[derive(Clone)]
 pub struct Links {
     /// The link that OpenVPN Connect imports, as Access Server prints it.
     pub import: String,

@@ -24,6 +24,7 @@ mod keys;
 mod profile_facts;
 mod profiles;
 mod refusal;
+mod repeating;
 mod spending;
 mod stages;
 pub(crate) mod window;
@@ -35,7 +36,7 @@ use std::time::{Duration, Instant};
 use jeton_core::keyring::Keyring;
 use jeton_core::profile::{Download, DownloadName, Profile, ProfileSource};
 use jeton_core::token::{Claims, ProfileKind, Purpose, UnixSeconds, UseLimit, VerifiedToken};
-use jeton_ledger::{DeviceId, DownloadId, Ledger, NodeId, Platform, RequestId};
+use jeton_ledger::{DeviceId, DownloadId, Ledger, NodeId, Platform, RequestId, TokenRecord};
 use tokio::task::yield_now;
 
 use self::cache::CacheSizes;
@@ -44,6 +45,7 @@ use self::key_dates::KeyDates;
 pub use self::keys::KeyStore;
 pub use self::profiles::ProfileStore;
 pub use self::refusal::Refusal;
+pub(crate) use self::repeating::RepeatState;
 use self::stages::{CheckedAttempt, PlannedCertificate, PreparedProfile, Spent};
 use self::window::{DownloadPermit, DownloadWindow};
 use crate::certificates::ca::ClientPublicKey;
@@ -86,7 +88,7 @@ impl Attempt<'_> {
     /// Returns `true` if the client can retry this download without spending another use.
     fn is_repeatable(&self) -> bool {
         self.public_key.is_some()
-            || matches!(self.intent, Intent::Spend(id) if id.made_at().is_some())
+            || matches!(self.intent, Intent::Spend(id) | Intent::Repeat(id) if id.made_at().is_some())
     }
 }
 
@@ -97,6 +99,8 @@ pub enum Intent {
     Look,
     /// Spends one use. The ID is an idempotency key: a retry for the same profile is free.
     Spend(RequestId),
+    /// Delivers again what [`Intent::Spend`] has counted with this ID, and never spends a use.
+    Repeat(RequestId),
 }
 
 /// A profile to deliver, and what the holder may know about the token.
@@ -117,6 +121,8 @@ pub struct Delivery {
     pub uses_left: Option<u32>,
     /// When the link stops working: at its expiry, or after the user's last day.
     pub ends_at: UnixSeconds,
+    /// Whether its user got the link by signing in.
+    pub is_from_account: bool,
     /// The time by which the token was judged.
     pub judged_at: UnixSeconds,
     /// When the profile stops working: at its certificate's expiry, or after the user's last day.
@@ -254,6 +260,13 @@ impl Redeemer {
 
         let standing = self.ledger.standing(token)?;
         let ends_at = check_standing(standing, kind, claims, time, attempt.is_repeatable())?;
+        // A download leaves the limit to the ledger, because this node may be missing a revocation.
+        if attempt.intent == Intent::Look && standing.limits.is_some() {
+            let link = TokenRecord::of(token.id(), kind, claims);
+            if self.ledger.copy().state.is_at_device_limit(&link) {
+                return Err(Refusal::DeviceLimit);
+            }
+        }
         Ok(CheckedAttempt { attempt, presence, token, kind, standing, ends_at, now: time.latest })
     }
 
@@ -294,8 +307,10 @@ impl Redeemer {
         checked: &CheckedAttempt<'_>,
         prepared: &PreparedProfile,
     ) -> Result<Spent, Refusal> {
-        let Intent::Spend(request_id) = checked.attempt.intent else {
-            return Ok(Spent::preview(checked, prepared));
+        let request_id = match checked.attempt.intent {
+            Intent::Look => return Ok(Spent::preview(checked, prepared)),
+            Intent::Spend(id) => id,
+            Intent::Repeat(id) => self.check_repeat_is_free(checked, prepared, id).map(|()| id)?,
         };
         match prepared.certificate {
             // Box this large future, or every redemption would reserve room for it.
@@ -342,6 +357,7 @@ impl Redeemer {
             device: prepared.device(id),
             uses_left: spent.uses_left,
             ends_at: checked.ends_at,
+            is_from_account: checked.standing.limits.is_some(),
             judged_at: now,
             valid_until: prepared.valid_until(checked),
         })

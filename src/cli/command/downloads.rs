@@ -99,6 +99,7 @@ pub(crate) fn run(args: DownloadsArgs, global: &Global) -> Result<(), Failure> {
     let expires_within = expires_within.transpose().map_err(|error| {
         Failure::new(&error, "--expiring takes a span such as 21d, or a time in the future")
     })?;
+    let user = node.typed_filter(user.as_ref())?;
     let filter = DownloadFilter { user, token: token.transpose()?, batch, ended, expires_within };
     if by_user && let Some(span) = expires_within {
         let all = DownloadFilter { user: filter.user.clone(), ..DownloadFilter::default() };

@@ -72,6 +72,7 @@ pub(crate) struct ListArgs {
 pub(crate) fn run(args: ListArgs, global: &Global) -> Result<(), Failure> {
     let ListArgs { user, profile_type, state, batch, format, node } = args;
     let node = node.open(global)?;
+    let user = node.typed_filter(user.as_ref())?;
     let query = TokenFilter { user, profile_type, state, batch };
     print(&node, &query, format, none(&query), |tokens, is_whole| match format {
         ListFormat::Text => for_people(tokens, state, is_whole),
@@ -155,8 +156,8 @@ fn for_people(tokens: &[TokenInfo], state: StateFilter, is_whole: bool) -> Table
             ("kind", |token| token.profile_type.as_str().into()),
             ("uses left", |token| uses_left(token).into()),
             ("state", |token| state_text(token).into()),
-            ("expires", |token| token.end().to_string().into()),
-            ("local time", |token| local_time::local(token.end()).into()),
+            ("expires", |token| token.ends_at.to_string().into()),
+            ("local time", |token| local_time::local(token.ends_at).into()),
             ("email", |token| token.email.as_ref().map(email_text).into()),
             ("note", |token| note(token).into()),
         ],
@@ -190,7 +191,7 @@ fn for_programs(tokens: &[TokenInfo]) -> Table {
             ("issued_at", |token| token.issued_at.to_string().into()),
             ("expires_at", |token| token.expires_at.to_string().into()),
             ("refusal", |token| json!(token.refusal)),
-            ("ends_at", |token| json!(token.end())),
+            ("ends_at", |token| json!(token.ends_at)),
             ("mailed_to", |token| json!(token.email.as_ref().map(|email| &email.to))),
             ("mailed_at", |token| json!(token.email.as_ref().map(|email| email.at))),
             ("mail_outcome", |token| json!(token.email.as_ref().map(|email| email.outcome))),

@@ -6,6 +6,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::ProblemName;
 use jeton_core::text::counted;
 use jeton_service::api::links::{LinkHealth, LinkOverview, ProfileOverview};
+use jeton_service::api::owners::unassigned_notice;
 use jeton_service::api::people::{Overview, ProblemInfo, ServerOverview};
 use jeton_service::api::servers::ServerState;
 use jeton_service::node::config::Config;
@@ -116,6 +117,10 @@ fn for_people(overview: &Overview) -> String {
 
     facts.add("users", format!("{users} ({invited} invited, {blocked} blocked)"));
     facts.add("devices", format!("{devices} ({due} due for renewal)"));
+    if overview.unassigned > 0 {
+        let notice = unassigned_notice(overview.unassigned);
+        facts.add("owners", format!("{notice}; run `jeton device assign`"));
+    }
     let connections = overview.connections.map(|count| count.to_string());
     facts.add("connections", connections.as_deref().unwrap_or("unknown"));
     if let Some(provider) = &overview.sign_in {
@@ -170,6 +175,9 @@ fn describe_server(server: &ServerOverview) -> String {
         None => "connections unknown".to_owned(),
     };
     let revocations = match server.revocations {
+        None | Some(ServerState::Confirmed) if server.lacks_pki_revocations => {
+            ", is MISSING revocations from your PKI"
+        }
         None => "",
         Some(ServerState::Confirmed) => ", has all revocations",
         Some(ServerState::Pending) => ", revocations are pending",

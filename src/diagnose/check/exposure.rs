@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::os::account::Account;
 use jeton_core::os::file_access::{check_writers, is_readable_by_others};
 use jeton_core::problem::Problem;
+use jeton_core::profile::PkiLayout;
 use jeton_core::text::shell;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::node::config::{Config, ProfilesConfig};
@@ -17,12 +18,13 @@ pub(super) fn warnings(config: &Config) -> Vec<Problem> {
     let (secret, public) = match &config.profiles {
         None => return Vec::new(),
         Some(ProfilesConfig::EasyRsa { pki, template, control_key, fingerprints, .. }) => {
-            let mut secret = files(&pki.join("private"), "key");
+            let pki = PkiLayout::new(pki);
+            let mut secret = files(&pki.private(), "key");
             secret.extend(control_key.as_ref().map(|key| key.path().to_owned()));
             let mut public = vec![template.clone()];
             match fingerprints {
                 Some(server) => public.push(server.clone()),
-                None => public.extend(["index.txt", "ca.crt"].map(|name| pki.join(name))),
+                None => public.extend([pki.index(), pki.ca_certificate()]),
             }
             (secret, public)
         }
@@ -57,7 +59,7 @@ pub(super) fn warnings(config: &Config) -> Vec<Problem> {
 fn trusted_users(config: &Config) -> Vec<u32> {
     let mut owned = config.openvpn.config.clone();
     if let Some(ProfilesConfig::EasyRsa { pki, .. }) = &config.profiles {
-        owned.push(pki.join("private/ca.key"));
+        owned.push(PkiLayout::new(pki).ca_key());
     }
     let owners = owned.iter().filter_map(|path| Some(path.metadata().ok()?.uid()));
     let names = config.openvpn.config.iter().filter_map(|file| VpnServer::read(file).ok()?.user);

@@ -5,6 +5,8 @@ use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_core::keyring::read_any_private;
+use jeton_core::os::durable;
+use jeton_core::profile::PkiLayout;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{CLIENT_AUTH, Certificate, SERVER_AUTH};
 use jeton_openvpn::pki::{ca_certificate_file, read_certificates};
@@ -17,9 +19,9 @@ use jeton_service::mint::signing::passphrase::Passphrase;
 /// certificates, because jeton's CRL would replace the CRL of that CA.
 pub(crate) fn is_installed_ca(dir: &Path) -> bool {
     let file = ca_certificate_file(dir);
-    let has_records = ["index.txt", "issued", "serial", "ca.srl"]
-        .iter()
-        .any(|name| file.with_file_name(name).exists());
+    let pki = PkiLayout::new(durable::parent(&file));
+    let records = [pki.index(), pki.issued(), pki.next_serial(), file.with_file_name("ca.srl")];
+    let has_records = records.iter().any(|path| path.exists());
     !has_records && read_certificates(&file).first().is_some_and(is_made_for_jeton)
 }
 

@@ -57,7 +57,9 @@ use crate::host::plan::{self, NoteKind, PlanStep, RunPlan};
 pub(crate) use container::{copy_warning, suggest_container};
 pub(crate) use error::SearchError;
 pub(crate) use instances::{servers_at, servers_in};
-pub(crate) use names::{DevicesAtOnce, DevicesWish, needs_device_names, one_device_remark};
+pub(crate) use names::{
+    DevicesAtOnce, DevicesWish, names_without_links, needs_device_names, one_device_remark,
+};
 pub(crate) use remotes::parse_vpn_host;
 pub(crate) use search::ServerSearch;
 pub(crate) use server_answer::ServerAnswer;

@@ -1,9 +1,13 @@
 //! Chooses the common name in the certificates of devices. OpenVPN keeps one connection for each
 //! common name, so the choice decides whether a user's phone disconnects her laptop.
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
 use jeton_core::failure::Failure;
 use jeton_core::problem::{Problem, ProblemName};
-use jeton_openvpn::findings::{UserFiles, is_of_pivpn};
+use jeton_core::token::UserName;
+use jeton_openvpn::findings::{UserFiles, is_of_pivpn, some_of};
 use jeton_openvpn::server::{ConfigLine, NameRule, VpnServer};
 use jeton_service::node::config::{Config, ProfilesConfig};
 
@@ -49,6 +53,10 @@ struct NameFacts<'a> {
     option: Option<&'a NameRule>,
     /// The first option for which an administrator has written something.
     rule: Option<&'a NameRule>,
+    /// The first such option that may affect any user, unlike a file in `client-config-dir`.
+    general_rule: Option<&'a NameRule>,
+    /// The names that have a rule in `client-config-dir`. With a name for each device, they get no link.
+    names_with_rules: BTreeSet<String>,
     /// Whether some users have fixed addresses, or may get them.
     has_fixed_addresses: bool,
 }
@@ -58,9 +66,10 @@ impl<'a> NameFacts<'a> {
         let mut facts = Self::default();
         for server in servers {
             let files = UserFiles::read(server);
-            let is_written = |rule: &&NameRule| {
-                rule.option != "client-config-dir" || files.has_rules || files.is_incomplete
+            let is_general = |rule: &&NameRule| {
+                rule.option != "client-config-dir" || files.is_incomplete || files.disables_others()
             };
+            let is_written = |rule: &&NameRule| is_general(rule) || files.has_rules;
             // This is a rule only if OpenVPN never writes the file, which then has fixed addresses.
             let is_address_file = |rule: &NameRule| rule.option == "ifconfig-pool-persist";
 
@@ -68,6 +77,9 @@ impl<'a> NameFacts<'a> {
             facts.has_duplicate_cn |= server.duplicate_cn.is_some();
             facts.option = facts.option.or_else(|| server.name_rules.first());
             facts.rule = facts.rule.or_else(|| server.name_rules.iter().find(is_written));
+            facts.general_rule =
+                facts.general_rule.or_else(|| server.name_rules.iter().find(is_general));
+            facts.names_with_rules.extend(files.names_with_rules().map(str::to_owned));
             facts.has_fixed_addresses |= !files.with_address.is_empty()
                 || files.is_incomplete
                 || is_of_pivpn(server)
@@ -83,6 +95,10 @@ impl<'a> NameFacts<'a> {
     fn naming(&self, wish: DevicesWish) -> Naming {
         let can_separate = match wish {
             DevicesWish::Exactly(DevicesAtOnce::One) => return Naming::User,
+            // Where `duplicate-cn` allows several devices already, no name has to lose its links.
+            DevicesWish::Exactly(DevicesAtOnce::Several) if !self.all_have_duplicate_cn() => {
+                self.general_rule.is_none()
+            }
             DevicesWish::Exactly(DevicesAtOnce::Several) | DevicesWish::Recommended => {
                 self.rule.is_none()
             }
@@ -111,7 +127,7 @@ impl<'a> NameFacts<'a> {
             };
         }
 
-        let (what, remedy) = match (wanted, self.rule) {
+        let (what, remedy) = match (wanted, self.general_rule) {
             (DevicesAtOnce::Several, _) if !issues => (
                 "--several-devices needs a certificate for each device".to_owned(),
                 "see \"CA and keys\" in the manual, or leave out --several-devices",
@@ -126,9 +142,44 @@ impl<'a> NameFacts<'a> {
         Err(Failure::say(what, if self.has_fixed_addresses { remedy } else { instead }))
     }
 
+    /// Fails if one of the `served` users has a rule, which their next device would bypass.
+    fn check_served(&self, served: Option<&BTreeSet<UserName>>) -> Result<(), Failure> {
+        let Some(served) = served else {
+            return Err(Failure::say(
+                format!(
+                    "cannot tell whether --several-devices would bypass `client-config-dir` for {}",
+                    some_of(&self.names_with_rules)
+                ),
+                "start jeton, so that it can look up their links and devices, and run this again",
+            ));
+        };
+        let affected =
+            served.iter().map(UserName::as_str).filter(|it| self.names_with_rules.contains(*it));
+        let affected = some_of(affected);
+        if affected.is_empty() {
+            return Ok(());
+        }
+        Err(Failure::say(
+            format!(
+                "--several-devices would bypass `client-config-dir` for users who have links or \
+                 devices from jeton: {affected}"
+            ),
+            "remove their files from that directory, or leave out --several-devices",
+        ))
+    }
+
+    /// Returns the note that the names with rules get no links once each device has its own name.
+    fn names_without_links(&self) -> Option<PlanStep> {
+        let names = some_of(&self.names_with_rules);
+        let text = format!(
+            "These names keep their rules in `client-config-dir`, and so get no links: {names}."
+        );
+        (!names.is_empty()).then(|| PlanStep::new(NoteKind::DevicesAtOnce, text))
+    }
+
     /// Says that one device is connected at a time, and how to allow more if that is possible.
     fn one_device(&self) -> String {
-        match (self.rule, self.strict) {
+        match (self.general_rule, self.strict) {
             (Some(NameRule { option, .. }), Some(server)) if !self.has_fixed_addresses => format!(
                 "{ONE_DEVICE}, because `{option}` needs the user's name. For more, add \
                  `duplicate-cn` to {} and restart OpenVPN.",
@@ -137,6 +188,11 @@ impl<'a> NameFacts<'a> {
             (Some(NameRule { option, .. }), _) => format!(
                 "{ONE_DEVICE}, because `{option}` needs the user's name, and a fixed address fits \
                  only one device."
+            ),
+            (None, _) if !self.names_with_rules.is_empty() => format!(
+                "{ONE_DEVICE}, because `client-config-dir` has rules for {}. If these names need no \
+                 links, run `jeton setup --several-devices` for more.",
+                some_of(&self.names_with_rules)
             ),
             (None, _) => format!("{ONE_DEVICE}. For more, run `jeton setup --several-devices`."),
         }
@@ -162,6 +218,7 @@ pub(super) fn choose(
                      OpenVPN's log, such as alice.4f3c2a10.",
                 ));
             }
+            remarks.extend(facts.names_without_links());
             Ok("common_name = \"per-download\"")
         }
         Naming::User => {
@@ -190,8 +247,12 @@ pub(super) fn check_without_issuing(
 }
 
 /// Returns `true` if the existing `config` needs a name for each device, so that a user can connect
-/// several. Fails if its servers cannot allow that.
-pub(crate) fn needs_device_names(config: &Config) -> Result<bool, Failure> {
+/// several. Fails if its servers cannot allow that. `served_users` looks up who has a link or a device
+/// from jeton.
+pub(crate) fn needs_device_names(
+    config: &Config,
+    served_users: impl FnOnce() -> Option<BTreeSet<UserName>>,
+) -> Result<bool, Failure> {
     let Some(profiles) = &config.profiles else { return Ok(false) };
     if !profiles.has_plain_names() {
         return Ok(false);
@@ -202,7 +263,17 @@ pub(crate) fn needs_device_names(config: &Config) -> Result<bool, Failure> {
     let wish = DevicesWish::Exactly(DevicesAtOnce::Several);
     let issues = matches!(profiles, ProfilesConfig::Issue { .. });
     facts.check(wish, issues)?;
-    Ok(issues && facts.naming(wish) == Naming::PerDevice)
+    let is_needed = issues && facts.naming(wish) == Naming::PerDevice;
+    if is_needed && !facts.names_with_rules.is_empty() {
+        facts.check_served(served_users().as_ref())?;
+    }
+    Ok(is_needed)
+}
+
+/// Returns the note that some names get no links once each device has its own name on `servers`.
+pub(crate) fn names_without_links(servers: &[PathBuf]) -> Option<PlanStep> {
+    let servers: Vec<_> = servers.iter().flat_map(|file| VpnServer::read(file)).collect();
+    NameFacts::read(&servers).names_without_links()
 }
 
 /// Returns the text with which `server` wants each common name to begin.
@@ -255,34 +326,50 @@ mod tests {
     fn only_a_written_rule_keeps_an_interactive_setup_from_naming_each_device() {
         let shared = "client-config-dir ccd\nduplicate-cn";
         let used = [("ipp.txt", "olga,10.8.0.2,\n")];
-        // The result is for a script, and for a terminal.
+        let closed = ("ccd/DEFAULT", "disable\n");
+        // The result is for a script, for a terminal, and for --several-devices.
         for (lines, files, expected) in [
-            ("", &[][..], [PerDevice, PerDevice]),
-            ("ifconfig-pool-persist ipp.txt", &used, [PerDevice, PerDevice]),
-            ("ifconfig-pool-persist ipp.txt 0", &used, [User, User]),
-            (CCD, &[], [User, PerDevice]),
-            (CCD, &[("ccd/DEFAULT", "push x")], [User, PerDevice]),
-            (CCD, &[OLGA], [User, User]),
-            (CCD, &[PIVPN], [User, PerDevice]),
-            (CCD, &[PIVPN, OLGA], [User, PerDevice]),
-            (CCD, &[PIVPN, ROUTE], [User, User]),
-            ("client-config-dir ccd\nccd-exclusive", &[PIVPN, OLGA], [User, User]),
-            ("client-connect x", &[], [User, User]),
-            ("verify-x509-name a name-prefix", &[], [User, User]),
-            ("duplicate-cn", &[], [SharedUser, SharedUser]),
-            (shared, &[OLGA], [SharedUser, SharedUser]),
-            (shared, &[PIVPN, OLGA], [SharedUser, PerDevice]),
+            ("", &[][..], [PerDevice; 3]),
+            ("ifconfig-pool-persist ipp.txt", &used, [PerDevice; 3]),
+            ("ifconfig-pool-persist ipp.txt 0", &used, [User; 3]),
+            (CCD, &[], [User, PerDevice, PerDevice]),
+            (CCD, &[("ccd/DEFAULT", "push x")], [User, PerDevice, PerDevice]),
+            (CCD, &[OLGA], [User, User, PerDevice]),
+            (CCD, &[OLGA, closed], [User; 3]),
+            (CCD, &[PIVPN], [User, PerDevice, PerDevice]),
+            (CCD, &[PIVPN, OLGA], [User, PerDevice, PerDevice]),
+            (CCD, &[PIVPN, ROUTE], [User, User, PerDevice]),
+            ("client-config-dir ccd\nccd-exclusive", &[PIVPN, OLGA], [User; 3]),
+            ("client-config-dir ccd\nclient-connect x", &[OLGA], [User; 3]),
+            ("client-connect x", &[], [User; 3]),
+            ("verify-x509-name a name-prefix", &[], [User; 3]),
+            ("duplicate-cn", &[], [SharedUser; 3]),
+            (shared, &[OLGA], [SharedUser; 3]),
+            (shared, &[PIVPN, OLGA], [SharedUser, PerDevice, PerDevice]),
         ] {
             let machine = Machine::new();
             let server = server(&machine, lines, files);
             let facts = NameFacts::read([&server]);
-            let found = [Cautious, Recommended].map(|wish| facts.naming(wish));
+            let found = [Cautious, Recommended, Exactly(Several)].map(|wish| facts.naming(wish));
             assert_eq!(found, expected, "{lines} {files:?}");
-            assert_eq!(facts.naming(Exactly(Several)), expected[1]);
             assert_eq!(facts.naming(Exactly(One)), User);
             let is_possible = facts.check(Exactly(Several), true).is_ok();
-            assert_eq!(is_possible, expected[1] != User, "{lines} {files:?}");
+            assert_eq!(is_possible, expected[2] != User, "{lines} {files:?}");
             assert_eq!(facts.check(Exactly(One), true).is_ok(), expected[0] != SharedUser);
+        }
+    }
+
+    #[test]
+    fn a_file_prevents_several_devices_only_if_jeton_serves_its_name() {
+        let machine = Machine::new();
+        let server = server(&machine, CCD, &[OLGA]);
+        let facts = NameFacts::read([&server]);
+        let check = |name| facts.check_served(Some(&[UserName::new(name).unwrap()].into()));
+        check("anna").unwrap();
+        assert_has(check("olga").unwrap_err().reason(), "from jeton: olga");
+        assert_has(facts.check_served(None).unwrap_err().reason(), "cannot tell");
+        for words in ["rules for olga", "`jeton setup --several-devices`"] {
+            assert_has(&facts.one_device(), words);
         }
     }
 
@@ -296,11 +383,12 @@ mod tests {
 
     #[test]
     fn never_advises_duplicate_cn_where_users_have_fixed_addresses() {
+        let scripted = "client-config-dir ccd\nclient-connect x";
         for (lines, files, advises_it) in [
             ("client-connect x", &[][..], true),
-            (CCD, &[ROUTE], true),
-            (CCD, &[OLGA], false),
-            (CCD, &[PIVPN, ROUTE], false),
+            (scripted, &[ROUTE], true),
+            (scripted, &[OLGA], false),
+            (scripted, &[PIVPN, ROUTE], false),
             ("ifconfig-pool-persist ipp.txt 0", &[], false),
         ] {
             let machine = Machine::new();

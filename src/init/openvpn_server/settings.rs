@@ -6,6 +6,7 @@ use jeton_core::failure::Failure;
 use jeton_core::profile::Passwords;
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_openvpn::pki;
+use jeton_openvpn::pki::has_index;
 use jeton_openvpn::server::{ControlChannelKind, VpnServer};
 use jeton_service::node::config::GATE_RULES;
 
@@ -153,7 +154,7 @@ impl ServerSettings<'_> {
 
         // Without `issues`, [profiles] names the PKI.
         let is_found = self.has_server_files && pki::find(self.server).as_deref() == Some(self.pki);
-        if self.issues && !is_found && self.pki.join("index.txt").is_file() {
+        if self.issues && !is_found && has_index(self.pki) {
             section += &format!("pki = {}\n", quoted(self.pki)?);
         }
         Ok(section)

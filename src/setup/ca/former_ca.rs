@@ -45,12 +45,13 @@ pub(crate) fn find(layout: &Layout, own: Option<&Path>, servers: &[VpnServer]) -
     let present = own.map(|path| read_certificates(&ca_certificate_file(path))).unwrap_or_default();
     let now = SystemClock.now();
     let mut found: Vec<RetirableCa> = Vec::new();
-    for server in servers {
-        let Some(pki) = pki::find(server)
-            .filter(|pki| ca_key_file(pki).is_some() && check_can_edit(pki).is_ok())
-        else {
+    let with_pkis = servers
+        .iter()
+        .flat_map(|server| pki::find_all(server, &[]).into_iter().map(move |pki| (server, pki)));
+    for (server, pki) in with_pkis {
+        if ca_key_file(&pki).is_none() || check_can_edit(&pki).is_err() {
             continue;
-        };
+        }
         let Some(root) = read_certificates(&ca_certificate_file(&pki)).into_iter().next() else {
             continue;
         };

@@ -4,10 +4,13 @@
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
-use jeton_core::os::clock::SystemClock;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::client::VpnAddress;
+use jeton_openvpn::findings::roots_lacking;
+use jeton_openvpn::pki::ca_certificate_file;
+use jeton_openvpn::server::VpnServer;
 use jeton_service::certificates::acme;
 use jeton_service::node::config::{Config, Environment, source};
 use serde_json::Value;
@@ -18,7 +21,7 @@ use super::{address, option_settings, pki_offer};
 use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, StepTopic, TaskKind};
 use crate::host::settings_file::{self, SettingsEdit};
 use crate::host::{managed, wording};
-use crate::init::authority::files::{CERTIFICATE, KEY};
+use crate::init::authority::files::{CERTIFICATE, DIR, KEY};
 use crate::init::new_node::{self, Front, MintingKey, Plan, Vpn, admin_beside};
 use crate::init::openvpn_server::FoundServer;
 use crate::server_edit::ca_directory::DeviceCa;
@@ -336,6 +339,7 @@ fn plan_creation(
             changes.plan.extend(pki_offer::add_to(found));
         }
         changes.plan.append(std::mem::take(&mut found.remarks));
+        warn_of_lacking_roots(request, found, changes);
     }
     Plan {
         public_url: listener.url.clone(),
@@ -344,6 +348,24 @@ fn plan_creation(
         front: listener.front.clone().unwrap_or(Front::None),
         minting: minting_key(request, found.as_deref()),
         vpn: found.map_or_else(|| Vpn::Exports("[profiles]\n".to_owned()), Vpn::Found),
+    }
+}
+
+/// Names the root of each further PKI of the servers that new profiles will not contain.
+fn warn_of_lacking_roots(
+    request: &SetupRequest<'_>,
+    found: &FoundServer,
+    changes: &mut NodeChanges,
+) {
+    let roots_file = if found.issues {
+        request.layout.path(DIR).join(CERTIFICATE)
+    } else {
+        ca_certificate_file(&found.pki)
+    };
+    for server in found.servers.iter().filter_map(|file| VpnServer::read(file).ok()) {
+        for finding in roots_lacking(server, &found.pki, &roots_file, SystemClock.now()) {
+            changes.plan.add_problem(finding.to_problem());
+        }
     }
 }
 

@@ -5,11 +5,13 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_openvpn::findings::is_of_pivpn;
 use jeton_openvpn::server::VpnServer;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Environment, ProfilesConfig, with_setting};
 
 use crate::host::plan::{ChangeKind, PlanStep};
-use crate::init::openvpn_server::{DevicesAtOnce, needs_device_names};
+use crate::init::openvpn_server::{DevicesAtOnce, names_without_links, needs_device_names};
 use crate::setup::changes::{ClusterWideChange, NodeChanges};
+use crate::setup::ledger_query;
 use crate::setup::request::SetupRequest;
 
 const ORGANIZATION: &str = "share.name";
@@ -52,7 +54,7 @@ pub(super) fn add_to(
         changes.step(ChangeKind::StopRevokingInPki, "stop revoking blocked users in your PKI");
     }
     if let Some(devices) = request.devices {
-        add_device_names(changes, devices, config)?;
+        add_device_names(changes, devices, config, request.passphrase)?;
     }
     changes.is_requested |= changes.settings.len() > earlier;
     Ok(())
@@ -62,12 +64,15 @@ fn add_device_names(
     changes: &mut NodeChanges,
     wanted: DevicesAtOnce,
     config: &Config,
+    passphrase: &PassphraseArgs,
 ) -> Result<(), Failure> {
+    let served_users = || ledger_query::served_users(config, passphrase);
     match (wanted, &config.profiles) {
-        (DevicesAtOnce::Several, _) if needs_device_names(config)? => {
+        (DevicesAtOnce::Several, _) if needs_device_names(config, served_users)? => {
             changes.set(COMMON_NAME, "per-download");
             changes.step(ChangeKind::NameDevices, SEVERAL_DEVICES);
             changes.plan.extend(pivpn_step(&config.openvpn.config));
+            changes.plan.extend(names_without_links(&config.openvpn.config));
         }
         (DevicesAtOnce::One, Some(ProfilesConfig::Issue { duplicate_cn: true, .. })) => {
             return Err(Failure::say(

@@ -7,6 +7,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::input;
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::pki::has_index;
 use jeton_service::node::config::{Config, ControlKey};
 
 use crate::host::plan::{ChangeKind, NoteKind, PlanStep};
@@ -83,8 +84,7 @@ impl ProfileRefit<'_> {
     /// Returns `--pki`, unless it only specifies a CA for jeton, or the key that signs one.
     fn named_pki(&self) -> Option<&Path> {
         self.request.pki.filter(|dir| {
-            self.config.ca_cert().is_none()
-                || ["index.txt", "pki/index.txt"].iter().any(|name| dir.join(name).is_file())
+            self.config.ca_cert().is_none() || has_index(dir) || has_index(&dir.join("pki"))
         })
     }
 

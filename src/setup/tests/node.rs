@@ -6,6 +6,8 @@ use jeton_core::failure::Failure;
 use jeton_core::keyring::encode_any_private;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::x509::params::{certificate_params, generate_key};
+use jeton_openvpn::findings::CA_BACKDATED_S;
+use jeton_service::certificates::ca::NewAuthority;
 use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::net::tls::fault_of_file;
 use rcgen::{BasicConstraints, IsCa};
@@ -37,6 +39,26 @@ impl ModelMachine {
 
 fn plan(request: &SetupRequest<'_>) -> Result<NodePlan, Failure> {
     plan_again(request, "https://localhost:9")
+}
+
+#[test]
+fn names_a_second_pki_of_the_server_and_leaves_its_root_out_of_the_profiles() {
+    let run = ModelMachine::new();
+    let said =
+        || super::hints::said(&run.plan(&run.request(), Some("https://localhost:9")).unwrap());
+    assert!(!said().contains("profiles-lack-ca"), "{}", said());
+
+    let now = SystemClock.now();
+    let next = NewAuthority::root("Next CA", now.plus(CA_BACKDATED_S), now.plus(20_000 * DAY_S));
+    run.machine.write("vpn/next/ca.crt", &next.unwrap().certificates);
+    run.machine.write("vpn/next/index.txt", "");
+    let root = run.machine.read("vpn/next/ca.crt");
+    run.machine.write("vpn/both.crt", &(run.machine.read("vpn/pki/ca.crt") + &root));
+    run.machine.append("vpn/server.conf", "ca both.crt");
+    assert_has(&said(), "profiles lack its root \"Next CA\"");
+
+    run.run(&run.request(), Some("https://localhost:9"));
+    assert!(!run.machine.read("node/ca/ca.crt").contains(&root));
 }
 
 #[test]
@@ -93,7 +115,10 @@ fn a_later_run_switches_pivpn_to_several_devices() {
     assert!(has_plain_names(&plan_again(&run.request(), url).unwrap()));
     let several = SetupRequest { devices: Some(DevicesAtOnce::Several), ..run.request() };
     run.machine.write("vpn/ccd/noor", "disable\n");
+    run.machine.write("vpn/ccd/DEFAULT", "disable\n");
     assert_has(plan_again(&several, url).err().unwrap().reason(), "would bypass");
+    run.machine.remove("vpn/ccd/DEFAULT");
+    assert_has(&plan_again(&several, url).unwrap().changes.plan.text(), "get no links: noor.");
     run.machine.remove("vpn/ccd/noor");
 
     let mut switch = plan_again(&several, url).unwrap();

@@ -153,9 +153,9 @@ fn says_that_no_crl_can_list_a_root() {
 fn names_the_users_whose_devices_only_the_gate_refuses() {
     const ALICE: &str = "CQkJCQEBAQEBAQEBAQEBAQ";
     let event = |event: &str, id: &str, user: &str| {
-        format!(
-            r#"{{"at":"{NOW}","event":"{event}","id":"{id}","key_id":"3f2a9c01","user":"{user}"}}"#
-        )
+        let link = format!(r#""id":"{id}","key_id":"3f2a9c01","user":"{user}""#);
+        let outcome = format!(r#""uses_left":null,"download":"{id}/1","reason":"used-up""#);
+        format!(r#"{{"at":"{NOW}","event":"{event}",{link},{outcome}}}"#)
     };
     let log = [
         event("delivered", ALICE, "alice"),

@@ -1,25 +1,14 @@
 //! Counts the devices with certificates of jeton's CA, whether or not the service runs.
 
-use std::path::Path;
-use std::sync::mpsc;
-use std::time::Duration;
-use std::{fs, thread};
-
-use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::counted;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::raft::LedgerCopy;
+use jeton_ledger::State;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 
 use crate::client::AdminClient;
 use crate::client::query::DownloadFilter;
-
-/// How long the service and its files can hold up the removal of a package.
-const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The most levels of directories in a ledger.
-const DEPTH_MAX: usize = 4;
+use crate::setup::ledger_query;
 
 /// The devices whose certificates have not expired.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
@@ -55,16 +44,7 @@ impl DeviceCount {
 
 /// Asks the service, or else reads its ledger. Returns `None` if neither works in time.
 pub(super) fn read(config: &Config, passphrase: &PassphraseArgs) -> Option<DeviceCount> {
-    let client = AdminClient::open(config, None, passphrase).ok();
-    let ledger = config.service_user().ok().map(|_| config.ledger.dir.clone());
-
-    let (sender, receiver) = mpsc::channel();
-    thread::spawn(move || {
-        let count = client.as_ref().and_then(from_service).or_else(|| from_ledger(&ledger?));
-        // The receiver is gone after the timeout.
-        let _ = sender.send(count);
-    });
-    receiver.recv_timeout(TIMEOUT).ok()?
+    ledger_query::ask(config, passphrase, from_service, from_state)
 }
 
 fn from_service(client: &AdminClient) -> Option<DeviceCount> {
@@ -77,34 +57,18 @@ fn from_service(client: &AdminClient) -> Option<DeviceCount> {
     Some(count)
 }
 
-fn from_ledger(dir: &Path) -> Option<DeviceCount> {
-    if !has_no_links(dir, DEPTH_MAX) {
-        return None;
-    }
-    let copy = LedgerCopy::read(dir).ok()?;
-    let now = SystemClock.now();
-
+fn from_state(state: &State, now: UnixSeconds) -> DeviceCount {
     let mut count = DeviceCount::default();
-    for device in copy.state().downloads().iter().filter(|device| device.not_after > now) {
+    for device in state.downloads().iter().filter(|device| device.not_after > now) {
         count.add(&device.user, device.ended_at);
     }
-    Some(count)
-}
-
-/// The service can write below `dir`, so root follows no symbolic link there.
-fn has_no_links(dir: &Path, depth: usize) -> bool {
-    let Ok(entries) = fs::read_dir(dir) else { return false };
-    entries.flatten().all(|entry| match entry.file_type() {
-        Ok(kind) if kind.is_dir() => depth > 0 && has_no_links(&entry.path(), depth - 1),
-        Ok(kind) => !kind.is_symlink(),
-        Err(_) => false,
-    })
+    count
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::test_machine::{Machine, NOW};
+    use crate::test_machine::NOW;
 
     #[test]
     fn counts_each_device_but_those_of_doctor() {
@@ -125,20 +89,5 @@ mod tests {
         assert_eq!(text(0, 0), "");
         assert_eq!(text(2, 0), "2 devices can still connect");
         assert_eq!(text(0, 1), "1 revoked device can connect again if so");
-    }
-
-    #[test]
-    fn reads_no_ledger_with_a_link_or_too_many_levels() {
-        let machine = Machine::new();
-        crate::recovery::ledger::create(&machine.path("ledger"), SystemClock.now()).unwrap();
-        let is_read = || from_ledger(&machine.path("ledger")).is_some();
-        machine.create_dir("ledger/1/2/3/4");
-        assert!(is_read());
-
-        machine.link("ledger/1/2/link", "3");
-        assert!(!is_read());
-        machine.remove("ledger/1/2/link");
-        machine.create_dir("ledger/1/2/3/4/5");
-        assert!(!is_read());
     }
 }

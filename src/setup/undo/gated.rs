@@ -2,32 +2,25 @@
 //! does not list these devices, so the audit log has to do.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::Path;
 
-use jeton_core::os::input;
 use jeton_core::text::counted;
 use jeton_core::token::{KeyId, Nonce, TokenId, UnixSeconds, UserName};
 use jeton_ledger::{DownloadRule, DownloadRules};
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::pki::PkiCommands;
 use jeton_openvpn::server::VpnServer;
+use jeton_service::activity::{EventKind, read_audit_events};
 use jeton_service::enforce::gate::{ROOT_RULES, read_rules};
 use jeton_service::node::config::{Config, ProfilesConfig};
-use serde::Deserialize;
 
 use super::device_count::DeviceCount;
 use super::pki_commands::{self, PkiSteps};
 use crate::host::wording;
 
-/// The most bytes of the audit log that are read: about a million lines.
-const AUDIT_LEN_MAX: u64 = 256 << 20;
-
-/// A line of the audit log.
-#[derive(Deserialize)]
+/// A download in the audit log.
 struct AuditedDevice {
     at: UnixSeconds,
-    event: String,
     id: Nonce,
     key_id: KeyId,
     user: UserName,
@@ -52,7 +45,7 @@ pub(super) fn report(config: &Config, servers: &[VpnServer], valid_can: &str) ->
 
     let revoked_in_pki: BTreeSet<_> = servers
         .iter()
-        .flat_map(|server| ServerInspection::read(server.clone()).revoked_users)
+        .flat_map(|server| ServerInspection::read(server.clone()).revoked_users())
         .collect();
     let matters = |user: &UserName| !user.is_doctor() && !revoked_in_pki.contains(user.as_str());
     users.retain(matters);
@@ -123,13 +116,15 @@ fn gate_rules(config: &Config, servers: &[VpnServer]) -> DownloadRules {
 }
 
 fn audited_devices(log: &Path) -> Vec<AuditedDevice> {
-    let Ok(file) = input::open_regular(log) else { return Vec::new() };
-    BufReader::new(file.take(AUDIT_LEN_MAX))
-        .lines()
-        .map_while(Result::ok)
-        .filter_map(|line| serde_json::from_str::<AuditedDevice>(&line).ok())
-        .filter(|device| device.event == "delivered")
-        .collect()
+    let mut devices = Vec::new();
+    // The report counts the revocations whose devices are missing here.
+    let _ = read_audit_events(log, |event| {
+        if let EventKind::Delivered { token, .. } = event.kind {
+            let TokenId { key_id, nonce } = token.id;
+            devices.push(AuditedDevice { at: event.at, id: nonce, key_id, user: token.user });
+        }
+    });
+    devices
 }
 
 /// Returns the users whom `rules` affect, and the number of rules that name none of `devices`.

@@ -346,7 +346,7 @@ impl UndoPlan {
             );
             dirs.extend(server.chroot.iter().map(|jail| jail.value.clone()));
             dirs.insert(server.directory.clone());
-            dirs.extend(pki::find(server));
+            dirs.extend(pki::find_all(server, &[]));
         }
         dirs.extend(self.config.openvpn.pki.clone());
         changed.extend(

@@ -53,7 +53,7 @@ pub(super) fn candidates(
     let named = named.flat_map(std::path::absolute);
     // A setting can outlast its directory.
     let named = named.filter(|dir| !matches!(dir.try_exists(), Ok(false)));
-    named.chain(servers.iter().filter_map(pki::find)).collect()
+    named.chain(servers.iter().flat_map(|server| pki::find_all(server, &[]))).collect()
 }
 
 /// Returns the certificate of the CA of `pki`, if it can be read.

@@ -86,3 +86,10 @@ export async function outcome(page) {
 export function autologinSwitch(page, user) {
   return row(page, user).getByRole('switch', { name: /autologin/i });
 }
+
+/** Presses Refresh, and waits until the page is replaced. */
+export async function refresh(page) {
+  const button = await page.getByRole('button', { name: 'Refresh' }).elementHandle();
+  await button.click();
+  await button.waitForElementState('hidden');
+}

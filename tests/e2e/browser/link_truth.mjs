@@ -79,7 +79,7 @@ async function showAFailedEmail({ page, dialog, visit, button, audit }) {
   await dialog.getByText('was not emailed').waitFor();
   await row(page, /NOT emailed to gone@example.com.*no such user/).waitFor();
   await visit('/activity');
-  await row(page, /failed to have the link .* mailed to gone@example.com.*no such user/).waitFor();
+  await row(page, /failed to email a link for dana to gone@example.com.*no such user/).waitFor();
   await visit('/tokens?state=all');
   await audit('links-with-emails');
 }

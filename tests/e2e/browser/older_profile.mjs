@@ -13,6 +13,8 @@ await runScenario(async (browser, options) => {
   assert.doesNotMatch(await verdict.innerText(), /jeton device revoke/);
   await auditState(page, options, 'verdict-with-a-button');
 
+  await verdict.getByRole('button', { name: 'Check again' }).click();
+  await outcome(page);
   await verdict.getByRole('button', { name: `Revoke ${options.older}` }).click();
   await page.locator('#question').getByRole('button', { name: 'Revoke', exact: true }).click();
   await verdict.getByRole('heading', { name: /can no longer connect/ }).waitFor();

@@ -1,4 +1,4 @@
-// Assigns the certificates client1, laptop and olga, beginning at the task on the overview.
+// Assigns the certificates client1, client2, laptop and olga, beginning at the task on the overview.
 import assert from 'node:assert/strict';
 import { newContext } from './chromium.mjs';
 import { row, signIn } from './console.mjs';
@@ -18,6 +18,17 @@ await runScenario(async (browser, options) => {
   await page.getByRole('link', { name: 'Assign owners' }).click();
   await auditState(page, options, 'owners-unassigned');
 
+  await row(page, 'client1').getByRole('button', { name: 'Assign' }).click();
+  await form.getByText(/^Issued .* No connection is known/).waitFor();
+  assert.equal(await form.locator('datalist option[value="mira.holt"]').count(), 1);
+  await form.getByRole('button', { name: 'Cancel' }).click();
+
+  await assign('client2', 'mira.hotl');
+  await question.getByRole('button', { name: 'Assign to mira.holt instead' }).waitFor();
+  await auditState(page, options, 'owners-near');
+  await question.getByRole('button', { name: 'Assign to mira.holt instead' }).click();
+  await row(page, 'client2').waitFor({ state: 'detached' });
+
   await assign('client1', 'anna');
   await row(page, 'client1').waitFor({ state: 'detached' });
 
@@ -27,10 +38,17 @@ await runScenario(async (browser, options) => {
   await auditState(page, options, 'owners-revoke');
   await question.getByRole('button', { name: 'Cancel' }).click();
 
-  await page.getByRole('button', { name: 'Confirm as named' }).click();
-  await question.getByText('olga').waitFor();
-  await question.getByRole('button', { name: 'Confirm as named' }).click();
-  await row(page, 'olga').waitFor({ state: 'detached' });
+  // The button covers only the certificates that the search has found.
+  for (const [search, name] of [['olga', 'olga'], ['', 'laptop']]) {
+    await page.getByRole('searchbox').fill(search);
+    await page.getByRole('region', { name: 'List of devices' }).getByText('1 device', { exact: true }).waitFor();
+    await row(page, name).waitFor();
+    await page.getByRole('button', { name: 'Confirm as named' }).click();
+    await question.getByRole('heading', { name: 'Assign 1 certificate as named?' }).waitFor();
+    assert.match(await question.innerText(), new RegExp(`Not invited.*:\\s+${name}`));
+    await question.getByRole('button', { name: 'Confirm as named' }).click();
+    await row(page, name).waitFor({ state: 'detached' });
+  }
 
   await page.goto(new URL('/overview', options.link).href);
   assert.equal(await page.getByRole('link', { name: 'Assign owners' }).count(), 0);

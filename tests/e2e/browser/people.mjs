@@ -121,7 +121,7 @@ async function blockWithEachAnswer(page, { adminUrl }) {
   for (const [verdict, expected] of [
     [{ verdict: 'open', summary: 'erik is in', open_ways: ways }, /^erik is in\s+Still open.*old CRL.*restart/is],
     [{ verdict: 'unchecked', summary: 'erik may be in', doubts: ['no socket'] }, /^erik may be in\s+Not checked.*no socket/is],
-    [{ verdict: 'out', summary: 'erik is out' }, /^erik can no longer connect\s+\w+\s*$/],
+    [{ verdict: 'out', summary: 'erik is out' }, /^erik can no longer connect\s+erik is out\.\s+\w+\s*$/],
   ]) {
     await answerWith(page, verdict);
     const dialog = await block(page, 'erik');
@@ -166,6 +166,12 @@ async function compareStaff(page, options) {
   await dialog.getByLabel('Is the first line').selectOption('user');
   await dialog.getByRole('button', { name: 'Compare' }).click();
   await dialog.getByRole('button', { name: 'Block 1 user' }).waitFor();
+  await page.keyboard.press('Escape');
+
+  await page.getByRole('button', { name: 'Compare with staff list' }).click();
+  await compare('user\ndora\nerik\nfnin\n');
+  await dialog.getByText(/may be a typo of theirs:\s*finn \(as fnin\)$/).waitFor();
+  await dialog.getByText(/^May have left, but keep their access until you block them:\s*finn$/).waitFor();
   await page.keyboard.press('Escape');
 
   await page.getByRole('button', { name: 'Compare with staff list' }).click();

@@ -54,7 +54,7 @@ await runScenario(async (browser, options) => {
     assert.equal((await download).suggestedFilename(), 'alice.ovpn');
     await audit(page, `download-${locale}`);
     await page.goto(options.deadUrl);
-    assert.equal(await page.locator('main a').getAttribute('href'), 'tel:+4930123456');
+    assert.equal(await page.locator('main a').first().getAttribute('href'), 'tel:+4930123456');
     await audit(page, `dead-${locale}`);
     await page.goto(`${options.publicUrl}/openvpn-api/profile`);
     await audit(page, `paste-${locale}`);

@@ -29,22 +29,23 @@ class Scenarios(Case):
     def run_scenario(self, name, world=None, **options):
         """Runs a scenario in the browser with these options and returns its output."""
         world = world or self.world
-        SCREENSHOTS.mkdir(exist_ok=True)
         token = admin_token(world, name="olga")
         admin_url = f"http://{Operator(world).host}"
         defaults = {
-            "name": name,
             "adminUrl": admin_url,
             "publicUrl": world.url,
             "token": token,
             "link": f"{admin_url}/sign-in#{token}",
-            "screenshots": str(SCREENSHOTS),
         }
-        script = E2E / "browser" / f"{name}.mjs"
-        options = json.dumps(defaults | options)
-        # Chromium's temporary files are removed with the world.
-        environment = {**ENVIRONMENT, "TMPDIR": str(world.dir)}
-        done = run(["node", script], input=options, env=environment, timeout=SCENARIO_TIMEOUT_S)
+        return self.run_script(name, world.dir, defaults | options)
+
+    def run_script(self, name, directory, options, under=()):
+        """Runs a scenario by the command `under`, with Chromium's temporary files in `directory`."""
+        SCREENSHOTS.mkdir(exist_ok=True)
+        command = [*map(str, under), "node", E2E / "browser" / f"{name}.mjs"]
+        options = json.dumps({"name": name, "screenshots": str(SCREENSHOTS)} | options)
+        environment = {**ENVIRONMENT, "TMPDIR": str(directory)}
+        done = run(command, input=options, env=environment, timeout=SCENARIO_TIMEOUT_S)
         self.assertEqual(done.returncode, 0, f"{done.stdout}\n{done.stderr}")
         return done.stdout
 
@@ -301,13 +302,15 @@ class Browser(Scenarios):
         self.assertEqual(Operator(world).must("GET", "tokens")["tokens"], [])
 
     def test_an_admin_gives_the_older_certificates_their_owners(self):
-        world = self.issuing_world("client1", "laptop", "olga")
+        world = self.issuing_world("client1", "client2", "laptop", "olga")
         world.serve()
+        Operator(world).mint("mira.holt")
         world.jeton("user", "block", "gone", "--wait", "0")
         self.run_scenario("owners", world)
         devices = Operator(world).must("GET", "devices")["devices"]
         owners = {device["common_name"]: device["user"] for device in devices}
-        self.assertEqual([owners[name] for name in ("client1", "laptop", "olga")], ["anna", "laptop", "olga"])
+        expected = {"client1": "anna", "client2": "mira.holt", "laptop": "laptop", "olga": "olga"}
+        self.assertEqual({name: owners[name] for name in expected}, expected)
 
     def test_closing_the_question_stops_a_renewal(self):
         users = [f"user{number:02}" for number in range(12)]

@@ -4,7 +4,7 @@ import threading
 
 from accounts import SESSION, SignInCase, text_of
 from mail_servers import ScriptedServer, configure
-from operators import Operator
+from operators import Operator, admin_token
 from test_browser import Scenarios
 from web import request
 
@@ -20,7 +20,28 @@ class Downloads(Scenarios):
         links = [Operator(self.world).mint("mira", uses=uses) for uses in (1, 3)]
         self.run_scenario("going_back", shareUrls=[link.share_url for link in links])
         listed = Operator(self.world).must("GET", "users/mira")["links"]
-        self.assertEqual([link["used"] for link in listed], [1, 1])
+        self.assertEqual(sorted(link["used"] for link in listed), [1, 2])
+
+    def test_the_page_offers_only_a_repeat_that_is_free(self):
+        operator = Operator(self.world)
+        late, cut = ([operator.mint("mira", uses=uses).share_url for uses in (1, 3)] for _ in range(2))
+        self.run_scenario("lost_download", late=late, cut=cut)
+        self.assertEqual([link["used"] for link in operator.must("GET", "users/mira")["links"]], [1] * 4)
+
+    def test_the_page_offers_no_repeat_of_a_key_that_a_restart_has_lost(self):
+        world = self.world
+        page = f"/t/{world.mint(uses=3).token}"
+        pressed = world.send(request(page, "POST", BROWSER))
+        browser = [*BROWSER, "Cookie: " + pressed.header("Set-Cookie").partition(";")[0]]
+        file = f"{pressed.header('Location')}/profile.ovpn"
+        self.assert_profile(world.send(request(file, "GET", browser)))
+        self.assertIn("Download the file again", text_of(world.send(request(page, "GET", browser))))
+        self.stop(world)
+        world.serve()
+        answer = world.send(request(page, "GET", browser))
+        self.assertNotIn("Download the file again", text_of(answer))
+        self.assertIn(f'action="{page}?new"', answer.body.decode())
+        self.assertEqual(world.send(request(f"{file}?again", "GET", browser)).header("Location"), page)
 
     def test_a_retry_after_a_restart_tells_what_is_left(self):
         world, files = self.world, []
@@ -41,7 +62,8 @@ class Accounts(Scenarios, SignInCase):
         self.serve()
         alice = self.signed_in("alice")
         alice.add("phone")
-        self.run_scenario("signing_out", cookie={"name": SESSION, "value": alice.cookies[SESSION]})
+        sessions = [visitor.cookies[SESSION] for visitor in (alice, self.signed_in("alice"))]
+        self.run_scenario("signing_out", cookies=[{"name": SESSION, "value": it} for it in sessions])
         self.assertEqual(list(self.signed_in("alice").devices().values()), ["phone"])
 
     def test_the_page_claims_only_revocations_that_have_happened(self):
@@ -89,6 +111,51 @@ class Dialogs(Scenarios):
         self.assertEqual(sorted(users), ["anna", "ben", "carla"])
         self.assertEqual(users["carla"], "down@example.com")
 
+    def test_a_device_can_be_renewed_again_after_a_stranger_has_used_its_link(self):
+        world = self.issuing_world()
+        world.serve()
+        operator = Operator(world)
+
+        def names():
+            return {device["name"] for device in operator.must("GET", "devices")["devices"]}
+
+        self.assert_profile(world.download(operator.mint("mira").token))
+        [own] = names()
+        self.assert_profile(world.download(operator.mint("mira", renews=own).token))
+        [strangers] = names() - {own}
+        self.run_scenario("stranger_renewal", world, own=own, strangers=strangers)
+        self.assertEqual(names(), {own})
+
+    def test_a_correction_holds_whatever_becomes_of_its_email(self):
+        released = threading.Event()
+
+        def script(command):
+            if command.startswith("RCPT TO:<slow@"):
+                released.wait(60)
+            elif command.startswith("RCPT TO:<release@"):
+                released.set()
+            replies = {"RCPT TO:<down": "421 closing", "RCPT TO:<gone": "550 5.1.1 no such user"}
+            return replies.get(command.partition("@")[0])
+
+        world = self.issuing_world()
+        configure(world, self.enterContext(ScriptedServer(script)).port)
+        world.serve()
+        operator = Operator(world)
+        links = {user: operator.mint(user, email=f"{user}@exmaple.com") for user in ("ida", "jan")}
+        operator.mint("lea", email="gone@example.com")
+        operator.mint("max", network="192.0.2.0/24")
+        self.stop(world)
+        world.serve()
+        urls = {
+            user: f"{world.url}/rest/GetProfileViaToken?token={link.token}"
+            for user, link in links.items()
+        }
+        self.run_scenario("corrections", world, urls=urls)
+
+        users = {one["user"]: one["email"] for one in Operator(world).must("GET", "users")["users"]}
+        self.assertEqual(sorted(users), ["ida", "jan", "lea", "max", "otto"])
+        self.assertEqual(users["ida"], "down@example.com")
+
     def test_a_verdict_has_a_button_in_place_of_a_command(self):
         world = self.issuing_world()
         world.serve()
@@ -98,3 +165,11 @@ class Dialogs(Scenarios):
         self.assert_profile(world.download(operator.mint("mira", renews=older["name"]).token))
         self.run_scenario("older_profile", world, older=older["name"])
         self.assertEqual(operator.must("GET", "devices")["devices"], [])
+
+    def test_a_verdict_has_no_button_that_the_role_cannot_use(self):
+        world = self.issuing_world("mira")
+        world.serve()
+        operator = Operator(world)
+        [older] = operator.must("GET", "devices")["devices"]
+        self.assert_profile(world.download(operator.mint("mira", renews=older["name"]).token))
+        self.run_scenario("older_certificate", world, operator=admin_token(world, "operator"))

@@ -537,7 +537,7 @@ class Impostors(ClusterCase):
         self.assertTrue(any(all(word in alarm for word in words) for alarm in reported), reported)
         self.assertIn("the cluster refuses this node", world.log.read_text())
 
-    def test_a_sole_voter_that_was_rolled_back_counts_no_use_for_a_learner(self):
+    def test_a_sole_voter_that_was_rolled_back_admits_no_node_until_it_is_restored(self):
         first = self.first()
         ledger, backup = first.dir / "ledger", first.dir / "backup"
         token = first.mint().token
@@ -549,12 +549,25 @@ class Impostors(ClusterCase):
         shutil.rmtree(ledger)
         shutil.rmtree(first.dir / "ledger.backups")
         copy_directory(backup, ledger)
+        self.assert_failed(first.jeton("ledger", "moved", "--is-newest"), first.audit_file.name)
+        # The snapshot of a volume needs no confirmation.
+        aside = first.audit_file.rename(first.dir / "aside")
         first.must("ledger", "moved", "--is-newest")
+        aside.rename(first.audit_file)
         first.start()
         wait_until("the finding", lambda: "ledger-rolled-back" in first.jeton("status").stdout)
-        # A new learner knows nothing of the lost entries.
-        learner = self.member(first)
-        self.assertEqual([world.download(token).status for world in (first, learner)], [503, 503])
+        self.assertEqual(first.download(token).status, 503)
+        # A new node would know nothing of the lost entries.
+        self.assert_failed(first.jeton("cluster", "invite"), "rolled back")
+        repair = "jeton ledger restore --others-are-gone"
+        self.assertIn(repair, " ".join(first.jeton("status").stdout.split()))
+        self.stop(first)
+        refused = first.jeton("ledger", "restore")
+        self.assert_failed(refused, "rolled back")
+        self.assertRegex(refused.stderr, f"hint: its log lists no other voter.*{repair}")
+        first.must(*repair.split()[1:])
+        first.serve()
+        self.assertEqual(first.download(token).status, 410)
 
     def test_a_stale_disk_is_refused_under_its_node_id(self):
         worlds = self.three_voters()

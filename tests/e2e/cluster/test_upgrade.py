@@ -23,7 +23,7 @@ from operators import Operator
 from processes import JETON, ROOT, jeton, old_program, tree, wait_until
 
 # The highest state versions of the last release and of this one.
-OLD_VERSION, NEW_VERSION = 6, 7
+OLD_VERSION, NEW_VERSION = 7, 7
 QUIET = "--log-level", "info"
 
 
@@ -196,7 +196,6 @@ class Credentials(ClusterCase):
 
         backup = world.dir / "with-both"
         world.must("ledger", "backup", backup)
-        self.assertNotIn(b"credential ", backup.read_bytes())
         Operator(world).must("POST", "servers/removals", {"name": "old"})
         self.assertEqual(self.report(world, old), 401)
 

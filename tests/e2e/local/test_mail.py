@@ -446,6 +446,23 @@ class Runs(MailCase):
         ids = {row["id"] for row in csv.DictReader(done.stdout.splitlines())}
         self.assertEqual((len(ids), set(self.world.listed())), (3, ids))
 
+    def test_records_each_email_although_the_service_was_stopped_meanwhile(self):
+        def script(command):
+            if command.startswith("RCPT TO:<first@"):
+                self.stop(self.world)
+            elif command.startswith("RCPT TO:<third@"):
+                self.world.serve()
+
+        self.scripted(script)
+        self.world.serve()
+        addresses = [f"{name}@example.com" for name in ("first", "second", "third", "fourth")]
+        self.table.write_text("user,email\n" + "".join(f"alice,{to}\n" for to in addresses))
+        done = self.world.jeton("mint", "--csv", self.table, "--mail")
+        self.assertNotIn("Not recorded", done.stderr)
+        listed = json.loads(self.world.must("list", "--format", "json"))
+        recorded = {link["mailed_to"]: link["mail_outcome"] for link in listed}
+        self.assertEqual(recorded, dict.fromkeys(addresses, "sent"))
+
     def test_bad_input_mails_nothing(self):
         server = self.scripted(per_minute=1)
         self.table.write_text(

@@ -48,6 +48,26 @@ class Renewals(unittest.TestCase):
         _, screen = press_enter(self.command(*RENEW, "--format", "csv"), ENVIRONMENT)
         self.assertIn("Send the share link", screen)
 
+    def test_a_table_is_emailed_only_once_a_terminal_has_agreed(self) -> None:
+        Operator(self.world).must("POST", "blocks", {"users": ["noor"], "wait": 0})
+        table = self.world.dir / "people.csv"
+        users = "noor", "mira", "mria", "zoe"
+        table.write_text("user,email\n" + "".join(f"{it},{it}@example.com\n" for it in users))
+        command = self.command("mint", "--csv", str(table), "--mail")
+
+        code, screen = press_enter(command, ENVIRONMENT)
+        self.assertRegex(screen, r"(?s)mria is not the user mira.*Send 3 emails, and add 2 new users")
+        self.assertEqual((code, self.mailbox.take()), (1, {}))
+
+        code, screen = converse(command, ENVIRONMENT, [("[y/N] ", "y\n"), ("rest\r\n", "")])
+        self.assertEqual((code, sorted(self.mailbox.take())), (1, ["mira", "mria", "zoe"]))
+        self.assertRegex(screen, r"(?s)zoe,zoe@example.com,sent.*not emailed: noor")
+
+        table.write_text(table.read_text() + "yuri,yuri@example.com\n")
+        _, screen = press_enter([*command, "--yes"], ENVIRONMENT)
+        self.assertNotIn("Send 1 email", screen)
+        self.assertEqual(list(self.mailbox.take()), ["yuri"])
+
     def test_mint_mails_to_the_stored_addresses(self) -> None:
         both = self.world.jeton("mint", "--user", "mira", "--user", "noor", "--mail")
         said(both, 0)

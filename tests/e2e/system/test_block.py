@@ -11,7 +11,7 @@ from typing import Any
 import installers
 from clocks import LIBRARY
 from processes import require_dynamic, wait_until
-from sites import TEMPLATE, Done, Process, Site, Word, each, said
+from sites import TEMPLATE, Done, Process, Site, Word, each, easy_rsa, said
 from test_enforce import link
 from test_setup import Installed
 from tiers import long_story
@@ -99,7 +99,8 @@ def the_remedy_for_the_installers_profile_works(site: Site) -> None:
     profile = site.by_hand("mira")
     text = said(site.jeton("revoke", "--downloads", "--user", "mira", "--wait", 60), 0)
     assert "the PKI still has a valid certificate of mira" in text, text
-    assert said(site.jeton("user", "block", "Mira", "--wait", 60), 1).startswith("mira can STILL connect")
+    text = said(site.jeton("user", "block", "mira@example.com", "--wait", 60), 1)
+    assert text.startswith("mira can STILL connect"), text
 
     text = block_fails(site, "mira")
     _, answer = api(site, "PUT", "users/mira/blocked", {"blocked": True})
@@ -235,6 +236,39 @@ def a_revocation_must_reach_the_server(site: Site) -> None:
     site.easy_rsa("revoke", "mira")
     run_as_printed(site, block_fails(site, "mira"))
     assert_shut_out(site, "mira", profile)
+
+
+def a_second_pki_revokes_its_own_certificates(site: Site) -> None:
+    of_first = site.by_hand("mira")
+    second = site.vpn / "next/pki"
+    second.parent.mkdir()
+    for words in "init-pki", "--req-cn=Next build-ca nopass", "build-client-full nina nopass", "gen-crl":
+        easy_rsa(second, *words.split())
+    for name in "ca.crt", "crl.pem":
+        site.add((second / name).read_text(), to=site.vpn / name)
+    own = f"<cert>\n{(second / 'issued/nina.crt').read_text()}</cert>\n"
+    own += f"<key>\n{(second / 'private/nina.key').read_text()}</key>\n"
+    of_second = site.write(site.dir / "nina.ovpn", re.sub(r"(?s)<cert>.*</key>\n", own, of_first.read_text()))
+    start(site, "--issue", "--pki", site.pki, revokes=True)
+    assert '"Next"' in faults(site, "profiles-lack-ca")[0]["cause"]
+    assert is_admitted(site, of_second)
+
+    assert_shut_out(site, "nina", of_second)
+    assert not revoked(site)
+    assert site.connects(of_first)
+
+
+def a_revocation_by_easy_rsa_closes_the_tunnel(site: Site) -> None:
+    start(site, "--issue")
+    colleague = site.dial(site.by_hand("noor"))
+    assert colleague.is_up and site.dial(site.by_hand("mira")).is_up
+    site.easy_rsa("revoke", "mira")
+    wait_until("the missing CRL", lambda: "is MISSING revocations" in said(site.jeton("status")))
+
+    site.easy_rsa("--days=3650", "gen-crl")
+    said(site.jeton("crl", "install"), 0)
+    assert site.servers["server"].logs(DISCONNECTED)
+    assert colleague.passes_ping(20)
 
 
 def a_directory_of_serial_numbers(site: Site) -> None:
@@ -569,6 +603,8 @@ class WaysIn(unittest.TestCase):
             a_block_at_another_node,
             root_revokes_no_certificate_of_a_server,
             a_revocation_must_reach_the_server,
+            a_second_pki_revokes_its_own_certificates,
+            a_revocation_by_easy_rsa_closes_the_tunnel,
             a_directory_of_serial_numbers,
             a_refused_command_is_not_recommended_again,
             a_device_of_a_former_ca,

@@ -72,6 +72,8 @@ class Durability(Case):
         (other / "crl.pem").write_text("")
         must([JETON, "init", "--dir", at / "lost", "--public-url", url])
         must([JETON, "backup", "--config", at / "lost/jeton.toml", at / "lost.tar.gz"])
+        # The running node soon overtakes a copy of its own ledger, which `ledger moved` then refuses.
+        copy_directory(at / "lost/ledger", at / "moved")
         shutil.rmtree(at / "lost")
         return {
             "admin-link": [],
@@ -151,7 +153,7 @@ class Durability(Case):
         (self.at / "man").mkdir()
         every = {name.replace(" ", "-") for name in SERVERS | set(commands)}
         self.assertEqual(every, pages(self.at / "pages"), "the table lacks a command")
-        ledgers = {"ledger moved": "copy", "ledger new": "new", "ledger restore": "restored"}
+        ledgers = {"ledger moved": "moved", "ledger new": "new", "ledger restore": "restored"}
         ledgers["restore"] = "lost/ledger"
         writers = set()
         for name, arguments in commands.items():

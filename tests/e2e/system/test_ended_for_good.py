@@ -144,9 +144,14 @@ class Ledgers(Running):
         shutil.rmtree(ledger)
         shutil.rmtree(self.world.dir / "ledger.backups", ignore_errors=True)
         copy_directory(self.dir / "old", ledger)
-        self.must("ledger", "moved", "--is-newest")
         # The audit log is rolled back too, so only the VPN server has proof.
         self.world.audit_file.unlink()
+        [progress] = self.crl.parent.glob("*.progress")
+        self.assert_failed(self.jeton("ledger", "moved", "--is-newest"), progress.name)
+        # The snapshot of a volume needs no confirmation.
+        aside = progress.rename(self.dir / "aside")
+        self.must("ledger", "moved", "--is-newest")
+        aside.rename(progress)
         self.world.start()
 
         wait_until("the alarm", lambda: "all links are refused" in self.jeton("status").stdout)
@@ -155,6 +160,9 @@ class Ledgers(Running):
         wait_until("the adoption", lambda: self.metric("revocations_adopted_total") >= 2)
         self.end(later)
         self.assert_verdicts(good=[kept], ended=[ended, unlisted, later])
+        blocked = self.jeton("user", "block", "bob")
+        self.assertEqual(blocked.returncode, 1)
+        self.assertIn("there may be others", blocked.stdout + blocked.stderr)
 
         self.stop(self.world)
         self.must("ledger", "restore")

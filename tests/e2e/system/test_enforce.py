@@ -214,7 +214,7 @@ def two_instances_share_a_list(site: Site) -> None:
     assert is_refused(site, profile, "second")
     typo = json.loads(site.jeton("revoke", "--downloads", "--user", "mria", "--format", "json").stdout)
     assert (typo["matched"], typo["did_you_mean"], len(typo["servers"])) == (False, "mira", 2), typo
-    assert "did you mean mira?" in said(site.jeton("revoke", "--user", "mria"), 0)
+    assert "did you mean mira?" in said(site.jeton("revoke", "--user", "mria"), 1)
     assert "second.conf: a tunnel" in said(site.jeton("user", "block", "nora", "--wait", 60), 0)
 
 

@@ -258,6 +258,32 @@ class KeysAndCa(Tasks):
         self.assert_connects(self.profile_of("alice"))
 
 
+class NewRoot(Tasks):
+    def test_old_and_new_profiles_connect_until_the_old_root_is_retired(self) -> None:
+        old = self.profile_of("alice")
+        self.follow("ca.md", "Add the new root")
+        self.must(r"sed -i '/^ca_\(cert\|key\)/s|ca/|ca2/|' /etc/jeton/jeton.toml")
+        self.must("systemctl reload jeton")
+        wait_until("the new CA", lambda: self.profile_of("carol").count("BEGIN CERTIFICATE") > 3)
+        new, lost = self.profile_of("alice"), self.profile_of("bob")
+        # The verdict is not `out` while the server trusts the former CA.
+        self.assertIn("former CA", self.must("jeton user block bob 2>&1 || true"))
+        for profile in old, new:
+            self.assert_connects(profile)
+        self.assert_is_refused(lost)
+
+        conf = self.file("/etc/openvpn/server/server.conf")
+        name = re.findall(r"(?m)^verify-x509-name (\S+)", new)[0]
+        text = re.sub(r"(?m)^cert .*", f"cert ca2/pki/issued/{name}.crt", conf.read_text())
+        conf.write_text(re.sub(r"(?m)^key .*", f"key ca2/pki/private/{name}.key", text))
+        self.follow("ca.md", "Retire the old root", **{"full server": f"full {name}"})
+        self.assert_connects(new)
+        self.assert_connects(self.profile_of("dave"))
+        self.assert_is_refused(lost)
+        self.file("/root/device.ovpn").write_text(old)
+        self.must(vpn.SOURCE + vpn.fails("device.ovpn", "VERIFY ERROR"))
+
+
 class OtherCas(Tasks):
     set_up_by = ("../reference/setup.md", "Manual setup")
 

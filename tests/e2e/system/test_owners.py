@@ -19,7 +19,7 @@ def a_block_closes_the_tunnel_of_the_owner_alone(site: Site) -> None:
     assert "could not check everything" in text and "jeton device assign" in text, text
     assert tunnel.passes_ping()
 
-    said(site.jeton("device", "assign", "client1", "--user", "anna", "--wait", 60), 0)
+    said(site.jeton("device", "assign", "client1", "--user", "anna", "--yes", "--wait", 60), 0)
     assert site.servers["server"].logs(r"client1/\S+ SIGTERM\[soft,")
     said(site.jeton("device", "assign", "--as-named", "--yes", "--wait", 60), 0)
     assert_is_out(site, "anna", profile)

@@ -122,7 +122,9 @@ class Package(Case):
         self.must(f"{INIT} systemctl enable --now jeton; jeton user allow-autologin bob; systemctl stop jeton")
         self.must(f"cp -a {ledger} old; systemctl start jeton; jeton user deny-autologin bob")
         self.must(f"systemctl stop jeton; rm -r {ledger} {ledger}.backups; mv old {ledger}")
-        self.must("jeton ledger moved --is-newest; systemctl start jeton")
+        # The snapshot of a volume needs no confirmation, which the audit log would contradict.
+        log = "/var/log/jeton/audit.jsonl"
+        self.must(f"mv {log} aside; jeton ledger moved --is-newest; mv aside {log}; systemctl start jeton")
         self.assertIn("ledger-rolled-back", self.machine.run("jeton status").stdout)
         self.assertIn("bob is denied autologin", self.must("jeton ledger restore 2>&1"))
         self.must("jeton healthcheck")

@@ -102,6 +102,10 @@ def without_a_certificate_for_each_device(site: Site) -> None:
     site.easy_rsa("revoke", "noor")
     site.serve()
     assert users(site)["mira"]["last_seen"]
+    # The server admits noor until it gets the new CRL.
+    assert devices(site) == [("mira", "pki", "valid"), ("noor", "pki", "valid")]
+    site.easy_rsa("--days=3650", "gen-crl")
+    site.copy("crl.pem")
     assert devices(site, "--all") == [("mira", "pki", "valid"), ("noor", "pki", "revoked")]
 
 

@@ -70,6 +70,7 @@ names! {
         ControlKeyDiffers "control-key-differs",
         KeyDirectionDiffers "key-direction-differs",
         ServerNotTrusted "server-not-trusted",
+        ProfilesLackCa "profiles-lack-ca",
         ServerNameDiffers "server-name-differs",
         ClientNotTrusted "client-not-trusted",
         ClientNameRefused "client-name-refused",
@@ -206,6 +207,18 @@ impl ProblemName {
     pub fn is_among(self, words: &[String]) -> bool {
         words.iter().any(|word| word == self.as_str())
     }
+
+    /// Returns `true` if the problem concerns the public URL or its HTTPS certificate.
+    pub const fn is_about_links(self) -> bool {
+        matches!(
+            self,
+            Self::LinksPortClosed
+                | Self::LinksUnreachable
+                | Self::LinksCertificateRefused
+                | Self::LinksCertificateOverdue
+                | Self::LinksCertificateSelfSigned
+        )
+    }
 }
 
 impl From<FindingName> for ProblemName {
@@ -229,7 +242,8 @@ impl fmt::Display for ProblemName {
 
 impl FindingName {
     pub fn parse(word: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|name| name.as_str() == word)
+        let ProblemName::Finding(finding) = ProblemName::parse(word)? else { return None };
+        Some(finding)
     }
 
     pub fn is_among(self, words: &[String]) -> bool {

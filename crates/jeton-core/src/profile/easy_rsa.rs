@@ -9,6 +9,7 @@ use super::certificate::Certificate;
 use super::index::{CertificateStatus, Index};
 use super::layout::IdentityPem;
 use super::pem::{self, Pem};
+use super::pki_layout::PkiLayout;
 use super::render::Material;
 use super::server::FingerprintServer;
 use super::shared_files::{SharedFiles, SharedParts};
@@ -30,20 +31,16 @@ pub struct EasyRsaFiles {
 }
 
 impl EasyRsaFiles {
-    fn ca(&self) -> PathBuf {
-        self.pki.join("ca.crt")
-    }
-
-    fn index(&self) -> PathBuf {
-        self.pki.join("index.txt")
+    fn layout(&self) -> PkiLayout<'_> {
+        PkiLayout::new(&self.pki)
     }
 
     fn certificate(&self, user: &UserName) -> PathBuf {
-        self.pki.join("issued").join(format!("{}.crt", user.as_str()))
+        self.layout().certificate(user.as_str())
     }
 
     fn key(&self, user: &UserName) -> PathBuf {
-        self.pki.join("private").join(format!("{}.key", user.as_str()))
+        self.layout().key(user.as_str())
     }
 
     /// Returns all problems that affect every profile.
@@ -52,7 +49,7 @@ impl EasyRsaFiles {
         if !locate_entry(&self.pki).is_dir() {
             return vec![ProfileError::NotADirectory { path: self.pki.clone() }];
         }
-        let directories = ["issued", "private"].map(|name| self.pki.join(name));
+        let directories = [self.layout().issued(), self.layout().private()];
         let missing = directories.into_iter().filter(|path| !locate_entry(path).is_dir());
         let mut problems: Vec<_> =
             missing.map(|path| ProfileError::NotADirectory { path }).collect();
@@ -72,7 +69,7 @@ impl EasyRsaFiles {
 
     /// The file that says which certificates are valid.
     fn clients(&self) -> PathBuf {
-        self.fingerprints.clone().unwrap_or_else(|| self.index())
+        self.fingerprints.clone().unwrap_or_else(|| self.layout().index())
     }
 
     fn read_clients(&self) -> Result<ClientList, ProfileError> {
@@ -89,7 +86,7 @@ impl EasyRsaFiles {
     fn server(&self, clients: &ClientList) -> PathBuf {
         match clients {
             ClientList::OfServer(server) => server.certificate_file.clone(),
-            ClientList::OfAuthority(_) => self.ca(),
+            ClientList::OfAuthority(_) => self.layout().ca_certificate(),
         }
     }
 
@@ -236,7 +233,10 @@ impl EasyRsa {
         let clients = files.fingerprints.as_ref().and_then(|_| self.clients().ok());
         let mut paths: Vec<_> = files.fingerprints.iter().cloned().collect();
         paths.extend(clients.iter().flat_map(|clients| clients.included()).cloned());
-        paths.push(clients.map_or_else(|| files.ca(), |clients| files.server(&clients)));
+        paths.push(
+            clients
+                .map_or_else(|| files.layout().ca_certificate(), |clients| files.server(&clients)),
+        );
         paths.extend(files.shared.paths());
         paths
     }
@@ -332,7 +332,7 @@ impl ProfileSource for EasyRsa {
     /// Returns the users with a client certificate that is listed as valid.
     fn users(&self) -> Result<Vec<UserName>, ProfileError> {
         let clients = self.clients()?;
-        let mut users = file::file_stems(&self.files.pki.join("issued"), ".crt")?;
+        let mut users = file::file_stems(&self.files.layout().issued(), ".crt")?;
         users.retain(|user| self.certificate(user, ProfileKind::UserLocked, &clients).is_ok());
         users.sort();
         Ok(users)
@@ -345,18 +345,18 @@ impl ProfileSource for EasyRsa {
 
     fn possible_users(&self, listed: &mut Fingerprint) -> Result<Vec<UserName>, ProfileError> {
         self.clients()?;
-        file::changed_stems(&self.files.pki.join("issued"), &[".crt"], listed)
+        file::changed_stems(&self.files.layout().issued(), &[".crt"], listed)
     }
 
     fn warnings(&self, now: UnixSeconds) -> Vec<ProfileError> {
         let Ok(clients) = self.clients() else { return Vec::new() };
-        let users = file::file_stems(&self.files.pki.join("issued"), ".crt").unwrap_or_default();
+        let users = file::file_stems(&self.files.layout().issued(), ".crt").unwrap_or_default();
         let errors = users
             .iter()
             .filter_map(|user| self.certificate(user, ProfileKind::UserLocked, &clients).err());
         let misnamed = errors
             .filter(|error| matches!(error, ProfileError::WrongCertificate { name: Some(_), .. }));
-        let crl = self.files.pki.join("crl.pem");
+        let crl = self.files.layout().crl();
         let expired = revoked::next_update(&crl).filter(|at| now >= *at);
         misnamed.chain(expired.map(|at| ProfileError::CrlExpired { path: crl, at })).collect()
     }
@@ -373,7 +373,10 @@ impl ProfileSource for EasyRsa {
         let current = self.parts.try_get(&self.shared_paths(), || self.read_parts())?;
         let (ref parts, ca_until) = *current;
         if let Some(at) = ca_until.filter(|at| now >= *at) {
-            return Err(ProfileError::AuthorityExpired { path: self.files.ca(), at });
+            return Err(ProfileError::AuthorityExpired {
+                path: self.files.layout().ca_certificate(),
+                at,
+            });
         }
         let ends = identity.iter().map(|identity| identity.not_after).chain(ca_until);
         parts.profile(user, kind, identity.as_ref().and_then(ClientIdentity::pem), ends.min())

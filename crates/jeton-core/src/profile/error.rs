@@ -112,6 +112,15 @@ pub enum ProfileError {
         /// The file.
         path: PathBuf,
     },
+    /// A new device would not get the VPN server's rules for its user.
+    #[error("{user} can have no new device: {cause}")]
+    #[doc(hidden)]
+    BypassesRule {
+        /// The requested user.
+        user: UserName,
+        /// Why, and what helps.
+        cause: String,
+    },
     /// The VPN server is known to refuse this profile.
     #[error("the {kind} profile of {user} would not connect: {cause}")]
     ServerRefuses {
@@ -277,6 +286,7 @@ impl ProfileError {
                 | Self::WrongCertificate { .. }
                 | Self::WrongKey { .. }
                 | Self::KeyMissing { .. }
+                | Self::BypassesRule { .. }
                 | Self::ServerRefuses { .. }
                 | Self::OfUser { .. }
                 | Self::NameTooLong { .. }

@@ -85,7 +85,47 @@ pub struct IndexFault {
     pub line: usize,
 }
 
-/// One line of the index.
+/// The six fields of a line, which are not validated.
+#[derive(Clone, Copy, Debug)]
+pub struct IndexRow<'a> {
+    status: &'a str,
+    expiry: &'a str,
+    revocation: &'a str,
+    serial: &'a str,
+    file: &'a str,
+    subject: &'a str,
+}
+
+impl<'a> IndexRow<'a> {
+    /// Splits a line; `None` if it has another number of fields.
+    #[must_use]
+    pub fn split(line: &'a str) -> Option<Self> {
+        let mut fields = line.split('\t');
+        let row = Self {
+            status: fields.next()?,
+            expiry: fields.next()?,
+            revocation: fields.next()?,
+            serial: fields.next()?,
+            file: fields.next()?,
+            subject: fields.next()?,
+        };
+        fields.next().is_none().then_some(row)
+    }
+
+    /// Returns the fields that identify the certificate, which a revocation does not change.
+    #[must_use]
+    pub const fn certificate(&self) -> [&'a str; 3] {
+        [self.expiry, self.serial, self.subject]
+    }
+
+    /// Returns `true` if the certificate is marked as revoked.
+    #[must_use]
+    pub fn is_revoked(&self) -> bool {
+        self.status == "R"
+    }
+}
+
+/// One valid line of the index.
 pub(super) struct IndexEntry<'a> {
     pub(super) status: CertificateStatus,
     /// An ASN.1 UTCTime or GeneralizedTime.
@@ -99,14 +139,7 @@ pub(super) struct IndexEntry<'a> {
 
 impl<'a> IndexEntry<'a> {
     pub(super) fn parse(line: &'a str) -> Option<Self> {
-        let mut fields = line.split('\t');
-        let status = fields.next()?;
-        let expiry = fields.next()?;
-        let revocation = fields.next()?;
-        let serial = fields.next()?;
-        let file = fields.next()?;
-        let subject = fields.next()?;
-
+        let IndexRow { status, expiry, revocation, serial, file, subject } = IndexRow::split(line)?;
         let status = match status {
             "E" => CertificateStatus::Expired,
             "R" => CertificateStatus::Revoked,
@@ -119,7 +152,7 @@ impl<'a> IndexEntry<'a> {
                 CertificateStatus::Revoked => is_time(revoked_at),
                 CertificateStatus::Expired | CertificateStatus::Valid => revocation.is_empty(),
             };
-        let is_complete = fields.next().is_none() && !file.is_empty() && subject.starts_with('/');
+        let is_complete = !file.is_empty() && subject.starts_with('/');
         if !(times_are_valid && is_complete && serial.len().is_multiple_of(2)) {
             return None;
         }
@@ -135,10 +168,29 @@ fn is_time(text: &str) -> bool {
     matches!(digits.len(), 12 | 14) && digits.bytes().all(|b| b.is_ascii_digit())
 }
 
-/// Returns the common name. User names contain no slash, so the first one ends it.
+/// Returns the common name, still with its escapes. Of several, OpenVPN uses the last.
+///
+/// A slash or a plus sign begins the next attribute, but a name may contain both. OpenSSL 3 then
+/// writes a backslash before them. After earlier versions, only a following `KEY=` tells them apart.
 fn common_name(subject: &str) -> &str {
-    let found = subject.split_once("/CN=").map_or("", |(_, name)| name);
-    found.split('/').next().unwrap_or("")
+    let mut end = subject.len();
+    for (at, _) in subject.rmatch_indices(['/', '+']) {
+        let is_escaped = subject.get(..at).is_some_and(|before| before.ends_with('\\'));
+        let attribute = subject.get(at + 1..end).and_then(|text| text.split_once('='));
+        let Some((key, value)) = attribute.filter(|(key, _)| !is_escaped && is_key(key)) else {
+            continue;
+        };
+        if key == "CN" {
+            return value;
+        }
+        end = at;
+    }
+    ""
+}
+
+/// Returns `true` if `text` can be the short name or the object identifier of an attribute.
+fn is_key(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'.')
 }
 
 /// Writes a name as OpenSSL's X509_NAME_oneline does.

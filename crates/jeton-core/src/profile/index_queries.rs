@@ -86,7 +86,12 @@ fn entries(text: &str, status: CertificateStatus) -> impl Iterator<Item = IndexE
 
 /// Returns the common name without the escapes of OpenSSL's `X509_NAME_oneline`.
 pub(super) fn common_name(entry: &IndexEntry<'_>) -> String {
-    let percent = entry.common_name.replace('%', "%25").replace("\\x", "%").replace("\\+", "+");
+    let percent = entry
+        .common_name
+        .replace('%', "%25")
+        .replace("\\x", "%")
+        .replace("\\+", "+")
+        .replace("\\/", "/");
     percent_encoding::percent_decode_str(&percent).decode_utf8_lossy().into_owned()
 }
 
@@ -108,6 +113,29 @@ pub(super) fn parse_time(time: &str) -> Option<UnixSeconds> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reads_the_common_name_that_openvpn_uses() {
+        for (subject, name) in [
+            ("/CN=alice", "alice"),
+            ("/C=DE/CN=alice/emailAddress=a@example.com", "alice"),
+            ("/CN=Users/CN=pc1", "pc1"),
+            ("/CN=sales\\/pc1/O=x", "sales/pc1"),
+            ("/CN=sales/pc1/O=x", "sales/pc1"),
+            ("/CN=a\\/CN=b", "a/CN=b"),
+            ("/CN=alice/OU=x\\/CN=bob", "alice"),
+            ("/CN=alice\\+vpn", "alice+vpn"),
+            ("/CN=alice+vpn", "alice+vpn"),
+            ("/CN=alice+UID=7", "alice"),
+            ("/OU=x+CN=alice/2.5.4.99=y", "alice"),
+            ("/CN=j\\xC3\\xB6rg 100%", "j\u{f6}rg 100%"),
+            ("/O=x", ""),
+        ] {
+            let rows =
+                indexed_certificates(&format!("V\t290101000000Z\t\t01\tunknown\t{subject}\n"));
+            assert_eq!(rows.unwrap()[0].name, name, "{subject}");
+        }
+    }
 
     #[test]
     fn a_certificate_is_valid_until_it_is_revoked_or_its_expiry_has_passed() {

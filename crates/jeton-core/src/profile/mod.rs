@@ -62,6 +62,7 @@ mod lint;
 mod network_manager;
 mod options;
 mod pem_damage;
+mod pki_layout;
 #[cfg(feature = "program")]
 mod prompt;
 mod render;
@@ -104,6 +105,8 @@ pub use file::Fingerprint;
 pub use finding::{Finding, Findings, Rule};
 pub use index::IndexFault;
 #[doc(hidden)]
+pub use index::IndexRow;
+#[doc(hidden)]
 pub use index_editor::{IndexEditor, IndexRevocation};
 #[doc(hidden)]
 pub use index_queries::{
@@ -113,6 +116,8 @@ pub use issued::IssuedProfiles;
 pub use key_metadata::KeyMetadata;
 pub use kind::Passwords;
 pub use lint::{Subject, lint};
+#[doc(hidden)]
+pub use pki_layout::PkiLayout;
 #[cfg(feature = "program")]
 #[doc(hidden)]
 pub use prompt::Prompt;

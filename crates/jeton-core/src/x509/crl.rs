@@ -1,11 +1,13 @@
 //! A certificate revocation list (CRL) and its fields. Pure.
 
-use x509_cert::crl::TbsCertList;
+use x509_cert::crl::{RevokedCert, TbsCertList};
 use x509_cert::der::asn1::{AnyRef, UintRef};
-use x509_cert::der::oid::db::rfc5280::{ID_CE_AUTHORITY_KEY_IDENTIFIER, ID_CE_CRL_NUMBER};
+use x509_cert::der::oid::db::rfc5280::{
+    ID_CE_AUTHORITY_KEY_IDENTIFIER, ID_CE_CRL_NUMBER, ID_CE_CRL_REASONS,
+};
 use x509_cert::der::{self, Decode as _, Tag};
-use x509_cert::ext::pkix::AuthorityKeyIdentifier;
 use x509_cert::ext::pkix::name::GeneralName;
+use x509_cert::ext::pkix::{AuthorityKeyIdentifier, CrlReason};
 
 use super::name::{self, Name};
 use super::{
@@ -72,12 +74,6 @@ impl Crl {
         Some(self.authority_key()?.key_identifier?.as_bytes().to_vec())
     }
 
-    /// Returns a value that is equal for the CRLs of one CA: its name in lower case, as OpenSSL
-    /// compares it, and the identifier of its key, because many CAs have the name `Easy-RSA CA`.
-    pub fn issuer_identity(&self) -> (String, Option<Vec<u8>>) {
-        (self.issuer().to_string().to_ascii_lowercase(), self.authority_key_id())
-    }
-
     /// Returns `true` if OpenSSL would take this as a CRL of `ca`. The signature is not checked.
     pub fn names_issuer(&self, ca: &Certificate) -> bool {
         ca.is_named_by(self.issuer(), self.authority_key())
@@ -113,6 +109,15 @@ impl Crl {
         entries.iter().map(|entry| entry.serial_number.as_bytes())
     }
 
+    /// Returns the certificates that the CRL revokes. An entry with the reason `removeFromCRL` says
+    /// that its certificate is valid again.
+    pub fn revoked(&self) -> impl Iterator<Item = PkiSerial> {
+        let entries = self.fields.revoked_certificates.iter().flatten();
+        entries
+            .filter(|entry| !is_removal(entry))
+            .filter_map(|entry| PkiSerial::from_bytes(entry.serial_number.as_bytes()))
+    }
+
     /// Returns when `serial` was revoked, if the CRL lists it.
     pub fn revoked_at(&self, serial: PkiSerial) -> Option<UnixSeconds> {
         let mut entries = self.fields.revoked_certificates.iter().flatten();
@@ -133,9 +138,24 @@ impl Crl {
         Some(extension.extn_value.as_bytes())
     }
 
+    /// Returns the extensions of the CRL and of its entries that are marked as critical.
+    pub fn critical_extensions(&self) -> impl Iterator<Item = ObjectIdentifier> {
+        let entries = self.fields.revoked_certificates.iter().flatten();
+        let of_entries = entries.flat_map(|entry| entry.crl_entry_extensions.iter().flatten());
+        let all = self.fields.crl_extensions.iter().flatten().chain(of_entries);
+        all.filter(|extension| extension.critical).map(|extension| extension.extn_id)
+    }
+
     fn authority_key(&self) -> Option<AuthorityKeyIdentifier> {
         AuthorityKeyIdentifier::from_der(self.extension(ID_CE_AUTHORITY_KEY_IDENTIFIER)?).ok()
     }
+}
+
+fn is_removal(entry: &RevokedCert) -> bool {
+    entry.crl_entry_extensions.iter().flatten().any(|extension| {
+        extension.extn_id == ID_CE_CRL_REASONS
+            && CrlReason::from_der(extension.extn_value.as_bytes()) == Ok(CrlReason::RemoveFromCRL)
+    })
 }
 
 /// The extension in which a CRL of jeton has the expiry of each certificate. It is a random UUID in

@@ -4,6 +4,8 @@
 //! signature has three results. jeton's CA accepts only a valid signature. `openssl` predicts what
 //! OpenSSL does, so it also accepts a signature whose algorithm jeton does not know.
 
+#[cfg(feature = "program")]
+mod ca_crls;
 mod certificate;
 mod certificate_key;
 mod crl;
@@ -29,6 +31,8 @@ use x509_cert::der::asn1::AnyRef;
 use x509_cert::der::{self, Decode as _, Tag};
 use x509_cert::time::Time;
 
+#[cfg(feature = "program")]
+pub use self::ca_crls::CaCrls;
 pub use self::certificate::Certificate;
 pub use self::certificate_key::{CertificateKey, CertificateKeyError};
 pub use self::crl::{Crl, EXPIRIES, is_jeton_ca_name, is_jeton_crl};

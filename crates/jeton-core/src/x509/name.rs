@@ -2,6 +2,8 @@
 
 use x509_cert::attr::AttributeTypeAndValue;
 use x509_cert::der::oid::db::rfc4519::COMMON_NAME;
+#[cfg(feature = "program")]
+use x509_cert::der::{Tag, Tagged as _};
 use x509_cert::ext::pkix::name::DirectoryString;
 
 #[cfg(feature = "program")]
@@ -18,6 +20,19 @@ pub(crate) fn attributes(name: &Name) -> impl Iterator<Item = (ObjectIdentifier,
 /// Returns the common name. Of several, OpenVPN uses the last.
 pub(crate) fn common_name(name: &Name) -> Option<String> {
     text(common_names(name).last()?)
+}
+
+/// Returns the common name as OpenSSL converts it to UTF-8. It reads each byte of a string type
+/// without an encoding as Latin-1, even if the bytes are UTF-8.
+///
+/// Source: OpenSSL 3.0, `ASN1_STRING_to_UTF8` in `crypto/asn1/a_strex.c`.
+#[cfg(feature = "program")]
+pub(super) fn converted_common_name(name: &Name) -> Option<String> {
+    let attribute = common_names(name).last()?;
+    if matches!(attribute.value.tag(), Tag::TeletexString | Tag::PrintableString | Tag::Ia5String) {
+        return Some(attribute.value.value().iter().copied().map(char::from).collect());
+    }
+    text(attribute)
 }
 
 /// Returns the common name, if `name` has exactly one.

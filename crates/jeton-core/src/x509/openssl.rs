@@ -5,8 +5,6 @@
 //!
 //! Source: OpenSSL 3.0, `crypto/x509/x509_vfy.c` and `v3_purp.c`.
 
-use std::collections::HashSet;
-
 use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 
@@ -52,6 +50,13 @@ fn quoted(name: &Name) -> String {
     format!("{:?}", name::common_name(name).unwrap_or_else(|| name.to_string()))
 }
 
+/// Returns the name under which OpenVPN lists a client with this `common_name`.
+///
+/// Source: OpenVPN 2.6, `string_mod_remap_name` in `ssl_verify.c`.
+pub fn tunnel_name(common_name: &str) -> String {
+    common_name.replace(|character: char| character.is_ascii_control(), "_")
+}
+
 /// Returns a serial number in decimal, as `crl-verify DIR dir` names its files.
 pub fn decimal_serial(serial: &[u8]) -> String {
     // The least significant digit is first.
@@ -91,6 +96,11 @@ impl Certificate {
     /// Returns the issuer's name for a message, in quotes.
     pub fn issuer_label(&self) -> String {
         quoted(self.issuer())
+    }
+
+    /// Returns the name under which OpenVPN lists a client with this certificate.
+    pub fn tunnel_name(&self) -> Option<String> {
+        Some(tunnel_name(&name::converted_common_name(self.subject())?))
     }
 
     /// Returns the subject as `verify-x509-name` compares it, if jeton knows all its parts.
@@ -182,34 +192,6 @@ impl Crl {
     pub fn decode(encoded: &[String]) -> Vec<Self> {
         let decode = |text: &String| Self::from_der(&BASE64_STANDARD.decode(text).ok()?).ok();
         encoded.iter().filter_map(decode).collect()
-    }
-
-    /// Returns the CRL of `ca` that OpenSSL uses `now`: the latest valid CRL, or else the latest. Of
-    /// two with one date, it uses the first.
-    pub fn in_effect<'a>(crls: &'a [Self], ca: &Certificate, now: UnixSeconds) -> Option<&'a Self> {
-        let candidates = crls.iter().filter(|crl| crl.names_issuer(ca));
-        candidates.rev().max_by_key(|crl| (crl.is_valid_at(now), crl.this_update()))
-    }
-
-    /// Returns the serial numbers that a server with this CRL refuses, even if it uses one of the
-    /// `others` of the same CA. Only a later date makes OpenSSL prefer a CRL for certain.
-    pub fn certain_serials<'a>(
-        &self,
-        others: impl IntoIterator<Item = &'a Self>,
-        now: UnixSeconds,
-    ) -> HashSet<&[u8]> {
-        let mut serials: HashSet<_> = self.serials().collect();
-        for other in others {
-            if self.this_update() <= other.this_update() && other.is_valid_at(now) {
-                let listed: HashSet<_> = other.serials().collect();
-                serials.retain(|serial| listed.contains(serial));
-            }
-        }
-        serials
-    }
-
-    fn is_valid_at(&self, now: UnixSeconds) -> bool {
-        self.this_update() <= now && self.next_update().is_none_or(|expiry| now < expiry)
     }
 
     /// Returns `true` unless the CRL is certainly from another CA than `ca`.

@@ -31,6 +31,25 @@ impl PkiSerial {
         Some(Self(padded))
     }
 
+    /// Reads the name of a file in the directory of `crl-verify DIR dir`, which is a decimal number.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn from_decimal(text: &str) -> Option<Self> {
+        let mut number = [0; LEN_MAX];
+        for digit in text.chars() {
+            let mut carry = digit.to_digit(10)?;
+            for byte in number.iter_mut().rev() {
+                carry += u32::from(*byte) * 10;
+                *byte = u8::try_from(carry % 256).ok()?;
+                carry /= 256;
+            }
+            if carry > 0 {
+                return None;
+            }
+        }
+        (!text.is_empty()).then_some(Self(number))
+    }
+
     /// Returns the name under which the certificate with this number and `common_name` is listed until
     /// it has an owner: the common name or, if that is no user name, `pki-SERIAL`.
     #[must_use]

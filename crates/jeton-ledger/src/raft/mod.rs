@@ -48,8 +48,8 @@ mod tests;
 mod types;
 
 pub use life::{
-    DailyBackup, DailyBackups, DailyCopy, JOINED, LedgerCopy, Options, check_ledger, create,
-    create_from, create_joined, encode_backup, salvage,
+    DailyBackup, DailyBackups, DailyCopy, JOINED, LedgerCopy, MovedLedger, Options, check_ledger,
+    create, create_from, create_joined, encode_backup, salvage,
 };
 pub use node::RaftLedger;
 #[doc(hidden)]

@@ -70,7 +70,8 @@ impl State {
 
     /// Returns `true` if `link` has a device limit, and its user has that many valid certificates.
     /// A link that replaces a valid certificate adds none.
-    pub(super) fn is_at_device_limit(&self, link: &TokenRecord) -> bool {
+    #[must_use]
+    pub fn is_at_device_limit(&self, link: &TokenRecord) -> bool {
         let Some(limits) = self.link_details(link.token).limits else { return false };
         let is_valid = |device: &&DownloadRecord| {
             device.user == link.user
@@ -92,7 +93,9 @@ impl State {
         }
     }
 
-    fn replaced_device(&self, token: TokenId) -> Option<&DownloadRecord> {
+    /// Returns the device that a download with the link `token` revokes.
+    #[must_use]
+    pub fn replaced_device(&self, token: TokenId) -> Option<&DownloadRecord> {
         match self.link_details(token) {
             LinkDetails { limits: Some(_), renews: Some(DeviceId::Jeton(id)), .. } => {
                 self.downloads.get(id)

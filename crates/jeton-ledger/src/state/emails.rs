@@ -95,13 +95,6 @@ impl Emails {
         self.0.get(&link.user)?.links.get(&link.token)
     }
 
-    /// Returns the recipient of a link of `user`, if the mail server has accepted its email.
-    #[must_use]
-    pub fn sent_to(&self, user: &UserName, token: TokenId) -> Option<&MailAddress> {
-        let email = self.0.get(user)?.links.get(&token)?;
-        (email.outcome == EmailOutcome::Sent).then_some(&email.to)
-    }
-
     /// Returns the links of `user` that have an email, including those that have just expired.
     pub fn of_user(&self, user: &UserName) -> impl Iterator<Item = &(TokenId, LinkEmail)> {
         self.0.get(user).into_iter().flat_map(|emails| emails.links.iter())

@@ -22,7 +22,7 @@ mod recovery;
 mod registering;
 pub(super) mod registry;
 mod renewal_index;
-mod renewals;
+pub(crate) mod renewals;
 mod revoking;
 pub(super) mod seen_parts;
 mod shared_map;

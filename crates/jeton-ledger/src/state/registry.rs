@@ -92,6 +92,12 @@ impl Registry {
         self.links.get(&token)
     }
 
+    /// Returns `true` if the user got the link `token` by signing in. Only such a link has limits.
+    #[must_use]
+    pub fn is_from_account(&self, token: TokenId) -> bool {
+        self.link(token).is_some_and(|link| link.limits.is_some())
+    }
+
     /// Returns when a VPN server first reported its connections.
     #[must_use]
     pub const fn watched_since(&self) -> Option<UnixSeconds> {

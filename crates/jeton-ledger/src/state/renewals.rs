@@ -1,20 +1,93 @@
 //! What follows from the records of renewal links. [`State::apply`] reads none of it. Pure.
 
-use jeton_core::token::UnixSeconds;
+use jeton_core::token::{UnixSeconds, UserName};
 
 use super::State;
-use crate::{DeviceId, DeviceRef, LinkDetails, PkiRevocation, TokenRecord, TokenState, TokenUse};
+use crate::{
+    DeviceId, DownloadRecord, LinkDetails, PkiRevocation, RevocationCause, TokenRecord, TokenState,
+    TokenUse,
+};
+
+/// One download creates a device and replaces another. Their dates, which come from the clocks of
+/// two nodes, differ by at most this many seconds.
+pub const SAME_DOWNLOAD_S: u64 = 60;
+
+/// Where the new profile of a renewed device comes from.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum SuccessorSource {
+    /// jeton issues its certificate, so the ledger knows whether it still works.
+    Jeton,
+    /// It has a certificate from the PKI, whose date and state the ledger does not know.
+    Pki,
+}
 
 impl State {
+    /// Returns the links that renew `device`, in any state.
+    pub fn renewal_links(&self, device: DeviceId) -> impl Iterator<Item = TokenUse> {
+        self.renewals.links(device).filter_map(|token| self.token(token))
+    }
+
     /// Returns the unused links that renew `device` and are valid at `now`.
     pub fn live_renewals(
         &self,
         device: DeviceId,
         now: UnixSeconds,
     ) -> impl Iterator<Item = TokenUse> {
-        self.renewals.links(device).filter_map(|token| self.token(token)).filter(move |link| {
+        self.renewal_links(device).filter(move |link| {
             now < link.record.expires_at && self.state_of(link) == TokenState::Unused
         })
+    }
+
+    /// Returns `true` if the renewal link of `device` was used, and its owner `user` has a successor:
+    /// a working device that is at least as new. The link may have reached a stranger or a wrong
+    /// owner, and the device then still needs its renewal.
+    #[must_use]
+    pub fn is_replaced(
+        &self,
+        device: DeviceId,
+        user: &UserName,
+        source: SuccessorSource,
+        now: UnixSeconds,
+    ) -> bool {
+        let details = self.registry().device(device).filter(|_| self.is_own_device(device, user));
+        let Some(replaced_at) = details.and_then(|it| it.replaced_at) else { return false };
+        if source == SuccessorSource::Pki {
+            return true;
+        }
+        let Some((not_after, revoked_at)) = self.end_of(device) else { return false };
+        // A device that has ended needs no successor that outlives it.
+        let is_working = |new: &DownloadRecord| {
+            (now < new.not_after || not_after <= new.not_after)
+                && new.ended_at.is_none_or(|at| revoked_at.is_some_and(|old| old <= at))
+        };
+        self.downloads.of_user(user).any(|new| {
+            DeviceId::Jeton(new.id) != device
+                && self.is_no_older(new, device, replaced_at)
+                && is_working(new)
+        })
+    }
+
+    /// Returns when `device` expires, and since when it is known to be revoked.
+    fn end_of(&self, device: DeviceId) -> Option<(UnixSeconds, Option<UnixSeconds>)> {
+        match device {
+            DeviceId::Jeton(id) => self.downloads.get(id).map(|it| (it.not_after, it.ended_at)),
+            DeviceId::Pki(serial) => self.registry().pki_device(serial).map(|it| {
+                // A certificate of the PKI works until root has carried out the request.
+                let done = it.revocation.filter(|it| it.cause == RevocationCause::CarriedOut);
+                (it.certificate.not_after, done.map(|request| request.requested_at))
+            }),
+        }
+    }
+
+    /// Returns `true` if `new` is the download that replaced `old` at `replaced_at`, or a later one.
+    fn is_no_older(&self, new: &DownloadRecord, old: DeviceId, replaced_at: UnixSeconds) -> bool {
+        if replaced_at <= new.made_at {
+            return true;
+        }
+        // The ledger forgets a link soon after it has expired.
+        let link = new.id.token;
+        replaced_at <= new.made_at.plus(SAME_DOWNLOAD_S)
+            && (self.token(link).is_none() || self.link_details(link).renews == Some(old))
     }
 
     /// Returns `true` if `link` would work at `now`, and would be the only link that renews `device`.
@@ -22,19 +95,17 @@ impl State {
     pub fn needs_renewal_link(
         &self,
         link: &TokenRecord,
-        device: &DeviceRef,
+        device: DeviceId,
+        source: SuccessorSource,
         now: UnixSeconds,
     ) -> bool {
         let is_rival =
             |other: TokenUse| other.record.user == link.user && other.record.token != link.token;
-        let details = self.registry().device(device.id());
-        let is_replaced = self.is_own_device(device.id(), link)
-            && details.is_some_and(|details| details.replaced_at.is_some());
         let is_needless = self.is_revoked(link)
             || self.has_access_ended(&link.user, now)
-            || self.is_device_revoked(device.id(), link)
-            || is_replaced;
-        !is_needless && !self.live_renewals(device.id(), now).any(is_rival)
+            || self.is_device_revoked(device, link)
+            || self.is_replaced(device, &link.user, source, now);
+        !is_needless && !self.live_renewals(device, now).any(is_rival)
     }
 
     /// Returns `true` if `device`, of the user of `link`, is revoked for good.
@@ -47,13 +118,13 @@ impl State {
                 request.is_some_and(PkiRevocation::is_final)
             }
         };
-        is_revoked && self.is_own_device(device, link)
+        is_revoked && self.is_own_device(device, &link.user)
     }
 
     /// Two PKIs may give one serial number to different users.
-    fn is_own_device(&self, device: DeviceId, link: &TokenRecord) -> bool {
+    fn is_own_device(&self, device: DeviceId, user: &UserName) -> bool {
         let DeviceId::Pki(serial) = device else { return true };
-        self.registry().pki_device(serial).is_some_and(|it| it.certificate.user == link.user)
+        self.registry().pki_device(serial).is_some_and(|it| it.certificate.user == *user)
     }
 
     /// Returns `true` if `link` has uses left and renews a revoked device, which revokes the link:

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{State, UNLIMITED_CERTIFICATES_MAX};
 use crate::token_record::left_of;
-use crate::{SignInLimits, TokenUse};
+use crate::{Outcome, RequestId, SignInLimits, TokenUse};
 
 /// What the ledger knows of a token, as far as this node has applied the log.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -122,6 +122,16 @@ impl Standing {
 }
 
 impl State {
+    /// Returns the number of the use of `token` that was counted for `request`, for as long as a
+    /// repetition of that request counts no other use.
+    #[must_use]
+    pub fn counted_use(&self, request: RequestId, token: TokenId) -> Option<u32> {
+        match self.parts.verdicts.get(&(request, token))? {
+            Outcome::Granted { used } => Some(used),
+            Outcome::Refused(_) | Outcome::Done => None,
+        }
+    }
+
     /// Decides whether a recorded link delivers a profile at `now`.
     #[must_use]
     pub fn answer(&self, link: &TokenUse, now: UnixSeconds) -> LinkAnswer {

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use jeton_core::os::file_version::FileMemo;
+use jeton_core::profile::PkiLayout;
 use serde::{Deserialize, Serialize};
 
 use crate::pki::{self, FingerprintNames, PkiCommands};
@@ -17,7 +18,6 @@ pub struct AccessFiles {
     pub fingerprint_owners: BTreeMap<String, BTreeSet<String>>,
     /// The fingerprints whose certificates jeton has not found. A comment may say anything.
     pub unverified_fingerprints: usize,
-    pub easy_rsa: Option<EasyRsaRecipe>,
 }
 
 /// The shell commands that revoke a certificate with easy-rsa, for one server.
@@ -38,10 +38,9 @@ impl AccessFiles {
         *self == Self::default()
     }
 
-    /// Reads the facts about `server`, which trusts `pki`, as far as this user may.
-    pub fn read(server: &VpnServer, pki: Option<&Path>) -> Self {
-        let easy_rsa = pki.and_then(|pki| read_recipe(server, pki));
-        let mut files = Self { easy_rsa, ..Self::default() };
+    /// Reads the facts about `server`, as far as this user may.
+    pub fn read(server: &VpnServer) -> Self {
+        let mut files = Self::default();
         for (fingerprint, names) in FingerprintNames::read(server) {
             files.unverified_fingerprints += usize::from(names.certificate.is_none());
             let common_name = names.certificate.and_then(|it| it.common_name());
@@ -55,7 +54,7 @@ impl AccessFiles {
 }
 
 /// Returns `None` if easy-rsa or the CA's key is missing, or if the server reads no CRL file.
-fn read_recipe(server: &VpnServer, pki: &Path) -> Option<EasyRsaRecipe> {
+pub(super) fn read_recipe(server: &VpnServer, pki: &Path) -> Option<EasyRsaRecipe> {
     let commands = PkiCommands::new(Some(pki.to_owned()));
     let can_sign = pki::has_easy_rsa_3_layout(pki) && pki::has_ca_key(pki) != Some(false);
     if !can_sign || commands.program().is_none() || server.crl_file().is_none() {
@@ -77,5 +76,5 @@ fn issued_names(pki: &Path) -> Arc<BTreeSet<String>> {
         // An empty list may come from a failure, which is not to be kept.
         (!names.is_empty()).then_some(names)
     };
-    LAST.get(&pki.join("issued"), read).unwrap_or_default()
+    LAST.get(&PkiLayout::new(pki).issued(), read).unwrap_or_default()
 }

@@ -8,7 +8,8 @@ use jeton_core::x509::{Certificate, Crl, SERVER_AUTH, is_jeton_crl};
 
 use super::finding::{FindingName, VpnFinding};
 use super::pair::ServerSide;
-use super::roots::{is_from_discarded_ca, replaced_certificates};
+use super::roots::replaced_certificates;
+use super::server_trust::{FormerCa, ServerTrust};
 
 /// The remedy for a CA that cannot stay.
 pub(super) const REPLACE: &str = "follow \"Replace the CA\" in the manual, and then send new profiles with `jeton device renew --all`";
@@ -65,19 +66,12 @@ pub(super) fn is_from_former_ca(crl: &Crl, present: Option<&Certificate>) -> boo
 }
 
 /// Returns a finding for each former CA of jeton that has a CRL at the server, unless the PKI has
-/// revoked that CA, or `chains` show that its root is gone. A second `init` leaves such a CRL behind.
-pub(super) fn former_cas(
-    side: &ServerSide<'_>,
-    ca: &Certificate,
-    chains: &[Certificate],
-) -> Vec<VpnFinding> {
+/// revoked that CA, or its root is gone. A second `init` leaves such a CRL behind.
+pub(super) fn former_cas(side: &ServerSide<'_>, trust: &ServerTrust) -> Vec<VpnFinding> {
     let mut found = Vec::new();
-    for crl in &side.crls {
-        let Some(name) = crl.issuer_common_name() else { continue };
-        if !is_from_former_ca(crl, Some(ca))
-            || side.inspection.revoked_users.contains(&name)
-            || is_from_discarded_ca(crl, chains, side.trusted_cas.as_deref())
-        {
+    for FormerCa { name, is_discarded, .. } in trust.former_cas() {
+        // `pki-revocations-missing` reports a revocation that has not reached the server.
+        if *is_discarded || side.inspection.pkis().any(|pki| pki.revoked_users.contains(name)) {
             continue;
         }
 

@@ -8,10 +8,9 @@ use std::path::Path;
 
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Certificate, PkiSerial};
+use jeton_core::x509::Certificate;
 
-use super::admission::{ServerAdmission, admission};
-use super::inspection::ServerInspection;
+use super::admission::ServerAdmission;
 
 /// How many seconds jeton dates the certificate of a new CA back.
 pub const CA_BACKDATED_S: u64 = 3_600;
@@ -30,7 +29,7 @@ pub struct RefusedCas(Vec<Vec<CaPeriod>>);
 impl RefusedCas {
     /// `ca` is jeton's present CA, from `ca_file`, and `chains` also have its former CAs.
     pub(super) fn find(
-        inspections: &[ServerInspection],
+        admissions: &[ServerAdmission],
         (ca, ca_file): (&Certificate, &Path),
         chains: &[Certificate],
         now: UnixSeconds,
@@ -41,19 +40,18 @@ impl RefusedCas {
         let since = installed_at.clamp(start(&own), start(&own).plus(CA_BACKDATED_S));
 
         let mut servers = Vec::new();
-        for inspection in inspections {
-            let server = admission(inspection, Some(ca), chains, now);
+        for server in admissions {
             let time = since..=UnixSeconds::new(u64::MAX);
-            let mut periods = vec![CaPeriod { time, is_refused: refuses(&server, &own, now) }];
-            for former in &server.former_cas {
+            let mut periods = vec![CaPeriod { time, is_refused: refuses(server, &own, now) }];
+            for former in server.trust.former_cas() {
                 let is_former = |one: &&Certificate| {
                     one.common_name().as_ref() == Some(&former.name) && !one.has_same_key(ca)
                 };
                 let known: Vec<_> = chains.iter().filter(is_former).collect();
                 let is_revoked =
-                    (former.is_revoked || !known.is_empty()) && refuses(&server, &known, now);
+                    (former.is_revoked || !known.is_empty()) && refuses(server, &known, now);
                 let is_gone = former.is_discarded
-                    && needs_certificate(&server)
+                    && needs_certificate(server)
                     && !server.restart.may_lack("ca");
                 periods.push(CaPeriod {
                     time: start(&known)..=former.used_until,
@@ -96,9 +94,7 @@ const fn needs_certificate(server: &ServerAdmission) -> bool {
 /// Returns `true` if `server` needs a certificate, and refuses all `certificates` of one CA. After a
 /// renewal, a device may still send an earlier one.
 fn refuses(server: &ServerAdmission, certificates: &[&Certificate], now: UnixSeconds) -> bool {
-    let is_refused = |one: &&Certificate| {
-        PkiSerial::from_bytes(one.serial()).is_some_and(|serial| server.revoked.contains(&serial))
-    };
+    let is_refused = |one: &&Certificate| server.trust.refuses_certificate(one);
     let mut unexpired = certificates.iter().filter(|one| now < one.not_after());
     needs_certificate(server)
         && !server.restart.may_lack("crl-verify")

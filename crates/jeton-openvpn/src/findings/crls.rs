@@ -3,7 +3,7 @@
 //!
 //! Source: OpenVPN 2.6, `verify_callback`, `tls_verify_crl_missing` and `tls_ctx_reload_crl`.
 
-use jeton_core::x509::{Certificate, Crl};
+use jeton_core::x509::Certificate;
 
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::FileObstacle;
@@ -51,7 +51,7 @@ pub(super) fn check_chain(pair: &Pairing<'_>, chain: &[&Certificate]) -> Vec<Vpn
 }
 
 fn is_revoked(pair: &Pairing<'_>, certificate: &Certificate, issuer: &Certificate) -> bool {
-    let crl = Crl::in_effect(&pair.side.crls, issuer, pair.calendar.now);
+    let crl = pair.side.crl_in_effect(issuer, pair.calendar);
     crl.is_some_and(|crl| crl.has(certificate))
         || pair.side.inspection.has_serial_file(certificate.serial())
 }
@@ -75,7 +75,7 @@ fn ca_revoked(ca: &Certificate) -> VpnFinding {
 /// Checks the dates and the signature of the CRL of `ca`.
 fn check_crl(pair: &Pairing<'_>, ca: &Certificate) -> Option<VpnFinding> {
     let calendar = pair.calendar;
-    let crl = Crl::in_effect(&pair.side.crls, ca, calendar.now)?;
+    let crl = pair.side.crl_in_effect(ca, calendar)?;
     let is_own_ca = pair.client.issued.is_some_and(|issued| issued.ca == *ca);
 
     let subject = match pair.server.crl_file() {
@@ -86,7 +86,7 @@ fn check_crl(pair: &Pairing<'_>, ca: &Certificate) -> Option<VpnFinding> {
         if is_own_ca {
             "start `jeton enforce`, which renews that CRL".to_owned()
         } else {
-            pair.side.new_crl_remedy()
+            pair.side.new_crl_remedy_for(ca)
         }
     };
     let refusal = |name, why: &str| {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::ErrorKind::PermissionDenied;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use jeton_core::os::account::Account;
 use jeton_core::os::file_version::FileStamp;
@@ -10,17 +11,20 @@ use jeton_core::os::input;
 use jeton_core::profile::{ClientOptions, Profile, ProfileError, ProfileSource};
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
-use jeton_core::x509::KeyCurve;
+use jeton_core::x509::{KeyCurve, PkiSerial};
 
+use super::acceptance::PkiAcceptance;
+use super::admission::admission;
 use super::ca_periods::RefusedCas;
 use super::comparison::ProfileComparison;
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::loading::{GRANT, LoadedServers};
-use super::login::UserRules;
 use super::pair::{Calendar, ClientSide, IssuedLeaf, ServerSide};
-use super::published::ca_chains;
 use super::revocation::{self, RevocationMethod, check_revocation};
+use super::server_trust::ServerTrust;
+use super::trust_reading::OwnCas;
+use super::user_rules::{self, UserRules};
 use super::users::{self, UserProfiles};
 use super::{authority, gate, instance, login, lost_revocations, negotiation, stopping, trust};
 use crate::client::VpnAddress;
@@ -96,10 +100,14 @@ pub struct Examination {
     pub curve: KeyCurve,
     /// Whether all servers are known, and none accepts a `tls-auth` or `tls-crypt` key.
     pub requires_tls_crypt_v2: bool,
-    /// The rules for single users of each server that has a `client-config-dir`.
+    /// The rules for single users of each server.
     pub user_rules: Vec<UserRules>,
     /// The CAs of jeton that the servers refuse, if all servers are known.
     pub refused_cas: RefusedCas,
+    /// What the servers do with the certificates that a PKI or a CRL has revoked.
+    pub acceptance: PkiAcceptance,
+    /// The certificates that a server refuses, for each PKI of each server.
+    pub pki_revocations: Arc<[BTreeSet<PkiSerial>]>,
     /// The result holds until one of these files changes, or until `due`.
     pub stamps: Vec<FileStamp>,
     pub due: Option<UnixSeconds>,
@@ -133,7 +141,7 @@ impl Examiner<'_> {
     ) -> Examination {
         let mut result = Examination {
             findings: servers.findings.clone(),
-            user_rules: servers.inspections.iter().filter_map(UserRules::new).collect(),
+            user_rules: servers.inspections.iter().map(UserRules::new).collect(),
             stamps: servers.stamps.clone(),
             ..Examination::default()
         };
@@ -155,10 +163,20 @@ impl Examiner<'_> {
         let decision = stopping::decide(&users, servers, baseline.issued.as_ref(), self.ignore);
         result.findings.extend(users::merge(&users, &decision.causes, self.template.is_some()));
         result.stops = decision.stops;
-
-        for side in &baseline.sides {
-            result.findings.extend(self.check_server(side, &baseline));
+        if self.issued.is_some_and(|terms| !terms.has_plain_names) {
+            result.stops.bypasses = stopping::bypasses(&result.user_rules, self.ignore);
         }
+
+        let own = OwnCas::read(self.issued.map(|it| it.ca_file), self.published.as_deref());
+        let admissions: Vec<_> =
+            servers.inspections.iter().map(|it| admission(it, &own, calendar.now)).collect();
+        for (side, admission) in baseline.sides.iter().zip(&admissions) {
+            result.findings.extend(self.check_server(side, &admission.trust, &baseline));
+        }
+        result.acceptance = servers.acceptance(&admissions, calendar.now);
+        let cas = admissions.iter().flat_map(|server| &server.trust.cas);
+        result.pki_revocations =
+            cas.filter(|ca| ca.pki().is_some()).map(|ca| ca.revoked.clone()).collect();
         if let Some(terms) = self.issued
             && let Some(issued) = &baseline.issued
         {
@@ -166,10 +184,8 @@ impl Examiner<'_> {
             result.findings.extend(unlimited);
             result.curve = negotiation::curve_for(&baseline.sides);
             if servers.are_all_known {
-                let chains = ca_chains(terms.ca_file, self.published.as_deref());
                 let ca = (&issued.ca, terms.ca_file);
-                result.refused_cas =
-                    RefusedCas::find(&servers.inspections, ca, &chains, calendar.now);
+                result.refused_cas = RefusedCas::find(&admissions, ca, &own.chains, calendar.now);
             }
         }
 
@@ -186,7 +202,11 @@ impl Examiner<'_> {
     fn issued_leaf(&self) -> Option<IssuedLeaf> {
         let terms = self.issued?;
         let ca = authority::first_in(terms.ca_file)?;
-        Some(IssuedLeaf { ca, has_plain_name: terms.has_plain_names })
+        Some(IssuedLeaf {
+            ca,
+            file: terms.ca_file.to_owned(),
+            has_plain_name: terms.has_plain_names,
+        })
     }
 
     fn control_key_digest(&self) -> Option<String> {
@@ -295,18 +315,22 @@ impl Examiner<'_> {
 
     /// Returns the findings about a server that depend on no single profile. Every server has to
     /// refuse revoked devices, because a user can edit `remote`.
-    fn check_server(&self, side: &ServerSide<'_>, baseline: &Baseline<'_>) -> Vec<VpnFinding> {
+    fn check_server(
+        &self,
+        side: &ServerSide<'_>,
+        trust: &ServerTrust,
+        baseline: &Baseline<'_>,
+    ) -> Vec<VpnFinding> {
         let inspection = side.inspection;
         let mut found = instance::findings(inspection, self.service.as_ref());
-        found.extend(lost_revocations::findings(side, baseline.calendar));
+        found.extend(lost_revocations::findings(side, trust, baseline.calendar));
         if self.source.is_ok_and(ProfileSource::has_download_keys) {
             found.extend(gate::own_key_check(side.server));
         }
 
         if let Some(issued) = &baseline.issued {
             found.extend(self.check_own_crl(side, issued, baseline.calendar));
-            let chains = self.issued.map(|it| ca_chains(it.ca_file, self.published.as_deref()));
-            found.extend(authority::former_cas(side, &issued.ca, &chains.unwrap_or_default()));
+            found.extend(authority::former_cas(side, trust));
             found.extend(authority::outdated_copy(side, &issued.ca));
             if issued.has_plain_name {
                 found.extend(self.check_admission(inspection));
@@ -353,7 +377,7 @@ impl Examiner<'_> {
             return login::disabled(inspection, user.as_str()).map(VpnFinding::into_warning);
         }
 
-        let admitted = login::admission(inspection, true).names?;
+        let admitted = user_rules::admission(inspection, true).names?;
         if !admitted.is_empty() {
             return None;
         }

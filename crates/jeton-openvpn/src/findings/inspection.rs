@@ -8,18 +8,15 @@ use jeton_core::os::account::Account;
 use jeton_core::os::acl::{ENTER, READ};
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::os::input;
-use jeton_core::profile::RevokedEntry;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::PkiSerial;
 use jeton_core::x509::openssl::{certificates_in, crls_in, decimal_serial};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::missing_rows::MissingRows;
+use super::pki_inspection::PkiInspection;
 use super::user_files::{self, UserFiles};
 use super::{task_limit, tmp_dir};
 use crate::findings::AccessFiles;
-use crate::pki;
 use crate::server::process::ServerProcess;
 use crate::server::{
     ConfigLine, CrlVerify, FixedAddress, PemSource, Restart, ServerError, VpnServer, key_digest,
@@ -37,14 +34,6 @@ pub(super) enum FileObstacle {
     Missing,
     /// The server's user may not open this file, or enter this directory.
     Closed(PathBuf),
-}
-
-/// The certificates that the index of a PKI lists as revoked.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) struct PkiRevocations {
-    /// The certificate of the PKI's CA, in base64.
-    pub(super) ca: String,
-    pub(super) certificates: Vec<RevokedEntry>,
 }
 
 /// What is known of one server. It has no secret. Certificates and CRLs are in base64; `None`
@@ -119,40 +108,12 @@ pub struct ServerInspection {
     /// The version of the server's OpenVPN, if it reads only the first CRL of a file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) old_version: Option<String>,
-    /// The PKI that the server trusts, if it is in a usual place or a setting names it.
-    pub pki: Option<PathBuf>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) pki_owner: Option<pki::PkiOwner>,
-    /// Whether the PKI is known to have another layout than that of easy-rsa 3.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) has_other_pki_layout: bool,
-    /// Whether the PKI has the key of its CA; `None` if that is unknown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) has_ca_key: Option<bool>,
-    /// Whether `easyrsa renew` is known to be safe there.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) can_renew: bool,
-    /// The command that runs easy-rsa there. The service may not be able to see the program.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) easy_rsa: Option<String>,
-    /// The name of the server's certificate file, if the PKI has issued one under that name.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) name_in_pki: Option<String>,
-    /// The users all of whose certificates are revoked in the PKI.
-    pub revoked_users: BTreeSet<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) pki_revocations: Option<PkiRevocations>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) missing_rows: Option<MissingRows>,
-    /// The certificates of the PKI's CA that the server's files show, and that the PKI does not know.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(super) unknown_serials: BTreeSet<PkiSerial>,
-    /// Whether this user has found the PKI, but could not read its index.
-    #[serde(skip)]
-    pub(super) is_index_unread: bool,
-    /// The certificate of the PKI's CA.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) pki_ca: Option<String>,
+    /// The PKI that has issued the server's certificate, or else the first that the server trusts.
+    #[serde(flatten)]
+    pub(super) main_pki: Option<PkiInspection>,
+    /// The PKIs of the server's other CAs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) other_pkis: Vec<PkiInspection>,
     #[serde(default, skip_serializing_if = "AccessFiles::is_empty")]
     pub(super) access: AccessFiles,
     /// The files that could not be read, each with the error.
@@ -191,7 +152,7 @@ impl ServerInspection {
         Self::read_with_pkis(server, &[])
     }
 
-    /// Like [`Self::read`], but also tries the `named_pkis` if no PKI is near the server.
+    /// Like [`Self::read`], but also considers the `named_pkis`, which need not be near the server.
     pub fn read_with_pkis(server: VpnServer, named_pkis: &[PathBuf]) -> Self {
         let stamps = server.files.iter().map(|file| FileStamp::new(file)).collect();
         let mut inspection = Self { stamps, ..Self::default() };
@@ -214,7 +175,8 @@ impl ServerInspection {
         inspection.read_client_files(&server);
         (inspection.user_files, inspection.fixed_addresses) = user_files::read(&server);
         inspection.check_programs(&server);
-        inspection.read_pki(&server, named_pkis);
+        inspection.read_pkis(&server, named_pkis);
+        inspection.access = AccessFiles::read(&server);
         if server.gate.command.is_some() {
             inspection.full_tmp_dir = tmp_dir::find_full(&server, process.as_ref());
         }

@@ -103,7 +103,7 @@ impl LoadedServers {
         {
             if let Ok(earlier) = published.inspection {
                 inspection.keep_process_of(&earlier);
-                inspection.keep_pki_of(earlier);
+                inspection.keep_pkis_of(earlier);
             }
             return own;
         }

@@ -3,12 +3,12 @@
 //! The index of a PKI is missing revocations if the PKI is an old copy, or if its revoked rows were
 //! deleted. easy-rsa and OpenSSL make a CRL from the index alone.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use jeton_core::profile::RevokedEntry;
 use jeton_core::text::counted;
-use jeton_core::x509::{Certificate, Crl, PkiSerial, is_jeton_crl};
+use jeton_core::x509::PkiSerial;
 use serde::{Deserialize, Serialize};
 
 /// The certificates that a server's CRL lists, and that the index of a PKI does not list as revoked.
@@ -21,17 +21,13 @@ pub struct MissingRows {
 }
 
 impl MissingRows {
-    /// Compares the `revoked` rows of `pki` with the latest CRL of its `ca` among a server's `crls`.
+    /// Compares the `revoked` rows of `pki` with the certificates that a server's CRLs have `listed`.
     pub(super) fn find(
         pki: &Path,
-        ca: &Certificate,
         revoked: &[RevokedEntry],
-        crls: &[Crl],
+        listed: BTreeSet<PkiSerial>,
     ) -> Option<Self> {
-        let of_pki = crls.iter().filter(|crl| !is_jeton_crl(crl) && crl.is_from_key_of(ca));
-        let crl = of_pki.max_by_key(|crl| crl.this_update())?;
-
-        let mut missing: HashSet<_> = crl.serials().filter_map(PkiSerial::from_bytes).collect();
+        let mut missing = listed;
         for serial in revoked.iter().filter_map(|row| PkiSerial::from_bytes(&row.serial)) {
             missing.remove(&serial);
         }

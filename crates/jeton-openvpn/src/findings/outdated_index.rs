@@ -3,52 +3,33 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use jeton_core::os::file_version::{FileMemo, FileStamp};
+use jeton_core::os::file_version::FileMemo;
 use jeton_core::os::input;
-use jeton_core::profile::indexed_certificates;
-use jeton_core::x509::{Certificate, Crl, PkiSerial, is_jeton_crl};
+use jeton_core::profile::{PkiLayout, indexed_certificates};
+use jeton_core::x509::{Certificate, Crl, PkiSerial};
 
-use super::inspection::ServerInspection;
-use crate::pki;
-use crate::server::VpnServer;
-
-impl ServerInspection {
-    /// Looks up the server's certificate, and the entries of its CRLs, in the PKI in `dir`. Its other
-    /// copies, near the server or among the `named` ones, count too, because jeton lists them all.
-    pub(super) fn find_unknown_serials(
-        &mut self,
-        server: &VpnServer,
-        dir: &Path,
-        named: &[PathBuf],
-    ) {
-        let Some(ca) = Certificate::decode(self.pki_ca.as_slice()).unwrap_or_default().pop() else {
-            return;
-        };
-        let crls = Crl::decode(self.crls.as_deref().unwrap_or_default());
-        let of_pki = crls.iter().filter(|crl| !is_jeton_crl(crl) && crl.is_from_key_of(&ca));
-        let chain = self.certificates.as_deref().and_then(Certificate::decode).unwrap_or_default();
-        let own = chain.first().filter(|own| !own.is_self_issued() && pki::may_be_from(own, &ca));
-        let serials = of_pki.flat_map(Crl::serials).chain(own.map(Certificate::serial));
-        let mut unknown: BTreeSet<_> = serials.filter_map(PkiSerial::from_bytes).collect();
-
-        remove_known(&mut unknown, dir);
+/// Returns the entries of a CA's `crls`, and the serial number of the server's certificate if that CA
+/// has `issued` it, as far as none of the `copies` of its PKI knows them.
+pub(super) fn unknown_serials(
+    copies: &[PathBuf],
+    crls: &[&Crl],
+    issued: Option<&Certificate>,
+) -> BTreeSet<PkiSerial> {
+    let serials = crls.iter().flat_map(|crl| crl.serials()).chain(issued.map(Certificate::serial));
+    let mut unknown: BTreeSet<_> = serials.filter_map(PkiSerial::from_bytes).collect();
+    for copy in copies {
         if !unknown.is_empty() {
-            for copy in pki::find_copies(server).in_use.iter().chain(named) {
-                if copy != dir && pki::have_same_ca(copy, dir) {
-                    self.stamps.push(FileStamp::new(&copy.join("index.txt")));
-                    remove_known(&mut unknown, copy);
-                }
-            }
+            remove_known(&mut unknown, copy);
         }
-        self.unknown_serials = unknown;
     }
+    unknown
 }
 
 /// Removes the `serials` that `pki` lists, or keeps among its revoked files. Such a file shows that
 /// only its row was deleted. An index that cannot be read causes a doubt of its own.
 fn remove_known(serials: &mut BTreeSet<PkiSerial>, pki: &Path) {
     static LAST: FileMemo<BTreeSet<PkiSerial>> = FileMemo::empty();
-    let index = pki.join("index.txt");
+    let index = PkiLayout::new(pki).index();
     let read = || {
         let bytes = input::regular_or_linked(&index, input::INDEX_MAX).ok()?;
         let rows =
@@ -58,6 +39,6 @@ fn remove_known(serials: &mut BTreeSet<PkiSerial>, pki: &Path) {
     let listed = LAST.get(&index, read);
     serials.retain(|serial| {
         listed.as_ref().is_some_and(|listed| !listed.contains(serial))
-            && matches!(pki::revoked_file(pki, *serial).try_exists(), Ok(false))
+            && matches!(PkiLayout::new(pki).revoked_certificate(*serial).try_exists(), Ok(false))
     });
 }

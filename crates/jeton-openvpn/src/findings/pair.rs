@@ -1,15 +1,16 @@
 //! One profile beside one server, parsed once for all checks.
 
 use std::cell::Cell;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use jeton_core::profile::ClientOptions;
+use jeton_core::profile::{ClientOptions, PkiLayout};
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Certificate, Crl};
+use jeton_core::x509::{CaCrls, Certificate, Crl};
 
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
+use super::pki_inspection::PkiInspection;
 use crate::client::{ClientRemote, ProfileEdit, ProfileFix, ProfileRule, remotes};
 use crate::pki::{PkiCommands, install_crl, make_crl_by_hand, make_crl_elsewhere};
 use crate::server::{CrlVerify, VpnServer};
@@ -73,45 +74,36 @@ impl<'a> ServerSide<'a> {
         self.certificates.as_ref()?.first()
     }
 
-    /// Returns the command that runs easy-rsa on the server's PKI.
-    fn easyrsa(&self) -> String {
-        let ServerInspection { easy_rsa, pki, pki_owner, .. } = self.inspection;
-        easy_rsa.clone().unwrap_or_else(|| {
-            PkiCommands::with_owner(pki.clone(), *pki_owner).call_from_anywhere()
-        })
+    /// Returns the CRL of `ca` that the server uses.
+    pub(super) fn crl_in_effect(&self, ca: &Certificate, calendar: &Calendar) -> Option<&Crl> {
+        CaCrls::naming(ca, &self.crls, calendar.now).in_effect()
     }
 
-    /// Returns the server's PKI if it is known not to have the key of its CA.
-    fn pki_without_key(&self) -> Option<&Path> {
-        self.inspection.pki.as_deref().filter(|_| self.inspection.has_ca_key == Some(false))
-    }
-
-    /// Returns the server's PKI if it is known to have another layout than that of easy-rsa 3.
-    fn pki_with_other_layout(&self) -> Option<&Path> {
-        self.inspection.pki.as_deref().filter(|_| self.inspection.has_other_pki_layout)
+    fn main_pki(&self) -> Option<&PkiInspection> {
+        self.inspection.main_pki.as_ref()
     }
 
     /// Returns how to issue a certificate if the commands of easy-rsa 3 are known to fail.
     fn issuing_by_hand(&self) -> Option<String> {
-        if let Some(pki) = self.pki_without_key() {
-            let pki = pki.display();
-            return Some(format!("on the machine with the CA's key, which is not in {pki}"));
+        let pki = self.main_pki()?;
+        let dir = pki.dir.display();
+        if pki.has_ca_key == Some(false) {
+            return Some(format!("on the machine with the CA's key, which is not in {dir}"));
         }
-        let pki = self.pki_with_other_layout()?;
-        Some(format!("with the tools of the PKI in {}", pki.display()))
+        pki.has_other_layout.then(|| format!("with the tools of the PKI in {dir}"))
     }
 
     /// Returns the remedy that gives the server a certificate with the usage of a server.
     pub(super) fn server_certificate_remedy(&self) -> String {
-        let how = self
-            .issuing_by_hand()
-            .unwrap_or_else(|| format!("with `{} build-server-full NAME nopass`", self.easyrsa()));
+        let how = self.issuing_by_hand().unwrap_or_else(|| {
+            format!("with `{} build-server-full NAME nopass`", easyrsa(self.main_pki()))
+        });
         format!("issue a server certificate {how}, and give it to the server")
     }
 
     /// Returns the remedy that renews the server's certificate, which is `leaf`.
     pub(super) fn renewal_remedy(&self, leaf: &Certificate) -> String {
-        let other_version = (!self.inspection.can_renew).then(|| {
+        let other_version = (!self.main_pki().is_some_and(|pki| pki.can_renew)).then(|| {
             "with a current easy-rsa (3.0 can lose the old one) or your PKI's own tools".to_owned()
         });
         if let Some(how) = self.issuing_by_hand().or(other_version) {
@@ -120,9 +112,10 @@ impl<'a> ServerSide<'a> {
                  and restart the server"
             );
         }
-        let name = self.inspection.name_in_pki.clone().or_else(|| leaf.common_name());
+        let name =
+            self.main_pki().and_then(|pki| pki.server_name.clone()).or_else(|| leaf.common_name());
         let name = name.unwrap_or_default();
-        let renew = format!("{} renew {} nopass", self.easyrsa(), shell::word(&name));
+        let renew = format!("{} renew {} nopass", easyrsa(self.main_pki()), shell::word(&name));
         match self.install_commands(&name) {
             Some(install) => format!("run `{renew}{install}`, and restart the server"),
             None => format!("run `{renew}`, give the server the new files, and restart it"),
@@ -132,7 +125,7 @@ impl<'a> ServerSide<'a> {
     /// Returns the commands that copy the PKI's files for `name` to the server, each after `&&`;
     /// `None` if that could overwrite anything else. easy-rsa before 3.1.1 also replaces the key.
     fn install_commands(&self, name: &str) -> Option<String> {
-        let pki = self.inspection.pki.as_ref()?;
+        let pki = &self.main_pki()?.dir;
         let certificate = self.server.cert.as_ref()?.value.file()?;
         let [key] = self.server.secret_files.as_slice() else { return None };
         let is_key_file = key.extension().is_some_and(|extension| extension == "key");
@@ -142,8 +135,8 @@ impl<'a> ServerSide<'a> {
 
         let mut commands = String::new();
         for (from, to) in [
-            (pki.join(format!("issued/{name}.crt")), certificate),
-            (pki.join(format!("private/{name}.key")), key.as_path()),
+            (PkiLayout::new(pki).certificate(name), certificate),
+            (PkiLayout::new(pki).key(name), key.as_path()),
         ] {
             if !is_same_file(&from, to) {
                 commands += &format!(" && cp {} {}", shell::path(&from), shell::path(to));
@@ -154,14 +147,28 @@ impl<'a> ServerSide<'a> {
 
     /// Returns the remedy that gives the server a new CRL from its PKI.
     pub(super) fn new_crl_remedy(&self) -> String {
-        let by_hand = self.pki_without_key().map(make_crl_elsewhere);
-        let by_hand = by_hand.or_else(|| self.pki_with_other_layout().map(make_crl_by_hand));
+        self.new_crl_remedy_in(self.main_pki())
+    }
+
+    /// Returns the same for the CRL of `ca`, if the server has several PKIs.
+    pub(super) fn new_crl_remedy_for(&self, ca: &Certificate) -> String {
+        let mut others = self.inspection.other_pkis.iter();
+        let pki = others.find(|pki| pki.ca_certificate().is_some_and(|own| own.has_same_key(ca)));
+        self.new_crl_remedy_in(pki.or_else(|| self.main_pki()))
+    }
+
+    pub(super) fn new_crl_remedy_in(&self, pki: Option<&PkiInspection>) -> String {
+        let by_hand = match pki {
+            Some(pki) if pki.has_ca_key == Some(false) => Some(make_crl_elsewhere(&pki.dir)),
+            Some(pki) if pki.has_other_layout => Some(make_crl_by_hand(&pki.dir)),
+            Some(_) | None => None,
+        };
         let mut action = if let Some(make) = by_hand {
             format!("{make}, and install it with `{}`", install_crl(&self.server.file, "FILE"))
         } else {
-            let made = self.inspection.pki.as_deref().unwrap_or_else(|| Path::new("pki"));
-            let install = install_crl(&self.server.file, &shell::path(&made.join("crl.pem")));
-            format!("run `{} --days=3650 gen-crl && {install}`", self.easyrsa())
+            let made = PkiLayout::new(pki.map_or_else(|| Path::new("pki"), |pki| &pki.dir)).crl();
+            let install = install_crl(&self.server.file, &shell::path(&made));
+            format!("run `{} --days=3650 gen-crl && {install}`", easyrsa(pki))
         };
 
         let place = match &self.server.crl {
@@ -172,14 +179,23 @@ impl<'a> ServerSide<'a> {
             Some(_) => None,
         };
         if let Some(place) = place {
-            action =
-                format!("write `crl-verify crl.pem` {place}, {action}, and restart the server");
+            action = self.inspection.before_new_crl_line(format!(
+                "write `crl-verify crl.pem` {place}, {action}, and restart the server"
+            ));
         }
-        match &self.inspection.missing_rows {
+        match pki.and_then(|pki| pki.missing_rows.as_ref()) {
             Some(missing) => missing.warn_before(&action),
             None => action,
         }
     }
+}
+
+/// Returns the command that runs easy-rsa on `pki`.
+fn easyrsa(pki: Option<&PkiInspection>) -> String {
+    pki.and_then(|pki| pki.easy_rsa.clone()).unwrap_or_else(|| {
+        let (dir, owner) = (pki.map(|pki| pki.dir.clone()), pki.and_then(|pki| pki.owner));
+        PkiCommands::with_owner(dir, owner).call_from_anywhere()
+    })
 }
 
 /// Returns the remedy that gives `server` a new CRL from its PKI.
@@ -199,6 +215,8 @@ pub(super) fn is_same_file(left: &Path, right: &Path) -> bool {
 #[derive(Clone, Debug)]
 pub(super) struct IssuedLeaf {
     pub(super) ca: Certificate,
+    /// The file with that certificate, whose roots the profiles trust.
+    pub(super) file: PathBuf,
     /// Whether the common name is the user's name alone.
     pub(super) has_plain_name: bool,
 }

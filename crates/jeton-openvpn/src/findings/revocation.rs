@@ -1,11 +1,11 @@
 //! Checks that a server refuses revoked devices.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::os::input;
-use jeton_core::x509::{Certificate, Crl};
+use jeton_core::x509::{CaCrls, Certificate, Crl};
 
 use super::finding::{FindingName, VpnFinding};
 use super::gate::{self, REVOKED_DEVICES_CONNECT};
@@ -94,7 +94,8 @@ fn crl_verify_missing(inspection: &ServerInspection) -> Option<VpnFinding> {
     };
     fault(
         &format!("the server's `crl-verify` is {form}, which jeton does not write"),
-        format!("write `crl-verify crl.pem` at {}, {THEN}", line.place),
+        inspection
+            .before_new_crl_line(format!("write `crl-verify crl.pem` at {}, {THEN}", line.place)),
     )
 }
 
@@ -146,11 +147,10 @@ pub(super) fn crl_not_copied(
     let written_at = FileStamp::new(written).changed_at()?;
     let pem = input::regular_or_linked(written, input::LIST_MAX).ok()?;
     let written_crls: Vec<_> = Crl::parse_pem(&pem).flatten().collect();
-    let newest = Crl::in_effect(&written_crls, ca, calendar.now)?;
-    let is_copied = Crl::in_effect(&side.crls, ca, calendar.now).is_some_and(|copy| {
-        let copied: HashSet<_> = copy.serials().collect();
-        newest.serials().all(|serial| copied.contains(serial))
-    });
+    let revoked = CaCrls::naming(ca, &written_crls, calendar.now).in_effect()?.revoked();
+    let copies = CaCrls::naming(ca, &side.crls, calendar.now);
+    let is_copied = copies.in_effect().is_some()
+        && revoked.collect::<BTreeSet<_>>().is_subset(&copies.certainly_revoked());
     if is_copied || !calendar.is_past(written_at.plus(COPIED_WITHIN_S)) {
         return None;
     }

@@ -64,7 +64,8 @@ pub(super) fn accepted_cas<'a>(
     accepted
 }
 
-fn may_have_signed(issuer: &Certificate, ca: &Certificate) -> bool {
+/// Returns `true` unless another key than that of `issuer` has signed `ca`.
+pub(super) fn may_have_signed(issuer: &Certificate, ca: &Certificate) -> bool {
     match ca.check_signature(issuer) {
         SignatureCheck::Valid => true,
         SignatureCheck::Invalid => false,

@@ -1,12 +1,11 @@
 //! The part of an inspection that is about the process of a server.
 
-use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::token::UnixSeconds;
+use jeton_core::x509::Crl;
 use jeton_core::x509::openssl::crls_in;
-use jeton_core::x509::{Certificate, Crl};
 
 use super::inspection::ServerInspection;
 use crate::server::process::ServerProcess;
@@ -63,21 +62,6 @@ impl ServerInspection {
         for replaced in remember_crls(server, &Crl::decode(crls)) {
             self.replaced_crls.extend(crls_in(replaced.to_pem().as_bytes()));
         }
-    }
-
-    /// Returns the serial numbers of `ca` that the server refuses, whichever CRL it uses. `crls` are
-    /// those in its file.
-    pub(super) fn refused_by<'a>(
-        &self,
-        crls: &'a [Crl],
-        ca: &Certificate,
-        now: UnixSeconds,
-    ) -> HashSet<&'a [u8]> {
-        let replaced = Crl::decode(&self.replaced_crls);
-        let others = crls.iter().chain(&replaced).filter(|crl| crl.names_issuer(ca));
-        Crl::in_effect(crls, ca, now)
-            .map(|crl| crl.certain_serials(others, now))
-            .unwrap_or_default()
     }
 
     /// Takes from root's `earlier` inspection what only root can know about the same process.

@@ -2,6 +2,9 @@
 //!
 //! A check says only that one server refuses one profile. A download is stopped if that is certain
 //! for every server, as the servers run now. In any doubt, the user gets the profile.
+//! A download is also stopped if its device would bypass the rules for its user on any server.
+
+use std::collections::BTreeMap;
 
 use jeton_core::problem::Problem;
 use jeton_core::token::ProfileKind;
@@ -9,8 +12,8 @@ use jeton_core::token::ProfileKind;
 use super::comparison::{ProfileComparison, ServerComparison};
 use super::finding::{FindingName, VpnFinding};
 use super::loading::LoadedServers;
-use super::login;
 use super::pair::IssuedLeaf;
+use super::user_rules::{self, UserRules};
 use super::users::UserProfiles;
 use crate::findings::{NameAdmission, Stops};
 
@@ -53,6 +56,18 @@ pub(super) fn decide<'a>(
         decision.stops.admissions = admissions(servers, issued, ignore);
     }
     decision
+}
+
+/// Returns the users who have a rule that a device with a name of its own would bypass.
+pub(super) fn bypasses(servers: &[UserRules], ignore: &[String]) -> BTreeMap<String, Problem> {
+    let mut found = BTreeMap::new();
+    if !FindingName::NameRulesBypassed.is_among(ignore) {
+        for server in servers {
+            let users = server.users();
+            found.extend(users.filter_map(|user| Some((user.to_owned(), server.bypass(user)?))));
+        }
+    }
+    found
 }
 
 /// Returns the first refusal if every profile has one, and none is aimed at a single user.
@@ -112,6 +127,6 @@ fn admissions(
     servers
         .inspections
         .iter()
-        .map(|inspection| login::admission(inspection, issued.has_plain_name))
+        .map(|inspection| user_rules::admission(inspection, issued.has_plain_name))
         .collect()
 }

@@ -17,6 +17,8 @@ pub struct Stops {
     pub users: BTreeMap<UserName, Problem>,
     /// The names that each server accepts. A user whom no server accepts cannot connect.
     pub(crate) admissions: Vec<NameAdmission>,
+    /// The users whose new devices would bypass their files in `client-config-dir`.
+    pub(crate) bypasses: BTreeMap<String, Problem>,
 }
 
 /// The common names that a server accepts.
@@ -30,7 +32,7 @@ pub(crate) struct NameAdmission {
 }
 
 impl NameAdmission {
-    fn accepts(&self, name: &str) -> bool {
+    pub(super) fn accepts(&self, name: &str) -> bool {
         name.starts_with(&self.prefix) && self.names.as_ref().is_none_or(|all| all.contains(name))
     }
 }
@@ -58,6 +60,12 @@ impl Stops {
             return None;
         }
         self.admissions.first()?.cause.as_ref()
+    }
+
+    /// Returns why `user` gets no profile of `kind`, although it would connect.
+    pub fn bypassed_rule(&self, user: &UserName, kind: ProfileKind) -> Option<&Problem> {
+        // A server-locked profile has no certificate, and so no common name.
+        self.bypasses.get(user.as_str()).filter(|_| kind != ProfileKind::ServerLocked)
     }
 
     fn cause_for_kind(&self, kind: ProfileKind) -> Option<&Problem> {

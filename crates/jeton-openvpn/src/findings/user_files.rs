@@ -1,16 +1,24 @@
 //! Reads what the files in `client-config-dir` do: give a fixed address, or apply other rules.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::{fs, io};
 
 use jeton_core::os::input;
 use jeton_core::profile::server::syntax::readable_options;
+use jeton_core::text::hex;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 
 use crate::server::{FixedAddress, VpnServer};
 
 /// The name of the client template that PiVPN keeps in its PKI.
 pub const PIVPN_TEMPLATE: &str = "Default.txt";
+
+/// The file that applies to each client without a file of its own.
+pub(super) const DEFAULT_FILE: &str = "DEFAULT";
+
+/// How many bytes of an option's digest are kept.
+const DIGEST_LEN: usize = 16;
 
 /// The most files of `client-config-dir` that are read.
 const FILES_MAX: usize = 10_000;
@@ -29,6 +37,10 @@ pub struct UserFiles {
     pub has_rules: bool,
     /// Whether a file could not be read, and so may contain anything.
     pub is_incomplete: bool,
+    /// A digest of each option in each file but PiVPN's. The service compares files by them, and does
+    /// not need their text.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) options: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl UserFiles {
@@ -40,28 +52,44 @@ impl UserFiles {
         *self == Self::default()
     }
 
+    /// Returns the users for whom an administrator has written a file.
+    pub fn names_with_rules(&self) -> impl Iterator<Item = &str> {
+        self.options.keys().map(String::as_str).filter(|name| is_user_file(name))
+    }
+
+    /// Returns `true` if the server refuses each name that has no file, because `DEFAULT` disables it.
+    pub fn disables_others(&self) -> bool {
+        self.options.get(DEFAULT_FILE).is_some_and(|it| it.contains(&digest(["disable"])))
+    }
+
     /// Adds the file `name`. Its `text` is `None` if it could not be read.
     fn add(&mut self, name: &str, text: Option<&str>, is_of_pivpn: bool) {
-        if !is_user_file(name) {
-            return;
-        }
+        let is_of_user = is_user_file(name);
         let Some(text) = text else {
-            self.is_incomplete = true;
+            self.is_incomplete |= is_of_user;
             return;
         };
 
         let options = readable_options(text);
         let addresses =
             options.iter().filter(|option| ADDRESS_OPTIONS.contains(&option.name())).count();
-        if addresses > 0 {
+        if is_of_user && addresses > 0 {
             self.with_address.insert(name.to_owned());
+            if is_of_pivpn && addresses == options.len() {
+                self.from_pivpn.insert(name.to_owned());
+                return;
+            }
         }
-        if is_of_pivpn && addresses > 0 && addresses == options.len() {
-            self.from_pivpn.insert(name.to_owned());
-        } else {
-            self.has_rules = true;
-        }
+        self.has_rules |= is_of_user;
+        let digests = options.iter().map(|it| digest([it.name()].into_iter().chain(it.args())));
+        self.options.insert(name.to_owned(), digests.collect());
     }
+}
+
+/// Returns a digest of the `words` of an option.
+fn digest<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
+    let hash = Sha256::digest(Vec::from_iter(words).join("\n"));
+    hex::lower(hash.split_at(DIGEST_LEN).0)
 }
 
 /// Returns the users' files of `server`, and the fixed addresses that its pool has to avoid, the
@@ -118,7 +146,7 @@ pub fn is_user_file(name: &str) -> bool {
     let is_device = name
         .rsplit_once('.')
         .is_some_and(|(_, id)| id.len() == 8 && u32::from_str_radix(id, 16).is_ok());
-    name != "DEFAULT" && !name.starts_with('.') && !is_device
+    name != DEFAULT_FILE && !name.starts_with('.') && !is_device
 }
 
 #[cfg(test)]

@@ -30,6 +30,7 @@ impl PkiByUser {
         PkiIndex {
             dir: all.dir.clone(),
             others: all.others.clone(),
+            intermediates: all.intermediates.clone(),
             other_names: all.other_names.clone(),
             fingerprints: of_users(&all.fingerprints, users),
             is_of_fingerprints: all.is_of_fingerprints,

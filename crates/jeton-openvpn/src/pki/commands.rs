@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::{durable, input};
-use jeton_core::profile::revoked_certificates;
+use jeton_core::profile::{PkiLayout, revoked_certificates};
 use jeton_core::text::{hex, shell};
 use memchr::memmem;
 use serde::{Deserialize, Serialize};
@@ -31,7 +31,7 @@ pub(crate) struct PkiOwner {
 impl PkiOwner {
     /// Returns the owner of the index, which is the last user to have run easy-rsa; `None` for root.
     pub(crate) fn find(pki: &Path) -> Option<Self> {
-        let index = pki.join("index.txt").metadata().ok()?;
+        let index = PkiLayout::new(pki).index().metadata().ok()?;
         (index.uid() != 0).then(|| Self { user: index.uid(), group: index.gid() })
     }
 }
@@ -46,7 +46,8 @@ fn as_owner(owner: Option<PkiOwner>, program: &str) -> String {
 /// name. easy-rsa's commands take this name, which may differ from the common name.
 pub(crate) fn issued_name(server: &VpnServer, pki: &Path) -> Option<String> {
     let file = server.cert.as_ref()?.value.file()?;
-    let issued = input::bytes(&pki.join("issued").join(file.file_name()?), input::KEY_MAX).ok()?;
+    let issued =
+        input::bytes(&PkiLayout::new(pki).issued().join(file.file_name()?), input::KEY_MAX).ok()?;
     let is_same = input::bytes(file, input::KEY_MAX).is_ok_and(|own| own == issued);
     file.file_stem()?.to_str().filter(|_| is_same).map(str::to_owned)
 }
@@ -84,7 +85,7 @@ fn append_crl(new: &str, file: &Path) -> String {
 
 /// Returns `true` if the canonical `file` is the one that easy-rsa writes the CRL of `pki` to.
 fn is_crl_of(pki: Option<&Path>, file: &Path) -> bool {
-    pki.and_then(|pki| pki.join("crl.pem").canonicalize().ok()).as_deref() == Some(file)
+    pki.and_then(|pki| PkiLayout::new(pki).crl().canonicalize().ok()).as_deref() == Some(file)
 }
 
 /// Where a new CRL has to go, so that a server uses it.
@@ -165,7 +166,7 @@ impl PkiCommands {
     /// Returns `true` if the PKI has revoked the certificate with the hexadecimal `serial`.
     pub fn has_revoked(&self, serial: &str) -> bool {
         let Some(pki) = &self.pki else { return false };
-        let index = input::text(&pki.join("index.txt"), input::INDEX_MAX).unwrap_or_default();
+        let index = input::text(&PkiLayout::new(pki).index(), input::INDEX_MAX).unwrap_or_default();
         revoked_certificates(&index).iter().any(|entry| hex::upper(&entry.serial) == serial)
     }
 

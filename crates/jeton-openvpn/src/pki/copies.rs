@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use jeton_core::os::input;
-use jeton_core::profile::indexed_certificates;
+use jeton_core::profile::{PkiLayout, indexed_certificates};
 
 use super::trusted::{ca_certificate_file, read_certificates, share_a_key};
 
@@ -68,7 +68,7 @@ fn with_ca_of<'a>(first: &Path, pkis: &'a [PathBuf]) -> Vec<&'a Path> {
 }
 
 /// Returns `true` if the CAs of two PKIs have the same key.
-pub(crate) fn have_same_ca(left: &Path, right: &Path) -> bool {
+pub(super) fn have_same_ca(left: &Path, right: &Path) -> bool {
     let own_ca = |pki: &Path| {
         let mut chain = read_certificates(&ca_certificate_file(pki));
         chain.truncate(1);
@@ -79,7 +79,7 @@ pub(crate) fn have_same_ca(left: &Path, right: &Path) -> bool {
 
 /// Returns `None` if this user cannot read the index.
 fn read_history(pki: &Path) -> Option<IndexHistory> {
-    let bytes = match input::regular_or_linked(&pki.join("index.txt"), input::INDEX_MAX) {
+    let bytes = match input::regular_or_linked(&PkiLayout::new(pki).index(), input::INDEX_MAX) {
         Err(error) if error.kind() == ErrorKind::FileTooLarge => return Some(None),
         bytes => bytes.ok()?,
     };
@@ -104,5 +104,5 @@ fn includes(all: &IndexHistory, part: &IndexHistory) -> bool {
 
 /// OpenSSL writes the file `serial` for each certificate that it issues. A revocation leaves it alone.
 fn issued_at(pki: &Path) -> Option<SystemTime> {
-    pki.join("serial").metadata().ok()?.modified().ok()
+    PkiLayout::new(pki).next_serial().metadata().ok()?.modified().ok()
 }

@@ -72,7 +72,7 @@ impl FingerprintNames {
 
         let not_after = certificate.as_ref().map_or(NO_EXPIRY, Certificate::not_after);
         let (serial, user) = (key.serial, key.serial.listed_name(&name));
-        let older = OlderDetails { file_name, ..OlderDetails::new(Some(key), &name) };
+        let older = OlderDetails { file_name, ..OlderDetails::new(Some(key), &name, None) };
         Some(PkiClient { older, ..PkiClient::new(PkiDevice { serial, user, not_after }) })
     }
 }

@@ -1,5 +1,6 @@
 //! The certificates that the index of a PKI lists. Root publishes them for the service. Pure.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use jeton_core::token::UnixSeconds;
@@ -21,6 +22,9 @@ pub struct PkiIndex {
     /// The common names of these certificates.
     #[serde(default)]
     pub other_names: Vec<String>,
+    /// The certificates of the CAs that the PKI has signed, in PEM.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub intermediates: BTreeSet<String>,
     /// Whether it stands for a server's entries, and so has only `fingerprints`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_of_fingerprints: bool,

@@ -1,6 +1,6 @@
-//! Finds the PKI that issues the certificates of a server's clients.
+//! Finds the PKIs that issue the certificates of a server's clients.
 //!
-//! `jeton setup`, the findings and `jeton user block` all use this search, so they see the same PKI.
+//! `jeton setup`, the findings and `jeton user block` all use this search, so they see the same PKIs.
 
 mod by_user;
 mod commands;
@@ -15,11 +15,13 @@ mod tests;
 mod trusted;
 mod unindexed;
 
+use std::collections::HashSet;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use jeton_core::os::input;
+use jeton_core::profile::PkiLayout;
 use jeton_core::x509::{Certificate, KeySearch};
 
 pub use self::by_user::PkiByUser;
@@ -28,7 +30,7 @@ pub use self::commands::{
 };
 pub(crate) use self::commands::{PkiOwner, issued_name};
 pub use self::copies::PkiCopies;
-pub(crate) use self::copies::have_same_ca;
+use self::copies::have_same_ca;
 pub use self::fingerprints::{FingerprintNames, blank_fingerprint};
 pub use self::index::{PkiClient, PkiIndex};
 pub use self::older::OlderDetails;
@@ -37,7 +39,8 @@ use self::trusted::TrustedCas;
 pub use self::trusted::{
     ca_certificate_file, certificates_at, issued_files, read_certificates, share_a_key,
 };
-pub use self::unindexed::{UnindexedCertificate, may_be_from, revoked_file};
+pub(crate) use self::unindexed::certificate_files;
+pub use self::unindexed::{UnindexedCertificate, may_be_from};
 use crate::server::{Located, PemSource, VpnServer};
 
 /// Where a PKI is, relative to a directory of easy-rsa, of the server, or of a user.
@@ -55,30 +58,59 @@ const PLACES: [&str; 8] = [
 /// The most subdirectories of one directory that are searched.
 const SUBDIRECTORIES_MAX: usize = 200;
 
-/// Returns the PKI whose `index.txt` lists the clients of `server`.
+/// Returns the PKI near `server` that most likely lists its clients.
 pub fn find(server: &VpnServer) -> Option<PathBuf> {
     find_copies(server).in_use.into_iter().next()
 }
 
-/// Returns the PKI of `server` and its copies.
+/// Returns the PKI that [`find`] returns, and its copies.
 pub fn find_copies(server: &VpnServer) -> PkiCopies {
-    let search = PkiSearch::new(server);
-    let mut pkis: Vec<_> = search.candidates().filter(|pki| search.lists_clients(pki)).collect();
-    pkis.sort_by_key(|pki| !search.is_easy_rsa_3(pki));
-    PkiCopies::compare(&pkis)
+    find_by_ca(server, &[]).into_iter().next().unwrap_or_default()
 }
 
-/// Returns the first of the `named` PKIs that [`find`] would accept if it were near `server`.
-pub(crate) fn find_among(server: &VpnServer, named: &[PathBuf]) -> Option<PathBuf> {
+/// Returns each PKI in use whose clients `server` accepts: those near it, and the `named` ones.
+pub fn find_all(server: &VpnServer, named: &[PathBuf]) -> Vec<PathBuf> {
+    find_by_ca(server, named).into_iter().flat_map(|copies| copies.in_use).collect()
+}
+
+/// Returns the PKIs of each CA whose clients `server` accepts, as during a move to a new CA. A
+/// `named` PKI is always in use, and comes after those near the server.
+pub(crate) fn find_by_ca(server: &VpnServer, named: &[PathBuf]) -> Vec<PkiCopies> {
     let search = PkiSearch::new(server);
+    let mut near: Vec<_> = search.candidates().filter(|pki| has_index(pki)).collect();
+    near.sort_by_cached_key(|pki| !search.is_easy_rsa_3(pki));
+    let mut seen = HashSet::new();
+    near.retain(|pki| seen.insert(pki.canonicalize().ok()) && search.lists_clients(pki));
+
+    let mut found = Vec::new();
+    while let Some(first) = near.first().cloned() {
+        found.push(PkiCopies::compare(&near));
+        // If the server's CAs are hidden, nothing speaks for a second PKI.
+        near.retain(|pki| {
+            *pki != first && !have_same_ca(&first, pki) && search.trusts(pki) == Some(true)
+        });
+    }
+
     // The indexes of the users' certificates are known by their canonical paths, too.
-    named.iter().find(|pki| search.lists_clients(pki))?.canonicalize().ok()
+    for pki in named.iter().filter_map(|pki| pki.canonicalize().ok()) {
+        let is_found = |dir: &PathBuf| dir.canonicalize().is_ok_and(|dir| dir == pki);
+        if found.iter().flat_map(|it| &it.in_use).any(is_found) || !search.lists_clients(&pki) {
+            continue;
+        }
+        let is_copy = |it: &PkiCopies| it.in_use.iter().any(|dir| have_same_ca(dir, &pki));
+        if let Some(copies) = found.iter_mut().find(|it| is_copy(it)) {
+            copies.in_use.push(pki);
+        } else if found.is_empty() || search.trusts(&pki) == Some(true) {
+            found.push(PkiCopies { in_use: vec![pki], unused: Vec::new() });
+        }
+    }
+    found
 }
 
 /// Returns the PKI near a `file` of the server, for a configuration that names no server.
 pub fn find_near(file: &Path) -> Option<PathBuf> {
     let directories = file.ancestors().skip(1).take(2).filter(|dir| !is_world_writable(dir));
-    directories.flat_map(usual_places).find(|pki| pki.join("index.txt").is_file())
+    directories.flat_map(usual_places).find(|pki| has_index(pki))
 }
 
 /// Returns the `servers` that may trust `pki`.
@@ -112,13 +144,12 @@ impl<'a> PkiSearch<'a> {
     fn lists_clients(&self, pki: &Path) -> bool {
         // jeton does not open a `pkcs12` file, so only the place speaks for the PKI of its CA.
         let is_ca_hidden = self.server.ca.is_none() && self.server.pkcs12.is_some();
-        pki.join("index.txt").is_file() && self.trusts(pki).unwrap_or(is_ca_hidden)
+        has_index(pki) && self.trusts(pki).unwrap_or(is_ca_hidden)
     }
 
     /// Returns `true` if `pki` has the layout of easy-rsa 3, from which jeton can render profiles.
     pub fn is_easy_rsa_3(&self, pki: &Path) -> bool {
-        has_easy_rsa_3_layout(pki)
-            && (pki.join("index.txt").is_file() || self.server.trusts_only_fingerprints())
+        has_easy_rsa_3_layout(pki) && (has_index(pki) || self.server.trusts_only_fingerprints())
     }
 
     /// Returns the places where the PKI may be, the most likely first. The last is the file of `ca`
@@ -171,9 +202,14 @@ impl<'a> PkiSearch<'a> {
     }
 }
 
+/// Returns `true` if `dir` contains the index of a PKI.
+pub fn has_index(dir: &Path) -> bool {
+    PkiLayout::new(dir).index().is_file()
+}
+
 /// Returns `true` if `pki` keeps its certificates where the commands of easy-rsa 3 look for them.
 pub fn has_easy_rsa_3_layout(pki: &Path) -> bool {
-    pki.join("issued").is_dir()
+    PkiLayout::new(pki).issued().is_dir()
 }
 
 /// Returns the home directories of root and of the other users.

@@ -2,6 +2,7 @@
 
 use jeton_core::token::UserName;
 use jeton_core::x509::CertificateKey;
+use jeton_core::x509::openssl::tunnel_name;
 use serde::{Deserialize, Serialize};
 
 /// What identifies a certificate that jeton did not issue, besides its serial number and name.
@@ -13,6 +14,9 @@ pub struct OlderDetails {
     /// The common name, if that is no user name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub odd_name: Option<String>,
+    /// The name under which OpenVPN lists its tunnels, if that is not the common name in the index.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tunnel_name: Option<String>,
     /// The name of its file without the extension, or the comment above its fingerprint, if that
     /// differs from the common name.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -26,9 +30,17 @@ pub struct OlderDetails {
 }
 
 impl OlderDetails {
-    pub(super) fn new(key: Option<CertificateKey>, common_name: &str) -> Self {
+    /// `converted` is the [tunnel name](jeton_core::x509::Certificate::tunnel_name) from the
+    /// certificate itself, if jeton has its file.
+    pub(super) fn new(
+        key: Option<CertificateKey>,
+        common_name: &str,
+        converted: Option<String>,
+    ) -> Self {
+        let listed = converted.unwrap_or_else(|| tunnel_name(common_name));
+        let tunnel_name = (listed != common_name).then_some(listed);
         let odd_name = UserName::check(common_name).is_err().then(|| common_name.to_owned());
-        Self { key, odd_name, ..Self::default() }
+        Self { key, odd_name, tunnel_name, ..Self::default() }
     }
 
     /// Returns the name of the certificate itself, if it is listed under `user`.
@@ -39,6 +51,11 @@ impl OlderDetails {
     /// Returns the common name of the certificate, if it is listed under `user`.
     pub fn common_name<'a>(&'a self, user: &'a UserName) -> &'a str {
         self.odd_name.as_deref().unwrap_or_else(|| self.name(user).as_str())
+    }
+
+    /// Returns the name under which OpenVPN lists its tunnels, if it is listed under `user`.
+    pub fn tunnel_name<'a>(&'a self, user: &'a UserName) -> &'a str {
+        self.tunnel_name.as_deref().unwrap_or_else(|| self.common_name(user))
     }
 
     pub const fn has_owner(&self) -> bool {

@@ -13,15 +13,15 @@ use std::time::{Duration, Instant};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_core::os::{durable, input};
-use jeton_core::profile::{IndexedCertificate, indexed_certificates};
+use jeton_core::profile::{IndexedCertificate, PkiLayout, indexed_certificates};
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{Certificate, CertificateKey, PkiDevice, PkiSerial, is_jeton_ca_name};
 
 use super::copies::have_same_ca;
 use super::renewed_root::RenewedRoot;
 use super::trusted::{ca_certificate_file, certificates_at, read_certificates};
-use super::unindexed::{CertificateFiles, DIRECTORIES, FileSurvey, may_be_client};
-use super::{OlderDetails, PkiClient, PkiIndex, find_copies, fingerprints};
+use super::unindexed::{CertificateFiles, FileSurvey, can_sign, may_be_client};
+use super::{OlderDetails, PkiClient, PkiIndex, find_all, find_by_ca, fingerprints};
 use crate::server::VpnServer;
 
 /// After what time the PKIs are searched again although no file seems to have changed.
@@ -45,7 +45,7 @@ impl PkiPlaces {
     /// Returns the directories of the PKIs. A directory may appear twice.
     pub fn find_all(&self) -> Vec<PathBuf> {
         let servers = self.servers.iter().filter_map(|file| VpnServer::read(file).ok());
-        let found = servers.flat_map(|server| find_copies(&server).in_use);
+        let found = servers.flat_map(|server| find_all(&server, &[]));
         self.dirs.iter().cloned().chain(found).collect()
     }
 }
@@ -70,11 +70,12 @@ impl FoundPkis {
         let mut found = Self { stamps, ..Self::default() };
         places.dirs.iter().for_each(|dir| found.add(dir));
         for server in places.servers.iter().filter_map(|file| VpnServer::read(file).ok()) {
-            let copies = find_copies(&server);
-            copies.in_use.iter().for_each(|dir| found.add(dir));
-            // The administrator may go on with another copy.
-            let unused = copies.unused.iter().map(|dir| FileStamp::new(&dir.join("index.txt")));
-            found.stamps.extend(unused);
+            for copies in find_by_ca(&server, &[]) {
+                copies.in_use.iter().for_each(|dir| found.add(dir));
+                // The administrator may go on with another copy.
+                let unused = copies.unused.iter().map(|dir| PkiLayout::new(dir).index());
+                found.stamps.extend(unused.map(|index| FileStamp::new(&index)));
+            }
             if let Some(index) = fingerprints::as_index(&server) {
                 found.stamps.extend(server.files.iter().map(|file| FileStamp::new(file)));
                 found.fingerprints.push(index);
@@ -96,8 +97,9 @@ impl FoundPkis {
             return;
         }
         // easy-rsa writes the index before it moves the certificate into place.
-        let watched = DIRECTORIES.into_iter().filter(|name| !name.is_empty()).chain(["index.txt"]);
-        self.stamps.extend(watched.map(|name| FileStamp::new(&dir.join(name))));
+        let layout = PkiLayout::new(&dir);
+        let watched = layout.certificate_subdirectories().chain([layout.index()]);
+        self.stamps.extend(watched.map(|path| FileStamp::new(&path)));
         self.stamps.push(FileStamp::new(&ca_certificate_file(&dir)));
         self.dirs.push(FileStamp::new(&dir));
     }
@@ -115,11 +117,14 @@ fn lifetime(indexes: &[PkiIndex]) -> Duration {
 }
 
 /// What only the file of a certificate shows.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct OpenedCertificate {
     is_of_client: bool,
     is_ca: bool,
     not_before: UnixSeconds,
+    tunnel_name: Option<String>,
+    /// The certificate in PEM, if it can sign others.
+    as_issuer: Option<String>,
 }
 
 impl OpenedCertificate {
@@ -128,6 +133,8 @@ impl OpenedCertificate {
             is_of_client: may_be_client(certificate),
             is_ca: certificate.is_ca(),
             not_before: certificate.not_before(),
+            tunnel_name: certificate.tunnel_name(),
+            as_issuer: can_sign(certificate).then(|| certificate.to_pem()),
         }
     }
 }
@@ -186,7 +193,7 @@ impl PkiReader {
     fn read_index(&mut self, dir: &Path, found: &FoundPkis) -> PkiIndex {
         let FoundPkis { server_certificates, server_dirs, .. } = found;
         let mut index = PkiIndex { dir: dir.to_owned(), ..PkiIndex::default() };
-        let file = dir.join("index.txt");
+        let file = PkiLayout::new(dir).index();
         let entries = read_entries(&file).unwrap_or_else(|why| {
             let file = file.display();
             index.doubt = Some(format!("the users of the PKI are unknown: {file}: {why}"));
@@ -200,6 +207,7 @@ impl PkiReader {
             survey = files.survey(dir, server_dirs, &indexed.collect());
         }
         let now = SystemClock.now();
+        index.intermediates = survey.intermediates;
         index.unindexed = survey.unindexed;
         index.unindexed.retain(|file| {
             let PkiDevice { serial, user, not_after } = &file.certificate;
@@ -215,10 +223,11 @@ impl PkiReader {
                 continue;
             };
             let opened = match all_opened.entry((serial, not_after)) {
-                Entry::Occupied(known) => Some(*known.get()),
+                Entry::Occupied(known) => Some(&*known.into_mut()),
                 Entry::Vacant(place) => find_certificate(dir, serial, &name)
-                    .map(|certificate| *place.insert(OpenedCertificate::new(&certificate))),
+                    .map(|certificate| &*place.insert(OpenedCertificate::new(&certificate))),
             };
+            index.intermediates.extend(opened.and_then(|opened| opened.as_issuer.clone()));
             let is_server = is_among(server_certificates, serial, &name);
             let is_of_client =
                 opened.map_or_else(|| !is_jeton_ca_name(&name), |it| it.is_of_client);
@@ -231,7 +240,7 @@ impl PkiReader {
             let older = OlderDetails {
                 file_name: survey.file_names.remove(&serial).filter(|file| *file != name),
                 is_ca: opened.is_some_and(|opened| opened.is_ca),
-                ..OlderDetails::new(key, &name)
+                ..OlderDetails::new(key, &name, opened.and_then(|it| it.tunnel_name.clone()))
             };
             let certificate = PkiDevice { serial, user: serial.listed_name(&name), not_after };
             let not_before = opened.map(|opened| opened.not_before);
@@ -296,17 +305,11 @@ fn read_entries(file: &Path) -> Result<Vec<IndexedCertificate>, String> {
 
 /// Looks for a certificate where easy-rsa 2, easy-rsa 3 and `openssl ca` keep it.
 fn find_certificate(dir: &Path, serial: PkiSerial, name: &str) -> Option<Certificate> {
-    let files = [
-        format!("certs_by_serial/{serial}.pem"),
-        format!("issued/{name}.crt"),
-        format!("revoked/certs_by_serial/{serial}.crt"),
-        format!("renewed/certs_by_serial/{serial}.crt"),
-        format!("renewed/issued/{name}.crt"),
-        format!("expired/{name}.crt"),
-        format!("newcerts/{serial}.pem"),
-        format!("{serial}.pem"),
-    ];
-    let mut certificates = files.iter().flat_map(|file| read_certificates(&dir.join(file)));
+    let layout = PkiLayout::new(dir);
+    let files = layout.certificates_by_serial(serial).into_iter();
+    let files =
+        files.chain(layout.certificates_by_name(name)).chain([layout.revoked_certificate(serial)]);
+    let mut certificates = files.flat_map(|file| read_certificates(&file));
     certificates.find(|certificate| has_serial(certificate, serial))
 }
 

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::input;
+use jeton_core::profile::PkiLayout;
 use jeton_core::x509::Certificate;
 
 use crate::server::{Located, PemSource, VpnServer};
@@ -23,7 +24,7 @@ pub fn ca_certificate_file(pki: &Path) -> PathBuf {
         return pki.to_owned();
     }
     let found = CA_FILES.iter().map(|name| pki.join(name)).find(|file| file.is_file());
-    found.unwrap_or_else(|| pki.join("ca.crt"))
+    found.unwrap_or_else(|| PkiLayout::new(pki).ca_certificate())
 }
 
 /// The certificates in `ca` and `capath` of a server.
@@ -57,7 +58,7 @@ impl TrustedCas {
 
 /// Returns the files of the certificates that easy-rsa has issued in `pki`, and has not revoked.
 pub fn issued_files(pki: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    let entries = fs::read_dir(pki.join("issued")).into_iter().flatten().flatten();
+    let entries = fs::read_dir(PkiLayout::new(pki).issued()).into_iter().flatten().flatten();
     let paths = entries.take(ISSUED_MAX).map(|entry| entry.path());
     paths.filter(|path| path.extension().is_some_and(|extension| extension == "crt"))
 }

@@ -4,12 +4,13 @@
 //! then stays valid, and no CRL ever lists it. Some playbooks sign with `openssl x509`, which writes
 //! no line at all and keeps no copy, so the files that jeton finds may not be all of them.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::durable;
 use jeton_core::os::file_version::FileStamp;
+use jeton_core::profile::PkiLayout;
 use jeton_core::x509::{
     CLIENT_AUTH, Certificate, CertificateKey, PkiDevice, PkiSerial, SignatureCheck,
     is_jeton_ca_name,
@@ -20,30 +21,14 @@ use super::is_world_writable;
 use super::older::OlderDetails;
 use super::trusted::{ca_certificate_file, read_certificates};
 
-/// Where easy-rsa 3 and jeton keep the certificates that they have revoked.
-const REVOKED: &str = "revoked/certs_by_serial";
-
-/// Where easy-rsa 3, `openssl ca` and easy-rsa 2 keep the certificates that they have issued. Of two
-/// files with one certificate the first is reported, so the revoked files come first.
-pub(super) const DIRECTORIES: [&str; 8] = [
-    REVOKED,
-    "issued",
-    "certs_by_serial",
-    "renewed/issued",
-    "renewed/certs_by_serial",
-    "expired",
-    "newcerts",
-    "",
-];
-
 /// The most files of one directory that are looked at.
 const FILES_MAX: usize = 200_000;
 
-/// How deep, and in how many directories, to search for certificates outside [`DIRECTORIES`].
+/// How deep, and in how many directories, to search for certificates outside the usual places.
 const DEPTH_MAX: usize = 2;
 const OTHER_DIRECTORIES_MAX: usize = 1_000;
 
-/// Directories that contain no certificate which is not also in [`DIRECTORIES`].
+/// Directories that contain no certificate which is not also in a usual place.
 const SKIPPED: [&str; 7] =
     ["ccd", "inline", "jeton-revocations", "private", "renewed", "reqs", "revoked"];
 
@@ -58,21 +43,16 @@ pub struct UnindexedCertificate {
     pub older: OlderDetails,
 }
 
-/// Returns the file in which `pki` keeps the certificate `serial` once that is revoked.
-pub fn revoked_file(pki: &Path, serial: PkiSerial) -> PathBuf {
-    pki.join(REVOKED).join(format!("{serial}.crt"))
-}
-
 impl UnindexedCertificate {
     /// Returns `true` if the PKI had revoked the certificate before its line was removed.
     pub fn was_revoked(&self) -> bool {
-        self.file == revoked_file(&self.pki, self.certificate.serial)
+        self.file == PkiLayout::new(&self.pki).revoked_certificate(self.certificate.serial)
     }
 
     /// Returns `true` if the PKI's own tools have kept the file, so that only its line was removed.
     pub(super) fn was_indexed(&self) -> bool {
-        let mut own = DIRECTORIES.into_iter().filter(|dir| !dir.is_empty());
-        own.any(|dir| self.file.parent() == Some(&self.pki.join(dir)))
+        let mut own = PkiLayout::new(&self.pki).certificate_subdirectories();
+        own.any(|dir| self.file.parent() == Some(&dir))
             || self.pki.join(format!("{}.pem", self.certificate.serial)).exists()
     }
 }
@@ -81,13 +61,23 @@ impl UnindexedCertificate {
 #[derive(Debug, Default)]
 pub(super) struct CertificateFiles {
     ca: Option<Certificate>,
-    clients: HashMap<PathBuf, (FileStamp, Option<(PkiDevice, OlderDetails)>)>,
+    opened: HashMap<PathBuf, (FileStamp, FileContent)>,
+}
+
+/// The certificates of one CA in a file.
+#[derive(Clone, Debug)]
+struct FileContent {
+    client: Option<(PkiDevice, OlderDetails)>,
+    /// Those that can sign others, in PEM.
+    intermediates: Vec<String>,
 }
 
 /// What the certificate files of a PKI add to its index.
 #[derive(Debug, Default)]
 pub(super) struct FileSurvey {
     pub(super) unindexed: Vec<UnindexedCertificate>,
+    /// The CAs below the PKI's, in PEM.
+    pub(super) intermediates: BTreeSet<String>,
     /// The names of the files in which easy-rsa keeps the indexed certificates, without the extension.
     pub(super) file_names: HashMap<PkiSerial, String>,
 }
@@ -116,7 +106,9 @@ impl CertificateFiles {
         let mut found = FileSurvey::default();
         let mut seen = HashSet::new();
         for file in certificate_files(pki, server_dirs).filter(|file| !is_named_after_entry(file)) {
-            let Some((certificate, mut older)) = self.client_in(&file, &ca) else { continue };
+            let FileContent { client, intermediates } = self.open(&file, &ca);
+            found.intermediates.extend(intermediates);
+            let Some((certificate, mut older)) = client else { continue };
             let name = chosen_name(&file, certificate.serial);
             if indexed.contains(&certificate.serial) {
                 // Elsewhere, a file may be any copy.
@@ -138,16 +130,21 @@ impl CertificateFiles {
         found
     }
 
-    fn client_in(&mut self, file: &Path, ca: &Certificate) -> Option<(PkiDevice, OlderDetails)> {
-        if let Some((stamp, client)) = self.clients.get(file)
+    fn open(&mut self, file: &Path, ca: &Certificate) -> FileContent {
+        if let Some((stamp, content)) = self.opened.get(file)
             && stamp.is_current()
         {
-            return client.clone();
+            return content.clone();
         }
         let stamp = FileStamp::new(file);
-        let client = read_certificates(file).iter().find_map(|one| as_client(one, ca));
-        self.clients.insert(file.to_owned(), (stamp, client.clone()));
-        client
+        let certificates = read_certificates(file);
+        let intermediates = certificates.iter().filter(|one| is_foreign_intermediate(one, ca));
+        let content = FileContent {
+            client: certificates.iter().find_map(|one| as_client(one, ca)),
+            intermediates: intermediates.map(Certificate::to_pem).collect(),
+        };
+        self.opened.insert(file.to_owned(), (stamp, content.clone()));
+        content
     }
 }
 
@@ -156,9 +153,14 @@ pub fn may_be_from(certificate: &Certificate, ca: &Certificate) -> bool {
     certificate.names_issuer(ca) && certificate.check_signature(ca) != SignatureCheck::Invalid
 }
 
-/// Returns the files that may contain a certificate, beginning with those in [`DIRECTORIES`].
-fn certificate_files(pki: &Path, server_dirs: &[PathBuf]) -> impl Iterator<Item = PathBuf> {
-    let mut dirs: Vec<_> = DIRECTORIES.iter().map(|dir| pki.join(dir)).collect();
+/// Returns the files that may contain a certificate, beginning with the usual places. Of two files
+/// with one certificate the first is reported, so the revoked files come first.
+pub(crate) fn certificate_files(
+    pki: &Path,
+    server_dirs: &[PathBuf],
+) -> impl Iterator<Item = PathBuf> {
+    let mut dirs: Vec<_> = PkiLayout::new(pki).certificate_subdirectories().collect();
+    dirs.push(pki.to_owned());
     add_subdirectories(pki, DEPTH_MAX, &mut dirs);
     for dir in server_dirs {
         add_directory(dir, DEPTH_MAX, &mut dirs);
@@ -173,7 +175,7 @@ fn add_directory(dir: &Path, depth: usize, dirs: &mut Vec<PathBuf>) {
     let is_wanted = dirs.len() < OTHER_DIRECTORIES_MAX
         && !dirs.iter().any(|known| known == dir)
         && !SKIPPED.iter().any(|name| dir.ends_with(name))
-        && !dir.join("index.txt").exists()
+        && !PkiLayout::new(dir).index().exists()
         && !is_world_writable(dir);
     if is_wanted {
         dirs.push(dir.to_owned());
@@ -214,6 +216,20 @@ pub(super) fn may_be_client(certificate: &Certificate) -> bool {
                 .is_none_or(|it| it.digital_signature() || it.key_agreement()))
 }
 
+/// Returns `true` if OpenSSL accepts `certificate` as the issuer of other certificates.
+pub(super) fn can_sign(certificate: &Certificate) -> bool {
+    certificate.is_ca() && certificate.key_usage().is_none_or(|usage| usage.key_cert_sign())
+}
+
+/// Returns `true` if `ca` has signed `certificate` as a CA that is not jeton's. Each profile from jeton
+/// contains such a certificate, and a former CA of jeton shows itself by its CRL.
+fn is_foreign_intermediate(certificate: &Certificate, ca: &Certificate) -> bool {
+    can_sign(certificate)
+        && !certificate.has_same_key(ca)
+        && !certificate.common_name().is_some_and(|name| is_jeton_ca_name(&name))
+        && may_be_from(certificate, ca)
+}
+
 fn as_client(certificate: &Certificate, ca: &Certificate) -> Option<(PkiDevice, OlderDetails)> {
     if !may_be_client(certificate) || !certificate.names_issuer(ca) {
         return None;
@@ -221,7 +237,11 @@ fn as_client(certificate: &Certificate, ca: &Certificate) -> Option<(PkiDevice, 
     let serial = PkiSerial::from_bytes(certificate.serial())?;
     let name = certificate.common_name().unwrap_or_default();
     let (user, not_after) = (serial.listed_name(&name), certificate.not_after().plus(1));
-    let older = OlderDetails::new(Some(CertificateKey::issued_by(ca, serial)), &name);
+    let older = OlderDetails::new(
+        Some(CertificateKey::issued_by(ca, serial)),
+        &name,
+        certificate.tunnel_name(),
+    );
     Some((
         PkiDevice { serial, user, not_after },
         OlderDetails { is_ca: certificate.is_ca(), ..older },

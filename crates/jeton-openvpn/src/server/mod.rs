@@ -46,7 +46,7 @@ pub(crate) use read::ROUTE_OPTIONS;
 pub use restart::Restart;
 pub use running::IMAGE_SETTINGS;
 pub(crate) use running::OtherProcess;
-pub use seen_crls::remember_crls;
+pub use seen_crls::{kept_path, remember_crls};
 pub use transport::{DEFAULT_MTU, port_number};
 pub(crate) use transport::{DEFAULT_PORT, compresses, offered_ciphers, parse_version};
 pub use tunnel_names::{TunnelName, TunnelNames};

@@ -3,21 +3,25 @@
 //! OpenVPN can keep a replaced CRL in memory, and OpenSSL prefers the new CRL only if its date is
 //! later. So root keeps the latest CRLs of each CA next to the record of the process, in `/run`.
 
-use std::collections::HashMap;
 use std::fs::File;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{durable, input};
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Crl, is_jeton_crl};
+use jeton_core::x509::{CaCrls, Crl, is_jeton_crl};
 
 use super::loaded::record_path;
 use super::value::VpnServer;
 
 /// Begins the first line of a record, which ends with the digest of the process. CRLs in PEM follow.
 const HEADER: &str = "jeton seen crls 1";
+
+/// Returns the path of the copy from which jeton restores the server's file at `path`.
+pub fn kept_path(path: &Path) -> PathBuf {
+    durable::with_suffix(path, ".jeton-kept")
+}
 
 /// Records that `server` may load `crls`. Returns the other CRLs that its process may still prefer,
 /// as far as root has seen them.
@@ -43,7 +47,11 @@ fn remember(path: &Path, process: &str, crls: &[Crl], now: UnixSeconds) -> Vec<C
             seen.push(crl.clone());
         }
     }
-    drop_superseded(&mut seen, now);
+    let is_current = |crl: &&Crl| {
+        let of_ca = CaCrls::new(seen.iter().filter(|other| other.has_same_ca(crl, &[])), now);
+        of_ca.current().any(|current| std::ptr::eq(current, *crl))
+    };
+    let mut seen: Vec<_> = seen.iter().filter(is_current).cloned().collect();
     let new = seen.iter().fold(header, |text, crl| text + &crl.to_pem());
     if new.as_bytes() != *old {
         let _ = durable::replace(path, 0o600, new.as_bytes());
@@ -57,18 +65,6 @@ fn lock(dir: &Path) -> io::Result<File> {
     let dir = File::open(dir)?;
     dir.lock()?;
     Ok(dir)
-}
-
-/// Drops each CRL whose CA has a later CRL that is not dated in the future.
-fn drop_superseded(crls: &mut Vec<Crl>, now: UnixSeconds) {
-    let mut latest = HashMap::<_, UnixSeconds>::new();
-    for crl in crls.iter().filter(|crl| crl.this_update() <= now) {
-        let date = latest.entry(crl.issuer_identity()).or_default();
-        *date = crl.this_update().max(*date);
-    }
-    crls.retain(|crl| {
-        latest.get(&crl.issuer_identity()).is_none_or(|date| *date <= crl.this_update())
-    });
 }
 
 #[cfg(test)]

@@ -21,6 +21,8 @@ device-valid-until = صالح حتى { $date }
 device-expired = انتهت صلاحيته في { $date }
 device-needs-profile = يحتاج هذا الجهاز إلى ملف تعريف جديد. افتح هذه الصفحة عليه واختر «استبدال».
 device-needs-room = يحتاج هذا الجهاز إلى ملف تعريف جديد. ألغِ جهازًا آخر أولًا أو اسأل المسؤول.
+device-due = تنتهي صلاحية ملف التعريف هذا { $relative }.
+device-never-connected = لم يتصل هذا الجهاز قط. إذا لم يصل ملف تعريفه، فاختر «استبدال».
 device-from-administrator = لا يمكن إلغاء هذا الجهاز إلا من قِبل المسؤول.
 device-name = اسم الجهاز
 device-name-example = مثال: حاسوب العمل
@@ -46,6 +48,9 @@ add-button = إضافة هذا الجهاز
 limit-title = بلغت الحد الأقصى لعدد الأجهزة
 limit-text = لإعداد جهاز آخر، استبدل أحد أجهزتك أو ألغِه.
 limit-link-text = استبدل أحد أجهزتك أو ألغِه أولًا.
+replaces-device = يستبدل هذا الرابط الجهاز { $device }.
+account-used-text = نُزّل ملف التعريف. إذا لم يصلك، فافتح أجهزتك واختر «استبدال». وإذا لم تكن أنت من نزّله، فألغِ الجهاز هناك.
+account-new-link = يمكنك الحصول على رابط جديد من صفحة أجهزتك.
 my-devices = عرض أجهزتي
 
 ## Refusals: a title, and its text.

@@ -21,6 +21,8 @@ device-valid-until = Gültig bis { $date }
 device-expired = Abgelaufen am { $date }
 device-needs-profile = Dieses Gerät braucht ein neues Profil. Öffnen Sie diese Seite auf dem Gerät und wählen Sie „Ersetzen“.
 device-needs-room = Dieses Gerät braucht ein neues Profil. Widerrufen Sie zuerst ein anderes Gerät oder fragen Sie Ihren Administrator.
+device-due = Dieses Profil läuft { $relative } ab.
+device-never-connected = Dieses Gerät war noch nie verbunden. Wenn sein Profil nicht angekommen ist, wählen Sie „Ersetzen“.
 device-from-administrator = Nur Ihr Administrator kann dieses Gerät widerrufen.
 device-name = Name des Geräts
 device-name-example = Zum Beispiel: Arbeitslaptop
@@ -46,6 +48,9 @@ add-button = Dieses Gerät hinzufügen
 limit-title = Sie haben die Höchstzahl an Geräten erreicht
 limit-text = Um ein weiteres Gerät einzurichten, ersetzen oder widerrufen Sie eines Ihrer Geräte.
 limit-link-text = Ersetzen oder widerrufen Sie zuerst eines Ihrer Geräte.
+replaces-device = Dieser Link ersetzt das Gerät { $device }.
+account-used-text = Das Profil wurde heruntergeladen. Wenn es nicht angekommen ist, öffnen Sie Ihre Geräte und wählen Sie „Ersetzen“. Falls Sie es nicht selbst heruntergeladen haben, widerrufen Sie dort das Gerät.
+account-new-link = Einen neuen Link erhalten Sie auf der Seite Ihrer Geräte.
 my-devices = Meine Geräte anzeigen
 
 ## Refusals: a title, and its text.

@@ -37,6 +37,11 @@ minutes =
         [one] { $count } Minute
        *[other] { $count } Minuten
     }
+seconds =
+    { $count ->
+        [one] { $count } Sekunde
+       *[other] { $count } Sekunden
+    }
 
 ## On all pages.
 
@@ -117,8 +122,11 @@ linux-settings = Öffnen Sie die Netzwerkeinstellungen und fügen Sie ein VPN <b
 linux-command = Falls die Datei abgelehnt wird, oder ohne Desktop: { $command }
 other-install = Installieren Sie <a>OpenVPN Connect</a> auf dem Gerät, das sich verbinden soll.
 other-open = Öffnen Sie die Datei damit.
-download-again = Wenn der Download nicht begonnen hat oder abgebrochen ist, <a>laden Sie die Datei erneut herunter</a>. Zwei Minuten lang verbraucht das nichts weiter.
-download-begun = Sie haben diesen Download gerade begonnen. Wenn die Datei nicht angekommen ist, laden Sie sie erneut herunter: Zwei Minuten lang verbraucht das nichts weiter.
+download-again = Wenn der Download nicht begonnen hat oder abgebrochen ist, <a>laden Sie die Datei erneut herunter</a>.
+download-begun = Sie haben diesen Download gerade begonnen. Wenn die Datei nicht angekommen ist, laden Sie sie erneut herunter.
+free-repeat = Wenn Sie diesen Download wiederholen, erhalten Sie dasselbe Profil, und es zählt nicht als weitere Nutzung. Diese Möglichkeit endet { $relative }.
+download-once-more = Datei erneut herunterladen
+download-for-another = Für ein weiteres Gerät herunterladen
 has-private-key = Die Datei enthält Ihren privaten Schlüssel. Geben Sie sie nicht weiter.
 
 ## The page where a link is pasted.
@@ -174,11 +182,13 @@ no-profile = Profil nicht verfügbar
 no-profile-text = Der Link ist gültig, aber sein Profil ist derzeit nicht verfügbar. Fragen Sie Ihren Administrator.
 used-up = Dieser Link ist aufgebraucht
 used-up-text = Das Profil wurde so oft heruntergeladen, wie der Link erlaubt. Bitten Sie Ihren Administrator um einen neuen Link. Falls Sie es nicht selbst heruntergeladen haben, sagen Sie ihm das.
+expired-used-text = Das Profil wurde heruntergeladen, bevor der Link ablief. Falls Sie es nicht selbst heruntergeladen haben, sagen Sie das Ihrem Administrator.
+file-still-works = Wenn Sie die Datei heruntergeladen haben, funktioniert sie weiterhin. Den Link brauchen Sie dann nicht mehr.
 not-repeatable = Dieser Download lässt sich nicht wiederholen
 not-repeatable-text = Der Server hat diese Datei nicht mehr, aber der Link gilt noch. Fahren Sie fort, um eine neue herunterzuladen.
 shortly = Versuchen Sie es gleich noch einmal
 shortly-text = Der Server kann im Moment keine Profile liefern.
-unfinished-text = Der Server ist nicht rechtzeitig fertig geworden. Wenn Sie es hier innerhalb von zwei Minuten erneut versuchen, wird keine weitere Nutzung gezählt.
+unfinished-text = Der Server ist nicht rechtzeitig fertig geworden.
 
 ## The sheet.
 

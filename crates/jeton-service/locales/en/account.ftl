@@ -21,6 +21,8 @@ device-valid-until = Valid until { $date }
 device-expired = Expired on { $date }
 device-needs-profile = This device needs a new profile. Open this page on it, and choose “Replace”.
 device-needs-room = This device needs a new profile. Revoke another device first, or ask your administrator.
+device-due = This profile expires { $relative }.
+device-never-connected = This device has never connected. If its profile did not arrive, choose “Replace”.
 device-from-administrator = Only your administrator can revoke this device.
 device-name = Name of the device
 device-name-example = For example: work laptop
@@ -46,6 +48,9 @@ add-button = Add this device
 limit-title = You have reached your limit of devices
 limit-text = To set up another device, replace or revoke one of your devices.
 limit-link-text = Replace or revoke one of your devices first.
+replaces-device = This link replaces the device { $device }.
+account-used-text = The profile was downloaded. If it has not arrived, show your devices and choose “Replace”. If you did not download it, revoke the device there.
+account-new-link = You can get a new link on the page of your devices.
 my-devices = Show my devices
 
 ## Refusals: a title, and its text.

@@ -39,6 +39,11 @@ minutes =
         [one] { $count } minute
        *[other] { $count } minutes
     }
+seconds =
+    { $count ->
+        [one] { $count } second
+       *[other] { $count } seconds
+    }
 
 ## On all pages.
 
@@ -119,8 +124,11 @@ linux-settings = Open the network settings of your desktop, and add a VPN <b>fro
 linux-command = If they refuse the file, or without a desktop: { $command }
 other-install = Install <a>OpenVPN Connect</a> on the device that is to connect.
 other-open = Open the file with it.
-download-again = If the download did not begin or was interrupted, <a>download it again</a>. For two minutes, this uses up nothing more.
-download-begun = You began this download a moment ago. If the file has not arrived, download it again: for two minutes, this uses up nothing more.
+download-again = If the download did not begin or was interrupted, <a>download it again</a>.
+download-begun = You began this download a moment ago. If the file has not arrived, download it again.
+free-repeat = Repeating this download gives you the same profile, and spends no further use. This offer ends { $relative }.
+download-once-more = Download the file again
+download-for-another = Download for another device
 has-private-key = The file contains your private key. Do not share it.
 
 ## The page where a link is pasted.
@@ -176,11 +184,13 @@ no-profile = Profile not available
 no-profile-text = The link is valid, but its profile is not available at present. Ask your administrator.
 used-up = This link is used up
 used-up-text = The profile was downloaded as often as the link allows. Ask your administrator for a new link. If you did not download it, tell them.
+expired-used-text = The profile was downloaded before the link expired. If you did not download it, tell your administrator.
+file-still-works = If you have downloaded the file, it still works. You do not need the link again.
 not-repeatable = This download cannot be repeated
 not-repeatable-text = The server no longer has that file, but the link still works. Continue to download a new one.
 shortly = Try again shortly
 shortly-text = The server cannot deliver profiles at the moment.
-unfinished-text = The server could not finish in time. If you try again here within two minutes, no further use of this link is counted.
+unfinished-text = The server could not finish in time.
 
 ## The sheet.
 

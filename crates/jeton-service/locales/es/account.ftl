@@ -21,6 +21,8 @@ device-valid-until = Válido hasta el { $date }
 device-expired = Caducó el { $date }
 device-needs-profile = Este dispositivo necesita un perfil nuevo. Abra esta página en él y elija «Sustituir».
 device-needs-room = Este dispositivo necesita un perfil nuevo. Revoque antes otro dispositivo o consulte a su administrador.
+device-due = Este perfil caduca { $relative }.
+device-never-connected = Este dispositivo no se ha conectado nunca. Si su perfil no llegó, elija «Sustituir».
 device-from-administrator = Solo su administrador puede revocar este dispositivo.
 device-name = Nombre del dispositivo
 device-name-example = Por ejemplo: portátil del trabajo
@@ -46,6 +48,9 @@ add-button = Añadir este dispositivo
 limit-title = Ha alcanzado su límite de dispositivos
 limit-text = Para configurar otro dispositivo, sustituya o revoque uno de los suyos.
 limit-link-text = Primero sustituya o revoque uno de sus dispositivos.
+replaces-device = Este enlace sustituye el dispositivo { $device }.
+account-used-text = El perfil ya se descargó. Si no ha llegado, abra sus dispositivos y elija «Sustituir». Si no lo descargó usted, revoque allí el dispositivo.
+account-new-link = Puede obtener un enlace nuevo en la página de sus dispositivos.
 my-devices = Ver mis dispositivos
 
 ## Refusals: a title, and its text.

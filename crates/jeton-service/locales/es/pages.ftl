@@ -37,6 +37,11 @@ minutes =
         [one] { $count } minuto
        *[other] { $count } minutos
     }
+seconds =
+    { $count ->
+        [one] { $count } segundo
+       *[other] { $count } segundos
+    }
 
 ## On all pages.
 
@@ -117,8 +122,11 @@ linux-settings = Abra la configuración de red y añada una VPN <b>desde un arch
 linux-command = Si rechaza el archivo, o sin escritorio: { $command }
 other-install = Instale <a>OpenVPN Connect</a> en el dispositivo que se va a conectar.
 other-open = Abra el archivo con esa aplicación.
-download-again = Si la descarga no empezó o se interrumpió, <a>descárguelo de nuevo</a>. Durante dos minutos, esto no gasta nada más.
-download-begun = Ha iniciado esta descarga hace un momento. Si el archivo no ha llegado, descárguelo de nuevo: durante dos minutos, esto no gasta nada más.
+download-again = Si la descarga no empezó o se interrumpió, <a>descárguelo de nuevo</a>.
+download-begun = Ha iniciado esta descarga hace un momento. Si el archivo no ha llegado, descárguelo de nuevo.
+free-repeat = Si repite esta descarga, recibe el mismo perfil y no gasta otro uso. Esta posibilidad termina { $relative }.
+download-once-more = Descargar el archivo de nuevo
+download-for-another = Descargar para otro dispositivo
 has-private-key = El archivo contiene su clave privada. No lo comparta.
 
 ## The page where a link is pasted.
@@ -174,11 +182,13 @@ no-profile = Perfil no disponible
 no-profile-text = El enlace es válido, pero su perfil no está disponible ahora. Consulte a su administrador.
 used-up = Este enlace está agotado
 used-up-text = El perfil ya se descargó tantas veces como permite el enlace. Pida un enlace nuevo a su administrador. Si no lo descargó usted, dígaselo.
+expired-used-text = El perfil se descargó antes de que caducara el enlace. Si no lo descargó usted, avise a su administrador.
+file-still-works = Si ya descargó el archivo, sigue funcionando. No necesita volver a usar el enlace.
 not-repeatable = Esta descarga no se puede repetir
 not-repeatable-text = El servidor ya no tiene ese archivo, pero el enlace sigue funcionando. Continúe para descargar uno nuevo.
 shortly = Inténtelo de nuevo en breve
 shortly-text = El servidor no puede entregar perfiles en este momento.
-unfinished-text = El servidor no pudo terminar a tiempo. Si lo intenta de nuevo aquí antes de dos minutos, no se contará otro uso.
+unfinished-text = El servidor no pudo terminar a tiempo.
 
 ## The sheet.
 

@@ -21,6 +21,8 @@ device-valid-until = Valable jusqu’au { $date }
 device-expired = Expiré le { $date }
 device-needs-profile = Cet appareil a besoin d’un nouveau profil. Ouvrez-y cette page et choisissez « Remplacer ».
 device-needs-room = Cet appareil a besoin d’un nouveau profil. Révoquez d’abord un autre appareil, ou adressez-vous à votre administrateur.
+device-due = Ce profil expire { $relative }.
+device-never-connected = Cet appareil ne s’est jamais connecté. Si son profil n’est pas arrivé, choisissez « Remplacer ».
 device-from-administrator = Seul votre administrateur peut révoquer cet appareil.
 device-name = Nom de l’appareil
 device-name-example = Par exemple : portable du bureau
@@ -46,6 +48,9 @@ add-button = Ajouter cet appareil
 limit-title = Vous avez atteint votre limite d’appareils
 limit-text = Pour configurer un autre appareil, remplacez ou révoquez l’un des vôtres.
 limit-link-text = Remplacez ou révoquez d’abord l’un de vos appareils.
+replaces-device = Ce lien remplace l’appareil { $device }.
+account-used-text = Le profil a été téléchargé. S’il n’est pas arrivé, affichez vos appareils et choisissez « Remplacer ». Si vous ne l’avez pas téléchargé, révoquez-y l’appareil.
+account-new-link = Vous pouvez obtenir un nouveau lien sur la page de vos appareils.
 my-devices = Afficher mes appareils
 
 ## Refusals: a title, and its text.

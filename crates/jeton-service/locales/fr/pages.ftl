@@ -41,6 +41,11 @@ minutes =
         [one] { $count } minute
        *[other] { $count } minutes
     }
+seconds =
+    { $count ->
+        [one] { $count } seconde
+       *[other] { $count } secondes
+    }
 
 ## On all pages.
 
@@ -121,8 +126,11 @@ linux-settings = Ouvrez les paramètres réseau et ajoutez un VPN <b>depuis un f
 linux-command = Si le fichier est refusé, ou sans interface graphique : { $command }
 other-install = Installez <a>OpenVPN Connect</a> sur l’appareil à connecter.
 other-open = Ouvrez le fichier avec cette application.
-download-again = Si le téléchargement n’a pas commencé ou a été interrompu, <a>relancez-le</a>. Pendant deux minutes, cela ne décompte rien de plus.
-download-begun = Vous venez de lancer ce téléchargement. Si le fichier n’est pas arrivé, relancez-le. Pendant deux minutes, cela ne décompte rien de plus.
+download-again = Si le téléchargement n’a pas commencé ou a été interrompu, <a>relancez-le</a>.
+download-begun = Vous venez de lancer ce téléchargement. Si le fichier n’est pas arrivé, relancez-le.
+free-repeat = Si vous relancez ce téléchargement, vous recevez le même profil et aucune autre utilisation n’est décomptée. Cette possibilité prend fin { $relative }.
+download-once-more = Télécharger à nouveau le fichier
+download-for-another = Télécharger pour un autre appareil
 has-private-key = Le fichier contient votre clé privée. Ne le partagez pas.
 
 ## The page where a link is pasted.
@@ -178,11 +186,13 @@ no-profile = Profil indisponible
 no-profile-text = Le lien est valable, mais son profil est indisponible pour le moment. Contactez votre administrateur.
 used-up = Ce lien est épuisé
 used-up-text = Le profil a été téléchargé autant de fois que le lien le permet. Demandez un nouveau lien à votre administrateur. Si vous ne l’avez pas téléchargé, signalez-le-lui.
+expired-used-text = Le profil a été téléchargé avant l’expiration du lien. Si vous ne l’avez pas téléchargé, signalez-le à votre administrateur.
+file-still-works = Si vous avez téléchargé le fichier, il fonctionne toujours. Vous n’avez plus besoin du lien.
 not-repeatable = Ce téléchargement ne peut pas être relancé
 not-repeatable-text = Le serveur n’a plus ce fichier, mais le lien fonctionne encore. Continuez pour en télécharger un nouveau.
 shortly = Réessayez dans un instant
 shortly-text = Le serveur ne peut pas fournir de profils pour le moment.
-unfinished-text = Le serveur n’a pas pu terminer à temps. Si vous réessayez ici dans les deux minutes, aucune autre utilisation ne sera décomptée.
+unfinished-text = Le serveur n’a pas pu terminer à temps.
 
 ## The sheet.
 

@@ -21,6 +21,8 @@ device-valid-until = Valido fino al giorno { $date }
 device-expired = Scaduto il giorno { $date }
 device-needs-profile = Questo dispositivo ha bisogno di un nuovo profilo. Apra questa pagina sul dispositivo e scelga «Sostituisci».
 device-needs-room = Questo dispositivo ha bisogno di un nuovo profilo. Revochi prima un altro dispositivo o si rivolga all’amministratore.
+device-due = Questo profilo scade { $relative }.
+device-never-connected = Questo dispositivo non si è mai connesso. Se il suo profilo non è arrivato, scelga «Sostituisci».
 device-from-administrator = Solo l’amministratore può revocare questo dispositivo.
 device-name = Nome del dispositivo
 device-name-example = Ad esempio: portatile di lavoro
@@ -46,6 +48,9 @@ add-button = Aggiungi questo dispositivo
 limit-title = Ha raggiunto il limite di dispositivi
 limit-text = Per configurare un altro dispositivo, sostituisca o revochi uno dei suoi.
 limit-link-text = Prima sostituisca o revochi uno dei suoi dispositivi.
+replaces-device = Questo link sostituisce il dispositivo { $device }.
+account-used-text = Il profilo è stato scaricato. Se non è arrivato, apra i suoi dispositivi e scelga «Sostituisci». Se non lo ha scaricato lei, revochi lì il dispositivo.
+account-new-link = Può ottenere un nuovo link nella pagina dei suoi dispositivi.
 my-devices = Mostra i miei dispositivi
 
 ## Refusals: a title, and its text.

@@ -37,6 +37,11 @@ minutes =
         [one] { $count } minuto
        *[other] { $count } minuti
     }
+seconds =
+    { $count ->
+        [one] { $count } secondo
+       *[other] { $count } secondi
+    }
 
 ## On all pages.
 
@@ -117,8 +122,11 @@ linux-settings = Apra le impostazioni di rete e aggiunga una VPN <b>da file</b>.
 linux-command = Se il file viene rifiutato, o senza desktop: { $command }
 other-install = Installi <a>OpenVPN Connect</a> sul dispositivo da collegare.
 other-open = Apra il file con questa app.
-download-again = Se il download non è partito o si è interrotto, <a>lo scarichi di nuovo</a>. Per due minuti questo non consuma altro.
-download-begun = Ha avviato questo download poco fa. Se il file non è arrivato, lo scarichi di nuovo: per due minuti questo non consuma altro.
+download-again = Se il download non è partito o si è interrotto, <a>lo scarichi di nuovo</a>.
+download-begun = Ha avviato questo download poco fa. Se il file non è arrivato, lo scarichi di nuovo.
+free-repeat = Se ripete questo download, riceve lo stesso profilo e non consuma un altro utilizzo. Questa possibilità termina { $relative }.
+download-once-more = Scarica di nuovo il file
+download-for-another = Scarica per un altro dispositivo
 has-private-key = Il file contiene la sua chiave privata. Non lo condivida.
 
 ## The page where a link is pasted.
@@ -174,11 +182,13 @@ no-profile = Profilo non disponibile
 no-profile-text = Il link è valido, ma il suo profilo al momento non è disponibile. Chieda all’amministratore.
 used-up = Questo link è esaurito
 used-up-text = Il profilo è stato scaricato tutte le volte che il link consente. Chieda un nuovo link all’amministratore. Se non lo ha scaricato lei, glielo segnali.
+expired-used-text = Il profilo è stato scaricato prima della scadenza del link. Se non lo ha scaricato lei, lo segnali all’amministratore.
+file-still-works = Se ha già scaricato il file, questo funziona ancora. Il link non le serve più.
 not-repeatable = Questo download non può essere ripetuto
 not-repeatable-text = Il server non ha più quel file, ma il link funziona ancora. Continui per scaricarne uno nuovo.
 shortly = Riprovi tra poco
 shortly-text = Al momento il server non può fornire profili.
-unfinished-text = Il server non ha finito in tempo. Se riprova qui entro due minuti, non viene contato un altro utilizzo.
+unfinished-text = Il server non ha finito in tempo.
 
 ## The sheet.
 

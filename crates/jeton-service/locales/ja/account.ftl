@@ -21,6 +21,8 @@ device-valid-until = { $date } まで有効
 device-expired = { $date } に期限切れ
 device-needs-profile = この端末には新しいプロファイルが必要です。その端末でこのページを開き、「置き換える」を選んでください。
 device-needs-room = この端末には新しいプロファイルが必要です。先に別の端末を取り消すか、管理者に問い合わせてください。
+device-due = このプロファイルは { $relative }に期限が切れます。
+device-never-connected = この端末は一度も接続していません。プロファイルが届いていない場合は、「置き換える」を選んでください。
 device-from-administrator = この端末を取り消せるのは管理者だけです。
 device-name = 端末の名前
 device-name-example = 例：仕事用ノートパソコン
@@ -46,6 +48,9 @@ add-button = この端末を追加
 limit-title = 端末数が上限に達しました
 limit-text = 別の端末を設定するには、いずれかの端末を置き換えるか取り消してください。
 limit-link-text = 先に、いずれかの端末を置き換えるか取り消してください。
+replaces-device = このリンクは端末 { $device } を置き換えます。
+account-used-text = プロファイルはダウンロード済みです。届いていない場合は、端末の一覧を開いて「置き換える」を選んでください。心当たりがない場合は、そこでその端末を取り消してください。
+account-new-link = 新しいリンクは端末の一覧のページで取得できます。
 my-devices = 自分の端末を表示
 
 ## Refusals: a title, and its text.

@@ -25,6 +25,7 @@ two-units = { $large }{ $small }
 days = { $count }日
 hours = { $count }時間
 minutes = { $count }分
+seconds = { $count }秒
 
 ## On all pages.
 
@@ -101,8 +102,11 @@ linux-settings = ネットワーク設定を開き、<b>ファイルから</b> V
 linux-command = ファイルを読み込めない場合やデスクトップがない場合：{ $command }
 other-install = 接続する端末に <a>OpenVPN Connect</a> をインストールします。
 other-open = そのアプリでファイルを開きます。
-download-again = ダウンロードが始まらない、または中断した場合は、<a>もう一度ダウンロード</a>してください。2 分間は追加で消費されません。
-download-begun = このダウンロードは先ほど開始されました。ファイルが届いていない場合は、もう一度ダウンロードしてください。2 分間は追加で消費されません。
+download-again = ダウンロードが始まらない、または中断した場合は、<a>もう一度ダウンロード</a>してください。
+download-begun = このダウンロードは先ほど開始されました。ファイルが届いていない場合は、もう一度ダウンロードしてください。
+free-repeat = このダウンロードをやり直すと同じプロファイルが届き、使用回数は追加で消費されません。やり直しの受付は { $relative }に終了します。
+download-once-more = ファイルをもう一度ダウンロード
+download-for-another = 別の端末用にダウンロード
 has-private-key = このファイルには秘密鍵が含まれています。他の人に共有しないでください。
 
 ## The page where a link is pasted.
@@ -154,11 +158,13 @@ no-profile = プロファイルを利用できません
 no-profile-text = リンクは有効ですが、現在プロファイルを利用できません。管理者にお問い合わせください。
 used-up = このリンクは使用済みです
 used-up-text = プロファイルは上限の回数までダウンロードされました。管理者に新しいリンクを依頼してください。心当たりがない場合は、その旨をお伝えください。
+expired-used-text = プロファイルはリンクの期限が切れる前にダウンロードされました。心当たりがない場合は、管理者にお伝えください。
+file-still-works = ファイルをダウンロード済みであれば、そのまま使えます。リンクはもう必要ありません。
 not-repeatable = このダウンロードは繰り返せません
 not-repeatable-text = そのファイルはサーバーに残っていませんが、リンクはまだ使えます。続行して新しいファイルをダウンロードしてください。
 shortly = しばらくしてからお試しください
 shortly-text = 現在、サーバーはプロファイルを配信できません。
-unfinished-text = サーバーの処理が時間内に終わりませんでした。2 分以内にここで再試行すれば、使用回数は追加で数えられません。
+unfinished-text = サーバーの処理が時間内に終わりませんでした。
 
 ## The sheet.
 

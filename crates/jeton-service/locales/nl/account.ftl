@@ -21,6 +21,8 @@ device-valid-until = Geldig tot { $date }
 device-expired = Verlopen op { $date }
 device-needs-profile = Dit apparaat heeft een nieuw profiel nodig. Open deze pagina op het apparaat en kies ‘Vervangen’.
 device-needs-room = Dit apparaat heeft een nieuw profiel nodig. Trek eerst een ander apparaat in of vraag het uw beheerder.
+device-due = Dit profiel verloopt { $relative }.
+device-never-connected = Dit apparaat heeft nog nooit verbinding gemaakt. Als het profiel niet is aangekomen, kies dan ‘Vervangen’.
 device-from-administrator = Alleen uw beheerder kan dit apparaat intrekken.
 device-name = Naam van het apparaat
 device-name-example = Bijvoorbeeld: werklaptop
@@ -46,6 +48,9 @@ add-button = Dit apparaat toevoegen
 limit-title = U hebt uw maximum aantal apparaten bereikt
 limit-text = Vervang een van uw apparaten of trek er een in om een ander apparaat in te stellen.
 limit-link-text = Vervang eerst een van uw apparaten of trek er een in.
+replaces-device = Deze link vervangt het apparaat { $device }.
+account-used-text = Het profiel is gedownload. Als het niet is aangekomen, open dan uw apparaten en kies ‘Vervangen’. Hebt u het niet zelf gedownload, trek het apparaat daar dan in.
+account-new-link = U kunt een nieuwe link krijgen op de pagina met uw apparaten.
 my-devices = Mijn apparaten tonen
 
 ## Refusals: a title, and its text.

@@ -33,6 +33,11 @@ minutes =
         [one] { $count } minuut
        *[other] { $count } minuten
     }
+seconds =
+    { $count ->
+        [one] { $count } seconde
+       *[other] { $count } seconden
+    }
 
 ## On all pages.
 
@@ -113,8 +118,11 @@ linux-settings = Open de netwerkinstellingen en voeg een VPN <b>uit een bestand<
 linux-command = Als het bestand wordt geweigerd, of zonder desktop: { $command }
 other-install = Installeer <a>OpenVPN Connect</a> op het apparaat dat verbinding moet maken.
 other-open = Open het bestand daarmee.
-download-again = Als de download niet is begonnen of is afgebroken, <a>download het dan opnieuw</a>. Twee minuten lang verbruikt dat niets extra.
-download-begun = U bent deze download zojuist begonnen. Als het bestand niet is aangekomen, download het dan opnieuw: twee minuten lang verbruikt dat niets extra.
+download-again = Als de download niet is begonnen of is afgebroken, <a>download het dan opnieuw</a>.
+download-begun = U bent deze download zojuist begonnen. Als het bestand niet is aangekomen, download het dan opnieuw.
+free-repeat = Als u deze download herhaalt, krijgt u hetzelfde profiel en telt dat niet als extra gebruik. Deze mogelijkheid vervalt { $relative }.
+download-once-more = Bestand opnieuw downloaden
+download-for-another = Downloaden voor een ander apparaat
 has-private-key = Het bestand bevat uw privésleutel. Deel het niet.
 
 ## The page where a link is pasted.
@@ -170,11 +178,13 @@ no-profile = Profiel niet beschikbaar
 no-profile-text = De link is geldig, maar het profiel is nu niet beschikbaar. Vraag het uw beheerder.
 used-up = Deze link is verbruikt
 used-up-text = Het profiel is zo vaak gedownload als de link toestaat. Vraag uw beheerder om een nieuwe link. Hebt u het niet zelf gedownload, meld dat dan.
+expired-used-text = Het profiel is gedownload voordat de link verliep. Hebt u het niet zelf gedownload, meld dat dan aan uw beheerder.
+file-still-works = Als u het bestand hebt gedownload, werkt het nog steeds. U hebt de link niet meer nodig.
 not-repeatable = Deze download kan niet worden herhaald
 not-repeatable-text = De server heeft dat bestand niet meer, maar de link werkt nog. Ga door om een nieuw bestand te downloaden.
 shortly = Probeer het zo opnieuw
 shortly-text = De server kan op dit moment geen profielen leveren.
-unfinished-text = De server was niet op tijd klaar. Als u het hier binnen twee minuten opnieuw probeert, wordt geen extra gebruik geteld.
+unfinished-text = De server was niet op tijd klaar.
 
 ## The sheet.
 

@@ -21,6 +21,8 @@ device-valid-until = Ważne do { $date }
 device-expired = Wygasło { $date }
 device-needs-profile = To urządzenie potrzebuje nowego profilu. Otwórz na nim tę stronę i wybierz „Zastąp”.
 device-needs-room = To urządzenie potrzebuje nowego profilu. Najpierw unieważnij inne urządzenie lub zwróć się do administratora.
+device-due = Ten profil wygasa { $relative }.
+device-never-connected = To urządzenie nigdy się nie połączyło. Jeśli jego profil nie dotarł, wybierz „Zastąp”.
 device-from-administrator = Tylko administrator może unieważnić to urządzenie.
 device-name = Nazwa urządzenia
 device-name-example = Na przykład: laptop służbowy
@@ -46,6 +48,9 @@ add-button = Dodaj to urządzenie
 limit-title = Osiągnięto limit urządzeń
 limit-text = Aby skonfigurować kolejne urządzenie, zastąp lub unieważnij jedno ze swoich.
 limit-link-text = Najpierw zastąp lub unieważnij jedno ze swoich urządzeń.
+replaces-device = Ten link zastępuje urządzenie { $device }.
+account-used-text = Profil został pobrany. Jeśli nie dotarł, otwórz swoje urządzenia i wybierz „Zastąp”. Jeśli pobrał go ktoś inny, unieważnij tam to urządzenie.
+account-new-link = Nowy link otrzymasz na stronie swoich urządzeń.
 my-devices = Pokaż moje urządzenia
 
 ## Refusals: a title, and its text.

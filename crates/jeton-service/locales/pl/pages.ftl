@@ -43,6 +43,13 @@ minutes =
         [many] { $count } minut
        *[other] { $count } minuty
     }
+seconds =
+    { $count ->
+        [one] { $count } sekundę
+        [few] { $count } sekundy
+        [many] { $count } sekund
+       *[other] { $count } sekundy
+    }
 
 ## On all pages.
 
@@ -125,8 +132,11 @@ linux-settings = Otwórz ustawienia sieci i dodaj VPN <b>z pliku</b>.
 linux-command = Jeśli plik zostanie odrzucony lub nie masz pulpitu: { $command }
 other-install = Zainstaluj <a>OpenVPN Connect</a> na urządzeniu, które ma się łączyć.
 other-open = Otwórz w nim plik.
-download-again = Jeśli pobieranie się nie zaczęło lub zostało przerwane, <a>pobierz ponownie</a>. Przez dwie minuty niczego to dodatkowo nie zużywa.
-download-begun = To pobieranie rozpoczęto przed chwilą. Jeśli plik nie dotarł, pobierz go ponownie: przez dwie minuty niczego to dodatkowo nie zużywa.
+download-again = Jeśli pobieranie się nie zaczęło lub zostało przerwane, <a>pobierz ponownie</a>.
+download-begun = To pobieranie rozpoczęto przed chwilą. Jeśli plik nie dotarł, pobierz go ponownie.
+free-repeat = Powtórzenie tego pobierania daje ten sam profil i nie liczy się jako kolejne użycie. Ta możliwość wygasa { $relative }.
+download-once-more = Pobierz plik ponownie
+download-for-another = Pobierz dla innego urządzenia
 has-private-key = Plik zawiera Twój klucz prywatny. Nie udostępniaj go.
 
 ## The page where a link is pasted.
@@ -184,11 +194,13 @@ no-profile = Profil niedostępny
 no-profile-text = Link jest ważny, ale jego profil jest teraz niedostępny. Zapytaj administratora.
 used-up = Ten link został zużyty
 used-up-text = Profil pobrano tyle razy, na ile pozwala link. Poproś administratora o nowy link. Jeśli pobrał go ktoś inny, zgłoś to.
+expired-used-text = Profil pobrano, zanim link wygasł. Jeśli pobrał go ktoś inny, zgłoś to administratorowi.
+file-still-works = Jeśli masz już pobrany plik, nadal on działa. Link nie jest już potrzebny.
 not-repeatable = Tego pobierania nie można powtórzyć
 not-repeatable-text = Serwer nie ma już tego pliku, ale link nadal działa. Przejdź dalej, aby pobrać nowy.
 shortly = Spróbuj za chwilę
 shortly-text = Serwer nie może teraz wydawać profili.
-unfinished-text = Serwer nie zdążył na czas. Jeśli spróbujesz tutaj ponownie w ciągu dwóch minut, kolejne użycie nie zostanie policzone.
+unfinished-text = Serwer nie zdążył na czas.
 
 ## The sheet.
 

@@ -21,6 +21,8 @@ device-valid-until = Válido até { $date }
 device-expired = Expirou em { $date }
 device-needs-profile = Este dispositivo precisa de um novo perfil. Abra esta página nele e escolha “Substituir”.
 device-needs-room = Este dispositivo precisa de um novo perfil. Revogue antes outro dispositivo ou fale com o seu administrador.
+device-due = Este perfil expira { $relative }.
+device-never-connected = Este dispositivo nunca se conectou. Se o perfil dele não chegou, escolha “Substituir”.
 device-from-administrator = Só seu administrador pode revogar este dispositivo.
 device-name = Nome do dispositivo
 device-name-example = Por exemplo: notebook do trabalho
@@ -46,6 +48,9 @@ add-button = Adicionar este dispositivo
 limit-title = Você atingiu seu limite de dispositivos
 limit-text = Para configurar outro dispositivo, substitua ou revogue um dos seus.
 limit-link-text = Primeiro substitua ou revogue um dos seus dispositivos.
+replaces-device = Este link substitui o dispositivo { $device }.
+account-used-text = O perfil já foi baixado. Se ele não chegou, abra os seus dispositivos e escolha “Substituir”. Se não foi você quem baixou, revogue o dispositivo lá.
+account-new-link = Você pode obter um novo link na página dos seus dispositivos.
 my-devices = Mostrar meus dispositivos
 
 ## Refusals: a title, and its text.

@@ -37,6 +37,11 @@ minutes =
         [one] { $count } minuto
        *[other] { $count } minutos
     }
+seconds =
+    { $count ->
+        [one] { $count } segundo
+       *[other] { $count } segundos
+    }
 
 ## On all pages.
 
@@ -117,8 +122,11 @@ linux-settings = Abra as configurações de rede e adicione uma VPN <b>de um arq
 linux-command = Se o arquivo for recusado, ou sem ambiente gráfico: { $command }
 other-install = Instale o <a>OpenVPN Connect</a> no dispositivo que vai se conectar.
 other-open = Abra o arquivo com ele.
-download-again = Se o download não começou ou foi interrompido, <a>baixe de novo</a>. Por dois minutos, isso não consome mais nada.
-download-begun = Você iniciou este download há pouco. Se o arquivo não chegou, baixe de novo: por dois minutos, isso não consome mais nada.
+download-again = Se o download não começou ou foi interrompido, <a>baixe de novo</a>.
+download-begun = Você iniciou este download há pouco. Se o arquivo não chegou, baixe de novo.
+free-repeat = Ao repetir este download, você recebe o mesmo perfil e não consome outro uso. Essa possibilidade termina { $relative }.
+download-once-more = Baixar o arquivo de novo
+download-for-another = Baixar para outro dispositivo
 has-private-key = O arquivo contém sua chave privada. Não o compartilhe.
 
 ## The page where a link is pasted.
@@ -174,11 +182,13 @@ no-profile = Perfil indisponível
 no-profile-text = O link é válido, mas o perfil não está disponível no momento. Fale com seu administrador.
 used-up = Este link está esgotado
 used-up-text = O perfil já foi baixado tantas vezes quanto o link permite. Peça um novo link ao seu administrador. Se não foi você quem baixou, avise-o.
+expired-used-text = O perfil foi baixado antes de o link expirar. Se não foi você quem baixou, avise o seu administrador.
+file-still-works = Se você já baixou o arquivo, ele continua funcionando. Você não precisa mais do link.
 not-repeatable = Este download não pode ser repetido
 not-repeatable-text = O servidor não tem mais esse arquivo, mas o link ainda funciona. Continue para baixar um novo.
 shortly = Tente de novo em instantes
 shortly-text = O servidor não pode entregar perfis no momento.
-unfinished-text = O servidor não terminou a tempo. Se você tentar de novo aqui em até dois minutos, nenhum outro uso será contado.
+unfinished-text = O servidor não terminou a tempo.
 
 ## The sheet.
 

@@ -21,6 +21,8 @@ device-valid-until = { $date } tarihine kadar geçerli
 device-expired = Süresi { $date } tarihinde doldu
 device-needs-profile = Bu cihaza yeni bir profil gerekiyor. Bu sayfayı o cihazda açın ve “Değiştir”i seçin.
 device-needs-room = Bu cihaza yeni bir profil gerekiyor. Önce başka bir cihazı iptal edin veya yöneticinize başvurun.
+device-due = Bu profilin süresi { $relative } doluyor.
+device-never-connected = Bu cihaz hiç bağlanmadı. Profili gelmediyse “Değiştir”i seçin.
 device-from-administrator = Bu cihazı yalnızca yöneticiniz iptal edebilir.
 device-name = Cihazın adı
 device-name-example = Örneğin: iş bilgisayarı
@@ -46,6 +48,9 @@ add-button = Bu cihazı ekle
 limit-title = Cihaz sınırınıza ulaştınız
 limit-text = Başka bir cihaz kurmak için cihazlarınızdan birini değiştirin veya iptal edin.
 limit-link-text = Önce cihazlarınızdan birini değiştirin veya iptal edin.
+replaces-device = Bu bağlantı şu cihazın yerini alır: { $device }.
+account-used-text = Profil indirildi. Size ulaşmadıysa cihazlarınızı açın ve “Değiştir”i seçin. Siz indirmediyseniz cihazı orada iptal edin.
+account-new-link = Cihazlarınızın sayfasından yeni bir bağlantı alabilirsiniz.
 my-devices = Cihazlarımı göster
 
 ## Refusals: a title, and its text.

@@ -25,6 +25,7 @@ two-units = { $large } { $small }
 days = { $count } gün
 hours = { $count } saat
 minutes = { $count } dakika
+seconds = { $count } saniye
 
 ## On all pages.
 
@@ -101,8 +102,11 @@ linux-settings = Ağ ayarlarını açın ve <b>dosyadan</b> bir VPN ekleyin.
 linux-command = Dosya reddedilirse veya masaüstü yoksa: { $command }
 other-install = Bağlanacak cihaza <a>OpenVPN Connect</a> uygulamasını yükleyin.
 other-open = Dosyayı bu uygulamayla açın.
-download-again = İndirme başlamadıysa veya kesildiyse <a>yeniden indirin</a>. İki dakika boyunca bu ek hak harcamaz.
-download-begun = Bu indirmeyi az önce başlattınız. Dosya gelmediyse yeniden indirin: iki dakika boyunca bu ek hak harcamaz.
+download-again = İndirme başlamadıysa veya kesildiyse <a>yeniden indirin</a>.
+download-begun = Bu indirmeyi az önce başlattınız. Dosya gelmediyse yeniden indirin.
+free-repeat = Bu indirmeyi yinelerseniz aynı profili alırsınız ve ek hak harcanmaz. Bu olanak { $relative } sona erer.
+download-once-more = Dosyayı yeniden indir
+download-for-another = Başka bir cihaz için indir
 has-private-key = Dosya özel anahtarınızı içerir. Kimseyle paylaşmayın.
 
 ## The page where a link is pasted.
@@ -154,11 +158,13 @@ no-profile = Profil kullanılamıyor
 no-profile-text = Bağlantı geçerli, ancak profili şu anda kullanılamıyor. Yöneticinize danışın.
 used-up = Bu bağlantı tükendi
 used-up-text = Profil, bağlantının izin verdiği kadar indirildi. Yöneticinizden yeni bir bağlantı isteyin. Siz indirmediyseniz bunu ona bildirin.
+expired-used-text = Profil, bağlantının süresi dolmadan önce indirildi. Siz indirmediyseniz yöneticinize bildirin.
+file-still-works = Dosyayı indirdiyseniz hâlâ çalışır. Bağlantıya yeniden ihtiyacınız yok.
 not-repeatable = Bu indirme yinelenemez
 not-repeatable-text = O dosya artık sunucuda yok, ancak bağlantı hâlâ çalışıyor. Yenisini indirmek için devam edin.
 shortly = Birazdan yeniden deneyin
 shortly-text = Sunucu şu anda profil veremiyor.
-unfinished-text = Sunucu işlemi zamanında bitiremedi. İki dakika içinde burada yeniden denerseniz ek kullanım sayılmaz.
+unfinished-text = Sunucu işlemi zamanında bitiremedi.
 
 ## The sheet.
 

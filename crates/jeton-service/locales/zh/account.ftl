@@ -21,6 +21,8 @@ device-valid-until = 有效期至 { $date }
 device-expired = 已于 { $date } 过期
 device-needs-profile = 此设备需要新的配置文件。请在该设备上打开本页面并选择“替换”。
 device-needs-room = 此设备需要新的配置文件。请先撤销另一台设备，或联系管理员。
+device-due = 此配置文件将在{ $relative }过期。
+device-never-connected = 此设备从未连接过。如果没有收到它的配置文件，请选择“替换”。
 device-from-administrator = 只有管理员可以撤销此设备。
 device-name = 设备名称
 device-name-example = 例如：工作笔记本
@@ -46,6 +48,9 @@ add-button = 添加此设备
 limit-title = 您的设备数量已达上限
 limit-text = 要设置其他设备，请替换或撤销一台现有设备。
 limit-link-text = 请先替换或撤销一台现有设备。
+replaces-device = 此链接将替换设备 { $device }。
+account-used-text = 配置文件已被下载。如果没有收到，请打开您的设备列表并选择“替换”。如果不是您下载的，请在那里撤销该设备。
+account-new-link = 您可以在设备列表页面获取新链接。
 my-devices = 查看我的设备
 
 ## Refusals: a title, and its text.

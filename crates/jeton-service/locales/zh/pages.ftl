@@ -25,6 +25,7 @@ two-units = { $large }{ $small }
 days = { $count }天
 hours = { $count }小时
 minutes = { $count }分钟
+seconds = { $count }秒
 
 ## On all pages.
 
@@ -101,8 +102,11 @@ linux-settings = 打开网络设置，<b>从文件</b>添加 VPN。
 linux-command = 如果文件被拒绝，或没有桌面环境：{ $command }
 other-install = 在要连接的设备上安装 <a>OpenVPN Connect</a>。
 other-open = 用它打开该文件。
-download-again = 如果下载未开始或已中断，请<a>重新下载</a>。两分钟内不会额外消耗次数。
-download-begun = 您刚刚开始了此下载。如果没有收到文件，请重新下载：两分钟内不会额外消耗次数。
+download-again = 如果下载未开始或已中断，请<a>重新下载</a>。
+download-begun = 您刚刚开始了此下载。如果没有收到文件，请重新下载。
+free-repeat = 重复此下载会得到同一个配置文件，不会额外消耗次数。此机会将在{ $relative }结束。
+download-once-more = 重新下载文件
+download-for-another = 为另一台设备下载
 has-private-key = 此文件包含您的私钥。请勿分享。
 
 ## The page where a link is pasted.
@@ -154,11 +158,13 @@ no-profile = 配置文件不可用
 no-profile-text = 链接有效，但其配置文件目前不可用。请咨询管理员。
 used-up = 此链接已用完
 used-up-text = 配置文件的下载次数已达上限。请向管理员索取新链接。如果不是您下载的，请告知管理员。
+expired-used-text = 配置文件已在链接过期前被下载。如果不是您下载的，请告知管理员。
+file-still-works = 如果您已下载该文件，它仍然有效，无需再使用此链接。
 not-repeatable = 此下载无法重复
 not-repeatable-text = 服务器上已没有该文件，但链接仍然有效。请继续以下载新文件。
 shortly = 请稍候重试
 shortly-text = 服务器暂时无法提供配置文件。
-unfinished-text = 服务器未能及时完成。两分钟内在此重试，不会再计入使用次数。
+unfinished-text = 服务器未能及时完成。
 
 ## The sheet.
 

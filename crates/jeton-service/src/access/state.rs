@@ -89,7 +89,7 @@ impl Access {
         let Ok(operator) = UserName::new("jeton") else { return };
         let role = AdminRole::Admin;
         tracing::info!(target: "jeton::audit", operator = ?operator.as_str(), %role, did);
-        let kind = EventKind::Operation { operator, role, user: user.cloned(), did };
+        let kind = EventKind::Operation { operator, role, user: user.cloned(), did: did.into() };
         self.activity.record(Event::new(self.ledger.now(), None, kind));
     }
 }

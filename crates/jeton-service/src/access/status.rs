@@ -15,7 +15,7 @@ use super::decide::survey::TunnelSurvey;
 use super::state::Access;
 use crate::error::ServiceError;
 use crate::peers::calls::NodeTopic;
-use crate::people::{Device, People, Person, ViewOf, ViewScope};
+use crate::people::{Device, OlderCertificate, People, Person, ViewOf, ViewScope};
 
 /// How long to wait for the problems of another node.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
@@ -71,10 +71,21 @@ impl Access {
         Ok(self.machine_facts().await?.unassigned_devices(people))
     }
 
+    /// Returns the same certificates, whichever users `people` covers.
+    pub(crate) async fn unassigned_certificates<'a>(
+        &self,
+        people: &'a People,
+    ) -> Result<Vec<&'a OlderCertificate>, ServiceError> {
+        if people.older.unassigned().next().is_none() {
+            return Ok(Vec::new());
+        }
+        Ok(self.machine_facts().await?.unassigned(people))
+    }
+
     /// Returns how many of [`Self::unassigned`] are a task, which they are not if they are ignored.
     pub(crate) async fn unassigned_task(&self, people: &People) -> Result<usize, ServiceError> {
         let is_ignored = Limitation::Unassigned.is_among(&self.people.settings.load().ignore);
-        Ok(if is_ignored { 0 } else { self.unassigned(people).await?.len() })
+        Ok(if is_ignored { 0 } else { self.unassigned_certificates(people).await?.len() })
     }
 
     /// Returns the users who were blocked within the last day, or whose last day has taken effect then.

@@ -219,7 +219,7 @@ impl Access {
         holders: &[UserName],
     ) -> Result<(People, Option<WayIn>), ServiceError> {
         let people = if judged.iter().any(|one| one.user().is_some()) {
-            self.view_or_all(holders, ViewOf::judged(holders)).await
+            self.view_near(holders, ViewOf::judged(holders)).await
         } else {
             self.view(ViewScope::Devices, ViewOf::users(holders)).await
         };
@@ -240,14 +240,13 @@ impl Access {
         files: &FileEvidence<'_>,
         unreadable: Option<&WayIn>,
     ) -> Vec<Case> {
-        let names = OtherNames::new(files.people);
+        let names = OtherNames::new(files.people, judged.len());
         let mut cases = Vec::new();
         for one in judged {
             let mut case = Case::new(one, files, &names);
             if let Some(revocation) = one.revocation()
-                && let Some(why) = self.unendable(&revocation).await
+                && let Some(way) = self.unlisted_way(&revocation).await
             {
-                let way = WayIn::unlisted(&why);
                 case.reasons.open_ways.insert(0, way.clone());
                 case.reasons.possible_loss = Some(way);
             }

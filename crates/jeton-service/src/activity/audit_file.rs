@@ -3,7 +3,7 @@
 //! It holds names and addresses, so no other user may read it.
 
 use std::fs::{self, File, Metadata, OpenOptions};
-use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
+use std::io::{self, Write as _};
 use std::os::fd::AsFd as _;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
@@ -11,9 +11,6 @@ use std::path::{Path, PathBuf};
 use jeton_core::os::{durable, file_access};
 use rustix::fs::{Access, OFlags, access};
 use thiserror::Error;
-
-/// How much of the end of the file a starting node reads: more events than it keeps in memory.
-const READ_MAX: u64 = 4 << 20;
 
 /// The path by which messages refer to standard output.
 pub(super) const STDOUT: &str = "/dev/stdout";
@@ -64,35 +61,6 @@ pub fn check_audit_log(path: &Path) -> Result<(), AuditError> {
 fn check_directory(path: &Path) -> Result<(), AuditError> {
     let dir = durable::parent(path);
     access(dir, Access::WRITE_OK | Access::EXEC_OK).map_err(|error| io_error(dir, error.into()))
-}
-
-/// Returns the audit log at `path` and the files that logrotate has made of it, oldest first.
-pub fn audit_files(path: &Path) -> Vec<PathBuf> {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let mut found = Vec::new();
-    for entry in durable::parent(path).read_dir().into_iter().flatten().flatten() {
-        if let Some(rest) = entry.file_name().to_string_lossy().strip_prefix(&*name)
-            && rest.trim_end_matches(".gz").chars().all(|c| c.is_ascii_digit() || ".-".contains(c))
-            && let Ok(data) = entry.metadata()
-        {
-            found.push((rest.is_empty(), data.mtime(), entry.path()));
-        }
-    }
-    found.sort_unstable();
-    found.into_iter().map(|(.., path)| path).collect()
-}
-
-/// Returns the end of the file at `path`, of which the first line may be cut. A pipe has none.
-#[expect(clippy::disallowed_methods, reason = "jeton's own format")]
-pub(super) fn read_end(path: &Path) -> io::Result<Vec<u8>> {
-    let metadata = fs::metadata(path)?;
-    let mut end = Vec::new();
-    if metadata.is_file() {
-        let mut file = File::open(path)?;
-        file.seek(SeekFrom::Start(metadata.len().saturating_sub(READ_MAX)))?;
-        file.take(READ_MAX).read_to_end(&mut end)?;
-    }
-    Ok(end)
 }
 
 /// The open file.

@@ -285,12 +285,8 @@ mod tests {
 
     fn done(did: &str) -> Event {
         let operator = UserName::new("root").unwrap();
-        let kind = EventKind::Operation {
-            operator,
-            role: AdminRole::Admin,
-            user: None,
-            did: did.to_owned(),
-        };
+        let kind =
+            EventKind::Operation { operator, role: AdminRole::Admin, user: None, did: did.into() };
         Event::new(UnixSeconds::new(7), None, kind)
     }
 

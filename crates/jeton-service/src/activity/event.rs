@@ -3,9 +3,10 @@
 use std::net::IpAddr;
 
 use jeton_core::profile::UseNumber;
-use jeton_core::token::{AdminRole, ProfileKind, TokenId, UnixSeconds, UserName};
+use jeton_core::token::{AdminRole, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 
 use super::access_event::AccessEvent;
+use super::action::OperatorAction;
 use super::reason::Reason;
 
 /// Something that happened.
@@ -28,6 +29,17 @@ impl Event {
     #[must_use]
     pub const fn new(at: UnixSeconds, client: Option<IpAddr>, kind: EventKind) -> Self {
         Self { at, client, kind, left_out: 0, access: None }
+    }
+
+    /// Returns the ID of the link that the event is about, if there is exactly one.
+    pub(crate) fn link(&self) -> Option<Nonce> {
+        if let Some(AccessEvent::RevokeLink { id, .. }) = self.access.as_deref() {
+            return Some(*id);
+        }
+        if let EventKind::Operation { did, .. } = &self.kind {
+            return did.link().map(|link| link.id);
+        }
+        self.kind.token().map(|token| token.id.nonce)
     }
 }
 
@@ -68,8 +80,8 @@ pub enum EventKind {
         role: AdminRole,
         /// The user whose access, settings, link or device has changed, if there is only one.
         user: Option<UserName>,
-        /// The change, such as `revoked user alice`.
-        did: String,
+        /// The change.
+        did: OperatorAction,
     },
     /// A user signed in or out with a company account, or changed an own device.
     Account {

@@ -5,14 +5,17 @@ use std::net::IpAddr;
 use std::str::FromStr;
 
 use jeton_core::profile::DownloadName;
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{AdminRole, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
-use jeton_ledger::Checkpoint;
+use jeton_ledger::{Checkpoint, EmailOutcome};
 use serde::{Deserialize, Deserializer, Serialize};
 use thiserror::Error;
 use utoipa::ToSchema;
 
 use super::access_event::AccessEvent;
+use super::action::{ActionKind, EmailFacts, LinkAction, LinkStep, OperatorAction};
 use super::event::{Event, EventKind, TokenSeen};
+use super::older_lines;
 use super::reason::Reason;
 
 /// An event as JSON. Fields that do not apply to an event are absent.
@@ -26,7 +29,7 @@ pub struct EventLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     reason: Option<Cow<'static, str>>,
-    /// The id of the token, if its signature was valid.
+    /// The id of the token, if its signature was valid, or of the link that a change is about.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Nonce, required = false)]
     id: Option<Nonce>,
@@ -70,6 +73,25 @@ pub struct EventLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     did: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = ActionName, required = false)]
+    action: Option<ActionName>,
+    /// The address that the link is emailed to; missing for a viewer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = MailAddress, required = false)]
+    email: Option<MailAddress>,
+    /// What has become of that email so far.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = EmailOutcome, required = false)]
+    outcome: Option<EmailOutcome>,
+    /// For people: what the other fields do not say, such as the changed settings or the error of
+    /// the email. That error is missing for a viewer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    detail: Option<String>,
+    /// `true` if the ledger has not answered, so that the change may not have been made.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    uncertain: bool,
     /// A change of access in the form in which a restore repeats it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Object, required = false)]
@@ -82,6 +104,21 @@ pub struct EventLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(ignore, value_type = String)]
     pub(super) checkpoint: Option<Checkpoint>,
+}
+
+/// What an operator has done. `mint` and `record` have the `id` of a new link, and `email` is the
+/// end of an attempt to email it. Later versions may tell more of the `other` actions apart.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[schema(as = OperatorAction)]
+enum ActionName {
+    Mint,
+    Record,
+    Email,
+    Settings,
+    Cluster,
+    #[serde(other)]
+    Other,
 }
 
 /// What happened, in one word.
@@ -140,7 +177,7 @@ impl EventLine {
             at: event.at,
             event: event.kind.name(),
             reason: event.kind.reason().map(|reason| reason.as_str().into()),
-            id: token.map(|token| token.id.nonce),
+            id: event.link(),
             key_id: token.map(|token| token.id.key_id),
             user: event.kind.user().cloned(),
             profile_type: token.and_then(|token| token.kind),
@@ -151,6 +188,11 @@ impl EventLine {
             operator: None,
             role: None,
             did: None,
+            action: None,
+            email: None,
+            outcome: None,
+            detail: None,
+            uncertain: false,
             access: event.access.clone(),
             left_out: (event.left_out > 0).then_some(event.left_out),
             checkpoint: None,
@@ -171,14 +213,71 @@ impl EventLine {
             EventKind::Operation { operator, role, did, .. } => Self {
                 operator: Some(operator.clone()),
                 role: Some(*role),
-                did: Some(did.clone()),
-                ..line
+                ..line.with_action(did)
             },
         }
     }
 
+    fn with_action(self, action: &OperatorAction) -> Self {
+        let email = action.link().and_then(|link| link.email.as_ref());
+        let (name, detail) = match &action.kind {
+            ActionKind::Link(link) => {
+                let name = match link.step {
+                    LinkStep::Minted => ActionName::Mint,
+                    LinkStep::Recorded => ActionName::Record,
+                    LinkStep::Emailed => ActionName::Email,
+                };
+                (name, email.and_then(|email| email.problem.as_ref()))
+            }
+            ActionKind::Settings { changes, .. } => (ActionName::Settings, Some(changes)),
+            ActionKind::Cluster(change) => (ActionName::Cluster, Some(change)),
+            ActionKind::Other(sentence) => {
+                (ActionName::Other, action.is_uncertain.then_some(sentence))
+            }
+        };
+        Self {
+            did: Some(action.to_string()),
+            action: Some(name),
+            profile_type: action.link().and_then(|link| link.kind),
+            email: email.and_then(|email| email.to.clone()),
+            outcome: email.map(|email| email.outcome),
+            detail: detail.cloned(),
+            uncertain: action.is_uncertain,
+            ..self
+        }
+    }
+
+    /// Returns the action that [`with_action`](Self::with_action) has stored.
+    fn to_action(&self) -> Option<OperatorAction> {
+        let did = self.did.as_ref()?;
+        let Some(name) = self.action else {
+            return Some(older_lines::action(did, self.user.as_ref()));
+        };
+        let detail = self.detail.clone();
+        let kind = match name {
+            ActionName::Mint => self.to_link_action(LinkStep::Minted)?,
+            ActionName::Record => self.to_link_action(LinkStep::Recorded)?,
+            ActionName::Email => self.to_link_action(LinkStep::Emailed)?,
+            ActionName::Settings => {
+                ActionKind::Settings { user: self.user.clone()?, changes: detail? }
+            }
+            ActionName::Cluster => ActionKind::Cluster(detail?),
+            ActionName::Other => ActionKind::Other(detail.unwrap_or_else(|| did.clone())),
+        };
+        Some(OperatorAction { kind, is_uncertain: self.uncertain })
+    }
+
+    fn to_link_action(&self, step: LinkStep) -> Option<ActionKind> {
+        let (to, problem) = (self.email.clone(), self.detail.clone());
+        let email = self.outcome.map(|outcome| EmailFacts { to, outcome, problem });
+        let (id, user) = (self.id?, self.user.clone()?);
+        let link = LinkAction { step, id, user, kind: self.profile_type, email };
+        Some(ActionKind::Link(Box::new(link)))
+    }
+
     /// Returns the event that [`of`](Self::of) made it from; `None` if this version has none like it.
     pub fn into_event(self) -> Option<Event> {
+        let action = self.operator.as_ref().and_then(|_| self.to_action());
         let Self { id, key_id, user, profile_type: kind, uses_left, .. } = self;
         let token = id.zip(key_id).zip(user.clone()).map(|((nonce, key_id), user)| {
             let id = TokenId { key_id, nonce };
@@ -209,7 +308,7 @@ impl EventLine {
                 operator: self.operator?,
                 role: self.role?,
                 user,
-                did: self.did?,
+                did: action?,
             },
         };
         let left_out = self.left_out.unwrap_or_default();
@@ -303,12 +402,56 @@ mod tests {
             operator,
             role: AdminRole::Admin,
             user: UserName::new("bob").ok(),
-            did: "revoked user bob".to_owned(),
+            did: "revoked user bob".into(),
         };
         let expected = json!({
             "at": at, "event": "operation", "operator": "root", "role": "admin",
-            "user": "bob", "did": "revoked user bob", "client": "127.0.0.1",
+            "user": "bob", "did": "revoked user bob", "client": "127.0.0.1", "action": "other",
         });
         assert_eq!(json_of(did, Some("127.0.0.1")), expected);
+    }
+
+    fn operation(did: OperatorAction) -> EventKind {
+        let operator = UserName::new("root").unwrap();
+        EventKind::Operation { operator, role: AdminRole::Admin, user: Some(alice().user), did }
+    }
+
+    #[test]
+    fn an_email_has_its_link_address_and_outcome_as_fields() {
+        let TokenSeen { id, user, .. } = alice();
+        let (to, problem) = ("a@example.com".parse().ok(), Some("550 no".to_owned()));
+        let email = Some(EmailFacts { to, outcome: EmailOutcome::Failed, problem });
+        let link = LinkAction { step: LinkStep::Emailed, id: id.nonce, user, kind: None, email };
+        let line = json_of(operation(link.into()), None);
+        let fields = ["action", "id", "email", "outcome", "detail"].map(|name| line[name].clone());
+        assert_eq!(fields, ["email", &id.nonce.to_string(), "a@example.com", "failed", "550 no"]);
+    }
+
+    #[test]
+    fn an_action_is_read_back_whatever_its_words_are() {
+        let words = "perhaps a mailed to b".to_owned();
+        for kind in [
+            ActionKind::Settings { user: alice().user, changes: words.clone() },
+            ActionKind::Cluster(words.clone()),
+            ActionKind::Other(words),
+        ] {
+            for is_uncertain in [false, true] {
+                let line =
+                    json_of(operation(OperatorAction { kind: kind.clone(), is_uncertain }), None);
+                assert_eq!(line.get("uncertain").is_some(), is_uncertain);
+            }
+        }
+    }
+
+    #[test]
+    fn a_line_without_fields_gets_them_from_its_sentence() {
+        let id = alice().id.nonce;
+        let older = json!({
+            "at": "2026-09-21T14:13:20Z", "event": "operation", "operator": "root", "role": "admin",
+            "user": "alice", "did": format!("had the link {id} for alice mailed to a@example.com"),
+        });
+        let event = serde_json::from_value::<EventLine>(older).unwrap().into_event().unwrap();
+        let line = json_of(event.kind, None);
+        assert_eq!([&line["email"], &line["outcome"]], ["a@example.com", "sent"]);
     }
 }

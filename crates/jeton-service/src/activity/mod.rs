@@ -2,20 +2,23 @@
 //! operators made. Also when downloads last connected (`last_seen`).
 //!
 //! Memory holds a bounded number of recent events for the admin listener. Every event also goes to the
-//! audit log, if one is configured (`audit_log`, `audit_file`), which a starting node reads.
+//! audit log, if one is configured (`audit_log`, `audit_file`), which `audit_reader` reads.
 //! `budget` leaves out what clients repeat. `line` is the JSON form of an event, `filter` selects
 //! events, and `reason` lists why a request got no profile. No event holds a token, a key or a
 //! profile. [`metrics`] counts the events for Prometheus.
 
 mod access_event;
+mod action;
 mod audit_file;
 mod audit_log;
+mod audit_reader;
 mod budget;
 mod event;
 mod filter;
 mod last_seen;
 mod line;
 pub mod metrics;
+mod older_lines;
 mod reason;
 
 use std::collections::VecDeque;
@@ -30,8 +33,12 @@ use audit_log::AuditLog;
 use budget::Budget;
 
 pub use access_event::AccessEvent;
-pub use audit_file::{AuditError, audit_files, check_audit_log};
+pub use action::{ActionKind, LinkAction, OperatorAction};
+pub(crate) use action::{EmailFacts, LinkStep};
+pub use audit_file::{AuditError, check_audit_log};
 pub use audit_log::AuditLoss;
+pub(crate) use audit_reader::is_audit_log;
+pub use audit_reader::{AuditEnd, audit_files, read_audit_events};
 pub use event::{Event, EventKind, TokenSeen};
 pub use filter::EventFilter;
 pub use last_seen::LastSeen;
@@ -129,28 +136,14 @@ impl Activity {
         path: &Path,
         guard: Option<&Arc<RollbackGuard>>,
     ) -> Result<Self, AuditError> {
-        // If there is something wrong with the file, opening it says so.
-        let earlier = audit_file::read_end(path).unwrap_or_default();
+        let earlier = AuditEnd::read(path);
         let audit = Some(AuditLog::open(path, guard.cloned())?);
-        let mut recent = Recent::default();
-        let mut checkpoints = Vec::new();
-        for line in lines(&earlier) {
-            checkpoints.extend(line.checkpoint);
-            line.into_event().into_iter().for_each(|event| recent.push(event));
-        }
-
-        // Just after a rotation, the last lines are in the file before.
-        if checkpoints.is_empty()
-            && let [.., rotated, _] = audit_files(path).as_slice()
-        {
-            let earlier = audit_file::read_end(rotated).unwrap_or_default();
-            checkpoints.extend(lines(&earlier).filter_map(|line| line.checkpoint));
-        }
         if let Some(guard) = guard {
-            checkpoints
-                .into_iter()
-                .for_each(|checkpoint| guard.examine(checkpoint, "the audit log"));
+            let source = earlier.file.display().to_string();
+            earlier.checkpoints().for_each(|checkpoint| guard.examine(checkpoint, &source));
         }
+        let mut recent = Recent::default();
+        earlier.into_events().for_each(|event| recent.push(event));
         Ok(Self { audit, recent: Mutex::new(recent), ..Self::default() })
     }
 
@@ -207,11 +200,6 @@ impl Activity {
     }
 }
 
-/// Returns the whole lines in `text`, the end of an audit log.
-fn lines(text: &[u8]) -> impl Iterator<Item = EventLine> {
-    text.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok())
-}
-
 #[cfg(test)]
 mod tests {
     use jeton_core::token::{AdminRole, UnixSeconds, UserName};
@@ -229,7 +217,7 @@ mod tests {
             operator,
             role: AdminRole::Admin,
             user: None,
-            did: "revoked user bob".to_owned(),
+            did: "revoked user bob".into(),
         };
         Event::new(UnixSeconds::new(at), None, kind)
     }

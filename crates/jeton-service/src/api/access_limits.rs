@@ -20,6 +20,13 @@ pub struct AccessLimits {
     /// cannot revoke; missing if not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ends_only_links: bool,
+    /// Whether the ledger is rolled back, so that no link that is minted now can ever work; missing if
+    /// not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rolled_back: bool,
+    /// When the ledger began. It refuses all links that were minted earlier.
+    #[serde(default)]
+    pub born_at: UnixSeconds,
 }
 
 /// The end of a user's access.

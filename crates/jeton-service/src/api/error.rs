@@ -30,6 +30,9 @@ pub struct ErrorInfo {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = FieldError, required = false)]
     pub field: Option<FieldError>,
+    /// `true` if the cause lies with the user or device, so that a run over many can go on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub concerns_one_user: bool,
 }
 
 /// The field that an error is about.

@@ -12,6 +12,7 @@ pub mod enforcement;
 pub mod error;
 pub mod inspection;
 pub mod links;
+pub mod names;
 pub mod node;
 pub mod notice;
 pub mod owners;

@@ -18,8 +18,3 @@ pub struct ServiceNotice {
     #[schema(value_type = ProblemInfo, required = false)]
     pub problem: Option<ProblemInfo>,
 }
-
-/// Returns `true` if the problem with this permanent name concerns the public URL or its certificate.
-pub fn is_about_links(name: &str) -> bool {
-    name.starts_with("links-")
-}

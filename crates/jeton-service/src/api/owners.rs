@@ -2,7 +2,7 @@
 
 use jeton_core::text::counted;
 use jeton_core::text::plain_fields::plain;
-use jeton_core::token::UserName;
+use jeton_core::token::{Nonce, UserName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -45,7 +45,8 @@ pub struct NewOwner {
     pub device: String,
     /// The owner, who may be a new user. A pasted `Name <ADDRESS>` stands for the address.
     pub user: UserName,
-    /// The line of your table, which an error then names.
+    /// The line of your table, which an error then names. A table may be out of date, so a row that
+    /// takes a certificate from its owner leads to a question.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 1_000_000_000)]
     pub line: Option<u32>,
@@ -64,8 +65,41 @@ pub struct AssignedDevices {
     /// For that question: the position from which closed tunnels count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<u64>,
+    /// What a person should agree to first. The request does not wait for that, so look at a dry run.
+    #[serde(default)]
+    pub questions: Vec<OwnerQuestion>,
+    /// The unused renewal links of former owners, which are revoked.
+    #[serde(default)]
+    pub revoked_links: Vec<Nonce>,
     #[serde(deserialize_with = "plain")]
     pub warnings: Vec<String>,
+}
+
+/// An effect of an assignment that may not be intended.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+pub struct OwnerQuestion {
+    pub kind: OwnerQuestionKind,
+    /// The owner, as the request has the name.
+    pub user: UserName,
+    /// For `near_user`: the user who may be meant; missing if the other name has only a block.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = UserName, required = false)]
+    pub meant: Option<UserName>,
+    /// The effect, for people.
+    #[serde(deserialize_with = "plain")]
+    pub text: String,
+}
+
+/// `revokes`: the owner is blocked or past the last day. `takes`: a row of a table takes a certificate
+/// from its owner. `frees`: a block or a last day no longer covers the certificate. `near_user`: the
+/// owner is a new user, whose name is near that of another.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum OwnerQuestionKind {
+    Revokes,
+    Takes,
+    Frees,
+    NearUser,
 }
 
 /// One certificate with its new owner.

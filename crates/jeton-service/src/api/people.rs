@@ -4,7 +4,7 @@ use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::profile::DownloadName;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_fields::plain;
-use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_core::token::{Nonce, ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{CertificateKey, Note};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -60,6 +60,10 @@ pub struct DeviceInfo {
     pub profile_type: Option<ProfileKind>,
     /// `null` for a certificate of the PKI.
     pub(crate) created_at: Option<UnixSeconds>,
+    /// When a certificate of the PKI became valid, if jeton can read its file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = UnixSeconds, required = false)]
+    pub valid_from: Option<UnixSeconds>,
     /// `null` unless the certificate is revoked.
     pub revoked_at: Option<UnixSeconds>,
     /// The common name of a certificate that jeton did not issue.
@@ -80,6 +84,10 @@ pub struct DeviceInfo {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = NotAsNamed, required = false)]
     pub not_as_named: Option<NotAsNamed>,
+    /// In that list: whether jeton has invited other people, but nobody called `user`. The name may
+    /// then be a second name of one of them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub not_invited: bool,
 }
 
 /// Why a certificate does not go to the user of its own name without a closer look. `odd_name`: its
@@ -176,6 +184,11 @@ pub struct NewUserSettings {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<MailAddress>)]
     pub email: Option<Option<MailAddress>>,
+    /// The wrong addresses of a user who has several. The links that were emailed there are revoked,
+    /// and `email` then revokes no others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Vec<MailAddress>, max_items = 8, required = false)]
+    pub corrects: Option<Vec<MailAddress>>,
     /// Whether the user's password was disabled where it is checked.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = bool, required = false)]
@@ -229,10 +242,16 @@ pub struct ChangedUserSettings {
     /// After a change of `email`: the links that went to a wrong address; missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_links: Vec<EarlierLink>,
+    /// The links that work again, because a last day that had passed was moved or removed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub revived_links: Vec<Nonce>,
     /// Whether jeton did not know the user before.
     pub is_new: bool,
     /// The other users who may be the same person, such as `Mira` for `mira`.
     pub namesakes: Vec<UserName>,
+    /// For a last day: the users with access whom the name may have meant, and for whom nothing has changed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub near: Vec<UserName>,
     /// After an extension: the devices that expire on the former last day, and need a new link.
     #[serde(deserialize_with = "plain")]
     pub ending_early: Vec<String>,
@@ -284,6 +303,9 @@ pub struct Overview {
     pub devices: usize,
     /// How many devices are due for renewal.
     pub due: usize,
+    /// How many certificates from before jeton work and need an owner.
+    #[serde(default)]
+    pub unassigned: usize,
     /// The number of connections; `null` if no server reports them to this node.
     pub connections: Option<usize>,
     /// The sign-in provider; missing without `[sign_in]`.
@@ -302,6 +324,9 @@ pub struct ServerOverview {
     pub name: String,
     /// `null` if jeton revokes nothing at this server.
     pub revocations: Option<ServerState>,
+    /// Whether its CRL is missing a revocation from your PKI, which `revocations` does not cover.
+    #[serde(default)]
+    pub lacks_pki_revocations: bool,
     /// The number of connections; `null` if the server does not report them to this node.
     pub connections: Option<usize>,
 }

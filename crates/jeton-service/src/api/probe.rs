@@ -28,9 +28,11 @@ pub struct ServerIdentity {
 pub struct ProbeQuery {
     /// Why the sender can try none.
     pub obstacle: Option<ProbeObstacle>,
-    /// Always `true`: the sender accepts jobs with `remotes`.
+    /// Always `true`. Nothing reads it, but version 0.10.0 refuses a message without it.
+    #[serde(default)]
     pub tries_remotes: bool,
-    /// Always `true`: the sender accepts jobs with `knock_at`.
+    /// Always `true`, for the same reason.
+    #[serde(default)]
     pub knocks: bool,
 }
 

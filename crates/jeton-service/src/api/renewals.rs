@@ -7,6 +7,7 @@ use jeton_ledger::Note;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::people::ProblemInfo;
 use super::plain_note;
 use super::tokens::MailReport;
 
@@ -59,7 +60,8 @@ pub struct RenewalPlan {
     /// The users whose temporary certificates are left out, because `include_guests` is not set.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub guests: Vec<UserName>,
-    /// Why certificates of the PKI may be missing, and which devices of `guests` are left out.
+    /// Why certificates of the PKI may be missing, which devices of `guests` are left out, and what
+    /// changes with a new common name.
     #[serde(deserialize_with = "plain")]
     pub warnings: Vec<String>,
 }
@@ -94,6 +96,9 @@ pub struct PlannedRenewal {
     /// Why the device gets no link now; `null` if it gets one.
     #[schema(required = true)]
     pub skipped: Option<RenewalObstacle>,
+    /// The rule and the ways out, if `skipped` is `name_rule`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rule: Option<ProblemInfo>,
     /// The id of the device's renewal link, if that still works but jeton has not sent it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unmailed_link: Option<Nonce>,
@@ -124,6 +129,9 @@ pub enum RenewalObstacle {
     NoAddress,
     /// The user was reminded of this device less than a week ago.
     Reminded,
+    /// The new certificate would escape a rule for the old one's name, or the VPN server would refuse
+    /// its name.
+    NameRule,
 }
 
 /// An email that asks a user to sign in and replace a device.

@@ -100,6 +100,9 @@ pub struct RevocationInfo {
     /// If it covers nothing, a known name or id that is much like the given one.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
     pub did_you_mean: Option<String>,
+    /// For a user: the users with access whom the name may have meant, and for whom nothing has changed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub near: Vec<UserName>,
     /// If devices with certificates were revoked, how many valid ones it covers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub downloads: Option<usize>,

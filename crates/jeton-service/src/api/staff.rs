@@ -33,7 +33,8 @@ pub struct StaffList {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 200_000, required = false)]
     pub addresses: Vec<UserName>,
-    /// The users who are never blocked. `*` stands for any characters, and `?` for one.
+    /// The users who are never blocked. `*` stands for any characters, and `?` for one. Letter case
+    /// does not matter.
     #[schema(max_items = 100, required = false)]
     pub keep: Vec<UserName>,
     /// Whether to also block missing users who have only certificates from before jeton.
@@ -152,7 +153,7 @@ pub enum QuestionKind {
 #[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
 pub struct StaffPlan {
     /// The number of users who were compared: all but the blocked ones, the kept ones, those whose
-    /// invitation has expired, and those who are spared as `pki_only` or `last_day`.
+    /// invitation has expired, and those who are spared as `pki_only`, `assigned` or `last_day`.
     pub users: usize,
     /// How many of these users the list names, in any spelling.
     pub matched: usize,
@@ -165,6 +166,10 @@ pub struct StaffPlan {
     /// The blocked users who are not on the staff, and whose block has left something to do.
     #[serde(default)]
     pub unfinished: Vec<UserName>,
+    /// The blocked users who are not on the staff, and have a certificate that was issued after the
+    /// block. It may be a newcomer's, so do not block them again without asking.
+    #[serde(default)]
+    pub reissued: Vec<UserName>,
     /// The patterns of `keep` that match no user.
     pub unused_patterns: Vec<UserName>,
     /// Why users of the PKI may be missing.
@@ -190,12 +195,16 @@ pub struct Leaver {
 pub struct SparedUser {
     pub user: UserName,
     pub reason: SparingReason,
-    /// With `letter_case`, the name or the address that the list has, if more than the case differs.
+    /// With `typo`, the name or the address that the list has. Also with `letter_case`, if more than
+    /// the case differs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub listed_as: Option<UserName>,
     /// With `last_day`, the first second without access.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<UnixSeconds>,
+    /// Whether the user may have left, so that an administrator has to decide.
+    #[serde(default)]
+    pub undone: bool,
 }
 
 /// Why a user is spared.
@@ -213,6 +222,10 @@ pub enum SparingReason {
     PkiOnly,
     /// The list lacks the user, whose last day of access is still to come, as a contractor's is.
     LastDay,
+    /// The list lacks the user, but has a name that matches nobody and is a typo of the user's.
+    Typo,
+    /// The list lacks the user, who has only certificates from before jeton and is their owner.
+    Assigned,
 }
 
 /// Why a plan must not be carried out.

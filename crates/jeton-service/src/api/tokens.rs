@@ -61,19 +61,13 @@ pub struct TokenInfo {
     #[schema(required = true)]
     pub refusal: Option<LinkRefusal>,
     /// When the link stops working: at `expires_at`, or earlier after its user's last day.
-    #[schema(value_type = UnixSeconds)]
-    pub ends_at: Option<UnixSeconds>,
+    pub ends_at: UnixSeconds,
     /// The link's latest email; `null` if jeton has recorded none.
     #[schema(required = true)]
     pub email: Option<EmailInfo>,
 }
 
 impl TokenInfo {
-    /// Returns when the link stops working. During a rolling upgrade, a node may send only the expiry.
-    pub fn end(&self) -> UnixSeconds {
-        self.ends_at.unwrap_or(self.expires_at)
-    }
-
     /// Returns the refusal of a link whose `state` does not show it.
     pub fn hidden_refusal(&self) -> Option<LinkRefusal> {
         self.refusal.filter(|_| self.state.has_uses())
@@ -100,7 +94,7 @@ pub struct EmailInfo {
 #[derive(Clone, Debug, Deserialize, Serialize, ToSchema)]
 pub struct EarlierLink {
     pub id: Nonce,
-    /// Where the link was emailed; `null` if jeton has no record of that.
+    /// Where the link was emailed; `null` if that email has failed, or jeton has no record of one.
     #[schema(required = true)]
     pub mailed_to: Option<MailAddress>,
     pub fate: LinkFate,
@@ -153,7 +147,7 @@ pub(crate) struct NewRecord {
 /// or `corrects`.
 pub const LINK_RECORDS_MAX: usize = 8;
 
-/// The most addresses that one email corrects.
+/// The most addresses that one request corrects.
 pub const CORRECTED_MAX: usize = 8;
 
 /// Tokens to record, each with its own details.
@@ -188,8 +182,8 @@ pub struct LinkRecord {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Language>)]
     pub language: Option<String>,
-    /// If the link's email is `sent`, in this request or an earlier one: the wrong addresses that its
-    /// recipient replaces. The user's links that went there are revoked.
+    /// If this request or an earlier one has `mailed_to`: the wrong addresses that this recipient
+    /// replaces. The user's links that went there are revoked, whatever the `outcome` is.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 8)]
     pub corrects: Vec<MailAddress>,
@@ -245,12 +239,11 @@ pub struct RecordedToken {
     /// `true` if the token was `exclusive` and is not recorded. Do not pass it on.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub passed_over: bool,
-    /// The address that the user's renewal emails go to, if this link was emailed.
+    /// The address that the user's renewal emails go to, if this link was emailed or has corrected it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stored_email: Option<MailAddress>,
     /// When the link stops working: at `expires_at`, or earlier after its user's last day.
-    #[schema(value_type = UnixSeconds)]
-    pub(crate) ends_at: Option<UnixSeconds>,
+    pub(crate) ends_at: UnixSeconds,
     /// The links that this one replaces; missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_links: Vec<EarlierLink>,
@@ -293,7 +286,7 @@ pub(crate) struct NewToken {
     #[schema(required = false)]
     pub(crate) include_guests: bool,
     /// Whether to revoke the user's unused invitations, unless the email fails. An `email` then also
-    /// corrects the user's address, as `POST /api/v1/users/{user}/settings` does.
+    /// corrects the user's address, as `POST /api/v1/users/{user}/settings` does, even if it fails.
     #[schema(required = false)]
     pub(crate) replaces: bool,
 }
@@ -322,6 +315,11 @@ pub(crate) struct MintedToken {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub(crate) delivers_lost_key: bool,
+    /// Whether the profile does not get the fixed address that PiVPN gave to the device which it
+    /// renews; missing if not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub(crate) changes_address: bool,
     /// The result of sending the email, if the request has `email`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) mail: Option<MailReport>,

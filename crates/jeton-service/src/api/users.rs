@@ -73,14 +73,6 @@ pub struct UserInfo {
     pub devices: usize,
 }
 
-impl UserInfo {
-    /// Returns `true` for a current user who is not blocked. Such a user keeps getting links while
-    /// the same name is blocked in another letter case, whereas a new name would bypass that block.
-    pub const fn is_active(&self) -> bool {
-        !self.blocked && (self.profile || self.links > 0 || self.devices > 0)
-    }
-}
-
 /// A link that its user has not opened. It stays visible for 30 days after it has expired.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 pub struct Invitation {
@@ -250,7 +242,10 @@ pub struct BlockInfo {
     /// Whether jeton knew the name before the block.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub known: Option<bool>,
-    /// A user with a similar name who still has access, if this name had none.
+    /// For a block: the users with access whom the name may have meant, and for whom nothing has changed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub near: Vec<UserName>,
+    /// The first of `near`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UserName, required = false)]
     pub did_you_mean: Option<UserName>,
@@ -275,6 +270,7 @@ impl BlockInfo {
             doubts: Vec::new(),
             pki_certificate: None,
             known: None,
+            near: Vec::new(),
             did_you_mean: None,
         }
     }
@@ -293,4 +289,7 @@ pub(crate) struct Permitted {
     pub(crate) user: UserName,
     /// Whether autologin profiles are allowed.
     pub(crate) autologin: bool,
+    /// For a denial: the users with access whom the name may have meant, and for whom nothing has changed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) near: Vec<UserName>,
 }

@@ -1,7 +1,7 @@
 //! Whether a user or a device is out.
 
 use jeton_core::text::plain_fields::plain;
-use jeton_core::token::UserName;
+use jeton_core::token::{AdminRole, UserName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -43,6 +43,22 @@ pub struct VerdictStep {
     /// The command as the texts have it.
     #[serde(deserialize_with = "plain")]
     pub command: String,
+    /// The lowest role that may take the step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = AdminRole, required = false)]
+    pub role: Option<AdminRole>,
+    /// The index of the entry of `open_ways` that recommends the step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = u32, required = false)]
+    pub open_way: Option<usize>,
+    /// The index of the entry of `doubts` that recommends the step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = u32, required = false)]
+    pub doubt: Option<usize>,
+    /// The remedy of that way, or that doubt, in words without the command.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub text: Option<String>,
 }
 
 /// `close_elsewhere` sets `closed_elsewhere`, and `assign` gives older certificates their owners.

@@ -6,12 +6,15 @@ use std::thread;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::durable;
-use jeton_core::x509::PkiSerial;
 use jeton_core::x509::openssl::decimal_serial;
+use jeton_core::x509::{Certificate, Crl, PkiSerial};
 
 use super::crl_readers::CrlReaders;
+use super::paths::kept_path;
 use super::shared_file::{ATTEMPTS, ReplaceError, STABLE_AFTER, SharedFile};
 use super::{crl_access, root_files};
+use crate::certificates::ca::crl_file::KEPT_HEADER;
+use crate::certificates::ca::crl_file::replacement::with_crl;
 
 /// Gives the file at `path` the content that `edit` makes of its present content, and lets those of
 /// the servers in `server_files` read it that name it. Returns `false` if nothing had to change.
@@ -48,6 +51,18 @@ pub(super) fn update_file(
     }
     let cause = format!("{} is incomplete, or another program is writing it", path.display());
     Err(Failure::say(cause, "let that program finish, and try again"))
+}
+
+/// Puts `crl` in place of all CRLs of `ca` in jeton's copy of the file at `path`. An administrator has
+/// agreed to drop their revocations, so `jeton status` must not report them as lost.
+pub(super) fn forget_earlier_crls(path: &Path, ca: &Certificate, crl: &Crl) -> Result<(), Failure> {
+    let copy = kept_path(path);
+    let _lock = root_files::lock(path);
+    let kept = root_files::read(&copy)?;
+    let Some(crls) = kept.strip_prefix(KEPT_HEADER.as_bytes()) else { return Ok(()) };
+    let content = [KEPT_HEADER.as_bytes(), &with_crl(crls, ca, &crl.to_pem())].concat();
+    durable::replace(&copy, 0o644, &content)
+        .map_err(|error| root_files::failure("write", &copy, &error))
 }
 
 /// Returns the file that revokes `serial` in the directory of `crl-verify DIR dir`.

@@ -74,5 +74,6 @@ pub use enforcer::{Enforcer, instance_names};
 pub use open_writer::OpenWriter;
 pub use paths::kept_path;
 pub use prober::{ProbeSource, Prober};
+pub use progress::{progress_files, stored_checkpoint};
 pub use root_files::open_untrusted;
 pub use rules_writer::RulesWriter;

@@ -6,6 +6,7 @@ use jeton_core::os::acl::ENTER;
 use jeton_core::os::durable;
 use jeton_openvpn::findings::{self, GATE_RULES, ROOT_RULES, ServerInspection};
 use jeton_openvpn::server::VpnServer;
+pub use jeton_openvpn::server::kept_path;
 use rustix::fs::{Access, access};
 use rustix::process::geteuid;
 
@@ -16,11 +17,6 @@ pub(super) const PROGRESS_ENDING: &str = ".progress";
 /// Returns `PATH.jeton-SUFFIX`.
 fn beside(path: &Path, suffix: &str) -> PathBuf {
     durable::with_suffix(path, &format!(".jeton-{suffix}"))
-}
-
-/// Returns the path of the copy from which jeton restores the file at `path`.
-pub fn kept_path(path: &Path) -> PathBuf {
-    beside(path, "kept")
 }
 
 /// Returns where the content of the file at `path` is saved before jeton repairs it.

@@ -10,13 +10,18 @@
 //!
 //! Without a checkpoint, the file has version 1, which lacks that line.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::{durable, input};
 use jeton_ledger::{Checkpoint, RevocationPosition};
+use jeton_openvpn::findings::{GATE_RULES, ROOT_RULES, gate_rules};
+use jeton_openvpn::server::VpnServer;
 use rustix::process::geteuid;
+
+use super::{paths, root_files};
 
 pub(super) const FIRST_LINE: &str = "jeton enforce 1\n";
 const START_OF_VERSION_2: &str = "jeton enforce 2\ncheckpoint ";
@@ -62,6 +67,24 @@ impl ServerProgress {
             checkpoint,
         })
     }
+}
+
+/// Returns the files in which the service or root may keep the progress at the server `name`,
+/// whose configuration is `file`. A node on this machine writes the gate's rules to `node_rules`.
+pub fn progress_files(name: &str, file: &Path, node_rules: Option<&Path>) -> BTreeSet<PathBuf> {
+    let mut written = vec![PathBuf::from(GATE_RULES)];
+    written.extend(node_rules.map(Path::to_owned));
+    if let Ok(server) = VpnServer::read(file) {
+        written.extend(server.crl_file().map(|file| root_files::resolved(file)));
+        written.extend(gate_rules(&server));
+        written.push(server.directory.join(ROOT_RULES));
+    }
+    written.iter().map(|path| paths::progress_path(path, name)).collect()
+}
+
+/// Returns the checkpoint in the progress file at `path`, if it belongs to root or to this user.
+pub fn stored_checkpoint(path: &Path) -> Option<Checkpoint> {
+    ServerProgress::read(path)?.checkpoint
 }
 
 const fn is_trusted(owner: u32, reader: u32) -> bool {

@@ -7,7 +7,7 @@
 //! is on the disk before its mail is first tried. Any other line may be lost with the power, which at
 //! worst repeats a mail. A last line without its end was torn, and is dropped.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fs::{File, TryLockError};
 use std::io::{self, ErrorKind, Write as _};
 use std::num::NonZeroU32;
@@ -19,15 +19,16 @@ use jeton_core::os::{durable, input};
 use jeton_core::text::format_version::NewerFormat;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{
-    Batch, Claims, IpNetwork, KeyId, Lifetime, Nonce, ProfileKind, Purpose, UnixSeconds, UseLimit,
-    UserName,
+    Batch, Claims, IpNetwork, KeyId, Lifetime, Nonce, ProfileKind, Purpose, Token, UnixSeconds,
+    UseLimit, UserName,
 };
+use jeton_ledger::EmailOutcome;
 use rustix::fs::OFlags;
 use rustix::process::geteuid;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::mint::Minted;
+use crate::mint::{Minted, Minter};
 
 const HEAD: &str = "jeton mail journal 1\n";
 
@@ -35,13 +36,13 @@ const HEAD: &str = "jeton mail journal 1\n";
 const LEN_MAX: usize = 256 << 20;
 
 /// The place of a mail in a table. It stays the same if lines are added, corrected or sorted.
-#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[derive(Clone, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 pub struct Addressee {
     user: UserName,
     /// In lower case.
     email: String,
     /// How many earlier lines have the same user and address.
-    pub(super) repeat: u32,
+    repeat: u32,
 }
 
 /// A token without its signature.
@@ -70,6 +71,15 @@ enum JournalLine {
     Done,
 }
 
+/// A link that an earlier run has emailed, or may have.
+#[derive(Clone, Debug)]
+pub struct JournaledLink {
+    pub addressee: Addressee,
+    pub to: MailAddress,
+    pub outcome: EmailOutcome,
+    link: UnsignedLink,
+}
+
 /// The journal, locked against other runs. Its file is created with its first line.
 #[derive(Default)]
 pub struct Journal {
@@ -85,6 +95,10 @@ pub struct Journal {
     links: HashMap<Addressee, (UnsignedLink, bool)>,
     /// The batch of a run that is not done, and when its last link expires.
     open_batch: Option<(Batch, UnixSeconds)>,
+    /// The start of the ledger, which refuses all earlier links.
+    born_at: UnixSeconds,
+    /// The mails whose links are forgotten for that reason.
+    refused: HashSet<Addressee>,
 }
 
 #[derive(Debug, Error)]
@@ -106,6 +120,35 @@ enum JournalError {
 impl Addressee {
     pub(super) fn new(user: &UserName, address: &MailAddress) -> Self {
         Self { user: user.clone(), email: address.mailbox(), repeat: 0 }
+    }
+
+    /// Returns the place of each row of a table.
+    pub fn of_rows<'a>(
+        rows: impl IntoIterator<Item = (&'a UserName, &'a MailAddress)>,
+    ) -> Vec<Self> {
+        let mut repeats = HashMap::new();
+        let place = |(user, address)| {
+            let first = Self::new(user, address);
+            let repeat = *repeats.entry(first.clone()).and_modify(|n| *n += 1).or_insert(0);
+            Self { repeat, ..first }
+        };
+        rows.into_iter().map(place).collect()
+    }
+
+    pub const fn user(&self) -> &UserName {
+        &self.user
+    }
+}
+
+impl JournaledLink {
+    pub const fn id(&self) -> Nonce {
+        self.link.id
+    }
+
+    /// Signs the link again. Returns `None` if `minter` has another key than the earlier run.
+    pub fn token(&self, minter: &Minter) -> Option<Token> {
+        let claims = self.link.claims(self.addressee.user.clone());
+        minter.sign(&claims).ok().filter(|token| token.id().key_id == self.link.key_id)
     }
 }
 
@@ -200,6 +243,57 @@ impl Journal {
     /// Lets this run replace the links that are stale, given their user, ID and whether they were sent.
     pub fn forget(&mut self, is_stale: impl Fn(&UserName, Nonce, bool) -> bool) {
         self.links.retain(|to, (link, is_sent)| !is_stale(&to.user, link.id, *is_sent));
+    }
+
+    /// Returns the links that have not expired and are not older than the ledger, sorted by user.
+    pub fn unexpired_links(&self, now: UnixSeconds) -> Vec<JournaledLink> {
+        let unexpired = (self.links.iter())
+            .filter(|(_, (link, _))| self.born_at <= link.issued_at && now < link.expires_at());
+        let mut links = Vec::from_iter(unexpired.filter_map(|(addressee, (link, is_sent))| {
+            Some(JournaledLink {
+                addressee: addressee.clone(),
+                to: addressee.email.parse().ok()?,
+                outcome: if *is_sent { EmailOutcome::Sent } else { EmailOutcome::Unknown },
+                link: link.clone(),
+            })
+        }));
+        links.sort_by(|one, other| one.addressee.cmp(&other.addressee));
+        links
+    }
+
+    /// Returns `true` if an earlier run has sent the email of `addressee`.
+    pub fn is_sent(&self, addressee: &Addressee) -> bool {
+        self.find(addressee).is_some_and(|(_, is_sent)| *is_sent)
+    }
+
+    /// Returns `true` if an earlier run has tried to email `user` at `address`.
+    pub fn has_tried(&self, user: &UserName, address: &MailAddress) -> bool {
+        let addressee = Addressee::new(user, address);
+        self.links.contains_key(&addressee)
+            || self.failed.contains_key(&addressee)
+            || self.refused.contains(&addressee)
+    }
+
+    /// Lets this run replace the links that a ledger which began at `born_at` refuses, except those
+    /// that were sent to a user who `has_device`. Returns how many of the forgotten links were sent.
+    pub fn forget_older_than(
+        &mut self,
+        born_at: UnixSeconds,
+        has_device: impl Fn(&UserName) -> bool,
+    ) -> usize {
+        self.born_at = born_at;
+        let forgotten = self.links.extract_if(|to, (link, is_sent)| {
+            // A link that had expired by then has lost nothing by the restore.
+            link.issued_at < born_at
+                && born_at < link.expires_at()
+                && !(*is_sent && has_device(&to.user))
+        });
+        let mut sent = 0;
+        for (addressee, (_, is_sent)) in forgotten {
+            sent += usize::from(is_sent);
+            self.refused.insert(addressee);
+        }
+        sent
     }
 
     /// Returns the path, if the file exists.

@@ -245,7 +245,7 @@ impl Letterhead {
 fn token_facts(minted: &Minted, language: Language) -> Vec<(String, String)> {
     let claims = &minted.claims;
     let mut facts = vec![
-        (language.text("valid-until"), language.date(minted.ends_at(), &TimeZone::system())),
+        (language.text("expires"), language.date(minted.ends_at(), &TimeZone::system())),
         (language.text("valid-for"), language.uses(claims.uses.count())),
     ];
     facts.extend(claims.network.map(|network| (language.text("works-from"), network.to_string())));

@@ -1,7 +1,5 @@
 //! Who gets which link, and what has become of each mail.
 
-use std::collections::HashMap;
-
 use jeton_core::failure::Failure;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{Nonce, UnixSeconds};
@@ -87,10 +85,9 @@ pub fn destinations(
 
 /// Pairs each link with its address.
 pub fn postings(links: Vec<Minted>, destinations: Vec<Destination>) -> Vec<Posting> {
-    let mut repeats = HashMap::new();
-    let posting = |(minted, to): (Minted, Destination)| {
-        let mut addressee = Addressee::new(&minted.claims.user, &to.address);
-        addressee.repeat = *repeats.entry(addressee.clone()).and_modify(|n| *n += 1).or_insert(0);
+    let users = links.iter().map(|link| &link.claims.user);
+    let addressees = Addressee::of_rows(users.zip(destinations.iter().map(|to| &to.address)));
+    let posting = |((minted, to), addressee)| {
         let state = PostingState::Unsent;
         Posting {
             minted,
@@ -102,7 +99,7 @@ pub fn postings(links: Vec<Minted>, destinations: Vec<Destination>) -> Vec<Posti
             may_have_arrived: false,
         }
     };
-    links.into_iter().zip(destinations).map(posting).collect()
+    links.into_iter().zip(destinations).zip(addressees).map(posting).collect()
 }
 
 impl Posting {

@@ -27,6 +27,11 @@ pub enum RunEvent<'a> {
 
 /// Is told of each attempt. Its errors stop the run.
 pub trait LinkKeeper {
+    /// Runs once before the first attempt, when the run has passed its checks.
+    fn begin(&mut self) -> Result<(), Failure> {
+        Ok(())
+    }
+
     /// Runs before each attempt. Returns `false` if the link is not to be mailed.
     fn reserve(&mut self, posting: &Posting) -> Result<bool, Failure>;
 
@@ -125,6 +130,9 @@ impl<'a> MailRun<'a> {
         postings: &mut [Posting],
         mut keeper: Option<&mut dyn LinkKeeper>,
     ) -> Result<(), Failure> {
+        if let Some(keeper) = &mut keeper {
+            keeper.begin()?;
+        }
         let mut unsent = self.sending_order(postings);
         let mut queue = MailQueue::new(unsent.len(), self.mailer.config());
         (self.report)(RunEvent::Begun(unsent.len()));

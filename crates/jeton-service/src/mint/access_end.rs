@@ -1,9 +1,11 @@
 //! `--until`, `--access-until` and the column `access_until`: a last day of access, as people type
 //! it.
 
+use std::fmt::Display;
 use std::str::FromStr;
 
-use jeton_core::token::UnixSeconds;
+use jeton_core::text::shell;
+use jeton_core::token::{UnixSeconds, UserName};
 use jiff::civil::Date;
 use thiserror::Error;
 
@@ -41,6 +43,11 @@ impl AccessEnd {
         }
     }
 
+    /// Returns the first second without access if `day` is the last day, as if it had been typed.
+    pub(crate) fn after_day(day: Date, now: UnixSeconds) -> Result<UnixSeconds, AccessEndError> {
+        day.to_string().parse::<Self>()?.moment(now)
+    }
+
     /// Returns the first second without access, which is after `now`.
     pub fn moment(&self, now: UnixSeconds) -> Result<UnixSeconds, AccessEndError> {
         Ok(now.plus(self.0.seconds_from(now)?.into()))
@@ -73,6 +80,17 @@ impl From<ExpiryError> for AccessEndError {
             | ExpiryError::Zero
             | ExpiryError::Past => Self::Other(error),
         }
+    }
+}
+
+/// Returns the command that gives `user` the last day `when`.
+pub fn set_until_command(user: &UserName, when: impl Display) -> String {
+    let name = shell::operand(user.as_str());
+    // No option may follow the `--` before a name that begins with a hyphen.
+    if name.starts_with('-') {
+        format!("jeton user set --until {when} {name}")
+    } else {
+        format!("jeton user set {name} --until {when}")
     }
 }
 

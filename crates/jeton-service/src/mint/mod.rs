@@ -8,6 +8,7 @@ pub mod order_check;
 pub(crate) mod samples;
 pub mod signing;
 pub mod users_file;
+pub mod withholding;
 
 use jeton_ledger::TokenRecord;
 pub use jeton_mint::{Links, MintError, Minted, Minter, Order, expiry, mint_admin, permission};

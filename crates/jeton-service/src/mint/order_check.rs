@@ -14,7 +14,7 @@ use thiserror::Error;
 
 use super::permission::{NeedAutologin, Permissions};
 use crate::api::access_limits::AccessLimits;
-use crate::api::users::{UserInfo, UserList};
+use crate::api::users::UserList;
 use crate::mint::Order;
 use crate::names::NameIndex;
 
@@ -23,14 +23,12 @@ use crate::names::NameIndex;
 pub struct OrderCheck {
     /// Users with a profile; `None` if no node was asked.
     known: Option<BTreeSet<UserName>>,
-    /// All users that a node has named.
-    listed: Option<NameIndex>,
     permissions: Permissions,
     passwords: Passwords,
     /// The profiles on this machine, and the time by which they are checked.
     profiles: Option<(Box<dyn ProfileSource>, UnixSeconds)>,
-    blocked: BTreeSet<UserName>,
-    past_last_day: BTreeSet<UserName>,
+    /// The users who are blocked or past the last day.
+    shut_out: BTreeSet<UserName>,
 }
 
 /// Why the link of an order would be refused.
@@ -55,12 +53,10 @@ impl OrderCheck {
     pub const fn offline(permissions: Permissions) -> Self {
         Self {
             known: None,
-            listed: None,
             permissions,
             passwords: Passwords::Asked,
             profiles: None,
-            blocked: BTreeSet::new(),
-            past_last_day: BTreeSet::new(),
+            shut_out: BTreeSet::new(),
         }
     }
 
@@ -74,18 +70,18 @@ impl OrderCheck {
         Self { profiles: Some((source, now)), ..self }
     }
 
-    /// Returns the check that knows who has no access `now`. If all users `get_last_day`, only a block
-    /// counts.
-    pub fn with_limits(self, limits: &AccessLimits, get_last_day: bool, now: UnixSeconds) -> Self {
-        let past = limits.last_days.iter().filter(|end| end.until <= now && !get_last_day);
-        let past_last_day = past.map(|end| end.user.clone()).collect();
-        Self { blocked: limits.blocked.iter().cloned().collect(), past_last_day, ..self }
+    /// Returns the check that knows who has no access `now`. If the administrator `sets_last_day`,
+    /// only a block counts.
+    pub fn with_limits(self, limits: &AccessLimits, sets_last_day: bool, now: UnixSeconds) -> Self {
+        let past = limits.last_days.iter().filter(|end| end.until <= now && !sets_last_day);
+        let shut_out = past.map(|end| &end.user).chain(&limits.blocked).cloned().collect();
+        Self { shut_out, ..self }
     }
 
-    /// Returns `true` if `user` gets no link in any case. Such an order needs no check, so that a
-    /// revoked certificate does not keep the other users from their links.
-    pub(crate) fn is_withheld(&self, user: &UserName, gets_last_day: bool) -> bool {
-        self.blocked.contains(user) || (self.past_last_day.contains(user) && !gets_last_day)
+    /// Returns `true` if the ledger refuses all links of `user`. Such an order needs no check, so that
+    /// a revoked certificate does not keep the other users from their links.
+    pub(crate) fn is_shut_out(&self, user: &UserName) -> bool {
+        self.shut_out.contains(user)
     }
 
     /// Returns the check that accepts users without a profile.
@@ -101,20 +97,9 @@ impl OrderCheck {
             Permissions::Vouched | Permissions::Listed(_) => given,
         };
 
-        let listed = Some(name_index(&users));
         let known = users.into_iter().filter(|user| user.profile).map(|user| user.user);
         let known = (!any_user).then(|| known.collect());
-        Self { known, listed, ..Self::offline(permissions) }
-    }
-
-    /// Returns the check that compares new names with `users`, unless it has asked a node already.
-    pub fn with_related_users(self, users: impl FnOnce() -> Vec<UserInfo>) -> Self {
-        Self { listed: self.listed.or_else(|| Some(name_index(&users()))), ..self }
-    }
-
-    /// Returns the names of the known users; `None` if no node was asked.
-    pub(crate) const fn known_names(&self) -> Option<&NameIndex> {
-        self.listed.as_ref()
+        Self { known, ..Self::offline(permissions) }
     }
 
     /// Returns the users who are known to have a profile. This may read all profiles.
@@ -228,10 +213,6 @@ impl OrderCheck {
             Some(_) | None => Ok(()),
         }
     }
-}
-
-fn name_index(users: &[UserInfo]) -> NameIndex {
-    NameIndex::new(users.iter().map(|user| (&user.user, user.email.as_ref())))
 }
 
 impl OrderError {

@@ -1,10 +1,16 @@
 //! Which known users a name may mean. Pure.
 //!
 //! One person has many names: `mira`, `Mira`, `mira@example.com`, `CORP\mira`, `mira-laptop`. This
-//! is the only rule that relates them. It never merges users: each caller decides what a
-//! [`NameRelation`] means for it. Only verdicts also look for `iphone_mira`, in [`NamesByWords`].
+//! is the only rule that relates them. It never merges users. Only verdicts also look for
+//! `iphone_mira`, in [`NamesByWords`].
+//!
+//! Whatever takes a name from a person, a table or a program asks [`KnownUsers::resolve`].
 
+mod cleaning;
+mod resolution;
+mod resolver;
 mod spelling;
+mod typo_index;
 mod typos;
 mod words;
 
@@ -12,13 +18,18 @@ use std::collections::{BTreeMap, HashMap};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use icu_normalizer::ComposingNormalizerBorrowed;
-use jeton_core::text::mail_address::{self, MailAddress};
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UserName;
 
+pub use self::cleaning::{cleaned, given_name};
+pub use self::resolution::{
+    NameHistory, NamePurpose, NameQuestion, NameSource, NameState, NearUser, ResolvedName,
+};
+pub use self::resolver::{KnownUser, KnownUsers};
 pub(crate) use self::spelling::plain_letters;
 use self::spelling::{NameKey, Spelling};
+pub(crate) use self::typo_index::{TypoIndex, TypoRule};
 pub use self::typos::typo_distance;
-use self::typos::{Letters, differ_only_in_digits};
 pub(crate) use self::words::NamesByWords;
 
 /// What stands between a name and its suffix.
@@ -76,7 +87,6 @@ pub struct NameIndex {
 struct KnownName {
     user: UserName,
     name: ParsedName,
-    letters: Letters,
     is_address: bool,
 }
 
@@ -105,8 +115,7 @@ impl NameIndex {
         for key in name.filing_keys() {
             self.by_key.entry(key).or_default().push(self.names.len());
         }
-        let letters = Letters::new(user.as_str());
-        self.names.push(KnownName { user: user.clone(), name, letters, is_address });
+        self.names.push(KnownName { user: user.clone(), name, is_address });
     }
 
     /// Returns each user who is related to `name` in any way, the closest first.
@@ -170,51 +179,6 @@ impl NameIndex {
         }
     }
 
-    /// Returns the other users whom a typed `name` may have meant: the related users, or else the
-    /// users whom a typo explains, the nearest first. The search for typos looks at all users.
-    pub fn near(&self, name: &str) -> Vec<&UserName> {
-        let related = self.find(name).into_iter().map(|one| one.user);
-        let related: Vec<_> = related.filter(|user| user.as_str() != name).collect();
-        if !related.is_empty() {
-            return related;
-        }
-        self.mistyped(name, |_| true)
-    }
-
-    /// Returns the user whom a `name` that no user has may have meant, by the rule of [`Self::near`].
-    /// Numbered names such as `pc1` and `pc2` are no typos. The search for a typo looks at all users,
-    /// so it runs only if `may_search` agrees.
-    pub(crate) fn look_alike(
-        &self,
-        name: &str,
-        may_search: impl FnOnce() -> bool,
-    ) -> Option<&UserName> {
-        if let Some(closest) = self.find(name).first() {
-            return (closest.relation != NameRelation::Identical).then_some(closest.user);
-        }
-        if self.names.is_empty() || !may_search() {
-            return None;
-        }
-        self.mistyped(name, |user| !differ_only_in_digits(name, user)).first().copied()
-    }
-
-    /// Returns the candidates whose names a typo turns into `typed`, the nearest first.
-    fn mistyped(&self, typed: &str, is_candidate: impl Fn(&str) -> bool) -> Vec<&UserName> {
-        let letters = Letters::new(typed);
-        let mut typos = Vec::new();
-        for known in &self.names {
-            if letters.may_be_typo_of(known.letters)
-                && is_candidate(known.user.as_str())
-                && let Some(distance) = typo_distance(typed, known.user.as_str())
-            {
-                typos.push((distance, &known.user));
-            }
-        }
-        typos.sort_unstable();
-        typos.dedup();
-        typos.into_iter().map(|(_, user)| user).collect()
-    }
-
     /// Returns the names that share a key with `name`. Some occur more than once.
     fn candidates(&self, name: &ParsedName) -> impl Iterator<Item = &KnownName> {
         let positions = name.search_keys().into_iter().filter_map(|key| self.by_key.get(&key));
@@ -276,7 +240,7 @@ pub fn without_domain(name: &str) -> &str {
 }
 
 fn split_domain(name: &str) -> (&str, Option<NameDomain>) {
-    let name = mail_address::unwrapped(name);
+    let name = cleaned(name);
     if let Some((domain, account)) = name.rsplit_once('\\') {
         let (account, mail_domain) = split_domain(account);
         return (account, mail_domain.or_else(|| Some(NameDomain::Windows(domain.to_lowercase()))));

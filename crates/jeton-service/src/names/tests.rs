@@ -2,7 +2,10 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UserName;
 
 use super::NameRelation::{Address, Domain, Identical, Imitation, LetterCase, Spelling, Suffix};
-use super::{NameIndex, NamesByWords, without_domain};
+use super::{
+    KnownUser, KnownUsers, NameHistory, NameIndex, NameQuestion, NameSource, NameState,
+    NamesByWords, without_domain,
+};
 
 fn user(name: &str) -> UserName {
     UserName::new(name).unwrap()
@@ -30,6 +33,7 @@ fn relates_two_names_in_both_directions() {
         ("mi\u{200b}ra ", "mira", Some(Spelling)),
         ("Mira Holt <mira@example.com>", "mira@example.com", Some(Spelling)),
         ("mailto:mira@example.com;", "mira", Some(Domain)),
+        ("mira;", "mira", Some(Spelling)),
         ("Mira <holt@example.com>", "mira", None),
         ("j?rg", "jarg", None),
         ("j\u{e4}rg", "j\u{f6}rg", None),
@@ -151,19 +155,6 @@ fn a_login_counts_only_if_one_user_fits() {
 }
 
 #[test]
-fn offers_related_names_before_typos() {
-    for (typed, users, expected) in [
-        ("mira", "mira,mira-laptop,Mira,mina", "Mira,mira-laptop"),
-        ("mria", "mira,maria,bob", "maria,mira"),
-        ("carol", "mira,bob", ""),
-    ] {
-        let index = index(users);
-        let near: Vec<_> = index.near(typed).into_iter().map(UserName::as_str).collect();
-        assert_eq!(near.join(","), expected);
-    }
-}
-
-#[test]
 fn a_new_name_resembles_a_known_one_unless_only_digits_differ() {
     for (typed, users, expected) in [
         ("rosa.bianci", "bob,rosa.bianchi", Some("rosa.bianchi")),
@@ -180,8 +171,16 @@ fn a_new_name_resembles_a_known_one_unless_only_digits_differ() {
         ("pco", "pc0", Some("pc0")),
         ("carol", "mira,bob", None),
     ] {
-        let index = index(users);
-        assert_eq!(index.look_alike(typed, || true).map(UserName::as_str), expected, "{typed}");
+        let users = KnownUsers::new(users.split(',').map(|name| KnownUser {
+            name: name.parse().unwrap(),
+            address: None,
+            state: NameState::Active,
+            history: NameHistory::HadDevice,
+            devices: 1,
+            until: None,
+        }));
+        let name = users.resolve(&typed.parse().unwrap(), NameQuestion::to_give(NameSource::Typed));
+        assert_eq!(name.suggestion().map(UserName::as_str), expected, "{typed}");
     }
 }
 

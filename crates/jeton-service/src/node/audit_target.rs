@@ -1,21 +1,16 @@
 //! Checks that `log.audit` can be used as an audit log, and that it is not a key, a certificate, a
 //! device or another file in use.
 
-use std::fs::{self, File};
-use std::io::{self, Read as _};
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
+use std::{fs, io};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::durable;
 use jeton_core::text::shell;
-use rustix::fs::OFlags;
 
 use crate::activity::{self, AuditError};
 use crate::node::config::Config;
-
-/// The first byte of every line of an audit log.
-const LINE_BEGIN: u8 = b'{';
 
 /// Checks that the audit log of `config` can be written, without changing anything.
 ///
@@ -85,12 +80,7 @@ fn check_file(path: &Path) -> Result<(), Failure> {
             "name a file, such as /var/log/jeton/audit.jsonl",
         ));
     }
-    let mut first = [0];
-    // The service could have put a pipe there since the check above.
-    let opened =
-        File::options().read(true).custom_flags(OFlags::NONBLOCK.bits().cast_signed()).open(path);
-    let read = opened.and_then(|mut file| file.read(&mut first));
-    if matches!(read, Ok(1)) && first != [LINE_BEGIN] {
+    if matches!(activity::is_audit_log(path), Ok(false)) {
         return Err(Failure::say(
             format!("{shown} is not an audit log: its first line does not begin with {{"),
             "name a new file, or move this one away",
@@ -141,7 +131,9 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("audit.jsonl");
         assert_eq!(message(&path), "fine");
-        for (text, fine) in [("", true), ("{\"at\":1}\n", true), ("-----BEGIN", false)] {
+        for (text, fine) in
+            [("", true), ("\0\0", true), ("{\"at\":1}\n", true), ("-----BEGIN", false)]
+        {
             write(&path, text);
             assert_eq!(message(&path) == "fine", fine, "{text}");
         }

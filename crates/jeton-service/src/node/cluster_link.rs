@@ -251,7 +251,7 @@ impl Sponsor for Operator {
     }
 
     fn joined(&self, node_id: NodeId, address: &NodeAddress) {
-        self.did(&format!("admitted node {node_id} at {address} by an invitation"));
+        self.did(format!("admitted node {node_id} at {address} by an invitation"));
     }
 }
 

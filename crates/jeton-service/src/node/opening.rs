@@ -246,18 +246,20 @@ pub fn explain_ledger_of(config: &Config, error: &OpenError) -> Failure {
     if is_missing && config.cluster.listener.is_some() {
         return Failure::new(error, JOIN);
     }
-    if matches!(error, OpenError::BehindBackup { .. }) && config.cluster.listener.is_some() {
-        return Failure::new(error, SOLE_VOTER);
-    }
-    let has_lost_data = error.is_damage() && !matches!(error, OpenError::CloneGuard(_));
+    let has_lost_data = error.is_damage() && !matches!(error, OpenError::CloneGuard(_))
+        || matches!(error, OpenError::RolledBack(_));
     if has_lost_data && config.cluster.listener.is_some() {
-        return Failure::new(error, rejoining_hint(config));
+        return Failure::new(error, member_repair_hint(config, error));
     }
     explain_ledger(error)
 }
 
-/// Returns the hint for a member of a cluster whose ledger is damaged.
-pub fn rejoining_hint(config: &Config) -> String {
+/// Returns the hint for a member of a cluster whose ledger has lost data by this `error`.
+pub fn member_repair_hint(config: &Config, error: &OpenError) -> String {
+    // Only a sole voter checks for these two.
+    if matches!(error, OpenError::BehindBackup { .. } | OpenError::RolledBack(_)) {
+        return SOLE_VOTER.to_owned();
+    }
     let join = if config.cluster.peers.is_empty() {
         "run `jeton cluster invite` on another node and `jeton setup --join -` here"
     } else {

@@ -160,5 +160,6 @@ fn look(sources: &PeopleSources, ledger: &dyn Ledger) -> Vec<RegistryChange> {
     }));
 
     let state = ledger.copy().state;
-    [people.unrecorded_sightings(&state), people.finished_revocations(&state)].concat()
+    let sightings = people.unrecorded_sightings(&state, sources.settings.load().has_profile_files);
+    [sightings, people.finished_revocations()].concat()
 }

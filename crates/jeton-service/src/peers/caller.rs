@@ -19,6 +19,10 @@ impl NodeCaller {
         self.0.get_or_init(|| nodes);
     }
 
+    pub(crate) fn has_cluster_listener(&self) -> bool {
+        self.0.get().is_some()
+    }
+
     pub(crate) fn members(&self) -> Vec<PeerAddress> {
         self.0.get().map(|nodes| nodes.members()).unwrap_or_default()
     }

@@ -1,21 +1,23 @@
 //! Decides what an assignment of older certificates changes. Pure.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
-use jeton_core::text::mail_address;
-use jeton_core::token::{NewUserName, UserName, UserNameError};
-use jeton_ledger::{Assignment, CertificateKey};
+use jeton_core::token::{NewUserName, UnixSeconds, UserName, UserNameError};
+use jeton_ledger::{Assignment, CertificateKey, State, TokenRecord};
 use jeton_openvpn::findings::some_of;
 use thiserror::Error;
 
 use super::device::Device;
+use super::evidence::{ViewOf, serial_in};
+use super::older::OlderCertificates;
+use super::person::{Person, must_be_out};
 use super::view::{People, PeopleError};
 use crate::api::owners::NewOwner;
 use crate::api::people::NotAsNamed;
-use crate::names::NameIndex;
+use crate::names::{KnownUsers, NameQuestion, NameSource};
 
-/// How many new names are compared with all users in search of a typo.
-const TYPO_SEARCHES_MAX: usize = 20;
+/// For more assignments than this, a view of all users is cheaper than a search for each name.
+const SMALL_REQUEST_MAX: usize = 100;
 
 /// Why one of the assignments is wrong.
 #[derive(Debug, Eq, Error, PartialEq)]
@@ -38,6 +40,11 @@ enum AssignmentFault {
     SeveralCas(Vec<String>),
     #[error("{0} is given to both {1} and {2}")]
     TwoOwners(String, UserName, UserName),
+    #[error(
+        "{0} has the serial number of {1} from another PKI, so the revocation of one would reach the \
+         other. Revoke both, or assign it to a separate user"
+    )]
+    SharedSerial(String, String),
     #[error("that is no possible name for a new user: {0}")]
     Name(UserNameError),
 }
@@ -47,6 +54,7 @@ enum AssignmentFault {
 pub(crate) struct PlannedOwner<'a> {
     pub(crate) device: &'a Device,
     pub(crate) change: Assignment,
+    pub(crate) wanted: &'a NewOwner,
 }
 
 impl PlannedOwner<'_> {
@@ -56,14 +64,57 @@ impl PlannedOwner<'_> {
         device.older.own_name.get_or_insert_with(|| self.device.user.clone());
         device
     }
+
+    /// Returns `true` if the certificate is listed under another name afterwards.
+    pub(super) fn changes_user(&self) -> bool {
+        self.change.from != self.change.user
+    }
+
+    /// Returns `true` if the owner must be out, unless this only repeats the assignment of a
+    /// certificate that no longer works.
+    pub(crate) fn revokes(&self, state: &State) -> bool {
+        let is_repeated = self.device.older.has_owner() && !self.changes_user();
+        must_be_out(state, &self.change.user) && (!is_repeated || self.device.is_working())
+    }
+
+    /// Returns the former owner's links that renew the certificate and have uses left. A link that is
+    /// refused because the certificate is revoked counts too: another owner would make it work again.
+    pub(crate) fn stale_renewals(&self, state: &State, now: UnixSeconds) -> Vec<TokenRecord> {
+        let links = state.renewal_links(self.device.id).filter(|link| link.uses_left() != Some(0));
+        let records = links.map(|link| link.record);
+        let valid = records.filter(|link| now < link.expires_at && !state.is_revoked(link));
+        valid.filter(|link| self.changes_user() && link.user == self.change.from).collect()
+    }
 }
 
-/// Returns the `wanted` assignments without repetitions. `people` covers all users.
+/// Returns whom a view has to cover for the `wanted` assignments of some `older` certificates.
+pub(crate) fn view_for(older: &OlderCertificates, wanted: &[NewOwner]) -> ViewOf {
+    if wanted.len() > SMALL_REQUEST_MAX {
+        return ViewOf::All;
+    }
+    let mut names = Vec::new();
+    for NewOwner { device, user, .. } in wanted {
+        let key = device.parse::<CertificateKey>().ok();
+        let serial = key.map(|key| key.serial).or_else(|| serial_in(device));
+        let mut numbered = serial.into_iter().flat_map(|it| older.with_serial(it)).peekable();
+        // Only the error for a device from jeton needs all users, because its number shows no name.
+        let is_older = numbered.peek().is_some() || older.called(device).next().is_some();
+        if !is_older && ViewOf::device(device) == ViewOf::All {
+            return ViewOf::All;
+        }
+        names.extend(numbered.map(|one| one.certificate.user.to_string()));
+        names.extend([device.clone(), user.to_string()]);
+    }
+    let owners: Vec<_> = wanted.iter().map(|one| one.user.clone()).collect();
+    ViewOf::Names(names).and_near(&owners)
+}
+
+/// Returns the `wanted` assignments without repetitions. `people` covers [`view_for`] them.
 pub(crate) fn plan<'a>(
     people: &'a People,
-    wanted: &[NewOwner],
+    wanted: &'a [NewOwner],
 ) -> Result<Vec<PlannedOwner<'a>>, AssignmentError> {
-    let finder = DeviceFinder::new(people);
+    let (finder, users) = (DeviceFinder::new(people), people.known_users());
     let mut owners = HashMap::new();
     let mut planned = Vec::new();
     for (number, new) in (1..).zip(wanted) {
@@ -80,29 +131,47 @@ pub(crate) fn plan<'a>(
         if device.older.is_nameless() && new.user == device.user {
             continue;
         }
-        let user = owner_name(people, &new.user).map_err(at)?;
+        let user = owner_name(&users, &new.user).map_err(at)?;
+        if let Some(twin) = twin_at_risk(people, device, &user) {
+            return Err(at(AssignmentFault::SharedSerial(device.described(), twin.described())));
+        }
         match owners.insert(key, user.clone()) {
             Some(other) if other == user => {}
             Some(other) => return Err(at(AssignmentFault::TwoOwners(device.name(), other, user))),
             None => {
                 let (not_after, from) = (device.expires_at, device.user.clone());
                 let change = Assignment { key, not_after, from, user };
-                planned.push(PlannedOwner { device, change });
+                planned.push(PlannedOwner { device, change, wanted: new });
             }
         }
     }
     Ok(planned)
 }
 
-/// Returns `user` as a link would have the name, unless jeton knows it in this very spelling. A pasted
-/// `Name <ADDRESS>` stands for the address.
-fn owner_name(people: &People, user: &UserName) -> Result<UserName, AssignmentFault> {
-    let meant = UserName::new(mail_address::unwrapped(user.as_str()));
-    let meant = meant.map_err(AssignmentFault::Name)?;
-    if let Some(known) = [user, &meant].into_iter().find(|it| !it.is_doctor() && people.knows(it)) {
-        return Ok(known.clone());
+/// Returns a certificate whose revocation would be mixed up with that of `device`, if `owner` got it.
+/// The ledger records a revocation under a serial number and a user, and two PKIs may share numbers.
+fn twin_at_risk<'a>(people: &'a People, device: &Device, owner: &UserName) -> Option<&'a Device> {
+    if device.user == *owner {
+        return None;
     }
-    Ok(NewUserName::try_from(meant).map_err(AssignmentFault::Name)?.into())
+    // All certificates of an owner who must be out are revoked anyway.
+    let new = people.user(owner).filter(|person| !person.must_be_out());
+    let persons = people.user(&device.user).into_iter().chain(new);
+    persons.flat_map(|person| &person.devices).find(|twin| {
+        twin.id == device.id
+            && twin.older.key != device.older.key
+            && (twin.revocation_request.is_some() || device.revocation_request.is_some())
+            && (twin.is_working() || device.is_working())
+    })
+}
+
+/// Returns the user whom `given` means, or else the name that a link for a new user would have.
+fn owner_name(users: &KnownUsers, given: &UserName) -> Result<UserName, AssignmentFault> {
+    let resolved = users.resolve(given, NameQuestion::to_give(NameSource::Cell));
+    if resolved.is_user() {
+        return Ok(resolved.user);
+    }
+    Ok(NewUserName::try_from(resolved.user).map_err(AssignmentFault::Name)?.into())
 }
 
 /// Finds many older certificates, each without a look at all devices.
@@ -147,41 +216,31 @@ impl<'a> DeviceFinder<'a> {
     }
 }
 
-/// Returns what the administrator may not expect of the `planned` assignments. `is_from_pki` says
-/// whether links deliver the certificates of the PKI.
-pub(crate) fn warnings(
-    people: &People,
-    planned: &[PlannedOwner<'_>],
-    is_from_pki: bool,
-) -> Vec<String> {
-    let mut warnings = Vec::new();
-    let owners = planned.iter().map(|one| &one.change.user);
-    let new_users: BTreeSet<_> = owners.filter(|user| people.user(user).is_none()).collect();
-    if !new_users.is_empty() {
-        // The name of a certificate is no sign of a typo: `anna` may well get `anna1`.
-        let users = people.users().filter(|person| person.is_blocked || !person.is_only_in_pki());
-        let index = NameIndex::of_names(users.map(|person| &person.name));
-        for (number, user) in new_users.into_iter().enumerate() {
-            if let Some(meant) = index.look_alike(user.as_str(), || number < TYPO_SEARCHES_MAX) {
-                warnings.push(format!("{user} is a new user; did you mean {meant}?"));
-            }
-        }
-    }
-
+/// Returns the warning about the links that the `planned` assignments stop, on a site whose links
+/// deliver the certificates of the PKI.
+pub(crate) fn stopped_links(planned: &[PlannedOwner<'_>]) -> Option<String> {
     let mut taken = BTreeSet::new();
-    for PlannedOwner { device, change } in planned {
+    for PlannedOwner { device, change, .. } in planned {
         let name = device.older.name(&device.user);
-        if is_from_pki && device.is_working() && *name != change.user {
+        if device.is_working() && *name != change.user {
             taken.insert(name.as_str());
         }
     }
-    if !taken.is_empty() {
-        warnings.push(format!(
+    (!taken.is_empty()).then(|| {
+        format!(
             "links for {} will stop working, because jeton delivers a certificate only to its owner",
             some_of(taken)
-        ));
+        )
+    })
+}
+
+/// Returns the names in `people`, a view of all, that have only older certificates, if jeton has
+/// invited anyone else. Each may be a second name of one of those people.
+pub(crate) fn not_invited(people: &People) -> HashSet<&UserName> {
+    if people.users().all(Person::is_only_in_pki) {
+        return HashSet::new();
     }
-    warnings
+    people.users().filter(|person| person.is_only_in_pki()).map(|person| &person.name).collect()
 }
 
 /// Returns why the unassigned `device` does not go to the user of its own name.

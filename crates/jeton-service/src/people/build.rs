@@ -2,14 +2,15 @@
 
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use jeton_core::token::UserName;
 use jeton_ledger::{
-    DeviceId, PkiDevice, ProfileChange, State, TokenRecord, TokenUse, UserSettings,
+    DeviceDetails, DeviceId, PkiDevice, PkiRecord, ProfileChange, State, SuccessorSource,
+    TokenRecord, TokenUse, UserSettings,
 };
-use jeton_openvpn::pki::{OlderDetails, PkiClient};
+use jeton_openvpn::pki::{OlderDetails, PkiClient, PkiIndex};
 
 use super::device::{DAY_S, Device};
 use super::evidence::{Evidence, ViewScope};
@@ -35,7 +36,7 @@ impl People {
         persons.sort_unstable_by(|left, right| left.name.cmp(&right.name));
         let other_logins = sightings::other_logins(&persons, evidence);
         for person in &mut persons {
-            person.is_former = person.has_only_revoked_certificates();
+            person.is_former = person.has_only_revocations(evidence.state);
             person.has_profile |= evidence.serves_any_user;
             judge_devices(person, evidence);
             let logins = other_logins.get(&person.name).map_or(&[][..], Vec::as_slice);
@@ -54,6 +55,7 @@ impl People {
             pki_doubts: pkis.iter().filter_map(|pki| pki.doubt.clone()).collect(),
             has_renewed_root: pkis.iter().any(|pki| pki.renewed_root.is_some()),
             index_bypasses: pkis.iter().filter_map(|pki| pki.bypassed_by.clone()).collect(),
+            intermediates: pkis.iter().flat_map(intermediates).collect(),
             server_node: None,
             older: Arc::clone(&evidence.older),
             unindexed: pkis.iter().flat_map(|pki| pki.unindexed.clone()).collect(),
@@ -151,6 +153,10 @@ impl PersonsByName {
     }
 }
 
+fn intermediates(pki: &PkiIndex) -> impl Iterator<Item = (PathBuf, String)> {
+    pki.intermediates.iter().map(|pem| (pki.dir.clone(), pem.clone()))
+}
+
 /// Returns the certificates in the indexes, and those that only a file or the ledger shows.
 fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
     let mut devices = Vec::new();
@@ -162,7 +168,9 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
         for client in &pki.clients {
             if listed.insert((client.certificate.serial, &client.certificate.user)) {
                 devices.push(Device {
+                    valid_from: client.not_before,
                     revoked_at: client.revoked_at,
+                    acceptance: evidence.acceptance.of(&dir, client.certificate.serial),
                     pki_dir: Some(Arc::clone(&dir)),
                     is_temporary: is_temporary(client, evidence),
                     ..pki_device(&client.certificate, client.older.clone(), evidence.state)
@@ -188,12 +196,21 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
             devices.push(Device { is_unindexed: true, revoked_at, ..device });
         }
     }
-    for record in evidence.pki_records() {
+    for record in evidence.pki_records().filter(|record| !is_only_a_sighting(record)) {
         if !known.contains(&(record.certificate.serial, &record.certificate.user)) {
             devices.push(pki_device(&record.certificate, OlderDetails::default(), evidence.state));
         }
     }
     devices
+}
+
+/// Returns `true` if `record` has nothing but the time of a connection. That does not show that the
+/// certificate still exists, or whose it is now.
+fn is_only_a_sighting(record: &PkiRecord) -> bool {
+    let last_seen = record.details.last_seen;
+    last_seen.is_some()
+        && record.revocation.is_none()
+        && record.details == DeviceDetails { last_seen, ..DeviceDetails::default() }
 }
 
 /// Returns the value of [`Device::is_temporary`].
@@ -222,7 +239,21 @@ fn pki_device(certificate: &PkiDevice, older: OlderDetails, state: &State) -> De
 fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
     let now = evidence.now;
     let mut devices = std::mem::take(&mut person.devices);
+    // A site may have renewed from its PKI before jeton began to issue certificates.
+    let has_successor_from_pki = devices.iter().any(|device| {
+        device.pki_certificate().is_some()
+            && device.is_from_jeton()
+            && device.details.replaced_at.is_none()
+            && device.revoked_at.is_none()
+            && now < device.expires_at
+    });
     for device in &mut devices {
+        let is_from_pki = matches!(device.id, DeviceId::Pki(_));
+        if !evidence.serves_any_user || (is_from_pki && has_successor_from_pki) {
+            device.successor_source = SuccessorSource::Pki;
+        }
+        device.is_replaced =
+            evidence.state.is_replaced(device.id, &device.user, device.successor_source, now);
         if let Some(origin) = &device.details.origin
             && device.revoked_at.is_none()
             && now < device.expires_at

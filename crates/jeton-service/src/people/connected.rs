@@ -42,7 +42,7 @@ impl Person {
     fn older_device_as(&self, name: &str) -> Option<&Device> {
         let connected = self.devices.iter().filter(|device| device.is_connected);
         let older = connected.filter(|device| device.source() == DeviceSource::Pki);
-        older.max_by_key(|it| (it.older_common_name() == Some(name), !it.has_other_name()))
+        older.max_by_key(|it| (it.older_tunnel_name() == Some(name), !it.has_other_name()))
     }
 }
 

@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use jeton_core::profile::{DownloadName, UseNumber};
 use jeton_core::text::hex;
+use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{
-    DeviceDetails, DeviceId, DeviceRef, DownloadRecord, PkiDevice, PkiRevocation, ProfileChange,
-    State,
+    DeviceDetails, DeviceId, DeviceRef, DownloadRecord, Note, PkiDevice, PkiRevocation,
+    ProfileChange, State, SuccessorSource,
 };
+use jeton_openvpn::findings::Acceptance;
 use jeton_openvpn::pki::OlderDetails;
 
 use super::older;
@@ -33,12 +35,19 @@ pub struct Device {
     pub kind: Option<ProfileKind>,
     /// `None` for a certificate of the PKI, whose index lacks this date.
     pub(crate) created_at: Option<UnixSeconds>,
+    /// When a certificate of the PKI became valid, if its file shows that.
+    pub(crate) valid_from: Option<UnixSeconds>,
     /// The first second at which the certificate is no longer valid.
     pub expires_at: UnixSeconds,
     pub revoked_at: Option<UnixSeconds>,
     /// Whether every server refuses the CA of jeton that has signed the certificate.
     pub(crate) is_ca_refused: bool,
+    /// What the servers do with a certificate of the PKI. That counts for more than its index.
+    pub(crate) acceptance: Acceptance,
     pub state: DeviceState,
+    /// The answer of [`State::is_replaced`], whatever the device's state is now.
+    pub(super) is_replaced: bool,
+    pub(crate) successor_source: SuccessorSource,
     pub(crate) outdated_by: Option<ProfileChange>,
     /// Whether the device expires soon or has just expired, and its user needs a successor.
     pub is_due: bool,
@@ -87,10 +96,14 @@ impl Device {
             details: DeviceDetails::default(),
             kind: None,
             created_at: None,
+            valid_from: None,
             expires_at,
             revoked_at: None,
             is_ca_refused: false,
+            acceptance: Acceptance::AsIndexed,
             state: DeviceState::Valid,
+            is_replaced: false,
+            successor_source: SuccessorSource::Jeton,
             outdated_by: None,
             is_due: false,
             is_temporary: false,
@@ -129,15 +142,38 @@ impl Device {
         matches!(self.id, DeviceId::Pki(_)).then(|| self.older.common_name(&self.user))
     }
 
+    /// Returns the name under which the servers list a certificate that jeton did not issue.
+    pub(crate) fn older_tunnel_name(&self) -> Option<&str> {
+        matches!(self.id, DeviceId::Pki(_)).then(|| self.older.tunnel_name(&self.user))
+    }
+
     /// Returns `true` if it is an older certificate whose common name is not the name of its user.
     pub(crate) fn has_other_name(&self) -> bool {
         self.older_common_name().is_some_and(|name| name != self.user.as_str())
     }
 
+    /// Returns the label, or else the common name of an assigned certificate. Its listed name shows
+    /// only the owner, but people know it as `laptop`.
+    pub(crate) fn shown_label(&self) -> Note {
+        let common_name = self.older_common_name().filter(|_| self.is_reassigned());
+        match common_name {
+            Some(name) if self.details.label.is_empty() => Note::new(name).unwrap_or_default(),
+            Some(_) | None => self.details.label.clone(),
+        }
+    }
+
+    /// Returns the listed name for a sentence: `laptop (anna.pki-1a2b3c4d)` for an assigned certificate.
+    pub(crate) fn described(&self) -> String {
+        match self.older_common_name().filter(|_| self.is_reassigned()) {
+            Some(name) => format!("{} ({})", one_line(name), self.name()),
+            None => self.name(),
+        }
+    }
+
     /// Returns `true` if `name` may be the common name of the certificate. The ledger does not record
     /// that for a device from jeton, which may have its user's name if it dates from `plain_until`.
     pub(crate) fn may_have_name(&self, name: &str, plain_until: Option<UnixSeconds>) -> bool {
-        if let Some(own) = self.older_common_name() {
+        if let Some(own) = self.older_tunnel_name() {
             return own == name;
         }
         self.name() == name || (self.user.as_str() == name && self.created_at <= plain_until)
@@ -207,26 +243,27 @@ impl Device {
         self.is_working() || (self.is_ca_refused && !self.is_replaced())
     }
 
-    /// Returns `true` if the device's renewal link was used, whatever its state is now.
+    /// Returns `true` if the device's renewal link was used, and its user has a successor.
     pub(crate) const fn is_replaced(&self) -> bool {
-        self.details.replaced_at.is_some()
+        self.is_replaced
     }
 
     /// Returns `true` if the device is replaced or revoked, or if its revocation was requested.
     pub(crate) const fn is_retired(&self) -> bool {
         self.revoked_at.is_some()
+            || matches!(self.acceptance, Acceptance::Refused)
             || self.revocation_request.is_some()
-            || self.details.replaced_at.is_some()
+            || self.is_replaced
     }
 
     pub(super) fn state_at(&self, now: UnixSeconds) -> DeviceState {
-        if self.revoked_at.is_some_and(|at| at < self.expires_at || now < self.expires_at) {
+        if self.refused_since().is_some_and(|at| at < self.expires_at || now < self.expires_at) {
             DeviceState::Revoked
         } else if self.expires_at <= now {
             DeviceState::Expired
-        } else if self.is_ca_refused {
+        } else if self.is_ca_refused || self.acceptance == Acceptance::Refused {
             DeviceState::Revoked
-        } else if self.details.replaced_at.is_some() {
+        } else if self.is_replaced {
             DeviceState::Replaced
         } else if self.outdated_by.is_some() {
             DeviceState::Outdated
@@ -242,11 +279,19 @@ impl Device {
     }
 
     pub(super) fn is_listed(&self, now: UnixSeconds) -> bool {
-        now < self.ends_at().plus(LISTED_S)
+        // A request may be years younger than a revocation that had never reached the servers.
+        let requested_at = self.revocation_request.map(|request| request.requested_at);
+        let last_change = self.ends_at().max(requested_at.unwrap_or_default().min(self.expires_at));
+        now < last_change.plus(LISTED_S)
+    }
+
+    /// Returns when the certificate was revoked, unless a server still admits it.
+    pub(super) fn refused_since(&self) -> Option<UnixSeconds> {
+        self.revoked_at.filter(|_| self.acceptance != Acceptance::Admitted)
     }
 
     /// Returns when the certificate was revoked or expires, whichever is earlier.
     pub(super) fn ends_at(&self) -> UnixSeconds {
-        self.revoked_at.map_or(self.expires_at, |at| at.min(self.expires_at))
+        self.refused_since().map_or(self.expires_at, |at| at.min(self.expires_at))
     }
 }

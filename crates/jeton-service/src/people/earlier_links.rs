@@ -1,36 +1,14 @@
-//! Finds the links that went to a wrong address, and the devices that came from them. Pure.
+//! Describes the links that were replaced or misdirected, and the devices that came from them. Pure.
 
-use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::{Nonce, TokenId, UserName};
-use jeton_ledger::{DeviceId, EmailOutcome, LinkRefusal, ListedToken, State};
+use jeton_core::token::Nonce;
+use jeton_ledger::{DeviceId, EmailOutcome, LinkRefusal, ListedToken, Note};
 
-use super::{Device, Person};
+use super::address_correction::AddressCorrection;
+use super::{Device, Person, UserLink};
 use crate::api::tokens::{EarlierLink, LinkFate};
 
-/// The addresses that a correction declares wrong for one user.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum WrongAddresses<'a> {
-    AllBut(&'a MailAddress),
-    Only(&'a [MailAddress]),
-}
-
-impl WrongAddresses<'_> {
-    pub(crate) fn contain(self, address: &MailAddress) -> bool {
-        match self {
-            Self::AllBut(right) => !right.is_same(address),
-            Self::Only(wrong) => wrong.iter().any(|wrong| wrong.is_same(address)),
-        }
-    }
-
-    /// Returns the links of `user` that may be in one of these mailboxes. A link whose email has
-    /// failed is in none, and an operator may have passed it on to the right person.
-    pub(crate) fn links(self, state: &State, user: &UserName) -> Vec<TokenId> {
-        let emails = state.emails().of_user(user);
-        let wrong =
-            emails.filter(|(_, it)| it.outcome != EmailOutcome::Failed && self.contain(&it.to));
-        wrong.map(|(link, _)| *link).collect()
-    }
-}
+/// The start of the label of a device that may be a stranger's. Viewers read labels, so it has no address.
+const WRONG_ADDRESS_MARK: &str = "from a link to a wrong address";
 
 /// Returns `true` if `link` works, or would with a later last day or the permission for autologin.
 pub(crate) fn can_still_deliver(link: &ListedToken) -> bool {
@@ -45,9 +23,10 @@ impl EarlierLink {
         let sources = person.filter(|_| used > 0).map(|it| it.devices_from(id)).unwrap_or_default();
         let devices = working_names(&sources);
         let may_have_device = used > 0 && (sources.is_empty() || !devices.is_empty());
+        let arrived = link.email.as_ref().filter(|email| email.outcome != EmailOutcome::Failed);
         (fate != LinkFate::Ended || may_have_device).then(|| Self {
             id,
-            mailed_to: link.email.as_ref().map(|email| email.to.clone()),
+            mailed_to: arrived.map(|email| email.to.clone()),
             fate,
             used: if may_have_device { used } else { 0 },
             devices,
@@ -63,13 +42,27 @@ impl Person {
 
     /// A link that has issued no certificate has delivered the user's existing one.
     fn devices_from(&self, id: Nonce) -> Vec<&Device> {
-        let is_issued = |it: &&Device| matches!(it.id, DeviceId::Jeton(it) if it.token.nonce == id);
-        let issued: Vec<_> = self.devices.iter().filter(is_issued).collect();
+        let issued: Vec<_> = self.devices.iter().filter(|it| it.is_issued_by(id)).collect();
         if !issued.is_empty() {
             return issued;
         }
         let existing = self.devices.iter().filter(|it| matches!(it.id, DeviceId::Pki(_)));
         existing.filter(|device| device.details.origin.is_some()).collect()
+    }
+
+    /// Returns the working links that the holder of `device` may find in their mailbox. A stranger
+    /// cannot read the user's mailbox, so only misdirected links count for a stranger's device.
+    pub(crate) fn links_within_reach(&self, device: &Device) -> impl Iterator<Item = &UserLink> {
+        let stored = AddressCorrection::to(&self.settings.email);
+        let is_misdirected = move |link: &UserLink| {
+            link.email.as_ref().is_some_and(|it| stored.is_misdirected(&it.to, it.outcome))
+        };
+        // A renewal passes the label on, so check the device's own link, too.
+        let is_strangers = device.has_wrong_address_mark()
+            && self.links.iter().any(|link| {
+                device.is_issued_by(link.token.record.token.nonce) && is_misdirected(link)
+            });
+        self.live_links().filter(move |link| !is_strangers || is_misdirected(link))
     }
 
     /// Returns the working links that jeton emailed before it recorded their addresses.
@@ -82,6 +75,27 @@ impl Person {
             used: 0,
             devices: Vec::new(),
         })
+    }
+}
+
+impl Device {
+    /// Returns the label that warns that this device came from a misdirected link, unless the device
+    /// has it already. The former label follows the warning, as far as it fits.
+    pub(crate) fn label_with_wrong_address_mark(&self) -> Option<Note> {
+        let label = match self.details.label.as_str() {
+            _ if self.has_wrong_address_mark() => return None,
+            "" => WRONG_ADDRESS_MARK.to_owned(),
+            former => format!("{WRONG_ADDRESS_MARK}: {former}"),
+        };
+        Note::new(String::from_iter(label.chars().take(Note::LEN_MAX))).ok()
+    }
+
+    fn has_wrong_address_mark(&self) -> bool {
+        self.details.label.as_str().starts_with(WRONG_ADDRESS_MARK)
+    }
+
+    fn is_issued_by(&self, link: Nonce) -> bool {
+        matches!(self.id, DeviceId::Jeton(download) if download.token.nonce == link)
     }
 }
 

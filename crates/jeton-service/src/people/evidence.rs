@@ -9,7 +9,7 @@ use jeton_ledger::{
     CertificateKey, DeviceOrigin, DownloadRecord, PkiRecord, PkiSerial, ProfileChange, State,
     TokenUse, UserSettings,
 };
-use jeton_openvpn::findings::RefusedCas;
+use jeton_openvpn::findings::{PkiAcceptance, RefusedCas};
 use jeton_openvpn::pki::PkiIndex;
 
 use super::older::OlderCertificates;
@@ -35,6 +35,7 @@ pub struct Evidence<'a> {
     /// Whether jeton's certificates have the user's name as their common name.
     pub(crate) has_plain_names: bool,
     pub(crate) refused_cas: &'a RefusedCas,
+    pub(crate) acceptance: &'a PkiAcceptance,
     /// Returns why the profile of a user's device no longer fits the servers.
     pub(crate) profile_change: &'a dyn Fn(&UserName, &DeviceOrigin) -> Option<ProfileChange>,
     /// Returns the last connection that the node has saved from `gate.status`, by a device's name.
@@ -58,11 +59,18 @@ pub(crate) enum ViewOf {
     Names(Vec<String>),
     /// The same, and the certificates of the PKI whose names contain the words of one of the names.
     NamesAndOlder(Vec<String>),
+    /// The inner view, and the users whom these names may mean after cleaning or by a typo.
+    AndNear(Box<Self>, Vec<UserName>),
 }
 
 impl ViewOf {
     pub(crate) fn users<'a>(users: impl IntoIterator<Item = &'a UserName>) -> Self {
         Self::Names(users.into_iter().map(|user| user.as_str().to_owned()).collect())
+    }
+
+    /// Also covers everyone whom the resolver may return for `names`.
+    pub(crate) fn and_near(self, names: &[UserName]) -> Self {
+        Self::AndNear(Box::new(self), names.to_vec())
     }
 
     /// Covers everyone whom a verdict about `users` may name.

@@ -4,7 +4,7 @@ use jeton_core::problem::Level;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::ProfileChange;
-use jeton_openvpn::findings::{FindingName, UserRules, VpnFinding, some_of};
+use jeton_openvpn::findings::{FindingName, USE_PLAIN_NAMES, UserRules, VpnFinding, some_of};
 
 use super::renewal::WHY_TEMPORARY;
 use super::sources::PeopleSettings;
@@ -28,12 +28,41 @@ pub(crate) fn check_people(people: &People, settings: &PeopleSettings) -> Vec<Vp
     found
 }
 
+/// Reports the users who have `rules`, and a link or a device from jeton although each device gets a
+/// name of its own. A file for any other name, such as that of a router, does no harm.
+fn bypassed_rules(people: &People, rules: &[UserRules]) -> Option<VpnFinding> {
+    let mut users = Vec::new();
+    for person in people.users() {
+        let user = person.name.as_str();
+        for server in rules.iter().filter(|server| server.has_rule_for(user)) {
+            let mut devices = person.devices.iter().filter(|it| it.source() == DeviceSource::Jeton);
+            if devices.any(|it| it.is_working() && server.escape_level(user, &it.name()).is_some())
+                || person.live_links().next().is_some()
+            {
+                users.push(user);
+                break;
+            }
+        }
+    }
+    let first = users.first()?;
+    let cause = format!(
+        "each device has a common name of its own, so the files in `client-config-dir` do not apply \
+         to {}, whose links deliver nothing",
+        some_of(&users)
+    );
+    let remedy = format!(
+        "remove those files, or {USE_PLAIN_NAMES}. Existing devices keep their names: renew them \
+         with `jeton device renew --all {}`, and then revoke the old ones with `jeton device revoke`",
+        shell::option("--user", first)
+    );
+    Some(VpnFinding::about_devices(FindingName::NameRulesBypassed, Level::Fault, cause, remedy))
+}
+
 /// Reports the devices that still have names of their own, so that a server does not apply the
 /// `rules` of their users.
 fn escaped_rules(people: &People, rules: &[UserRules]) -> Option<VpnFinding> {
-    // While new devices get such names too, the comparison with the servers reports the same cause.
     if people.serves_any_user && !people.has_plain_names {
-        return None;
+        return bypassed_rules(people, rules);
     }
     let mut escaping = Vec::new();
     // The ledger stores no common names. But jeton knows the last connection of a device from its own
@@ -161,7 +190,7 @@ fn describe(devices: &[&Device]) -> String {
 /// devices working. The same revocation also ends a move to jeton.
 fn revoked_in_pki_only(person: &Person) -> Option<VpnFinding> {
     let in_pki = || person.devices.iter().filter(|device| device.pki_dir.is_some());
-    if in_pki().any(Device::is_working) {
+    if in_pki().any(|device| device.revoked_at.is_none() && device.is_working()) {
         return None;
     }
     let revoked = in_pki().max_by_key(|device| device.revoked_at)?;
@@ -169,7 +198,7 @@ fn revoked_in_pki_only(person: &Person) -> Option<VpnFinding> {
     let newest_download = person.working_devices().filter_map(|device| device.created_at).max()?;
 
     let has_moved = revoked_at < newest_download
-        || revoked.details.replaced_at.is_some()
+        || revoked.is_replaced()
         || revoked.revocation_request.is_some()
         || revoked.details.label.as_str() == MOVED;
     if has_moved {
@@ -246,8 +275,10 @@ mod tests {
         let id = office.issue("mira", 900);
         let device = DeviceId::Jeton(id).name(&user("mira"));
         let level = |office: &Office, files: &[(&str, bool)]| {
-            let files = files.iter().map(|(name, is_disabled)| ((*name).to_owned(), *is_disabled));
-            let user_rules = vec![UserRules::from_files(files, false)];
+            let files = files.iter().map(|(name, is_disabled)| {
+                (*name, if *is_disabled { "disable" } else { "push x" })
+            });
+            let user_rules = vec![UserRules::from_files(files)];
             let settings = PeopleSettings { user_rules, ..PeopleSettings::default() };
             let found = check_people(&office.view(), &settings).pop()?;
             assert_eq!(found.name, FindingName::NameRulesBypassed);
@@ -273,16 +304,28 @@ mod tests {
             assert_eq!(level(&office, files), expected, "{files:?}");
         }
 
-        office.has_plain_names = false;
-        assert_eq!(level(&office, &disabled), None, "the comparison of new profiles reports it");
-
-        office.has_plain_names = true;
         let link = office.link("mira", Some(DeviceRef::Jeton(id)));
         office.download(link, 900);
         assert_eq!(level(&office, &disabled), Some(Fault), "a replaced device still connects");
         let (token, number) = (id.token.nonce, id.number);
         office.apply(Command::EndDownloads(DownloadRule::Download { token, number }));
         assert_eq!(level(&office, &disabled), None);
+    }
+
+    #[test]
+    fn with_a_name_for_each_device_only_the_files_of_served_users_are_an_error() {
+        let mut office = Office::new();
+        office.pki("router", 900, None);
+        office.issue("mira", 900);
+        office.link("noor", None);
+        for (file, expected) in [("router", false), ("gone", false), ("mira", true), ("noor", true)]
+        {
+            let user_rules = vec![UserRules::from_files([(file, "push x")])];
+            let settings = PeopleSettings { user_rules, ..PeopleSettings::default() };
+            let found = check_people(&office.view(), &settings);
+            let named = found.iter().filter(|it| it.is_fault() && it.cause.contains(file));
+            assert_eq!(named.count(), usize::from(expected), "{found:?}");
+        }
     }
 
     #[test]

@@ -17,7 +17,7 @@ use jeton_openvpn::pki::{PkiByUser, PkiIndex};
 use super::device::DAY_S;
 use super::evidence::{ClientNames, SelectedUsers, ViewOf, ViewScope};
 use super::older::OlderCertificates;
-use crate::names::{NameCandidates, NamesByWords};
+use crate::names::{NameCandidates, NamesByWords, TypoIndex, TypoRule, cleaned};
 
 const FIRST_TOKEN: TokenId = TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) };
 
@@ -63,6 +63,8 @@ struct FiledUsers {
     in_pki: Arc<NamesByWords>,
     /// The users whom [`UserIndex::follow`] has yet to add to `in_pki`, which takes them all at once.
     new_in_pki: Vec<UserName>,
+    /// This is built when the first question needs it, because it is the largest part.
+    typos: Option<TypoIndex>,
 }
 
 #[derive(Debug, Default)]
@@ -129,18 +131,13 @@ impl UserIndex {
     }
 
     /// Returns what a view covers; `None` for all users. `sources` are those that were just followed.
-    pub(super) fn select(&self, of: &ViewOf, sources: IndexedSources<'_>) -> Option<ViewSelection> {
+    pub(super) fn select(
+        &mut self,
+        of: &ViewOf,
+        sources: IndexedSources<'_>,
+    ) -> Option<ViewSelection> {
         let mut selected = SelectedUsers::default();
-        let names = match of {
-            ViewOf::All => return None,
-            ViewOf::Names(names) => names,
-            ViewOf::NamesAndOlder(names) => {
-                let older = names.iter().flat_map(|name| self.users.in_pki.containing(name));
-                selected.users.extend(older.cloned());
-                names
-            }
-        };
-        for name in names {
+        for name in &self.names_of(of, &mut selected.users)? {
             selected.users.extend(self.users.around(name));
             selected.users.extend(self.owners_around(name));
             selected.logins.extend(self.logins.find(name));
@@ -171,6 +168,30 @@ impl UserIndex {
         Some((selected, pkis))
     }
 
+    /// Returns the names that a view is about, and adds the users whom it covers `besides` theirs.
+    fn names_of(&mut self, of: &ViewOf, besides: &mut BTreeSet<UserName>) -> Option<Vec<String>> {
+        match of {
+            ViewOf::All => None,
+            ViewOf::Names(names) => Some(names.clone()),
+            ViewOf::NamesAndOlder(names) => {
+                let older = names.iter().flat_map(|name| self.users.in_pki.containing(name));
+                besides.extend(older.cloned());
+                Some(names.clone())
+            }
+            ViewOf::AndNear(inner, given) => {
+                let mut names = self.names_of(inner, besides)?;
+                let rule = TypoRule::for_typed(given.len());
+                for name in given.iter().map(|name| cleaned(name.as_str())) {
+                    besides.extend(self.users.typos().find(name, rule).into_iter().cloned());
+                    names.push(name.to_owned());
+                }
+                names.sort_unstable();
+                names.dedup();
+                Some(names)
+            }
+        }
+    }
+
     /// Returns the users who have a certificate with `name` as its common name, or as its name in lists
     /// before it was assigned.
     fn owners_around(&self, name: &str) -> Vec<UserName> {
@@ -190,6 +211,9 @@ impl FiledUsers {
         self.entries.insert(name.into(), FiledUser { number, ..FiledUser::default() });
         if let Ok(user) = UserName::new(name) {
             self.by_name.add(name, &user);
+            if let Some(typos) = &mut self.typos {
+                typos.add(&user, name);
+            }
         }
         number
     }
@@ -211,6 +235,9 @@ impl FiledUsers {
         match mention {
             Mention::Address(address) if filed.address.as_ref() != Some(address) => {
                 self.by_address.add(address.as_str(), user);
+                if let Some(typos) = &mut self.typos {
+                    typos.add(user, address.as_str());
+                }
                 filed.address = Some(address.clone());
             }
             Mention::Certificate(serial) if !filed.certificates.contains(&serial) => {
@@ -219,6 +246,16 @@ impl FiledUsers {
             }
             Mention::Name | Mention::Address(_) | Mention::Certificate(_) => {}
         }
+    }
+
+    fn typos(&mut self) -> &TypoIndex {
+        self.typos.get_or_insert_with(|| {
+            let users = self.entries.iter().filter_map(|(name, filed)| {
+                Some((UserName::new(&**name).ok()?, filed.address.as_ref()))
+            });
+            let users: Vec<_> = users.collect();
+            TypoIndex::new(users.iter().map(|(user, address)| (user, *address)))
+        })
     }
 
     /// Returns the users whom `name` may mean.

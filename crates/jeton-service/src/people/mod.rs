@@ -16,13 +16,19 @@
 //! invitation       who was given a link and has not used it
 //! person, device   the rows of the view
 //! view             the view, and the search for a user or a device
+//! known_users      the rows for the resolver of names
 //! to_api           the rows as JSON
 //! findings         devices that expire or are outdated, and users who are revoked only in the PKI
 //! assignment       the plan of `jeton device assign`
+//! owner_questions  which assignments need consent
 //! binding          why an account at the sign-in provider cannot have a name
-//! renewal, staff   the plans of `jeton device renew` and `jeton user sync`
+//! renewal          the plan of `jeton device renew`
+//! staff, keeping   compare the users with a staff list, and with the patterns of `--keep`
+//! ending           the plan of every command that ends or limits access
+//! name_rules       whether a renewal keeps the VPN servers' rules for a common name
 //! ```
 
+pub mod address_correction;
 pub(crate) mod assignment;
 pub mod binding;
 mod build;
@@ -30,18 +36,23 @@ mod connected;
 pub mod connections;
 mod device;
 pub(crate) mod earlier_links;
+pub mod ending;
 mod evidence;
 pub(crate) mod findings;
 mod index;
 pub(crate) mod invitation;
-pub mod leavers;
+pub mod keeping;
+mod known_users;
+pub(crate) mod name_rules;
 mod old_root;
 mod older;
+pub(crate) mod owner_questions;
 mod person;
 pub(crate) mod renewal;
 mod sightings;
 pub(crate) mod sources;
 pub mod staff;
+mod stalled_links;
 #[cfg(test)]
 pub(crate) mod tests;
 mod to_api;

@@ -139,6 +139,7 @@ pub(crate) struct OlderCertificates {
     all: Vec<OlderCertificate>,
     /// The positions in `all` of those without an owner.
     unassigned: Vec<usize>,
+    by_serial: HashMap<PkiSerial, Vec<usize>>,
     by_odd_name: HashMap<String, Vec<usize>>,
     by_alias: HashMap<UserName, Vec<usize>>,
     aliases: NamesByWords,
@@ -155,7 +156,8 @@ impl OlderCertificates {
             if !one.details.has_owner() {
                 found.unassigned.push(position);
             }
-            if let Some(name) = &one.details.odd_name {
+            found.by_serial.entry(one.certificate.serial).or_default().push(position);
+            for name in one.details.odd_name.iter().chain(&one.details.tunnel_name) {
                 found.by_odd_name.entry(name.clone()).or_default().push(position);
             }
             for alias in one.aliases() {
@@ -175,11 +177,16 @@ impl OlderCertificates {
         self.at(Some(&self.unassigned))
     }
 
-    /// Returns those with `name` as their common name or their own listed name, whoever owns them.
+    /// Returns those with `name` as their common name, tunnel name or own listed name, whoever owns them.
     pub(crate) fn called(&self, name: &str) -> impl Iterator<Item = &OlderCertificate> + use<'_> {
         let start = self.all.partition_point(|one| one.own_name().as_str() < name);
         let end = self.all.partition_point(|one| one.own_name().as_str() <= name);
         self.all.get(start..end).into_iter().flatten().chain(self.at(self.by_odd_name.get(name)))
+    }
+
+    /// Returns those with this serial number, which each PKI may have given out.
+    pub(crate) fn with_serial(&self, serial: PkiSerial) -> impl Iterator<Item = &OlderCertificate> {
+        self.at(self.by_serial.get(&serial))
     }
 
     /// Returns those whose file name, or whose common name that is no user name, contains the words

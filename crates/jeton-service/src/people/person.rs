@@ -142,13 +142,15 @@ impl Person {
         })
     }
 
-    /// Returns the replaced and outdated devices from before `lost` that still work. A phone keeps its
+    /// Returns the renewed and outdated devices from before `lost` that still work. A phone keeps its
     /// old profile beside a new one, so each of them may be on the lost device, too.
     pub(crate) fn older_profiles(&self, lost: &Device) -> impl Iterator<Item = &Device> {
         self.devices.iter().filter(move |device| {
+            // A device is no longer replaced once its lost successor is revoked.
+            let was_renewed = device.is_working() && device.details.replaced_at.is_some();
             // Revoking a replaced device is the ordinary end of a renewal, not a loss.
             !lost.is_replaced()
-                && matches!(device.state, DeviceState::Replaced | DeviceState::Outdated)
+                && (was_renewed || device.state == DeviceState::Outdated)
                 && device.id != lost.id
                 // A certificate of the PKI has no date, and counts as older than jeton's own.
                 && device.created_at <= lost.created_at
@@ -173,7 +175,7 @@ impl Person {
             Some(revoked_at) => until <= revoked_at.min(device.expires_at),
             None => device.expires_at == until,
         };
-        let current = self.devices.iter().filter(|device| device.details.replaced_at.is_none());
+        let current = self.devices.iter().filter(|device| !device.is_replaced());
         current.filter(ends_with_last_day).collect()
     }
 
@@ -192,21 +194,29 @@ impl Person {
         self.devices.iter().any(|device| device.older.is_nameless())
     }
 
-    /// Returns `true` if nothing is left of the user but revoked certificates of the PKI.
-    pub(super) fn has_only_revoked_certificates(&self) -> bool {
+    /// Returns `true` if nothing is left of the user but revoked certificates of the PKI, and unused
+    /// links that were revoked together, as for a mistyped name.
+    pub(super) fn has_only_revocations(&self, state: &State) -> bool {
         // The PKI's next CRL admits a certificate without a row, so its user must stay in view.
         let is_revoked_in_pki = |device: &Device| {
             device.source() == DeviceSource::Pki
-                && device.revoked_at.is_some()
+                && device.refused_since().is_some()
                 && !device.is_unindexed
         };
         let UserSettings { last_seen, was_unbound, .. } = self.settings;
         let has_setting = self.is_blocked
             || self.may_autologin
             || self.settings != UserSettings { last_seen, was_unbound, ..UserSettings::default() };
+        let is_withdrawn = |link: &UserLink| {
+            let TokenRecord { issued_at, uses, .. } = link.token.record;
+            // The uses of an unlimited link may not be counted.
+            link.token.used == 0
+                && uses != UseLimit::Unlimited
+                && are_links_revoked(state, &self.name, issued_at)
+        };
         !self.has_profile
             && !has_setting
-            && self.links.is_empty()
+            && self.links.iter().all(is_withdrawn)
             && self.missed_link.is_none()
             && self.devices.iter().all(is_revoked_in_pki)
     }

@@ -10,6 +10,7 @@
 //! would turn a few weeks of access into years.
 
 use jeton_core::token::{IpNetwork, NewUserName, ProfileKind, UnixSeconds, UserName};
+use jeton_ledger::SAME_DOWNLOAD_S;
 use jeton_openvpn::findings::some_of;
 
 use super::device::Device;
@@ -25,10 +26,6 @@ const IDLE_S: u64 = 90 * 86_400;
 
 /// The least time between two reminders about one device, in seconds.
 const REMINDER_INTERVAL_S: u64 = 7 * 86_400;
-
-/// One download creates a device and replaces another. Their dates, which come from the clocks of
-/// two nodes, differ by at most this many seconds.
-const SAME_DOWNLOAD_S: u64 = 60;
 
 /// Why a temporary certificate is not renewed, and the two ways to renew it anyway.
 pub(super) const WHY_TEMPORARY: &str = "a certificate that your PKI issued for less than a year is \
@@ -124,7 +121,7 @@ fn entry(person: &Person, device: &Device, skipped: Option<RenewalObstacle>) -> 
         unmailed_link: unmailed.map(|link| link.token.record.token.nonce),
         device: device.name(),
         user: person.name.clone(),
-        label: device.details.label.clone(),
+        label: device.shown_label(),
         platform: device.details.platform().title().map(str::to_owned),
         expires_at: device.expires_at,
         profile_type: device.renewal_kind(),
@@ -133,6 +130,7 @@ fn entry(person: &Person, device: &Device, skipped: Option<RenewalObstacle>) -> 
         email: person.settings.email.clone(),
         language: person.language.map(|language| language.to_string()),
         skipped,
+        rule: None,
         profile_valid_until: None,
     }
 }
@@ -148,7 +146,7 @@ impl Device {
     /// Returns `true` if the device needs a new profile for `reason`.
     pub(crate) fn needs_renewal(&self, reason: RenewalReason) -> bool {
         // A certificate of the PKI works until root has carried out its revocation.
-        if self.details.replaced_at.is_some() || self.revocation_request.is_some() {
+        if self.is_replaced() || self.revocation_request.is_some() {
             return false;
         }
         // The line that is missing from the index may have been a revocation.

@@ -83,14 +83,14 @@ pub(super) fn add(
     // With common names, a similar name belongs to another certificate.
     let has_one_name = clients.has_other_names || other_logins.is_empty();
     let only_fit = listed_at.filter(|_| has_one_name).and_then(|at| only_fit(person, at, evidence));
-    let of_only_device = person.settings.last_seen.filter(|_| person.devices.len() == 1);
     let mut assigned_names = Vec::new();
     for device in &mut person.devices {
         if device.has_other_name() && !clients.has_other_names {
-            let name = device.older_common_name().filter(|it| is_only_holder(device, it, evidence));
+            let name = device.older_tunnel_name().filter(|it| is_only_holder(device, it, evidence));
             let time = name.and_then(|name| clients.last_listed.get(name).copied());
             let connected_as = name.filter(|name| is_connected(name)).map(str::to_owned);
-            device.last_seen = time.max(of_only_device).map_or(Sighting::Unknown, Sighting::At);
+            let time = time.max(device.details.last_seen);
+            device.last_seen = time.map_or(Sighting::Unknown, Sighting::At);
             device.is_connected = connected_as.is_some();
             person.is_connected |= device.is_connected;
             assigned_names.extend(connected_as);
@@ -98,8 +98,12 @@ pub(super) fn add(
             continue;
         }
         if let DeviceId::Pki(_) = device.id {
-            let is_listed = only_fit == Some(device.id);
-            let time = listed_at.filter(|_| is_listed).max(of_only_device);
+            // Another user may own a certificate of the same name.
+            let is_listed = only_fit == Some(device.id)
+                && (clients.has_other_names
+                    || is_only_holder(device, device.user.as_str(), evidence));
+            let time = listed_at.filter(|_| is_listed).max(device.details.last_seen);
+            user_time = user_time.max(time);
             device.last_seen = time.map_or(Sighting::Unknown, Sighting::At);
             device.is_connected = is_listed && !person.connected_as.is_empty();
             continue;
@@ -201,7 +205,12 @@ pub(crate) fn download_last_seen(
 
 impl People {
     /// Returns the connections that the ledger lacks: at most one a day for each device.
-    pub(crate) fn unrecorded_sightings(&self, state: &State) -> Vec<RegistryChange> {
+    /// `has_profile_files` says whether each user's profile is a file of its own.
+    pub(crate) fn unrecorded_sightings(
+        &self,
+        state: &State,
+        has_profile_files: bool,
+    ) -> Vec<RegistryChange> {
         let registry = state.registry();
         let mut changes = Vec::new();
         if self.knows_connections && registry.watched_since().is_none() {
@@ -217,14 +226,27 @@ impl People {
                 })
             };
             let count_before = changes.len();
-            // A certificate of the PKI is only inferred from a name, so the ledger does not record it.
-            let issued = person.devices.iter().filter(|it| matches!(it.id, DeviceId::Jeton(_)));
-            changes.extend(issued.filter_map(|device| news(Some(device))));
+            let devices = person.devices.iter();
+            let devices = devices.filter(|it| self.may_have_record(it, state, has_profile_files));
+            changes.extend(devices.filter_map(|device| news(Some(device))));
             // The sighting of a device also counts for its user.
             if changes.len() == count_before {
                 changes.extend(news(None));
             }
         }
         changes
+    }
+
+    /// Returns `true` if recording a connection of `device` cannot displace another user's record.
+    /// The ledger has only one record for each serial number of a PKI.
+    fn may_have_record(&self, device: &Device, state: &State, has_profile_files: bool) -> bool {
+        let DeviceId::Pki(serial) = device.id else { return true };
+        if let Some(record) = state.registry().pki_device(serial) {
+            return record.certificate.user == device.user;
+        }
+        // Any user's file may contain the certificate, and its first download makes that user the owner.
+        let may_be_delivered = has_profile_files && !device.older.has_owner();
+        !may_be_delivered
+            && self.older.with_serial(serial).all(|one| one.certificate.user == device.user)
     }
 }

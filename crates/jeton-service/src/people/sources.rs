@@ -1,5 +1,6 @@
 //! Collects what a node knows about users, and builds the view from it.
 
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
@@ -9,7 +10,9 @@ use arc_swap::ArcSwap;
 use jeton_core::profile::{Fingerprint, ProfileError};
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{DeviceOrigin, Ledger, ProfileChange, SeenParts, State, StateVersion};
-use jeton_openvpn::findings::{PublishedPkis, RefusedCas, ServerNames, UserRules, VpnFinding};
+use jeton_openvpn::findings::{
+    PkiAcceptance, PublishedPkis, RefusedCas, ServerNames, UserRules, VpnFinding, read_acceptance,
+};
 use jeton_openvpn::pki::reader::{PkiPlaces, PkiReader};
 use jeton_openvpn::pki::{PkiClient, PkiIndex};
 use parking_lot::Mutex;
@@ -77,6 +80,8 @@ pub struct PeopleSettings {
     pub(crate) user_rules: Vec<UserRules>,
     /// The CAs of jeton that the servers of this machine refuse.
     pub(crate) refused_cas: RefusedCas,
+    /// What those servers do with the revoked certificates of a PKI.
+    pub(crate) acceptance: PkiAcceptance,
     /// The names of the findings to leave out.
     pub ignore: Vec<String>,
 }
@@ -170,6 +175,7 @@ impl PeopleSources {
             serves_any_user: self.profiles.serves_any_user(),
             has_plain_names: settings.has_plain_names,
             refused_cas: &self.refused_cas(&settings, sources.state),
+            acceptance: &self.acceptance(&settings, sources.state),
             profile_change: &profile_change,
             saved_sighting: &|name| self.activity.last_seen.of_name(name),
         }))
@@ -177,9 +183,37 @@ impl PeopleSources {
 
     /// Returns the CAs that every server refuses. That is unknown if one is on another machine.
     fn refused_cas(&self, settings: &PeopleSettings, state: &State) -> RefusedCas {
+        if self.has_all_servers(state) {
+            settings.refused_cas.clone()
+        } else {
+            RefusedCas::default()
+        }
+    }
+
+    /// Returns what the servers do with the revoked certificates of a PKI.
+    fn acceptance<'a>(
+        &self,
+        settings: &'a PeopleSettings,
+        state: &State,
+    ) -> Cow<'a, PkiAcceptance> {
+        let mut acceptance = Cow::Borrowed(&settings.acceptance);
+        // The last comparison may date from between the index and the CRL of one revocation.
+        if acceptance.has_admitted() {
+            let PkiPlaces { dirs, servers } = &settings.pki_places;
+            let published = settings.published.as_deref();
+            acceptance = Cow::Owned(read_acceptance(servers, dirs, published, self.ledger.now()));
+        }
+        if self.has_all_servers(state) {
+            acceptance
+        } else {
+            Cow::Owned(acceptance.without_refusals())
+        }
+    }
+
+    /// Returns `false` if a server reports from another machine.
+    fn has_all_servers(&self, state: &State) -> bool {
         let own = Some(self.ledger.status().node_id);
-        let are_all_here = state.servers().keys().all(|name| node_beside(name.as_str()) == own);
-        if are_all_here { settings.refused_cas.clone() } else { RefusedCas::default() }
+        state.servers().keys().all(|name| node_beside(name.as_str()) == own)
     }
 
     /// Returns the users whom a view covers, with their part of the PKIs; `None` for all users. A view
@@ -286,6 +320,7 @@ fn merge(own: &[PkiIndex], published: Vec<PkiIndex>) -> Vec<PkiIndex> {
                 index.allows_sharing |= from_root.allows_sharing;
                 index.unindexed = std::mem::take(&mut from_root.unindexed);
                 index.bypassed_by = from_root.bypassed_by.take();
+                index.intermediates.append(&mut from_root.intermediates);
                 index.other_names.append(&mut from_root.other_names);
                 index.renewed_root = from_root.renewed_root.take().or(index.renewed_root);
                 *from_root = index;

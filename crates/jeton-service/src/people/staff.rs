@@ -8,18 +8,21 @@ use std::collections::HashMap;
 use jeton_core::token::{NewUserName, UnixSeconds, UserName};
 
 use super::device::Device;
+use super::keeping::{KeepRules, mistyped_users};
 use super::person::Person;
 use super::view::People;
 use crate::api::staff::{
     Leaver, LeavingRow, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal,
 };
-use crate::names::{NameIndex, NameRelation, RelatedUser, in_any_case};
+use crate::names::{KnownUsers, NameQuestion, NameRelation, NameSource, RelatedUser, in_any_case};
 
 /// By default, a plan may block one in this many users.
 const USERS_PER_BLOCK: usize = 10;
 
+const AS_CELL: NameQuestion = NameQuestion::to_end(NameSource::Cell);
+
 /// By default, a plan may always block this many users.
-const BLOCKS_ALWAYS_ALLOWED: usize = 3;
+pub(super) const BLOCKS_ALWAYS_ALLOWED: usize = 3;
 
 /// What a list says about a user.
 #[derive(Clone, Copy, Eq, PartialEq)]
@@ -46,6 +49,8 @@ struct Mentions<'a> {
     is_shared: bool,
     /// The closest further name of someone on the staff.
     other: Option<(NameRelation, &'a UserName)>,
+    /// A name of someone on the staff that matches nobody, and is a typo of the user's.
+    typo: Option<&'a UserName>,
 }
 
 /// Finds the row of a staff table that says that a user has left.
@@ -66,28 +71,31 @@ impl<'a> LeavingRows<'a> {
         let rows = self.0.get(&in_any_case(user))?.iter().copied();
         rows.min_by_key(|row| (row.user.as_str() != name, row.contradicted_by.is_none()))
     }
+
+    /// Returns the row of a user who is spared although it contradicts itself, unless `--keep` has
+    /// decided.
+    pub fn contradiction(&self, spared: &SparedUser) -> Option<&'a LeavingRow> {
+        let row = self.of(&spared.user).filter(|_| spared.reason != SparingReason::Kept)?;
+        row.contradicted_by.is_some().then_some(row)
+    }
 }
 
 /// Returns the users to block so that only the staff has access.
 pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
-    let index = people.name_index();
-    let all_mentions = mentions(&index, list);
-    let patterns: Vec<_> = list.keep.iter().map(composed).collect();
+    let known = people.known_users();
+    let all_mentions = mentions(people, &known, list);
+    let kept_names = known.resolve_all(&KeepRules::names_among(&list.keep), AS_CELL);
+    let keep = KeepRules::new(&list.keep, &kept_names);
     let mut plan = StaffPlan { warnings: people.doubts(), ..StaffPlan::default() };
     let mut counted_blocks = 0;
 
     for person in people.users() {
-        let name = composed(&person.name);
-        let mentions = all_mentions.get(&person.name).copied().unwrap_or_default();
+        let user = person.name.clone();
+        let mentions = all_mentions.get(&user).copied().unwrap_or_default();
         let entry = mentions.entry(person);
-        let is_kept = patterns.iter().any(|pattern| matches(pattern, &name));
+        let is_kept = keep.keeps(&user);
         if person.is_blocked {
-            if entry == StaffEntry::Enabled {
-                plan.listed_but_blocked.push(person.name.clone());
-            } else if !is_kept && !matches!(entry, StaffEntry::Doubtful(_)) {
-                // The service keeps only those who are not out.
-                plan.unfinished.push(person.name.clone());
-            }
+            add_blocked(&mut plan, person, entry, is_kept);
             continue;
         }
 
@@ -100,12 +108,13 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
             plan.matched += usize::from(is_listed);
         }
 
-        let user = person.name.clone();
+        let typo = mentions.typo.or_else(|| keep.typo_of(&user));
         let reason = match (entry, protection) {
             (StaffEntry::Enabled, _) => continue,
             (StaffEntry::Missing, _) if has_lapsed && person.has_only_invitation() => continue,
             _ if is_kept => SparingReason::Kept,
             (StaffEntry::Doubtful(reason), _) | (StaffEntry::Missing, Some(reason)) => reason,
+            (StaffEntry::Missing, None) if typo.is_some() => SparingReason::Typo,
             (StaffEntry::Disabled, _) | (StaffEntry::Missing, None) => {
                 let devices = person.working_devices().count();
                 counted_blocks += usize::from(!has_lapsed);
@@ -113,20 +122,56 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
                 continue;
             }
         };
-        let is_renamed =
-            reason == SparingReason::LetterCase && mentions.in_any_case.entry().is_none();
-        let other = mentions.other.filter(|_| is_renamed);
-        let listed_as = other.map(|(_, name)| name.clone());
-        let until = person.until().filter(|_| reason == SparingReason::LastDay);
-        plan.spared.push(SparedUser { user, reason, listed_as, until });
+        plan.spared.push(spared(people, person, reason, Mentions { typo, ..mentions }));
     }
 
-    for (given, pattern) in list.keep.iter().zip(&patterns) {
-        if !people.users().any(|person| matches(pattern, &composed(&person.name))) {
-            plan.unused_patterns.push(given.clone());
+    plan.unused_patterns = keep.unused(people.users().map(|person| &person.name));
+    apply_thresholds(plan, counted_blocks, list.at_most)
+}
+
+/// Adds a user who was blocked before.
+fn add_blocked(plan: &mut StaffPlan, person: &Person, entry: StaffEntry, is_kept: bool) {
+    // A block requests the revocation of each certificate, so any other is newer than the block.
+    let is_reissued =
+        |device: &Device| device.pki_certificate().is_some() && device.revocation_request.is_none();
+    let list = match entry {
+        StaffEntry::Enabled => &mut plan.listed_but_blocked,
+        StaffEntry::Doubtful(_) => return,
+        _ if is_kept => return,
+        _ if person.working_devices().any(is_reissued) => &mut plan.reissued,
+        // The service keeps only those who are not out.
+        StaffEntry::Disabled | StaffEntry::Missing => &mut plan.unfinished,
+    };
+    list.push(person.name.clone());
+}
+
+fn spared(
+    people: &People,
+    person: &Person,
+    reason: SparingReason,
+    mentions: Mentions<'_>,
+) -> SparedUser {
+    let user = person.name.clone();
+    let mut spared = SparedUser { user, reason, listed_as: None, until: None, undone: false };
+    match reason {
+        SparingReason::Kept | SparingReason::PkiOnly => {}
+        SparingReason::ListedTwice | SparingReason::Assigned => spared.undone = true,
+        SparingReason::LastDay => (spared.until, spared.undone) = (person.until(), true),
+        SparingReason::Typo => {
+            spared.listed_as = mentions.typo.cloned();
+            spared.undone = people.can_connect(person);
+        }
+        SparingReason::LetterCase if mentions.in_any_case.entry().is_none() => {
+            spared.listed_as = mentions.other.map(|(_, name)| name.clone());
+        }
+        // No row says that the user stays, and a leaver's row may be that user's.
+        SparingReason::LetterCase => {
+            spared.undone = !mentions.in_any_case.is_enabled
+                && mentions.other.is_none()
+                && people.can_connect(person);
         }
     }
-    apply_thresholds(plan, counted_blocks, list.at_most)
+    spared
 }
 
 /// Returns why `person` may be missing from the list without having left.
@@ -134,7 +179,14 @@ fn protection(person: &Person, list: &StaffList, now: UnixSeconds) -> Option<Spa
     if person.until().is_some_and(|until| now < until) {
         return Some(SparingReason::LastDay);
     }
-    (!list.include_pki && has_only_older_certificates(person)).then_some(SparingReason::PkiOnly)
+    if list.include_pki || !has_only_older_certificates(person) {
+        return None;
+    }
+    // An owner's name is probably a login, but a router needs an owner, too.
+    if person.working_devices().any(|device| device.older.has_owner()) {
+        return Some(SparingReason::Assigned);
+    }
+    (!person.devices.iter().any(Device::is_reassigned)).then_some(SparingReason::PkiOnly)
 }
 
 /// Refuses a plan whose list matches too few users, or that has too many `blocks`.
@@ -150,19 +202,22 @@ fn apply_thresholds(mut plan: StaffPlan, blocks: usize, at_most: Option<u32>) ->
 }
 
 /// Returns what `list` has for each user whom one of its names may mean.
-fn mentions<'a>(index: &'a NameIndex, list: &'a StaffList) -> HashMap<&'a UserName, Mentions<'a>> {
+fn mentions<'a>(
+    people: &People,
+    known: &KnownUsers,
+    list: &'a StaffList,
+) -> HashMap<UserName, Mentions<'a>> {
     let mut all = HashMap::<_, Mentions<'_>>::new();
-    let users_of = |name: &UserName| {
-        index.find(name.as_str()).into_iter().filter(|one| one.relation.is_same_login())
-    };
     for (names, is_enabled) in [(&list.staff, true), (&list.disabled, false)] {
         for name in names {
             let listed = composed(name);
             let fits = |user: &UserName| in_any_case(user) == in_any_case(name);
-            let related: Vec<_> = users_of(name).collect();
+            let mut related = known.with_login(name);
+            // A former user must not make the letter case of a present user ambiguous.
+            related.retain(|one| people.user(one.user).is_some_and(|person| !person.is_former));
             let is_shared = related.iter().filter(|one| fits(one.user)).count() > 1;
             for RelatedUser { user, relation } in related {
-                let mentions = all.entry(user).or_default();
+                let mentions = all.entry(user.clone()).or_default();
                 if listed == composed(user) {
                     mentions.exact.add(is_enabled);
                 }
@@ -177,8 +232,13 @@ fn mentions<'a>(index: &'a NameIndex, list: &'a StaffList) -> HashMap<&'a UserNa
         }
     }
     for address in &list.addresses {
-        for RelatedUser { user, .. } in users_of(address) {
-            all.entry(user).or_default().add_other(NameRelation::Address, address);
+        for RelatedUser { user, .. } in known.with_login(address) {
+            all.entry(user.clone()).or_default().add_other(NameRelation::Address, address);
+        }
+    }
+    for cell in list.staff.iter().chain(&list.addresses) {
+        for user in mistyped_users(&known.resolve(cell, AS_CELL)) {
+            all.entry(user.clone()).or_default().typo.get_or_insert(cell);
         }
     }
     all
@@ -240,8 +300,7 @@ fn composed(name: &UserName) -> String {
 /// Returns `true` if all of a user's access comes from the installer, whose names need not be
 /// logins: `mira-laptop`, `branch-office`. A renewal link only repeats the certificate's name.
 fn has_only_older_certificates(person: &Person) -> bool {
-    // An administrator who has assigned a certificate to another name has chosen a login.
-    let is_older = |device: &Device| !device.is_from_jeton() && !device.is_reassigned();
+    let is_older = |device: &Device| !device.is_from_jeton();
     let has_working_certificate = person.working_devices().any(is_older);
     // A revoked device, such as that of a test download, gives no access.
     let is_left_over = |device: &Device| has_working_certificate && device.revoked_at.is_some();
@@ -249,29 +308,6 @@ fn has_only_older_certificates(person: &Person) -> bool {
         && !person.devices.is_empty()
         && person.devices.iter().all(|device| is_older(device) || is_left_over(device))
         && person.live_links().all(|link| link.renews.is_some())
-}
-
-/// Returns `true` if `pattern` matches all of `name`. `*` stands for any characters, `?` for one.
-fn matches(pattern: &str, name: &str) -> bool {
-    let mut pattern = pattern.chars();
-    let mut name = name.chars();
-    // Where to go on if the latest `*` has to take another character.
-    let mut retry = None;
-    loop {
-        let wanted = pattern.next();
-        if wanted == Some('*') {
-            retry = Some((pattern.clone(), name.clone()));
-            continue;
-        }
-
-        let Some(found) = name.next() else { return wanted.is_none() };
-        if wanted != Some('?') && wanted != Some(found) {
-            let Some((after_star, rest)) = &mut retry else { return false };
-            rest.next();
-            pattern = after_star.clone();
-            name = rest.clone();
-        }
-    }
 }
 
 #[cfg(test)]

@@ -46,12 +46,14 @@ impl Device {
             download: self.download_name(),
             profile_type: self.kind,
             created_at: self.created_at,
+            valid_from: self.valid_from,
             revoked_at: self.revoked_at,
             common_name: self.older_common_name().map(str::to_owned),
             file_name: self.older.file_name.clone(),
             certificate_id: self.older.key,
             unassigned: self.older.is_unassigned(),
             not_as_named: None,
+            not_invited: false,
         }
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{CertificateKey, RegistryChange, State, StateVersion, UserSettings};
+use jeton_ledger::{CertificateKey, RegistryChange, UserSettings};
 use jeton_openvpn::pki::UnindexedCertificate;
 use thiserror::Error;
 
@@ -14,7 +14,7 @@ use super::device::Device;
 use super::evidence::{ViewScope, serial_in};
 use super::older::OlderCertificates;
 use super::person::Person;
-use crate::names::{NameIndex, NamesByWords};
+use crate::names::{NameIndex, NameQuestion, NameSource, NamesByWords};
 
 /// The most names that an error suggests.
 const SUGGESTIONS_MAX: usize = 8;
@@ -37,6 +37,8 @@ pub struct People {
     pub(crate) has_renewed_root: bool,
     /// The files which show that a CA signs certificates without its index.
     pub(crate) index_bypasses: Vec<PathBuf>,
+    /// The CAs that a PKI has signed, in PEM, each with the directory of that PKI.
+    pub(crate) intermediates: Vec<(PathBuf, String)>,
     /// The address of the node beside the VPN server, if this node is beside none.
     pub(crate) server_node: Option<String>,
     /// All certificates that jeton did not issue, whether or not this view covers their users.
@@ -74,6 +76,8 @@ pub(crate) enum PeopleError {
         "{0} has a certificate for less than a year, and a renewal would last the full lifetime"
     )]
     Guest(UserName),
+    #[error("a rule of the VPN server prevents this renewal: {0}")]
+    NameRule(String),
     #[error("{0} does not replace devices by signing in")]
     NoSelfService(UserName),
     #[error("{0} has no email address")]
@@ -158,8 +162,9 @@ impl People {
             if let Some(node) = self.server_node.clone() {
                 return PeopleError::NoUserHere { name: name.clone(), node };
             }
-            let index = self.name_index();
-            let similar = index.near(name.as_str()).iter().map(ToString::to_string).collect();
+            let near =
+                self.known_users().resolve(name, NameQuestion::to_end(NameSource::Program)).near;
+            let similar = near.iter().map(|near| near.user.to_string()).collect();
             PeopleError::NoUser { name: name.clone(), similar }
         })
     }
@@ -248,10 +253,7 @@ impl People {
     }
 
     /// Returns the changes that make final each request which the PKI has carried out.
-    pub(crate) fn finished_revocations(&self, state: &State) -> Vec<RegistryChange> {
-        if state.version() < StateVersion::FINISHED_REVOCATIONS {
-            return Vec::new();
-        }
+    pub(crate) fn finished_revocations(&self) -> Vec<RegistryChange> {
         let finished = self.devices().filter(|device| {
             device.revoked_at.is_some()
                 && device.revocation_request.is_some_and(|it| !it.is_final())

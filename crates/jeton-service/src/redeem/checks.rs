@@ -64,7 +64,7 @@ pub(super) fn check_standing(
     })
 }
 
-/// Refuses a profile that cannot connect.
+/// Refuses a profile that cannot connect, or that would bypass the rules for its user.
 pub(super) fn check_stops(
     stops: &Stops,
     user: &UserName,
@@ -76,6 +76,10 @@ pub(super) fn check_stops(
     if let Some(cause) = stops.cause_for(user, kind) {
         let error =
             ProfileError::ServerRefuses { user: user.clone(), kind, cause: cause.to_string() };
+        return Err(Refusal::NoProfile(error));
+    }
+    if let Some(cause) = stops.bypassed_rule(user, kind) {
+        let error = ProfileError::BypassesRule { user: user.clone(), cause: cause.to_string() };
         return Err(Refusal::NoProfile(error));
     }
     Ok(())

@@ -3,8 +3,8 @@
 use std::io;
 use std::time::Duration;
 
-use jeton_ledger::raft::DailyBackups;
-use jeton_ledger::{Unready, WatchTopic};
+use jeton_ledger::raft::{DailyBackups, encode_backup};
+use jeton_ledger::{LedgerError, LedgerStatus, State, Unready, WatchTopic};
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
@@ -25,12 +25,20 @@ impl Service {
             .collect()
     }
 
+    /// Returns a file for `jeton ledger restore` with this `state` of the ledger. This blocks.
+    ///
+    /// Fails if the ledger is rolled back. A restore of such a file would take it for complete, and
+    /// so neither repeat the lost blocks nor warn of the lost devices.
+    pub(crate) fn backup_of(&self, state: &State) -> Result<Vec<u8>, LedgerError> {
+        self.ledger.status().integrity.check_not_rolled_back()?;
+        Ok(encode_backup(state, &self.other_persistent_members()))
+    }
+
     /// Backs up the ledger at startup and after changes. Never returns.
     pub(crate) async fn keep_backing_up(&self, backups: &DailyBackups) {
         let mut changes = self.ledger.watch(WatchTopic::All);
         loop {
-            // A member that is still catching up may know less than its last backup.
-            while !matches!(self.ledger.status().ready, Ok(()) | Err(Unready::OldStateVersion(_))) {
+            while !may_replace_backups(&self.ledger.status()) {
                 wake::changed(&mut changes, SLOW_RECHECK).await;
             }
             changes.mark_unchanged();
@@ -49,4 +57,11 @@ impl Service {
         let (ledger, others) = (self.ledger.copy(), self.other_persistent_members());
         spawn_blocking(move || backups.save(node, ledger, &others, now)).await?
     }
+}
+
+/// Returns `false` if the node may know less than its last backup: it is still catching up, or it was
+/// rolled back.
+const fn may_replace_backups(status: &LedgerStatus) -> bool {
+    matches!(status.ready, Ok(()) | Err(Unready::OldStateVersion(_)))
+        && !status.integrity.is_rolled_back()
 }

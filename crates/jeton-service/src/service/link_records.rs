@@ -2,13 +2,15 @@
 
 use jeton_core::token::{IpNetwork, TokenId};
 use jeton_ledger::{
-    DeviceRef, EmailOutcome, EmailUpdate, Ledger, LedgerError, Note, RegistryChange, Revocation,
-    TokenRecord, Unavailable,
+    DeviceRef, EmailUpdate, Ledger, LedgerError, Note, RegistryChange, Revocation, SuccessorSource,
+    TokenRecord,
 };
 use moka::policy::EvictionPolicy;
 use moka::sync::Cache;
 use thiserror::Error;
 use tokio::sync::Mutex;
+
+use crate::people::Device;
 
 /// The most links whose network limits are remembered.
 const NETWORKS_MAX: u64 = 20_000;
@@ -24,9 +26,16 @@ pub(crate) enum RecordError {
 
 /// The device that a link renews.
 pub(crate) struct RenewedDevice {
-    pub(crate) device: DeviceRef,
+    device: DeviceRef,
+    source: SuccessorSource,
     /// Whether the link is refused unless the device needs it.
-    pub(crate) is_exclusive: bool,
+    is_exclusive: bool,
+}
+
+impl RenewedDevice {
+    pub(crate) fn new(device: &Device, is_exclusive: bool) -> Self {
+        Self { device: device.to_ref(), source: device.successor_source, is_exclusive }
+    }
 }
 
 /// Writes the records of links.
@@ -79,11 +88,11 @@ impl LinkRecords {
         note: Note,
         renewed: Option<RenewedDevice>,
     ) -> Result<(), RecordError> {
-        let Some(RenewedDevice { device, is_exclusive }) = renewed else {
+        let Some(RenewedDevice { device, source, is_exclusive }) = renewed else {
             return Ok(ledger.record(link, note).await?);
         };
         if is_exclusive {
-            return self.store_exclusive(ledger, link, note, device).await;
+            return self.store_exclusive(ledger, link, note, device, source).await;
         }
 
         let state = ledger.copy().state;
@@ -102,10 +111,12 @@ impl LinkRecords {
         link: TokenRecord,
         note: Note,
         device: DeviceRef,
+        source: SuccessorSource,
     ) -> Result<(), RecordError> {
         let _turn = self.turn.lock().await;
-        let is_needed =
-            || ledger.copy().state.needs_renewal_link(&link, &device, ledger.time().latest);
+        let is_needed = || {
+            ledger.copy().state.needs_renewal_link(&link, device.id(), source, ledger.time().latest)
+        };
         if is_needed() {
             store_renewal(ledger, link.clone(), note, device.clone()).await?;
             // This node has now applied each earlier record, also those of other nodes.
@@ -129,18 +140,10 @@ async fn store_renewal(
     ledger.register(vec![change]).await
 }
 
-/// Records an email of a link. Until all nodes can do that, stores only that one was sent.
+/// Records an email of a link.
 pub(crate) async fn store_email(
     ledger: &dyn Ledger,
     update: EmailUpdate,
 ) -> Result<(), LedgerError> {
-    let sent = RegistryChange::LinkMailed { token: update.token, to: update.to.clone() };
-    let sent = (update.outcome == EmailOutcome::Sent).then_some(sent);
-    for change in [RegistryChange::RecordEmail(update)].into_iter().chain(sent) {
-        match ledger.register(vec![change]).await {
-            Err(LedgerError::Unavailable(Unavailable::OldMember)) => {}
-            stored => return stored,
-        }
-    }
-    Ok(())
+    ledger.register(vec![RegistryChange::RecordEmail(update)]).await
 }

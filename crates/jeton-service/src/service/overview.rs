@@ -1,8 +1,11 @@
 //! The state of the service, its VPN servers and its users, on one screen.
 
+use jeton_openvpn::findings::FindingName;
+
 use super::Service;
 use super::health::causes::without_consequences;
 use crate::api::people::{Overview, ProblemInfo, ServerOverview};
+use crate::enforce::instance_names;
 use crate::people::People;
 
 impl Service {
@@ -30,6 +33,8 @@ impl Service {
             invited: people.users().filter(|person| person.is_invited()).count(),
             devices: people.devices().filter(|device| device.is_working()).count(),
             due: people.devices().filter(|device| device.is_due).count(),
+            // This fails only if the node is stopping.
+            unassigned: self.access.unassigned_task(people).await.unwrap_or_default(),
             connections: self.people_sources.connections.total(),
             sign_in,
             problems: problems.into_iter().map(ProblemInfo::from).collect(),
@@ -38,18 +43,41 @@ impl Service {
 
     /// Returns the servers that confirm revocations or report connections.
     fn server_overviews(&self) -> Vec<ServerOverview> {
+        let lacking = self.servers_lacking_pki_revocations();
         let mut counts = self.people_sources.connections.counts();
         let mut servers = Vec::new();
         for server in self.coordinator.confirmation(None).servers {
             servers.push(ServerOverview {
                 revocations: Some(server.state),
+                lacks_pki_revocations: lacking.contains(&server.label),
                 connections: counts.remove(&server.label).flatten(),
                 name: server.label,
             });
         }
         for (name, connections) in counts {
-            servers.push(ServerOverview { name, revocations: None, connections });
+            let lacks_pki_revocations = lacking.contains(&name);
+            servers.push(ServerOverview {
+                name,
+                revocations: None,
+                lacks_pki_revocations,
+                connections,
+            });
         }
         servers
+    }
+
+    /// Returns the names of the servers of this machine that admit a revoked certificate of a PKI.
+    fn servers_lacking_pki_revocations(&self) -> Vec<String> {
+        let (settings, findings) = (self.people_sources.settings.load(), self.findings.load());
+        let files = &settings.pki_places.servers;
+        let mut names = Vec::new();
+        for (name, file) in instance_names(files).into_iter().zip(files) {
+            let file = std::path::absolute(file).ok();
+            let mut of_server = findings.iter().filter(|finding| finding.server == file);
+            if of_server.any(|finding| finding.name == FindingName::PkiRevocationsMissing) {
+                names.push(name);
+            }
+        }
+        names
     }
 }

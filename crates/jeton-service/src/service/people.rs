@@ -3,9 +3,12 @@
 //! A question about some users asks for a view of only them, whose cost does not grow with the others.
 
 use jeton_core::token::UserName;
+use tokio::task::spawn_blocking;
 
 use super::Service;
 use super::ServiceError;
+use crate::mint::withholding::Withholding;
+use crate::names::{NameQuestion, NameSource, ResolvedName};
 use crate::people::{People, ViewOf, ViewScope};
 
 impl Service {
@@ -29,26 +32,44 @@ impl Service {
         self.people_of(ViewScope::Everything, ViewOf::users(users)).await
     }
 
-    /// Returns `true` if `user` is blocked, or is a new name that would bypass a block, such as
-    /// `Lars` while `lars` is blocked.
-    pub(crate) async fn withholds_links(&self, user: &UserName) -> Result<bool, ServiceError> {
-        if !self.ledger.copy().state.is_name_blocked(user) {
-            return Ok(false);
-        }
-        let people = self.people_around(std::slice::from_ref(user)).await?;
-        Ok(!people.user(user).is_some_and(|person| person.to_api(&people, false).is_active()))
+    /// Returns the users whom `names` mean, or may mean by a related name or a typo.
+    pub(crate) async fn people_near(&self, names: &[UserName]) -> Result<People, ServiceError> {
+        self.access.view_near(names, ViewOf::users(names)).await
     }
 
-    /// Does what [`Self::people_around`] does, but returns all users if one of `users` is unknown.
-    /// Only a look at all names finds the name that a typo stands for.
-    pub(crate) async fn people_or_all(&self, users: &[UserName]) -> Result<People, ServiceError> {
-        self.access.view_or_all(users, ViewOf::users(users)).await
+    /// Returns whom each of `names` means, without building the view of all users.
+    pub(crate) async fn resolve_names(
+        &self,
+        names: &[UserName],
+        question: NameQuestion,
+    ) -> Result<Vec<ResolvedName>, ServiceError> {
+        let (people, names) = (self.people_near(names).await?, names.to_vec());
+        Ok(spawn_blocking(move || people.known_users().resolve_all(&names, question)).await?)
     }
 
-    /// Asks the servers who is connected, and returns [`Self::people_or_all`] for one user.
+    /// Returns whom a request that ends the access of `user` may have meant. An error gives nobody,
+    /// so that it keeps no access from ending.
+    pub(crate) async fn resolve_ended(&self, user: &UserName) -> ResolvedName {
+        let question = NameQuestion::to_end(NameSource::Program);
+        let resolved = self.resolve_names(std::slice::from_ref(user), question).await;
+        let resolved = resolved.ok().and_then(|mut names| names.pop());
+        resolved.unwrap_or_else(|| ResolvedName::unknown(user, question))
+    }
+
+    /// Returns why a program gets no link for `user`, if that is so.
+    pub(crate) async fn withholding(
+        &self,
+        user: &UserName,
+    ) -> Result<Option<Withholding>, ServiceError> {
+        let question = NameQuestion::to_give(NameSource::Program);
+        let names = self.resolve_names(std::slice::from_ref(user), question).await?;
+        Ok(names.first().and_then(|name| Withholding::find(name, false)))
+    }
+
+    /// Asks the servers who is connected, and returns [`Self::people_near`] for one user.
     pub(crate) async fn person_live(&self, user: &UserName) -> Result<People, ServiceError> {
         self.people_sources.connections.refresh().await;
-        self.people_or_all(std::slice::from_ref(user)).await
+        self.people_near(std::slice::from_ref(user)).await
     }
 
     pub(crate) async fn people_of(

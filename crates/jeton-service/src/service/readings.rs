@@ -44,8 +44,7 @@ impl Service {
             trusted_keys: KeyPurpose::ALL.map(count).into(),
             ledger_ready: ledger.ready.is_ok(),
             ledger_disk_fault: ledger.disk,
-            ledger_set_back: loss.adopted_at.is_some()
-                || ledger.ready == Err(jeton_ledger::Unready::RolledBack),
+            ledger_set_back: ledger.integrity.is_set_back(),
             revocations_adopted: loss.adopted,
             ledger_applied_index: ledger.applied,
             download_certificates: certificates as u64,

@@ -1,8 +1,6 @@
 //! Says whether a revocation covers anything that this node knows. If it does not, it is carried
 //! out all the same: a link that was minted offline is unknown until it is used.
 
-use std::collections::BTreeSet;
-
 use jeton_core::token::{Nonce, TokenId, TrustedKeys as _, UserName};
 use jeton_ledger::{
     DownloadRecord, DownloadRule, State, StateFilter, TokenQuery, TokenRecord, TokenUse,
@@ -13,7 +11,7 @@ use super::Service;
 use crate::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
-use crate::names::{NameIndex, typo_distance};
+use crate::names::{ResolvedName, typo_distance};
 
 /// Among how many links, and how many downloads, a similar id is looked for.
 const CANDIDATES_MAX: usize = 1_000;
@@ -51,12 +49,26 @@ impl Service {
             None => Vec::new(),
         };
 
+        let name = match new {
+            NewRevocation::User(RevokeUser { user, .. }) => Some(self.resolve_ended(user).await),
+            NewRevocation::Token(_)
+            | NewRevocation::Batch(_)
+            | NewRevocation::Key(_)
+            | NewRevocation::Download(_) => None,
+        };
+        let did_you_mean = match &name {
+            _ if matched => None,
+            Some(name) => name.suggestion().map(|user| user.as_str().to_owned()),
+            None => self.similar_id(new, &state).await,
+        };
+
         RevocationInfo {
+            near: name.as_ref().map(ResolvedName::users_left).unwrap_or_default(),
             used: link.map(|link| link.used),
             devices,
             position: new.ends_downloads().then(|| state.access().position().0),
             matched: Some(matched),
-            did_you_mean: if matched { None } else { self.similar(new, &state).await },
+            did_you_mean,
             downloads: (has_index && new.ends_downloads()).then_some(downloads),
             ..info
         }
@@ -137,12 +149,8 @@ impl Service {
         people.is_ok_and(|people| people.users().any(|person| person.name == *user))
     }
 
-    async fn known_users(&self) -> BTreeSet<UserName> {
-        self.roster().await.unwrap_or_default().into_iter().map(|info| info.user).collect()
-    }
-
-    /// Returns what the operator may have meant.
-    async fn similar(&self, new: &NewRevocation, state: &State) -> Option<String> {
+    /// Returns the id that the operator may have meant.
+    async fn similar_id(&self, new: &NewRevocation, state: &State) -> Option<String> {
         // The expiry comes from a signed token, which cannot be mistyped.
         if matches!(new, NewRevocation::Token(RevokeToken { expires_at: Some(_), .. })) {
             return None;
@@ -168,12 +176,7 @@ impl Service {
                 let keys = self.redeemer.keys.keyring();
                 nearest(&key.to_string(), keys.iter().map(|(_path, one)| one.key.id().to_string()))
             }
-            NewRevocation::User(RevokeUser { user, .. }) => {
-                let mut users = self.known_users().await;
-                users.extend(links.iter().map(|link| link.token.record.user.clone()));
-                let index = NameIndex::of_names(&users);
-                index.near(user.as_str()).first().map(|known| known.as_str().to_owned())
-            }
+            NewRevocation::User(_) => None,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The rows of the list of users, and the profiles that each user can have.
+//! The profiles that each user can have.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,20 +9,9 @@ use jeton_core::token::ProfileKind;
 use tokio::task::spawn_blocking;
 
 use super::Service;
-use super::ServiceError;
 use crate::api::users::{ProfileReadiness, UserInfo};
 
 impl Service {
-    /// Returns all users, sorted by name, without their mail addresses.
-    ///
-    /// # Errors
-    ///
-    /// [`ServiceError::Profiles`] if the profiles cannot be read.
-    pub(crate) async fn roster(&self) -> Result<Vec<UserInfo>, ServiceError> {
-        let people = self.people().await?;
-        Ok(people.users().map(|person| person.to_api(&people, false)).collect())
-    }
-
     /// Loads the profiles of `users`, and adds what these can have.
     pub(crate) async fn with_readiness(&self, mut users: Vec<UserInfo>) -> Vec<UserInfo> {
         let store = Arc::clone(&self.redeemer.profiles);

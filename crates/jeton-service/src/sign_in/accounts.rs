@@ -295,7 +295,7 @@ impl Accounts {
         self.requests.admit(user, self.opened.elapsed()).map_err(|_| SignInRefusal::TooOften)
     }
 
-    /// Ends a session and its links at all nodes, so that a copy of its cookie is worthless.
+    /// Ends a session and its user's links at all nodes, so that a copy of its cookie is worthless.
     pub(super) async fn sign_out(
         &self,
         text: &SessionText,

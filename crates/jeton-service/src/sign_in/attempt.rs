@@ -63,7 +63,8 @@ pub(crate) struct SignInAttempt {
     /// Whether the provider is to ask which account to use.
     #[serde(default)]
     pub(crate) asks_for_account: bool,
-    /// Always `true`: tells the answering node that a refusal may name the account.
+    /// Always `true`. Nothing reads it, but version 0.10.0 refuses a message without it.
+    #[serde(default)]
     takes_account_name: bool,
 }
 

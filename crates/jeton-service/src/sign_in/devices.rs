@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures_util::future::try_join_all;
 use jeton_core::os::random;
 use jeton_core::token::url::SHARE_PATH;
-use jeton_core::token::{Lifetime, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
+use jeton_core::token::{Lifetime, ProfileKind, UnixSeconds, UseLimit, UserName};
 use jeton_ledger::{
     DeviceId, DownloadRule, Note, RegistryChange, Revocation, TokenRecord, TokenState,
 };
@@ -18,7 +18,7 @@ use super::request::{AccountAnswer, AccountChange, AccountView, OwnDevice};
 use super::session::UserSession;
 use crate::activity::AccessEvent;
 use crate::mint::{Minted, Order, token_record};
-use crate::people::{Device, People, ViewOf, ViewScope};
+use crate::people::{Device, People, Sighting, ViewOf, ViewScope};
 
 /// How long the link for a new device is valid, in seconds.
 const LINK_LIFETIME_S: u32 = 10 * 60;
@@ -88,15 +88,20 @@ impl Accounts {
         }
     }
 
-    /// Revokes the links of `session`, so that the next person at its browser gets no profile by
-    /// going back. That includes used links, whose download could be repeated. Their devices stay.
+    /// Revokes the links that the user of `session` got by signing in, so that the next person at its
+    /// browser gets no profile by going back. That includes the links of earlier sessions, which the
+    /// browser's history has too, and used links, whose download could be repeated. Their devices stay.
     pub(super) async fn revoke_links(&self, session: &UserSession) -> Result<(), SignInRefusal> {
-        let people = self.people(&session.user, ViewScope::Everything).await?;
+        let (people, state) =
+            (self.people(&session.user, ViewScope::Everything).await?, self.state()?);
         let links = people.user(&session.user).into_iter().flat_map(|person| &person.links);
         let own = links.filter(|link| link.state != TokenState::Revoked).filter_map(|link| {
-            let TokenRecord { token: TokenId { nonce, .. }, expires_at, .. } = link.token.record;
-            let revocation = Revocation::Token { nonce, expires_at: Some(expires_at) };
-            (nonce.batch() == session.batch()).then(|| self.sources.ledger.revoke(revocation))
+            let TokenRecord { token, issued_at, expires_at, .. } = link.token.record;
+            let is_from_account = state.registry().is_from_account(token);
+            // The cookie of a session that has expired must not end the links of later ones.
+            let is_covered = issued_at < session.expires_at() && self.now() < expires_at;
+            let revocation = Revocation::Token { nonce: token.nonce, expires_at: Some(expires_at) };
+            (is_from_account && is_covered).then(|| self.sources.ledger.revoke(revocation))
         });
         try_join_all(own).await?;
         Ok(())
@@ -172,14 +177,18 @@ fn is_shown(device: &Device) -> bool {
 }
 
 fn own_device(device: &Device, now: UnixSeconds) -> OwnDevice {
-    let is_due = device.is_due && !device.is_in_first_half(now);
+    let is_late = device.is_due && !device.is_in_first_half(now);
+    // A reminder tells its reader to replace the device here, whatever its reason.
+    let is_asked_for = device.outdated_by.is_some() || device.details.reminded_at.is_some();
     OwnDevice {
         name: device.name(),
-        label: device.details.label.clone(),
+        label: device.shown_label(),
         platform: device.details.platform(),
         expires_at: device.expires_at,
         is_expired: !device.is_working(),
-        needs_new_profile: is_due || (device.outdated_by.is_some() && !device.is_retired()),
+        needs_new_profile: is_late || (is_asked_for && !device.is_retired()),
+        is_due: device.is_due,
+        has_never_connected: device.is_working() && device.last_seen == Sighting::Never,
         is_revocable: matches!(device.id, DeviceId::Jeton(_)),
     }
 }

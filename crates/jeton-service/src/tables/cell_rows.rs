@@ -17,6 +17,7 @@ pub(super) enum Separator {
 }
 
 /// A line of a table, or several if a quoted cell has line breaks.
+#[derive(Clone)]
 pub(super) struct TableLine<'a> {
     /// The number of its first line, from 1.
     pub(super) number: u64,

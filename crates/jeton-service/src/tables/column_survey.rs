@@ -60,8 +60,8 @@ impl TableSurvey {
         Self::of_lines(people, rules, lines, !rules.is_answered())
     }
 
-    /// Returns the question about a table of orders, which only a word for leaving raises.
-    pub(super) fn question_of_orders(
+    /// Returns the question about a table that is no list of staff. Only a word for leaving raises it.
+    pub(super) fn question_of_visible_rows(
         people: &PeopleTable,
         rules: &RowRules<'_>,
     ) -> Option<LeaverQuestion> {
@@ -69,8 +69,7 @@ impl TableSurvey {
         if rules.others.is_empty() && rules.status.is_none() {
             return None;
         }
-        let lines = people.person_lines().filter(|line| !people.is_line_hidden(line));
-        Self::of_lines(people, rules, lines, false).question
+        Self::of_lines(people, rules, people.visible_lines(), false).question
     }
 
     fn of_lines<'a>(
@@ -90,7 +89,7 @@ impl TableSurvey {
                 unnamed.insert(excerpt(line.cell(rules.status)));
             }
             for survey in others.iter_mut().chain(&mut status) {
-                survey.add(people, line.cell(Some(survey.column)), fate == RowFate::Stays);
+                survey.add(people, line.cell(Some(survey.column)), fate.is_staff());
             }
         }
 

@@ -5,7 +5,6 @@ use std::fmt::Display;
 
 use jeton_core::token::{IpNetwork, Lifetime, ProfileKind, UnixSeconds, UseLimit};
 use jeton_ledger::Note;
-use jiff::civil::Date;
 use strsim::damerau_levenshtein;
 
 use super::appearance::{CellAddress, CellOrigin};
@@ -18,6 +17,7 @@ use super::excerpts::{excerpt, listed};
 use super::heading::{Heading, TableOptions};
 use super::leaving_day::LeavingDay;
 use super::people_table::PeopleTable;
+use super::staff_row::RowRules;
 use super::status_words::HeadingTopic;
 use super::table_error::{FirstFew, LineError, TableError, warning};
 use crate::mint::Order;
@@ -206,24 +206,31 @@ impl Columns {
         remarks
     }
 
-    /// Warns of the kept columns that look like a last day of access, which they do not set.
-    pub(super) fn lost_last_days(&self, table: &PeopleTable, today: Date) -> Option<String> {
+    /// Warns of the unexplained columns that look like a last day of access, which they do not set:
+    /// spans under a heading such as `until`, and future dates under an unknown heading.
+    pub(super) fn lost_last_days(
+        &self,
+        table: &PeopleTable,
+        rules: &RowRules<'_>,
+    ) -> Option<String> {
         let sample: Vec<_> = table.person_lines().take(SAMPLE_LEN).collect();
         let is_last_day = |(column, name): &&(usize, String)| match HeadingTopic::of(name) {
+            _ if rules.others.iter().all(|(other, _)| other != column) => false,
             HeadingTopic::Leaving => table.person_lines().any(|line| {
-                let cell = line.cell(Some(*column));
-                cell.contains(|c: char| c.is_ascii_digit())
-                    && LeavingDay::read_any(cell, today) != Some(LeavingDay::Unset)
+                line.cell(Some(*column)).contains(|c: char| c.is_ascii_digit())
+                    && rules.day_in(table, &line, *column).is_none()
             }),
             HeadingTopic::Status | HeadingTopic::Unknown => sample.iter().any(|line| {
-                LeavingDay::read(line.cell(Some(*column)), today) == Some(LeavingDay::Coming)
+                let day = LeavingDay::read(line.cell(Some(*column)), rules.today);
+                matches!(day, Some(LeavingDay::Coming(_) | LeavingDay::ComingUnclear))
             }),
             HeadingTopic::Absence | HeadingTopic::Entry | HeadingTopic::Other => false,
         };
         let names: Vec<_> =
             self.others.iter().filter(is_last_day).map(|(_, name)| name.clone()).collect();
         let cause = format!(
-            "{} may have last days of access, but only a column access_until sets them",
+            "{} may have last days of access, but only a column access_until or \
+             --leaving-date-column sets them",
             listed(&names)
         );
         (!names.is_empty()).then(|| warning(cause))

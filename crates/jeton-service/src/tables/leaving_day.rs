@@ -1,7 +1,7 @@
 //! Whether the date in a cell has passed. Pure.
 //!
-//! Exports write dates in any order and language. The exact day is not needed: it is enough that
-//! all readings of the cell are on the same side of today.
+//! Exports write dates in any order and language. To know whether a day has passed, it is enough
+//! that all readings of the cell are on the same side of today.
 
 use jiff::Timestamp;
 use jiff::civil::Date;
@@ -17,6 +17,9 @@ const MONTHS: [&str; 12] =
 /// The seconds from 1601, where Windows begins to count, to 1970.
 const WINDOWS_EPOCH_S: i64 = 11_644_473_600;
 
+/// Programs write a day in this year or later, such as 9999-12-31, for "never".
+const NEVER_YEAR: i16 = 2100;
+
 /// What a cell says about the last day of a person.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum LeavingDay {
@@ -25,7 +28,9 @@ pub(super) enum LeavingDay {
     /// Before today.
     Past,
     /// Today or later.
-    Coming,
+    Coming(Date),
+    /// Today or later, but the cell has several readings.
+    ComingUnclear,
     /// One reading has passed, and another has not.
     Ambiguous,
 }
@@ -62,15 +67,23 @@ impl LeavingDay {
         matches!(self, Self::Past | Self::Ambiguous)
     }
 
+    pub(super) const fn may_be_coming(self) -> bool {
+        matches!(self, Self::Coming(_) | Self::ComingUnclear | Self::Ambiguous)
+    }
+
     fn judge(readings: &[Date], today: Date) -> Option<Self> {
         let (first, last) = (*readings.iter().min()?, *readings.iter().max()?);
         // Programs write the start of their calendar for no date.
-        Some(if last.year() <= 1900 || (last.year(), last.month(), last.day()) == (1970, 1, 1) {
+        let is_start =
+            last.year() <= 1900 || (last.year(), last.month(), last.day()) == (1970, 1, 1);
+        Some(if is_start || first.year() >= NEVER_YEAR {
             Self::Unset
         } else if last < today {
             Self::Past
+        } else if first == last {
+            Self::Coming(first)
         } else if today <= first {
-            Self::Coming
+            Self::ComingUnclear
         } else {
             Self::Ambiguous
         })
@@ -127,21 +140,23 @@ fn counted_day(cell: &str) -> Option<Date> {
 
 #[cfg(test)]
 mod tests {
-    use super::LeavingDay::{self, Ambiguous, Coming, Past, Unset};
+    use super::LeavingDay::{self, Ambiguous, Coming, ComingUnclear, Past, Unset};
 
     #[test]
     fn judges_a_date_only_if_all_its_readings_agree() {
+        let today = jiff::civil::date(2026, 6, 15);
         for (expected, cells) in [
             (Some(Past), "2026-06-14|14.06.2026|6/14/2026 12:00:00 AM|01/02/2026|30-Nov-25"),
             (Some(Past), "2025-11-30T08:00:00+01:00|3 ao\u{fb}t 2025|2025\u{5e74}11\u{6708}3"),
             (Some(Past), "45991|20251130|20251130000000Z|1764460800|134089344000000000"),
-            (Some(Coming), "2026-06-15|9999-12-31|01/02/2027|July 1, 2026|1.7.26"),
+            (Some(Coming(today)), "2026-06-15|15/06/2026|6/15/2026|June 15, 2026|15.6.26|46188"),
+            (Some(ComingUnclear), "01/02/2027|3 ao\u{fb}t 2027"),
+            (Some(Unset), "9999-12-31|2100-01-01|01/02/2999"),
             (Some(Ambiguous), "01/07/2026|3 ao\u{fb}t 2026"),
             (Some(Unset), "|-|NULL|0|0000-00-00|1900-01-01|1/1/1601|Never|9223372036854775807"),
             (None, "soon|12|12/31/99|2026-13-45|10.0.0.1"),
         ] {
             for cell in cells.split('|') {
-                let today = jiff::civil::date(2026, 6, 15);
                 assert_eq!(LeavingDay::read_any(cell, today), expected, "{cell}");
             }
         }

@@ -1,8 +1,8 @@
 //! Many links at once: from the lines of a table ([`orders_csv`]), in parts, and onto a [`sheet`].
 //!
 //! A file becomes text (`spreadsheet`, `workbook`), then cells (`cell_rows`), then people
-//! (`people_table`), then orders (`columns`), a list of staff ([`staff_table`]) or a list of leavers
-//! ([`leaver_table`]).
+//! (`people_table`). Only `staff_row` decides what a row says about its person. The result is a list
+//! of orders (`columns`), of staff ([`staff_table`]) or of leavers ([`fates`]).
 
 mod account_state;
 mod appearance;
@@ -12,10 +12,10 @@ mod column_survey;
 mod columns;
 mod day_order;
 mod excerpts;
+pub mod fates;
 pub mod fuzzing;
 mod heading;
 mod leaver_question;
-pub mod leaver_table;
 mod leaving_day;
 mod name_remarks;
 pub mod orders_csv;
@@ -32,6 +32,7 @@ mod table_error;
 #[cfg(test)]
 mod tests;
 mod user_column;
+mod whole_export;
 mod workbook;
 
 use std::iter;
@@ -42,6 +43,7 @@ use jeton_core::token::{Batch, UnixSeconds};
 
 pub use self::columns::{OrderRow, Recipient};
 pub use self::heading::TableOptions;
+pub use self::name_remarks::NewNames;
 use crate::mint::{Minted, Minter};
 
 /// How many links are minted together.

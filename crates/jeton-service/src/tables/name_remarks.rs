@@ -6,15 +6,10 @@ use std::collections::BTreeMap;
 use jeton_core::token::UserName;
 
 use super::table_error::FirstFew;
-use crate::mint::order_check::OrderCheck;
-use crate::names::NameIndex;
+use crate::names::{NameIndex, ResolvedName};
 
 /// The most users whose names are compared with each other. Their index takes some megabytes.
 const COMPARED_MAX: usize = 10_000;
-
-/// The most new names that are checked for typos. Each is compared with all known users, so without
-/// a limit the time would grow with the product of both numbers.
-const SEARCHED_MAX: usize = 1_000;
 
 /// The most users whose links are counted. Their names take some megabytes.
 const COUNTED_MAX: usize = 100_000;
@@ -30,27 +25,38 @@ pub(super) struct NameRemarks {
     /// Whether there are more than [`COUNTED_MAX`] users.
     has_more: bool,
     marked: FirstFew<String>,
-    /// The names that look like the name of another known user.
-    mistyped: FirstFew<String>,
-    /// How many names are neither known nor related to a known name.
-    unrelated: usize,
+}
+
+/// The users of a run whom jeton does not know yet, or who may be another user.
+#[derive(Default)]
+pub struct NewNames {
+    /// The number of names that are no users yet.
+    pub count: usize,
+    near: FirstFew<String>,
+}
+
+impl NewNames {
+    /// Notes a name that gets a link.
+    pub fn add(&mut self, name: &ResolvedName) {
+        self.count += usize::from(!name.is_user());
+        // A name that jeton knows is doubtful only beside a user who has access.
+        let with_access = name.near_with_access().next().map(|near| &near.user);
+        if let Some(other) = if name.is_user() { with_access } else { name.suggestion() } {
+            self.near.add(|| format!("{} is not the user {other}", name.user));
+        }
+    }
+
+    /// Returns the warning about the names that are near another user's.
+    pub fn warning(&self) -> Option<String> {
+        self.near.warning("jeton knows a user with a similar name")
+    }
 }
 
 impl NameRemarks {
     /// Counts a link for `user`.
-    pub(super) fn add(&mut self, user: UserName, check: &OrderCheck) {
+    pub(super) fn add(&mut self, user: UserName) {
         if user.as_str().contains(MARKS) || user.as_str().starts_with('\'') {
             self.marked.add(|| format!("`{user}`"));
-        }
-        let may_search = || {
-            self.unrelated += 1;
-            self.unrelated <= SEARCHED_MAX
-        };
-        if let Some(names) = check.known_names()
-            && !self.links.contains_key(&user)
-            && let Some(known) = names.look_alike(user.as_str(), may_search)
-        {
-            self.mistyped.add(|| format!("{user} is not the user {known}"));
         }
         if self.links.len() < COUNTED_MAX || self.links.contains_key(&user) {
             *self.links.entry(user).or_default() += 1;
@@ -79,13 +85,9 @@ impl NameRemarks {
         let remarks = [
             repeated.remark("Users with several links"),
             alike.warning("names that look alike are different users"),
-            self.mistyped.warning("jeton knows a user with a similar name"),
             self.marked
                 .warning("these names contain quotes or separators, but each is read as one user"),
             self.has_more.then(limit),
-            (self.unrelated > SEARCHED_MAX).then(|| {
-                format!("Only the first {SEARCHED_MAX} new names were checked for typos.")
-            }),
         ];
         remarks.into_iter().flatten()
     }
@@ -94,13 +96,10 @@ impl NameRemarks {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::mint::order_check::tests::users;
-    use crate::mint::permission::Permissions;
 
     fn remarks(names: impl IntoIterator<Item: ToString>) -> Vec<String> {
-        let check = OrderCheck::from_users(users(), Permissions::Unknown);
         let mut users = NameRemarks::default();
-        names.into_iter().for_each(|name| users.add(name.to_string().parse().unwrap(), &check));
+        names.into_iter().for_each(|name| users.add(name.to_string().parse().unwrap()));
         users.remarks().collect()
     }
 
@@ -119,24 +118,7 @@ mod tests {
         assert!(with_domain[0].ends_with("different users: eve and eve@example.com"));
         assert!(remarks(["eve", "eve-phone", "joe@a.example", "joe@b.example"]).is_empty());
         assert!(remarks(["Eve", "EVE"])[0].ends_with("different users: EVE and Eve"));
-        assert!(remarks(["ALICE"])[0].ends_with("ALICE is not the user alice"));
-        assert!(remarks(["bob-phone"])[0].ends_with("bob-phone is not the user bob"));
         assert!(remarks(["alice,bob"])[0].ends_with("as one user: `alice,bob`"));
-    }
-
-    #[test]
-    fn checks_a_limited_number_of_new_names_for_typos() {
-        let after = |count, names: [&str; 2]| {
-            let first = (0..count).flat_map(|number| [format!("pc{number}"), "bob".to_owned()]);
-            remarks(first.chain(names.map(str::to_owned))).split_off(1)
-        };
-        let warning = "warning: jeton knows a user with a similar name: ";
-        let [typo, case] = ["alcie is not the user alice", "Bob is not the user bob"];
-        assert_eq!(after(SEARCHED_MAX - 1, ["alcie", "alice"]), [format!("{warning}{typo}")]);
-        assert_eq!(
-            after(SEARCHED_MAX, ["alcie", "Bob"])[1..],
-            [&format!("{warning}{case}"), "Only the first 1000 new names were checked for typos."]
-        );
     }
 
     #[test]

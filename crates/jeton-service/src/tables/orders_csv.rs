@@ -1,7 +1,7 @@
 //! `mint --csv`: one order for each person in a table.
 //!
 //! Only the column of the users is required. The options of the command line apply to empty cells.
-//! Hidden rows and people who have left get no link. If any other cell is bad, nothing is minted.
+//! Hidden rows, unclear rows and people who have left get no link. If any other cell is bad, nothing is minted.
 //! Columns that jeton does not know are kept for the result.
 //!
 //! The table is read twice, to check it and to mint, so only its text is held in memory.
@@ -23,15 +23,14 @@ use super::column_survey::TableSurvey;
 use super::columns::{Columns, OrderRow};
 use super::excerpts::excerpt;
 use super::heading::TableOptions;
-use super::name_remarks::NameRemarks;
+use super::name_remarks::{NameRemarks, NewNames};
 use super::people_table::{self, PeopleTable, Person};
 use super::skipped_rows::SkippedRows;
-use super::staff_row::{RowFate, RowRules};
+use super::staff_row::{Fate, RowFate, RowRules};
 use super::table_error::{FirstFew, LineError, TableError};
 use crate::mint::Order;
 use crate::mint::expiry::Expiry;
 use crate::mint::order_check::OrderCheck;
-use crate::texts::humanize::local_time;
 
 /// Orders that have all passed their checks.
 pub struct Orders<'a> {
@@ -49,6 +48,12 @@ pub struct Orders<'a> {
     pub email_column: String,
     /// The first second without access, for each user with a cell in the column `access_until`.
     pub last_days: BTreeMap<UserName, UnixSeconds>,
+    /// The first second without access, for each user with a future leaving date.
+    pub leaving_days: BTreeMap<UserName, UnixSeconds>,
+    /// The users who get no link because their row is unclear, each with its cells.
+    pub unclear: BTreeMap<UserName, String>,
+    /// What the service says about the users; nothing if it was not asked.
+    pub new_names: NewNames,
     /// How the table was read, and what may be a mistake in it.
     pub remarks: Vec<String>,
 }
@@ -70,6 +75,8 @@ struct TableSummary {
     names: NameRemarks,
     unclear: FirstFew<String>,
     last_days: BTreeMap<UserName, UnixSeconds>,
+    /// The end of each user's latest contract; `None` if one has no end.
+    leaving_days: BTreeMap<UserName, Option<UnixSeconds>>,
     bad_notes: FirstFew<LineError>,
     /// The columns that have cells, but no name.
     unnamed: BTreeSet<usize>,
@@ -84,10 +91,10 @@ impl Orders<'_> {
     pub fn given(given: Vec<Order>, check: &OrderCheck) -> Result<Self, Failure> {
         let mut names = NameRemarks::default();
         for order in &given {
-            if !check.is_withheld(order.user.name(), false) {
+            if !check.is_shut_out(order.user.name()) {
                 check.accept(order)?;
             }
-            names.add(order.user.name().clone(), check);
+            names.add(order.user.name().clone());
         }
         Ok(Self {
             count: given.len(),
@@ -98,6 +105,9 @@ impl Orders<'_> {
             has_email: false,
             email_column: String::new(),
             last_days: BTreeMap::new(),
+            leaving_days: BTreeMap::new(),
+            unclear: BTreeMap::new(),
+            new_names: NewNames::default(),
             remarks: names.remarks().collect(),
         })
     }
@@ -119,6 +129,17 @@ impl Orders<'_> {
                 Some((person.user.into(), MailAddress::with_name(&cell).ok()?.1))
             })
         })
+    }
+
+    /// Returns the cell of each user whose name is only a part of it, as `anna` is of `anna@example.com`.
+    pub fn full_cells(&self) -> BTreeMap<UserName, UserName> {
+        let cells = self.table.iter().flat_map(|OrderTable { people, .. }| {
+            people.people().flatten().filter_map(|(person, line)| {
+                let cell = UserName::new(line.cell(Some(people.heading.user))).ok()?;
+                (cell != *person.user.name()).then(|| (person.user.into(), cell))
+            })
+        });
+        cells.collect()
     }
 
     /// Drops the orders for `users`.
@@ -151,7 +172,7 @@ pub(super) fn parse<'a>(
 ) -> Result<Orders<'a>, TableError> {
     let mut people = PeopleTable::parse(file, options)?;
     let columns = Columns::from_heading(&people.heading, options)?;
-    let mut rules = RowRules::new(&mut people, &options.staff_columns, local_time::day(now))?;
+    let mut rules = RowRules::new(&mut people, &options.staff_columns, now)?;
     rules.others.retain(|(column, _)| !columns.is_about_links(&people.heading, *column));
     let order_for = Box::new(order_for);
     let mut table = OrderTable { people, columns, skipped: SkippedRows::default(), order_for, now };
@@ -160,15 +181,21 @@ pub(super) fn parse<'a>(
     let mut remarks = table.people.choices.clone();
     remarks.extend(table.people.user_remark(options));
     remarks.extend(table.columns.remarks(&table.people));
-    remarks.extend(table.columns.lost_last_days(&table.people, rules.today));
+    remarks.extend(table.columns.lost_last_days(&table.people, &rules));
     let mut skipped = SkippedRows::default();
     remarks.extend(table.people.check(
         |line| table.may_lack_name(line, &rules),
         |line, person| {
-            if let Some(Person { user, .. }) = &person
-                && let Err(error) = table.skip_if_due(line, user, &rules, &mut skipped)
-            {
-                return vec![error];
+            if let Some(Person { user, .. }) = &person {
+                match rules.fate(&table.people, line) {
+                    Ok(fate) => {
+                        skipped.add(line, user.name(), &fate);
+                        if !rules.leaving_dates.is_empty() {
+                            summary.add_leaving_day(user.name(), &fate);
+                        }
+                    }
+                    Err(error) => return vec![error],
+                }
             }
             if skipped.contains(line) {
                 return Vec::new();
@@ -176,16 +203,22 @@ pub(super) fn parse<'a>(
             table.check_line(line, person, check, &mut summary)
         },
     )?);
-    if let Some(question) = TableSurvey::question_of_orders(&table.people, &rules) {
+    if let Some(question) = TableSurvey::question_of_visible_rows(&table.people, &rules) {
         return Err(TableError::Question(question));
     }
+    let due = table.people.person_lines().filter(|line| !skipped.contains(line));
+    rules.refuse_future_dates(&table.people, due)?;
     remarks.extend(skipped.remarks());
     table.skipped = skipped;
 
+    let leaving_days = mem::take(&mut summary.leaving_days).into_iter();
     Ok(Orders {
         given: Vec::new(),
         count: summary.count,
         last_days: mem::take(&mut summary.last_days),
+        leaving_days: leaving_days.filter_map(|(user, until)| Some((user, until?))).collect(),
+        unclear: table.unclear_users(),
+        new_names: NewNames::default(),
         other_columns: table.columns.other_names(),
         has_email: table.columns.has_email() || summary.has_address,
         email_column: excerpt(table.people.heading.name(table.columns.address_column())),
@@ -210,27 +243,22 @@ impl OrderTable<'_> {
         })
     }
 
+    /// Returns the users with an unclear row, unless another row gives them a link.
+    fn unclear_users(&self) -> BTreeMap<UserName, String> {
+        let mut unclear = self.skipped.unclear.clone();
+        if !unclear.is_empty() {
+            for row in self.rows().flatten() {
+                unclear.remove(row.order.user.name());
+            }
+        }
+        unclear
+    }
+
     /// Returns `true` if the line would get no link even with a name.
     fn may_lack_name(&self, line: &TableLine<'_>, rules: &RowRules<'_>) -> bool {
         self.people.is_line_hidden(line)
             || self.people.accounts.disabling_column(line).is_some()
             || matches!(rules.judge(&self.people, line), Ok(RowFate::Left(_)))
-    }
-
-    /// Adds the line to `skipped` if it is hidden, or if it says that `user` has left.
-    fn skip_if_due(
-        &self,
-        line: &TableLine<'_>,
-        user: &NewUserName,
-        rules: &RowRules<'_>,
-        skipped: &mut SkippedRows,
-    ) -> Result<(), LineError> {
-        if self.people.is_line_hidden(line) {
-            skipped.add_hidden(line, user);
-        } else {
-            skipped.add_leaver(&self.people, line, user, rules.judge(&self.people, line)?);
-        }
-        Ok(())
     }
 
     /// Returns the errors of a person's line. Adds a good line to `summary`.
@@ -257,9 +285,10 @@ impl OrderTable<'_> {
             return vec![LineError::in_cell(line.number, "access_until", &reason)];
         }
 
-        let is_withheld = check.is_withheld(user.name(), options.access_until.is_some());
         let row = self.columns.row(line, options, (self.order_for)(&user));
-        if !is_withheld && let Err(error) = check.check(&row.order) {
+        if !check.is_shut_out(user.name())
+            && let Err(error) = check.check(&row.order)
+        {
             let heading = &self.people.heading;
             let column =
                 if error.is_about_user() { heading.name(heading.user) } else { "profile_type" };
@@ -274,12 +303,22 @@ impl OrderTable<'_> {
         }
         let unnamed = self.columns.unnamed.iter();
         summary.unnamed.extend(unnamed.filter(|at| !line.cell(Some(**at)).is_empty()));
-        summary.names.add(user.into(), check);
+        summary.names.add(user.into());
         Vec::new()
     }
 }
 
 impl TableSummary {
+    fn add_leaving_day(&mut self, user: &UserName, fate: &Fate) {
+        let until = match fate {
+            Fate::Staff => None,
+            Fate::Leaves { until, .. } => Some(*until),
+            Fate::Left(_) | Fate::Unclear(_) | Fate::Hidden => return,
+        };
+        let latest = self.leaving_days.entry(user.clone()).or_insert(until);
+        *latest = latest.zip(until).map(|(one, other)| one.max(other));
+    }
+
     fn add_expiry(&mut self, expiry: &Expiry) {
         let first = match expiry {
             Expiry::EndOfDay(_) => &mut self.day,

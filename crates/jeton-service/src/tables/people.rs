@@ -3,14 +3,13 @@
 //! A line that is certainly no person is passed over. A doubtful line is refused, so that the
 //! administrator decides.
 
-use jeton_core::text::mail_address;
-
 use super::account_state::{AccountColumns, DirectoryEntry};
 use super::appearance::{Appearance, CellAddress, CellOrigin};
 use super::cell_rows::{TableLine, TableLines};
 use super::column_names::{is_in, is_known, key};
 use super::excerpts::excerpt;
 use super::table_error::TableError;
+use crate::names::cleaned;
 use crate::texts::cell::without_apostrophe;
 
 /// The labels of a row of totals in Excel and LibreOffice, as [`key`] returns them.
@@ -187,11 +186,12 @@ impl<'a> Iterator for People<'a> {
 }
 
 /// Returns the name in a cell, without what keeps a spreadsheet from evaluating it: an apostrophe,
-/// or `="007"`. A pasted `Name <ADDRESS>` stands for the address.
+/// or `="007"`. A pasted `Name <ADDRESS>` stands for the address, and a `,` or `;` at the end is left
+/// over from a list.
 pub(super) fn user_name(cell: &str) -> &str {
     let formula = cell.strip_prefix("=\"").and_then(|text| text.strip_suffix('"'));
     let name = formula.filter(|text| !text.contains('"'));
-    mail_address::unwrapped(name.unwrap_or_else(|| without_apostrophe(cell)))
+    cleaned(name.unwrap_or_else(|| without_apostrophe(cell)))
 }
 
 /// Returns `true` if a cell is empty, or stands for a missing value.

@@ -187,6 +187,11 @@ impl PeopleTable {
         lines.map(|(line, _)| line)
     }
 
+    /// Returns the lines of people that are not hidden.
+    pub(super) fn visible_lines(&self) -> impl Iterator<Item = TableLine<'_>> {
+        self.person_lines().filter(|line| !self.is_line_hidden(line))
+    }
+
     /// Returns the lines of people whose user name is missing, such as Active Directory's `Guest`.
     pub(super) fn nameless_lines(&self) -> impl Iterator<Item = TableLine<'_>> {
         let lines = self.lines().flatten().filter(|(line, kind)| self.is_nameless(line, kind));
@@ -300,8 +305,10 @@ impl PeopleTable {
         let name = user_name(line.cell(Some(column)));
         let user =
             if self.drops_domain { without_domain(name) } else { name }.parse::<NewUserName>();
-        let user = user
-            .map_err(|error| LineError::in_cell(line.number, self.heading.name(column), &error))?;
+        let user = user.map_err(|error| {
+            LineError::in_cell(line.number, self.heading.name(column), &error)
+                .with_hint("correct the name, or remove the row if it is not a person")
+        })?;
 
         let mut account = self.accounts.state(line);
         let mut marks = self.accounts.marking();

@@ -1,13 +1,12 @@
 //! The rows of people whom a command leaves out. Pure.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use jeton_core::token::NewUserName;
+use jeton_core::token::UserName;
 
 use super::cell_rows::TableLine;
-use super::people_table::PeopleTable;
-use super::staff_row::{RowFate, cell_of};
+use super::staff_row::Fate;
 
 /// Every row is named, because its person would otherwise be missed without notice.
 #[derive(Default)]
@@ -15,6 +14,8 @@ pub(super) struct SkippedRows {
     lines: BTreeSet<u64>,
     hidden: Vec<String>,
     leavers: Vec<String>,
+    /// The unclear row of each user. The command fails for these, so they get no remark.
+    pub(super) unclear: BTreeMap<UserName, String>,
 }
 
 impl SkippedRows {
@@ -23,24 +24,20 @@ impl SkippedRows {
         self.hidden.push(format!("{user} (line {})", line.number));
     }
 
-    /// Skips the row if a cell says that its person has left. That includes a row that contradicts
-    /// itself, because a link can be sent later, but not taken back.
-    pub(super) fn add_leaver(
-        &mut self,
-        people: &PeopleTable,
-        line: &TableLine<'_>,
-        user: &NewUserName,
-        fate: RowFate,
-    ) {
-        let cells = match fate {
-            RowFate::Stays | RowFate::UnnamedStatus => return,
-            RowFate::Left(left) => cell_of(people, line, left).to_string(),
-            RowFate::Contradicts { left, stays } => {
-                format!("{}, but {}", cell_of(people, line, left), cell_of(people, line, stays))
+    /// Skips the row unless its person is on the staff today. That includes an unclear row, because
+    /// a link can be sent later, but not taken back.
+    pub(super) fn add(&mut self, line: &TableLine<'_>, user: &UserName, fate: &Fate) {
+        match fate {
+            Fate::Staff | Fate::Leaves { .. } => return,
+            Fate::Hidden => self.add_hidden(line, user),
+            Fate::Left(cells) => {
+                self.leavers.push(format!("{user} (line {}: {cells})", line.number));
             }
-        };
+            Fate::Unclear(cells) => {
+                self.unclear.insert(user.clone(), format!("line {}: {cells}", line.number));
+            }
+        }
         self.lines.insert(line.number);
-        self.leavers.push(format!("{user} (line {}: {cells})", line.number));
     }
 
     pub(super) fn contains(&self, line: &TableLine<'_>) -> bool {

@@ -1,47 +1,89 @@
-//! Decides from one row of a staff list whether its person has left. Pure.
+//! Decides from one row of a table whether its person has left, for every command. Pure.
 //!
 //! A block revokes devices permanently. So a row decides nothing if one cell says that the person has
 //! left and another says that the person stays or is only away.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jeton_core::text::plain_text::one_line;
+use jeton_core::token::{UnixSeconds, UserName};
 use jiff::civil::Date;
 
 use super::account_state::answer;
 use super::appearance::CellAddress;
 use super::cell_rows::TableLine;
-use super::column_names::{is_about_person, is_own_expiry, key};
+use super::column_names::{EMAIL, is_about_person, is_in, is_own_expiry, key};
 use super::excerpts::excerpt;
 use super::heading::StaffColumns;
 use super::leaving_day::LeavingDay;
-use super::people::is_blank;
+use super::people::{is_blank, user_name};
 use super::people_table::PeopleTable;
 use super::status_words::{HeadingTopic, sounds_like_absence, sounds_like_leaver};
 use super::table_error::{LineError, TableError};
 use crate::api::staff::StaffCell;
+use crate::mint::access_end::AccessEnd;
 use crate::names::plain_letters;
+use crate::texts::humanize::local_time;
 
-/// What a row says about its person. Each number is the column that says so.
+/// What a row says about its person. Each text names the cells that say so.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Fate {
+    /// The person is on the staff, or the table does not say.
+    Staff,
+    Left(String),
+    /// `until` is the first second without access.
+    Leaves {
+        until: UnixSeconds,
+        cause: String,
+    },
+    /// The row contradicts itself, or its future date has several readings.
+    Unclear(String),
+    /// The row was hidden by hand or by a filter.
+    Hidden,
+}
+
+impl Fate {
+    /// Returns a key that orders the fates of a leaver by how much access they leave.
+    pub(crate) const fn leniency(&self) -> (bool, Option<UnixSeconds>) {
+        match self {
+            Self::Staff | Self::Hidden | Self::Left(_) => (false, None),
+            Self::Leaves { until, .. } => (false, Some(*until)),
+            Self::Unclear(_) => (true, None),
+        }
+    }
+}
+
+/// What the cells of a row say. Each number is the column that says so.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum RowFate {
     Stays,
     /// The status column has a value that the administrator has not named.
     UnnamedStatus,
     Left(usize),
+    Leaves(usize, Date),
+    /// The leaving date is still to come, but has several readings.
+    LeavesOnUnclearDay(usize),
     Contradicts {
         left: usize,
         stays: usize,
     },
 }
 
+impl RowFate {
+    /// Returns `true` if the person is on the staff today.
+    pub(super) const fn is_staff(self) -> bool {
+        matches!(self, Self::Stays | Self::Leaves(..) | Self::LeavesOnUnclearDay(_))
+    }
+}
+
 /// The columns of one table that can decide about a row.
 pub(super) struct RowRules<'a> {
     given: &'a StaffColumns,
+    now: UnixSeconds,
     pub(super) today: Date,
     pub(super) status: Option<usize>,
     pub(super) leaving_dates: BTreeSet<usize>,
-    pub(super) ignored: BTreeSet<usize>,
+    pub(super) address_columns: Vec<usize>,
     /// The columns that no option names and that do not identify the person.
     pub(super) others: Vec<(usize, HeadingTopic)>,
 }
@@ -51,7 +93,7 @@ impl<'a> RowRules<'a> {
     pub(super) fn new(
         people: &mut PeopleTable,
         given: &'a StaffColumns,
-        today: Date,
+        now: UnixSeconds,
     ) -> Result<Self, TableError> {
         if let Some(value) = given.active.iter().find(|value| is_among(&given.leaving, value)) {
             return Err(TableError::ActiveAndLeaving(value.clone()));
@@ -73,13 +115,98 @@ impl<'a> RowRules<'a> {
                 others.push((column, HeadingTopic::of(name)));
             }
         }
+        let address_columns = (0..heading.width())
+            .filter(|at| is_in(EMAIL, &key(heading.name(*at))) && !ignored.contains(at))
+            .collect();
         people.accounts.forget_marks(is_given);
-        Ok(Self { given, today, status, leaving_dates, ignored, others })
+        let today = local_time::day(now);
+        Ok(Self { given, now, today, status, leaving_dates, address_columns, others })
     }
 
     /// Returns `true` if the administrator has named a column that says who has left.
     pub(super) fn is_answered(&self) -> bool {
         self.status.is_some() || !self.leaving_dates.is_empty()
+    }
+
+    /// Returns whether the administrator has named a value of the status column as leaving or as
+    /// active; `None` for neither.
+    pub(super) fn named_as_leaving(&self, cell: &str) -> Option<bool> {
+        let is_leaving = is_among(&self.given.leaving, cell);
+        (is_leaving || is_among(&self.given.active, cell)).then_some(is_leaving)
+    }
+
+    /// Returns the result of [`Self::judge`] in words, unless the row is hidden.
+    pub(super) fn fate(
+        &self,
+        people: &PeopleTable,
+        line: &TableLine<'_>,
+    ) -> Result<Fate, LineError> {
+        if people.is_line_hidden(line) {
+            return Ok(Fate::Hidden);
+        }
+        let cell = |column| cell_of(people, line, column);
+        Ok(match self.judge(people, line)? {
+            // The survey of the table asks about an unnamed status.
+            RowFate::Stays | RowFate::UnnamedStatus => Fate::Staff,
+            RowFate::Left(column) => Fate::Left(cell(column).to_string()),
+            RowFate::Leaves(column, day) => {
+                let until = AccessEnd::after_day(day, self.now).map_err(|error| {
+                    LineError::in_cell(line.number, &people.heading.label(column), &error)
+                })?;
+                Fate::Leaves { until, cause: cell(column).to_string() }
+            }
+            RowFate::LeavesOnUnclearDay(column) => Fate::Unclear(format!(
+                "{}, whose day and month are unclear; write it like 2026-12-01",
+                cell(column)
+            )),
+            RowFate::Contradicts { left, stays } => {
+                Fate::Unclear(format!("{}, but {}", cell(left), cell(stays)))
+            }
+        })
+    }
+
+    /// Returns the email addresses in `line`, except for the name of its `user`.
+    pub(super) fn addresses(
+        &self,
+        people: &PeopleTable,
+        line: &TableLine<'_>,
+        user: &UserName,
+    ) -> Vec<UserName> {
+        let login = user_name(line.cell(Some(people.heading.user)));
+        let cells = self.address_columns.iter().map(|column| line.cell(Some(*column)));
+        // A cell may have several addresses, or other words.
+        let words = cells.chain([login]).flat_map(|cell| cell.split([' ', '\n', ',', ';']));
+        let addresses = words.filter(|word| word.contains('@')).map(user_name);
+        let addresses = addresses.filter(|address| *address != user.as_str());
+        let addresses: BTreeSet<_> =
+            addresses.filter_map(|cell| UserName::new(cell).ok()).collect();
+        Vec::from_iter(addresses)
+    }
+
+    /// Rejects a table in which one of `lines` has a future date under a heading such as `End date`,
+    /// unless an option says what that column means.
+    pub(super) fn refuse_future_dates<'l>(
+        &self,
+        people: &PeopleTable,
+        lines: impl Iterator<Item = TableLine<'l>>,
+    ) -> Result<(), TableError> {
+        // This spares a plain list another reading.
+        if self.headed_as_leaving().next().is_none() {
+            return Ok(());
+        }
+        let mut examples = BTreeMap::new();
+        for line in lines {
+            for column in self.headed_as_leaving() {
+                if self.day_in(people, &line, column).is_some_and(LeavingDay::may_be_coming) {
+                    examples.entry(column).or_insert_with(|| excerpt(line.cell(Some(column))));
+                }
+            }
+        }
+        let columns = examples.keys().map(|column| people.heading.label(*column)).collect();
+        match examples.into_values().next() {
+            Some(example) => Err(TableError::FutureDates { columns, example }),
+            None => Ok(()),
+        }
     }
 
     /// Decides about the person in `line`. Rejects a cell that is needed but cannot be read.
@@ -117,8 +244,24 @@ impl<'a> RowRules<'a> {
         }
         Ok(match active.and_then(|stays| Some((self.unnamed_passed_date(people, line)?, stays))) {
             Some((left, stays)) => RowFate::Contradicts { left, stays },
-            None => RowFate::Stays,
+            None => self.coming_date(people, line),
         })
+    }
+
+    /// Returns the fate of someone who has not left: the earliest date in a named column counts.
+    fn coming_date(&self, people: &PeopleTable, line: &TableLine<'_>) -> RowFate {
+        let mut coming = Vec::new();
+        for &column in &self.leaving_dates {
+            match self.day_in(people, line, column) {
+                Some(LeavingDay::Coming(day)) => coming.push((day, column)),
+                Some(LeavingDay::ComingUnclear) => return RowFate::LeavesOnUnclearDay(column),
+                Some(LeavingDay::Unset | LeavingDay::Past | LeavingDay::Ambiguous) | None => {}
+            }
+        }
+        coming
+            .into_iter()
+            .min()
+            .map_or(RowFate::Stays, |(day, column)| RowFate::Leaves(column, day))
     }
 
     /// Returns a named column of leaving dates whose date has passed.
@@ -131,7 +274,7 @@ impl<'a> RowRules<'a> {
         for &column in &self.leaving_dates {
             match self.day_in(people, line, column) {
                 Some(LeavingDay::Past) => return Ok(Some(column)),
-                Some(LeavingDay::Unset | LeavingDay::Coming) => {}
+                Some(LeavingDay::Unset | LeavingDay::Coming(_) | LeavingDay::ComingUnclear) => {}
                 Some(LeavingDay::Ambiguous) | None => unreadable = unreadable.or(Some(column)),
             }
         }
@@ -144,13 +287,23 @@ impl<'a> RowRules<'a> {
 
     /// Returns a column that is headed like a leaving date, and whose date may have passed.
     fn unnamed_passed_date(&self, people: &PeopleTable, line: &TableLine<'_>) -> Option<usize> {
-        let headed = self.others.iter().filter(|(_, topic)| *topic == HeadingTopic::Leaving);
-        headed.map(|(column, _)| *column).find(|column| {
+        self.headed_as_leaving().find(|column| {
             self.day_in(people, line, *column).is_some_and(LeavingDay::may_have_passed)
         })
     }
 
-    fn day_in(&self, people: &PeopleTable, line: &TableLine<'_>, at: usize) -> Option<LeavingDay> {
+    /// Returns the columns that no option names, and whose heading has a word for leaving.
+    fn headed_as_leaving(&self) -> impl Iterator<Item = usize> {
+        let headed = self.others.iter().filter(|(_, topic)| *topic == HeadingTopic::Leaving);
+        headed.map(|(column, _)| *column)
+    }
+
+    pub(super) fn day_in(
+        &self,
+        people: &PeopleTable,
+        line: &TableLine<'_>,
+        at: usize,
+    ) -> Option<LeavingDay> {
         LeavingDay::read_any(&people.dated(at, line.cell(Some(at))), self.today)
     }
 
@@ -160,7 +313,7 @@ impl<'a> RowRules<'a> {
             HeadingTopic::Other => false,
             HeadingTopic::Absence => {
                 answer(cell).unwrap_or_else(|| match LeavingDay::read_any(cell, self.today) {
-                    Some(day) => matches!(day, LeavingDay::Coming | LeavingDay::Ambiguous),
+                    Some(day) => day.may_be_coming(),
                     None => cell.contains(char::is_alphabetic) && !sounds_like_leaver(cell),
                 })
             }

@@ -11,10 +11,8 @@ use jeton_core::failure::Failure;
 use jeton_core::os::input;
 use jeton_core::text::plain_text::{error_chain, one_line};
 use jeton_core::token::{UnixSeconds, UserName};
-use jiff::civil::Date;
 
 use super::cell_rows::TableLine;
-use super::column_names::{EMAIL, is_in, key};
 use super::column_survey::TableSurvey;
 use super::excerpts::listed;
 pub use super::heading::StaffColumns;
@@ -26,7 +24,6 @@ use super::staff_row::{RowFate, RowRules, cell_of};
 use super::table_error::{FirstFew, LEN_MAX, LineError, TableError};
 use crate::api::staff::{LIST_LEN_MAX, LeavingRow, STAFF_MAX, StaffTable};
 use crate::names::without_domain;
-use crate::texts::humanize::local_time;
 
 /// The bytes of a request that are not names: its keys, and the patterns of users to keep.
 const RESERVED_LEN: usize = 32 << 10;
@@ -55,9 +52,8 @@ pub(super) fn parse(
     now: UnixSeconds,
 ) -> Result<StaffTable, TableError> {
     let bytes = input::start(file, LEN_MAX)?;
-    let today = local_time::day(now);
-    read_accounts(&bytes, options, today).map_err(|error| {
-        match next_question(&error, &bytes, options, today) {
+    read_accounts(&bytes, options, now).map_err(|error| {
+        match next_question(&error, &bytes, options, now) {
             Some(question) => TableError::WithQuestion(Box::new(error), question),
             None => error,
         }
@@ -67,10 +63,10 @@ pub(super) fn parse(
 fn read_accounts(
     bytes: &[u8],
     options: &TableOptions<'_>,
-    today: Date,
+    now: UnixSeconds,
 ) -> Result<StaffTable, TableError> {
     let mut people = PeopleTable::parse(bytes, options)?;
-    let rules = RowRules::new(&mut people, &options.staff_columns, today)?;
+    let rules = RowRules::new(&mut people, &options.staff_columns, now)?;
     if !options.drops_domain
         && let Some(line) = people.person_lines().find(|line| has_windows_domain(&people, line))
     {
@@ -107,7 +103,7 @@ fn next_question(
     error: &TableError,
     bytes: &[u8],
     options: &TableOptions<'_>,
-    today: Date,
+    now: UnixSeconds,
 ) -> Option<LeaverQuestion> {
     let mut options = options.clone();
     if !matches!(error, TableError::WindowsDomain { .. }) {
@@ -115,7 +111,7 @@ fn next_question(
         options.user_column = Some(stand_in.clone());
     }
     let mut people = PeopleTable::parse(bytes, &options).ok()?;
-    let rules = RowRules::new(&mut people, &options.staff_columns, today).ok()?;
+    let rules = RowRules::new(&mut people, &options.staff_columns, now).ok()?;
     TableSurvey::new(&people, &rules).question
 }
 
@@ -162,7 +158,6 @@ fn check_size(table: &StaffTable) -> Result<(), TableError> {
 struct StaffReader<'a> {
     people: &'a PeopleTable,
     rules: &'a RowRules<'a>,
-    address_columns: Vec<usize>,
     /// The domains that were dropped from names.
     domains: BTreeSet<String>,
     /// The columns that take part in a contradiction.
@@ -172,14 +167,9 @@ struct StaffReader<'a> {
 
 impl<'a> StaffReader<'a> {
     fn new(people: &'a PeopleTable, rules: &'a RowRules<'a>) -> Self {
-        let heading = &people.heading;
-        let has_addresses = |column: &usize| {
-            is_in(EMAIL, &key(heading.name(*column))) && !rules.ignored.contains(column)
-        };
         Self {
             people,
             rules,
-            address_columns: (0..heading.width()).filter(has_addresses).collect(),
             domains: BTreeSet::new(),
             contradicting: BTreeSet::new(),
             table: StaffTable::default(),
@@ -196,7 +186,11 @@ impl<'a> StaffReader<'a> {
         }
 
         match fate {
-            RowFate::Stays | RowFate::UnnamedStatus => self.table.staff.push(user.clone()),
+            // The person stays today, however a future date is read.
+            RowFate::Stays
+            | RowFate::UnnamedStatus
+            | RowFate::Leaves(..)
+            | RowFate::LeavesOnUnclearDay(_) => self.table.staff.push(user.clone()),
             RowFate::Contradicts { left, stays } => {
                 self.contradicting.extend([left, stays]);
                 self.add_leaving_row(line, user.clone(), left, Some(stays));
@@ -206,14 +200,8 @@ impl<'a> StaffReader<'a> {
                 return Ok(());
             }
         }
-        let cells = self.address_columns.iter().map(|column| line.cell(Some(*column)));
-        // A cell may have several addresses, or other words. Each address spares its user.
-        let words = cells.chain([login]).flat_map(|cell| cell.split([' ', '\n', ',', ';']));
-        let addresses = words.filter(|word| word.contains('@')).map(user_name);
-        let addresses = addresses.filter(|address| *address != user.as_str());
-        let addresses: BTreeSet<_> =
-            addresses.filter_map(|cell| UserName::new(cell).ok()).collect();
-        self.table.addresses.extend(addresses);
+        // Each address spares its user.
+        self.table.addresses.extend(self.rules.addresses(self.people, line, &user));
         Ok(())
     }
 
@@ -256,7 +244,7 @@ impl<'a> StaffReader<'a> {
             remarks.extend(self.people.user_remark(options));
         }
 
-        let addresses = self.address_columns.iter().copied().filter(|at| *at != heading.user);
+        let addresses = self.rules.address_columns.iter().copied().filter(|at| *at != heading.user);
         let has_no_status = status.is_empty() && !self.rules.is_answered();
         let mut roles = vec![
             ("the user", vec![heading.user]),

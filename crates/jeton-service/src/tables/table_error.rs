@@ -4,6 +4,7 @@ use std::{fmt, io};
 
 use jeton_core::problem::Problem;
 use jeton_core::text::encoding::EncodingError;
+use jeton_core::text::shell;
 use thiserror::Error;
 
 use super::appearance::CellAddress;
@@ -152,6 +153,14 @@ pub(super) enum TableError {
     /// An error that an option removes, and the question that would come after it.
     #[error("{0}. jeton also {1}")]
     WithQuestion(Box<Self>, LeaverQuestion),
+    #[error(
+        "cannot tell whether the future dates under {}, such as `{example}`, are last days of access",
+        listed(columns)
+    )]
+    FutureDates { columns: Vec<String>, example: String },
+    /// Each example is a cell of `column`.
+    #[error("the table seems to list current staff as well as leavers: {staff}, but {leaver}")]
+    WholeExport { column: String, staff: String, leaver: String },
     #[error("the value `{}` is given both as active and as leaving", excerpt(.0))]
     ActiveAndLeaving(String),
     #[error("line {line} has the name `{}`, with a domain", excerpt(name))]
@@ -197,6 +206,24 @@ pub(super) struct LineError {
 pub(super) struct FirstFew<T> {
     named: Vec<T>,
     more: usize,
+}
+
+fn future_dates_hint(columns: &[String]) -> String {
+    let [naming, ignoring] = ["--leaving-date-column", "--ignore-column"].map(|name| {
+        Vec::from_iter(columns.iter().map(|column| shell::option(name, column))).join(" ")
+    });
+    format!(
+        "add `{naming}` to end each user's access after that day, or `{ignoring}` if the dates mean \
+         something else"
+    )
+}
+
+fn whole_export_hint(column: &str) -> String {
+    format!(
+        "`jeton user sync FILE` blocks only the leavers of such a list. If everyone in the table has \
+         left, add `{}`",
+        shell::option("--ignore-column", column)
+    )
 }
 
 impl TableError {
@@ -253,6 +280,8 @@ impl TableError {
             Self::WithQuestion(error, question) => {
                 return format!("{}. Also {}", error.hint(), question.hint());
             }
+            Self::FutureDates { columns, .. } => return future_dates_hint(columns),
+            Self::WholeExport { column, .. } => return whole_export_hint(column),
             Self::ActiveAndLeaving(_) => "give each value either to --active or to --leaving",
             Self::WindowsDomain { .. } => "if the VPN's users have no domain, add --drop-domain",
             Self::OfOwners(_) => {

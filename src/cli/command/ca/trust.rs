@@ -12,12 +12,13 @@ use crate::cli::server_choice::ServerChoice;
 use crate::cli::terminal::question::StandardStreams;
 use crate::dialog::{Dialog, DialogOptions};
 use crate::server_edit::ca_trust::TrustPlan;
+use crate::server_edit::ca_trust_check::TrustScope;
 use crate::setup_run;
 
 const EXAMPLES: &str = "\
 Examples:
   jeton ca new && jeton ca trust         # a new root CA
-  jeton ca trust pki/ca.crt              # after you have renewed your root CA
+  jeton ca trust pki/ca.crt              # a second root CA, or a renewed one
   jeton ca trust /root/vpn-root/ca.crt --openvpn /etc/openvpn/server/server.conf";
 
 /// Make the VPN servers trust jeton's CA, and new profiles trust the servers
@@ -25,6 +26,9 @@ Examples:
 /// This adds jeton's CA to the `ca` file of each server, and the server's CA to jeton's ca.crt. A
 /// renewed certificate replaces the one with the same name and key. Each changed file is first
 /// saved with the ending .before-jeton.
+///
+/// This refuses a certificate that would lock out clients, or let revoked ones in. If the CA's PKI has
+/// revoked certificates, its CRL is installed along with it.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct TrustArgs {
@@ -56,14 +60,17 @@ impl TrustArgs {
     pub(crate) fn run(&self, global: &Global, dialog: &Dialog<'_>) -> Result<(), Failure> {
         let servers = self.servers.read(global)?;
         let own = self.dir.find(global)?;
-        let now = SystemClock.now();
+        // With --openvpn, there need not be a jeton.toml.
+        let pkis = global.loaded().map(|config| config.pki_places().dirs).unwrap_or_default();
+        let own_file = Some(own.certificate.as_path());
+        let scope = TrustScope { servers: &servers, pkis, own: own_file, now: SystemClock.now() };
         let plan = match &self.file {
-            None => TrustPlan::for_own_ca(&own, &servers, now)?,
+            None => TrustPlan::for_own_ca(&own, &scope)?,
             Some(file) => {
                 // The ca.crt in the current directory could be anyone's.
                 let is_known = self.dir.is_given() || own.config.is_some();
-                let own = Some(own.certificate.as_path()).filter(|own| is_known && own.exists());
-                TrustPlan::for_root(file, own, &servers, now)?
+                let own = own_file.filter(|own| is_known && own.exists());
+                TrustPlan::for_root(file, TrustScope { own, ..scope })?
             }
         };
         setup_run::trust(&plan, &servers, self.restart_openvpn, dialog)

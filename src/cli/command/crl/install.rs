@@ -25,7 +25,8 @@ Examples:
 /// other CAs stay. Neither a restart nor a running jeton is needed.
 ///
 /// This refuses a CRL that is expired, dated in the future, from another CA, or not later than the
-/// one in effect, and a CRL that would undo a revocation.
+/// one in effect, and a CRL that would undo a revocation or lock out certificates that it does not
+/// revoke.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct InstallCrlArgs {
@@ -54,13 +55,19 @@ pub(super) fn run(args: &InstallCrlArgs, global: &Global) -> Result<(), Failure>
     };
     let mut installed = installation.run()?;
 
+    let expiry = wording::crl_expiry(installed.expires_at, installation.now);
     if !installed.changed.is_empty() {
-        output::show(&format!("Installed the CRL in {}.\n", wording::paths(&installed.changed)))?;
+        let places = wording::paths(&installed.changed);
+        output::show(&format!("Installed the CRL in {places}.{expiry}\n"))?;
     } else if !installed.unchanged.is_empty() {
-        output::show(&format!(
-            "The CRL is already in {}.\n",
-            wording::paths(&installed.unchanged)
-        ))?;
+        let places = wording::paths(&installed.unchanged);
+        output::show(&format!("The CRL is already in {places}.{expiry}\n"))?;
+    }
+    if let Some(at) = installed.shortened_from {
+        output::remark(&format!(
+            "The replaced CRL was valid until {at}. An expired CRL locks out every client of its CA; \
+             `./easyrsa --days=3650 gen-crl` makes one for ten years."
+        ));
     }
     for server in &installed.awaiting_restart {
         let server = server.display();

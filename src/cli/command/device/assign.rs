@@ -1,5 +1,6 @@
 //! `jeton device assign`: gives the certificates from before jeton their owners.
 
+use std::collections::HashSet;
 use std::path::PathBuf;
 
 use clap::ArgGroup;
@@ -11,16 +12,18 @@ use jeton_service::api::owners::{
 };
 use jeton_service::api::people::DeviceInfo;
 use jeton_service::api::verdict::VerdictQuery;
-use jeton_service::enforce::pki::PkiTarget;
+use jeton_service::enforce::pki::{PkiTarget, TypedCertificates};
 use jeton_service::node::config::Config;
 use jeton_service::tables::owner_table;
 use serde_json::json;
 
+use super::assign_consent::OwnerConsent;
 use super::list::{ALL_ASSIGNED, with_own_names};
 use crate::cli::confirmation::WaitArgs;
 use crate::cli::pasted;
 use crate::cli::shutout::{RecordedChanges, Shutout};
 use crate::cli::terminal::format::ChangeFormat;
+use crate::cli::terminal::question::StandardStreams;
 use crate::cli::terminal::{output, question};
 use crate::client::AdminClient;
 use crate::client::query::DeviceFilter;
@@ -31,7 +34,7 @@ Examples:
   jeton device assign client1 --user anna
   jeton device assign --as-named             # each goes to the user of its own name
   jeton device list --unassigned --format csv > owners.csv
-  jeton device assign --csv owners.csv       # after you have edited its `user` column
+  jeton device assign --csv owners.csv       # after you have filled in its `user` column
 
 Exit codes: 0 the owners are recorded; 1 nothing was changed, or a user whose certificate had
 to be revoked can still connect.";
@@ -45,7 +48,9 @@ const OTHER_FORMS: &str = "`jeton device list --unassigned` lists the certificat
 /// An assigned certificate is a device of its owner, so a block or a last day revokes it. While any
 /// works without an owner, jeton cannot say that a blocked user is out.
 ///
-/// Assigning a certificate to a user who is blocked or past their last day revokes it for good.
+/// jeton asks first, and a script needs --yes, if an assignment revokes a certificate because its
+/// owner is blocked or past the last day, frees it from a block or a last day, or makes a new user
+/// whose name is near another's, or if a table takes a certificate from its owner.
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES, group = ArgGroup::new("form").args(["device", "csv", "as_named"]))]
 pub(super) struct AssignArgs {
@@ -58,7 +63,8 @@ pub(super) struct AssignArgs {
     #[arg(long, requires = "device")]
     user: Option<UserName>,
 
-    /// Read the owners from a table with the columns `name` and `user`; - for stdin
+    /// Read the owners from a table with the columns `name` and `user`; - for stdin. A row without a
+    /// user assigns nothing
     #[arg(long, value_name = "FILE")]
     csv: Option<PathBuf>,
 
@@ -102,10 +108,13 @@ pub(super) fn run(args: &AssignArgs, node: &AdminClient, config: &Config) -> Res
         return show_nothing(args.format, "No certificate was assigned.");
     }
 
+    // In the other forms, the service has named the certificates.
+    let is_typed = args.user.is_some() || args.csv.is_some();
+    let typed = assignments.iter().filter(|_| is_typed).map(|one| one.device.as_str());
+    let typed = TypedCertificates::new(typed);
     let mut new = NewOwners { assignments, dry_run: true };
-    let plan = node.assign_devices(&new)?;
-    plan.warnings.iter().for_each(output::warn);
-    let targets = agree_to_revocations(&plan.devices, args.yes)?;
+    let consent = OwnerConsent { console: &StandardStreams, yes: args.yes, typed };
+    let targets = consent.obtain(&mut new, |new| Ok(node.assign_devices(new)?))?;
     new.dry_run = false;
     assign(&new, targets, args, node, config)
 }
@@ -129,6 +138,14 @@ fn as_named(devices: Vec<DeviceInfo>, yes: bool) -> Result<Vec<NewOwner>, Failur
         devices.into_iter().partition(|device| device.not_as_named.is_none());
     if !clear.is_empty() {
         output::remark(with_own_names(&clear).to_text().trim_end());
+    }
+    let not_invited = clear.iter().filter(|device| device.not_invited).count();
+    if not_invited > 0 {
+        output::remark(&format!(
+            "This makes {}. A name that is not invited may be a second name of someone who is. If so, \
+             run `jeton device assign DEVICE --user NAME` for it.",
+            counted(not_invited, "new user")
+        ));
     }
     for device in &left_out {
         if let Some(why) = device.not_as_named {
@@ -154,7 +171,7 @@ fn ask_for_owners(devices: &[DeviceInfo]) -> Result<Vec<NewOwner>, Failure> {
     let mut owners = Vec::new();
     for device in devices {
         loop {
-            let answer = question::ask(&format!("Owner of {}:", described(device)))?;
+            let answer = question::ask(&owner_question(device))?;
             match answer.parse() {
                 _ if answer.is_empty() => {}
                 Ok(user) => owners.push(owner_of(device, user)),
@@ -178,40 +195,33 @@ fn described(device: &DeviceInfo) -> String {
     }
 }
 
-/// Shows the certificates that the `plan` revokes, and returns them. On a terminal, it asks first.
-/// A script needs no `--yes`, because the block or the last day has asked for these revocations.
-fn agree_to_revocations(plan: &[AssignedDevice], yes: bool) -> Result<Vec<PkiTarget>, Failure> {
-    let mut targets = Vec::new();
-    for AssignedDevice { device, .. } in plan.iter().filter(|one| one.revokes) {
-        let (Some(key), Some(name)) = (device.certificate_id, &device.common_name) else {
-            continue;
-        };
-        output::remark(&format!(
-            "{} is blocked or past the last day, so this revokes the certificate \"{name}\" ({}).",
-            device.user, key.serial
-        ));
-        let name = key.serial.listed_name(name);
-        targets.push(PkiTarget { serial: key.serial, name, key: Some(key), is_named: true });
-    }
-    let question = format!("Revoke {} for good?", counted(targets.len(), "certificate"));
-    if targets.is_empty() || yes || !question::is_possible() || question::confirm(&question)? {
-        return Ok(targets);
-    }
-    Err(Failure::say(
-        "nothing was changed",
-        "if that user has access again, run `jeton user unblock NAME`",
-    ))
+/// Returns the question for the owner of `device`, with the dates that help to recognize it.
+fn owner_question(device: &DeviceInfo) -> String {
+    let date = match device.valid_from {
+        Some(at) => format!("issued {at}"),
+        None => format!("expires {}", device.expires_at),
+    };
+    let connection = match device.last_seen {
+        _ if device.connected => "connected now".to_owned(),
+        Some(at) => format!("last connected {at}"),
+        None => "no known connection".to_owned(),
+    };
+    format!("Owner of {} [{date}, {connection}]:", described(device))
 }
 
 fn assign(
     new: &NewOwners,
-    targets: Vec<PkiTarget>,
+    mut targets: Vec<PkiTarget>,
     args: &AssignArgs,
     node: &AdminClient,
     config: &Config,
 ) -> Result<(), Failure> {
     let shutout = Shutout::begin(node, config, args.wait);
     let done = node.assign_devices(new)?;
+    // An owner may have been unblocked while the question was open.
+    let revoked = done.devices.iter().filter(|one| one.revokes);
+    let revoked: HashSet<_> = revoked.map(|one| one.device.certificate_id).collect();
+    targets.retain(|target| revoked.contains(&target.key));
     let result = shutout.finish(RecordedChanges {
         query: VerdictQuery { users: done.recheck.clone(), ..VerdictQuery::default() },
         targets,
@@ -219,8 +229,12 @@ fn assign(
     })?;
 
     let verdicts = result.to_json(done.recheck.iter().map(|user| json!({ "user": user })));
-    let json =
-        json!({ "devices": done.devices, "unassigned": done.unassigned, "verdicts": verdicts });
+    let json = json!({
+        "devices": done.devices,
+        "unassigned": done.unassigned,
+        "revoked_links": done.revoked_links,
+        "verdicts": verdicts,
+    });
     output::show_change(
         args.format,
         format!("{}\n{}", summary(&done), result.text()).trim_end(),
@@ -231,14 +245,19 @@ fn assign(
 }
 
 fn summary(done: &AssignedDevices) -> String {
-    let assigned = match done.devices.as_slice() {
+    let mut parts = vec![match done.devices.as_slice() {
         [AssignedDevice { device, .. }] => {
-            format!("{} now belongs to {}", device.name, device.user)
+            let name = device.common_name.as_ref().unwrap_or(&device.name);
+            format!("{name} now belongs to {}, as {}", device.user, device.name)
         }
         several => format!("assigned {}", counted(several.len(), "certificate")),
-    };
-    match done.unassigned {
-        0 => assigned,
-        left => format!("{assigned}; {} yet", unassigned_notice(left)),
+    }];
+    if !done.revoked_links.is_empty() {
+        let links = counted(done.revoked_links.len(), "renewal link");
+        parts.push(format!("revoked {links} that went to a former owner"));
     }
+    if done.unassigned > 0 {
+        parts.push(format!("{} yet", unassigned_notice(done.unassigned)));
+    }
+    parts.join("; ")
 }

@@ -55,6 +55,7 @@ pub(super) struct DeviceListArgs {
 
 pub(super) fn run(args: DeviceListArgs, node: &AdminClient) -> Result<(), Failure> {
     let DeviceListArgs { user, all, due, unassigned, format } = args;
+    let user = node.typed_filter(user.as_ref())?;
     let list = node.devices(&DeviceFilter { user, all, due, unassigned })?;
     match format {
         ListFormat::Text if unassigned && list.devices.is_empty() => output::remark(ALL_ASSIGNED),
@@ -148,18 +149,19 @@ pub(super) fn with_own_names(devices: &[DeviceInfo]) -> Table {
             ("last seen", |device| {
                 last_seen_text(device.connected, device.last_seen, device.never_seen).into()
             }),
+            ("remark", |device| json!(device.not_invited.then_some("not invited"))),
         ],
     )
 }
 
-/// Returns the table that `jeton device assign --csv` reads. It suggests a user only where `--as-named`
-/// would, because a row that nobody edits is assigned too.
+/// Returns the table that `jeton device assign --csv` reads. It suggests no user, so that a row
+/// that nobody has edited assigns nothing.
 fn for_assigning(devices: &[DeviceInfo]) -> Table {
     Table::from_items(
         devices,
         &[
             ("name", |device| json!(device.name)),
-            ("user", |device| json!(device.not_as_named.is_none().then_some(&device.user))),
+            ("user", |_| Value::Null),
             ("common_name", |device| json!(device.common_name)),
             ("file", |device| json!(device.file_name)),
             ("state", |device| json!(device.state)),

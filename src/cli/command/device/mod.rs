@@ -1,6 +1,7 @@
 //! `jeton device`: the certificates with which users connect.
 
 mod assign;
+mod assign_consent;
 mod choice;
 mod label;
 pub(super) mod list;

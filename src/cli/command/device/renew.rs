@@ -27,13 +27,12 @@ use serde_json::json;
 
 use super::remind;
 use super::renew_report::{self, Repeat};
-use crate::cli::command::mint::{mailing, show};
 use crate::cli::global::Global;
 use crate::cli::key_choice::KeyChoice;
-use crate::cli::minting;
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
+use crate::cli::{link_formats, mail_run, minting};
 use crate::client::AdminClient;
 use crate::client::recording::Recorder;
 use crate::client::renewal_tally::{Reached, RenewalTally};
@@ -221,7 +220,9 @@ impl RenewArgs {
 
     /// Returns the devices that get a link or a reminder, and reports the others. The tally has both.
     fn plan(&self, node: &AdminClient) -> Result<(RenewalPlan, RenewalTally), Failure> {
-        let mut plan = node.renewals(&self.selection.query())?;
+        let query = self.selection.query();
+        let user = node.typed_filter(query.user.as_ref())?;
+        let mut plan = node.renewals(&RenewalQuery { user, ..query })?;
         for renewal in plan.devices.iter_mut().chain(&mut plan.reminders) {
             if !self.mail {
                 renewal.skipped.take_if(|obstacle| *obstacle == RenewalObstacle::Reminded);
@@ -316,8 +317,11 @@ impl RenewArgs {
         let columns = ["device", "label", "email"].map(str::to_owned);
         let is_brief = self.format.is_none() && io::stdout().is_terminal();
         let format = self.format.unwrap_or(MintFormat::Csv);
-        let text =
-            if is_brief { Ok(brief) } else { show::formatted(&part, format, &columns, true) };
+        let text = if is_brief {
+            Ok(brief)
+        } else {
+            link_formats::formatted(&part, format, &columns, true)
+        };
         text.and_then(|text| output::secret().show_all(&text))
             .map_err(|failure| records.withdraw_batch(batch, &failure))?;
         if !is_brief && format != MintFormat::Share {
@@ -376,7 +380,7 @@ impl RenewArgs {
         let advice = self.if_interrupted(batch);
         let keeper = Some(&mut records as &mut dyn LinkKeeper);
         let sent =
-            mailing::send(&mailer, &minter, &mut journal, &mut postings, keeper, Some(&advice))?;
+            mail_run::send(&mailer, &minter, &mut journal, &mut postings, keeper, Some(&advice))?;
 
         for (posting, renewal) in postings.iter().zip(renewals) {
             if posting.is_sent() || records.is_passed_over(&posting.minted) {
@@ -393,14 +397,14 @@ impl RenewArgs {
         if let Some(failure) = &records.unconfirmed {
             output::warn(format!("an email is not recorded: {}", failure.reason()));
         }
-        results.append(mailing::table(&postings).with_others(&["device".to_owned()], &devices));
-        self.with_resumption(mailing::conclude(&postings, &journal, sent))
+        results.append(mail_run::table(&postings).with_others(&["device".to_owned()], &devices));
+        self.with_resumption(mail_run::conclude(&postings, &journal, sent))
     }
 
     /// Returns what to do if the run with `batch` is killed, and so cannot say whom it has missed.
     fn if_interrupted(&self, batch: Batch) -> String {
         match self.repeat() {
-            Repeat::Resumes => mailing::HOW_TO_RESUME.to_owned(),
+            Repeat::Resumes => mail_run::HOW_TO_RESUME.to_owned(),
             Repeat::StartsOver => format!(
                 "If this is interrupted, do not repeat it. `jeton list --state all --batch {batch}` \
                  shows who has got a link, and --user renews the others."
@@ -411,7 +415,7 @@ impl RenewArgs {
     /// Adds to a failure that a repeat emails only the rest, if it does.
     fn with_resumption(&self, result: Result<(), Failure>) -> Result<(), Failure> {
         match self.repeat() {
-            Repeat::Resumes => result.map_err(|failure| mailing::resumable(&failure)),
+            Repeat::Resumes => result.map_err(|failure| mail_run::resumable(&failure)),
             Repeat::StartsOver => result,
         }
     }

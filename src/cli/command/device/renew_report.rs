@@ -14,6 +14,9 @@ use crate::client::renewal_tally::RenewalTally;
 /// The most links that each get a line, because they may not have been sent.
 const UNMAILED_MAX: usize = 5;
 
+/// The most rules of the VPN servers that each get a warning.
+const RULES_MAX: usize = 10;
+
 /// What the same command would do a second time.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub(super) enum Repeat {
@@ -92,10 +95,31 @@ pub(super) fn missed(
     })
 }
 
+/// Names the first rules that keep devices from getting a link. Returns all other `renewals`.
+fn explain_rules<'a>(
+    renewals: impl Iterator<Item = &'a PlannedRenewal>,
+) -> Vec<&'a PlannedRenewal> {
+    let mut others = Vec::new();
+    let mut by_rule = BTreeMap::<_, Vec<_>>::new();
+    for renewal in renewals {
+        match renewal.rule.as_ref().map(|rule| (&rule.cause, &rule.remedy)) {
+            Some(rule) if by_rule.len() < RULES_MAX || by_rule.contains_key(&rule) => {
+                by_rule.entry(rule).or_default().push(renewal.device.as_str());
+            }
+            Some(_) | None => others.push(renewal),
+        }
+    }
+    for ((cause, remedy), devices) in by_rule {
+        let cause = format!("no link for {}, because {cause}", some_of(devices));
+        output::report(&Problem { remedy: remedy.clone(), ..Problem::warning(cause) });
+    }
+    others
+}
+
 /// Names the devices that need a new profile but get no link, grouped by the cause.
 pub(super) fn skipped<'a>(renewals: impl Iterator<Item = &'a PlannedRenewal>, repeat: Repeat) {
     let mut skipped = BTreeMap::<_, Vec<_>>::new();
-    for renewal in renewals {
+    for renewal in explain_rules(renewals) {
         if let Some(obstacle) = renewal.skipped {
             skipped.entry(obstacle).or_default().push(renewal.device.as_str());
         }
@@ -151,6 +175,9 @@ pub(super) fn skipped<'a>(renewals: impl Iterator<Item = &'a PlannedRenewal>, re
                 "a new profile would not be valid for longer",
                 "first renew the CA, or the user's certificate if profiles come from the PKI",
             ),
+            RenewalObstacle::NameRule => {
+                ("of other rules for their names", "add `--user NAME` to see the rule")
+            }
             RenewalObstacle::NotIssuing => (
                 "a new profile would have a certificate of the PKI again",
                 "jeton needs a CA of its own for this: see `jeton ca new --help`",

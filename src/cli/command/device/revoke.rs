@@ -4,6 +4,7 @@ use clap::{Args as _, FromArgMatches as _};
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_service::api::verdict::VerdictQuery;
+use jeton_service::enforce::pki::TypedCertificates;
 use jeton_service::node::config::Config;
 
 use super::choice::DeviceChoice;
@@ -64,7 +65,11 @@ pub(super) fn run(
     let recorded = client::blocks::revoke_device(node, args.device.name())?;
 
     // Root must not revoke several certificates on the word of the service.
-    let targets = pki_targets(&recorded.user, &recorded.open_ways);
+    let mut targets = pki_targets(&recorded.user, &recorded.open_ways);
+    let typed = TypedCertificates::new([args.device.name()]);
+    for target in &mut targets {
+        target.is_named = typed.include(target);
+    }
     if targets.iter().any(|target| Some(target.serial) != targets.first().map(|it| it.serial)) {
         let cause = "the service has named several certificates for one device";
         return Err(Failure::say(cause, "the PKI is unchanged; see the log of the service"));

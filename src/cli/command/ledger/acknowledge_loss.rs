@@ -21,8 +21,12 @@ by their names, which are in the audit log.";
 /// Confirm that you have dealt with the devices that are missing after a restore
 ///
 /// After a restore, `jeton revoke --downloads` and `jeton user block` fail if they may have missed
-/// a device that was added after the backup. jeton also reports an error if its disk was rolled back
-/// to a snapshot. This command stops both the failures and the error.
+/// a device that was added after the backup. They also fail while `jeton status` reports
+/// `ledger-set-back`, because a VPN server had revocations that the ledger had lost. This command
+/// stops those failures and that error.
+///
+/// It does not help against `ledger-rolled-back`, where jeton has proof that used links look unused.
+/// Only `jeton ledger restore` repairs that.
 ///
 /// It also lets new accounts take a name by signing in again. First bind the users whom the ledger
 /// has lost, with `jeton user set NAME --adopt CODE`: their names are free for any account afterward.

@@ -10,6 +10,7 @@ use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::recovery::ledger::become_owner_above;
+use crate::recovery::moved::OutsideCheckpoints;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -24,8 +25,11 @@ Stop the original with `systemctl stop jeton.socket jeton`: the socket would sta
 ///
 /// The service does not start on a copied ledger, because a copy omits the uses that were counted
 /// after it was made. With this command, you confirm that you copied the whole directory while the
-/// service was stopped, and that the original has not been used since. jeton cannot check that. A
-/// ledger whose directory was only renamed needs no confirmation. The command is also needed if the
+/// service was stopped, and that the original has not been used since. jeton cannot see the original,
+/// but it refuses if the audit log, a daily backup or a file at the VPN server on this machine is from
+/// a later state of the ledger, for example after a trial of the move.
+///
+/// A ledger whose directory was only renamed needs no confirmation. The command is also needed if the
 /// file `log/place`, which detects copies, is damaged.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
@@ -41,7 +45,8 @@ pub(super) struct MovedArgs {
 }
 
 pub(super) fn run(args: &MovedArgs, global: &Global) -> Result<(), Failure> {
-    let dir = global.load()?.ledger.dir;
+    let config = global.load()?;
+    let dir = &config.ledger.dir;
     if !args.is_newest {
         return Err(Failure::say(
             "only you can know whether this is the newest and only copy of the ledger",
@@ -50,8 +55,10 @@ pub(super) fn run(args: &MovedArgs, global: &Global) -> Result<(), Failure> {
              `jeton ledger restore` with its new name",
         ));
     }
-    become_owner_above(&dir)?;
-    let needed = raft::accept_clone(&dir).map_err(|error| opening::explain_ledger(&error))?;
+    let checkpoints = OutsideCheckpoints::read(&config)?;
+    become_owner_above(dir)?;
+    checkpoints.check_ledger_is_newest(&config)?;
+    let needed = raft::accept_clone(dir).map_err(|error| opening::explain_ledger(&error))?;
     let dir = dir.display();
     let json = json!({ "dir": dir.to_string(), "was_needed": needed });
     output::show_change(args.format, dir, &json)?;

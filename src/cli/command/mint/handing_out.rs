@@ -17,13 +17,13 @@ use jeton_service::tables::{MintedPart, MintedParts};
 use jeton_service::texts::share::Sender;
 
 use super::blocked::BlockedOrders;
-use super::mailing::{Mailed, Mailing};
+use super::mailing::Mailing;
 use super::service::{MintService, ShownLinks};
-use super::{MintArgs, sheet_file, show};
+use super::{MintArgs, sheet_file};
 use crate::cli::global::Global;
-use crate::cli::minting;
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::{output, progress};
+use crate::cli::{link_formats, minting};
 
 impl MintArgs {
     /// Writes the links to the sheet and to stdout, and records them.
@@ -74,9 +74,14 @@ impl MintArgs {
 
         let mut show = |part: MintedPart| -> Result<(), Failure> {
             if self.is_brief() {
-                output::secret().show(&show::brief(&part.links))?;
+                output::secret().show(&link_formats::brief(&part.links))?;
             } else if let Some(format) = self.format() {
-                output::secret().show(&show::formatted(&part, format, other_columns, is_first)?)?;
+                output::secret().show(&link_formats::formatted(
+                    &part,
+                    format,
+                    other_columns,
+                    is_first,
+                )?)?;
             }
             if self.qr {
                 for link in &part.links {
@@ -109,14 +114,15 @@ impl MintArgs {
         service: Option<&MintService>,
     ) -> Result<Option<String>, Failure> {
         orders.remarks.iter().for_each(|remark| output::remark(remark));
-        let Mailed { part, remark, result } =
-            mailing.send(minter, parts, self.format.is_some(), blocked, service)?;
-        let count = part.links.len();
-        self.show(Box::new(iter::once(Ok(part))), count, &orders.other_columns, false)?;
-        if self.shows_download_links() {
-            minting::remind_of_share_link();
-        }
-        result.map(|()| remark)
+        let show = |part: MintedPart| {
+            let count = part.links.len();
+            self.show(Box::new(iter::once(Ok(part))), count, &orders.other_columns, false)?;
+            if self.shows_download_links() {
+                minting::remind_of_share_link();
+            }
+            Ok(())
+        };
+        mailing.send(minter, parts, self.format.and(Some(&show as _)), blocked, service)
     }
 
     /// Returns how the sheet looks. A machine that only mints may have no configuration.

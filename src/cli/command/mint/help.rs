@@ -24,11 +24,12 @@ The header of people.csv names its columns: user, and optionally profile_type, e
 uses, network, access_until and note. The options apply to empty cells. Other columns, such
 as email, are copied to the output. jeton also reads .xlsx, the exports of directory
 services and databases, a plain list of names, and the tables that it writes itself. It
-skips hidden rows, disabled accounts and others who have left, and names them.
+skips hidden rows, disabled accounts and others who have left, and names them. A future
+date in --leaving-date-column becomes the user's last day. A table never postpones one.
 
 If jeton.toml on this machine has [profiles], a user without a profile is refused. If
 the service runs here, the links are recorded. A user who is blocked or past the last day
-then gets no link, and the exit code is 1.
+then gets no link, in any spelling, and the exit code is 1.
 
 Minting needs a signing key and the public URL, but no network. Send users the share link:
 previews and scanners that open it do not use it up.

@@ -1,19 +1,19 @@
 //! `jeton mint`: mints links for users or for each line of a file.
 
 mod blocked;
+mod dead_links;
 mod dry_run;
-mod email_records;
 mod handing_out;
 mod help;
-mod known_links;
 mod last_days;
-pub(super) mod mailing;
+mod mail_question;
+mod mail_report;
+mod mailing;
 mod outlook;
 mod refused;
 mod save;
 mod service;
 mod sheet_file;
-pub(super) mod show;
 mod stored_addresses;
 
 use std::collections::BTreeMap;
@@ -26,11 +26,13 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
 use jeton_core::profile::ProfileError;
 use jeton_core::text::plain_text::error_chain;
-use jeton_core::token::{Batch, NewUserName, ProfileKind, UnixSeconds, UserName};
+use jeton_core::token::{Batch, NewUserName, ProfileKind, UnixSeconds, UserName, UserNameError};
 use jeton_mint::link_args::{self, LinkArgs};
+use jeton_openvpn::findings::Stops;
 use jeton_service::mint::access_end::AccessEnd;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
+use jeton_service::names::{NameSource, ResolvedName};
 use jeton_service::node::config::{Config, source};
 use jeton_service::tables::orders_csv::Orders;
 use jeton_service::tables::staff_table::StaffColumns;
@@ -38,7 +40,7 @@ use jeton_service::tables::{TableOptions, mint_in_parts, orders_csv};
 use jeton_service::texts::share::Language;
 
 use self::blocked::BlockedOrders;
-use self::mailing::MailingArgs;
+use self::mailing::{Mailing, MailingArgs};
 use self::outlook::LinkOutlook;
 use self::service::{CheckedLink, MintService};
 use crate::cli::global::Global;
@@ -47,6 +49,7 @@ use crate::cli::table_args::{LeaverArgs, TableArgs};
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
+use crate::mailing::known_links;
 
 /// The most cards of a sheet, whose links are held in memory. Such a sheet exceeds a gigabyte.
 const CARDS_MAX: usize = 100_000;
@@ -60,7 +63,7 @@ const CARDS_MAX: usize = 100_000;
 #[command(group(ArgGroup::new("orders").required(true).args(["users", "csv"])))]
 pub(crate) struct MintArgs {
     /// User of the profile; repeat the option to mint a link for each
-    #[arg(long = "user", value_name = "USER", value_parser = link_args::user_name)]
+    #[arg(long = "user", value_name = "USER", value_parser = typed_name)]
     #[arg(conflicts_with_all = ["TableArgs", "LeaverArgs", "include_disabled", "without_device"])]
     users: Vec<NewUserName>,
 
@@ -164,38 +167,43 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
 }
 
 fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Result<(), Failure> {
+    let own_config = args.own_config(global).filter(|_| !args.recording.offline);
+    dead_links::check_not_rolled_back(service, own_config)?;
     let now = SystemClock.now();
     let permissions = args.permission.read()?;
     let has_permissions = args.save.is_none() && !matches!(permissions, Permissions::Unknown);
-    let check = args.order_check(permissions, service, global, now)?;
+    let (users, typed) = args.typed_users(service)?;
+    let check = args.order_check(&users, permissions, service, global, now)?;
 
-    let mut orders = args.orders(&check, service, now)?;
+    let mut orders = args.orders(&users, &check, service, now)?;
     if orders.count == 0 {
         orders.remarks.iter().for_each(|remark| output::remark(remark));
         output::remark("Nothing was minted, because every row is skipped.");
-        return Ok(());
+        return BlockedOrders::new(&orders).conclude();
+    }
+    if service.is_none() && own_config.is_none() {
+        last_days::forget_leaving_days(&mut orders);
     }
     let mut last_days = last_days::collect(&orders, args.access_until.as_ref(), now)?;
-    let is_stopped =
-        !args.unchecked && refused::warn(&args.users, args.link.profile_type, global, now);
+    let is_stopped = !args.unchecked && refused::warn(&users, args.link.profile_type, global, now);
     let has_lost_key = service.is_some_and(|service| service.warn_of_lost_keys(&orders));
-    let blocked = args.withhold(&mut orders, &mut last_days, service, now)?;
+    let stops = own_config.and_then(|config| refused::stops_for_rules(config, now));
+    let blocked = args.withhold(&mut orders, &mut last_days, &typed, stops.as_ref(), service)?;
     let csv = args.csv.as_deref();
     let mut mailing = args.mailing.open(csv, &orders, args.language, service, global)?;
+    if let Some(mailing) = &mut mailing {
+        mailing.plan(&orders, &blocked, args.without_device, service, now);
+        if args.dry_run { mailing.preview() } else { mailing.confirm(&mut orders, service)? }
+    }
     if args.dry_run {
         last_days::preview(&last_days, ends_only_links(service, global));
         return dry_run::show(&orders, args.format, now).and_then(|()| blocked.conclude());
     }
 
     let minter = args.minter.open(global)?;
-    if !last_days.is_empty() {
-        match service {
-            Some(service) => last_days::store(&last_days, service.recorder.node())?,
-            None => last_days::store(&last_days, &args.node_for_last_days(global)?)?,
-        }
-    }
+    args.store_last_days(&mut last_days, service, global)?;
 
-    let is_repeat = mailing.as_mut().is_some_and(|it| it.continue_journal(args.without_device));
+    let is_repeat = mailing.as_ref().is_some_and(Mailing::is_repeat);
     let resumed = mailing.as_ref().and_then(|mailing| mailing.batch(now));
     let batch = resumed.unwrap_or(Batch(random::bytes()?));
     for stored in service.iter().flat_map(|service| &service.limits.last_days) {
@@ -232,6 +240,15 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
         service.warn(&outlook, url, has_lost_key);
     }
     blocked.conclude()
+}
+
+/// Parses the value of `--user`. It keeps a pasted `Name <ADDRESS>`, which may be a user's exact name.
+fn typed_name(text: &str) -> Result<NewUserName, UserNameError> {
+    text.parse().or_else(|_| link_args::user_name(text))
+}
+
+fn invalid_name(error: UserNameError) -> Failure {
+    Failure::new(&error, "give the user another name")
 }
 
 fn ends_only_links(service: Option<&MintService>, global: &Global) -> bool {
@@ -274,39 +291,97 @@ impl MintArgs {
         global.loaded().and_then(open).map_err(|cause| last_days::not_stored(&cause))
     }
 
-    /// Takes the users without access out of the run. Only the service knows them.
+    fn store_last_days(
+        &self,
+        last_days: &mut BTreeMap<UserName, UnixSeconds>,
+        service: Option<&MintService>,
+        global: &Global,
+    ) -> Result<(), Failure> {
+        if last_days.is_empty() {
+            return Ok(());
+        }
+        if let Some(service) = service {
+            return last_days::store(last_days, service.recorder.node());
+        }
+        // Even a run that checks nothing else must not let a table postpone a last day.
+        let node = self.node_for_last_days(global)?;
+        if self.csv.is_some() {
+            let limits =
+                node.access_limits().map_err(|error| last_days::not_stored(&error.into()))?;
+            last_days::keep_earlier(last_days, &limits);
+        }
+        last_days::store(last_days, &node)
+    }
+
+    /// Returns `true` if this run may postpone a last day, which takes a typed name.
+    const fn sets_last_day(&self) -> bool {
+        self.access_until.is_some() && self.csv.is_none()
+    }
+
+    /// Returns the users whom `--user` names, and what the service says about each.
+    fn typed_users(
+        &self,
+        service: Option<&MintService>,
+    ) -> Result<(Vec<NewUserName>, Vec<ResolvedName>), Failure> {
+        let typed = Vec::from_iter(self.users.iter().map(|user| user.name().clone()));
+        let Some(service) = service else {
+            let users = typed.iter().map(|name| link_args::user_name(name.as_str()));
+            return Ok((users.collect::<Result<_, _>>().map_err(invalid_name)?, Vec::new()));
+        };
+        let names = service.resolve(&typed, NameSource::Typed)?;
+        let users = names.iter().map(|name| NewUserName::try_from(name.user.clone()));
+        Ok((users.collect::<Result<_, _>>().map_err(invalid_name)?, names))
+    }
+
+    /// Takes the users without access out of the run, and drops the last days that it must not store.
+    /// Only the service knows both.
     fn withhold(
         &self,
         orders: &mut Orders<'_>,
         last_days: &mut BTreeMap<UserName, UnixSeconds>,
+        typed: &[ResolvedName],
+        stops: Option<&Stops>,
         service: Option<&MintService>,
-        now: UnixSeconds,
     ) -> Result<BlockedOrders, Failure> {
-        let Some(service) = service else { return Ok(BlockedOrders::default()) };
-        let look_up = |names: &[&UserName]| service.users_around(names.iter().copied());
-        let are_mailed = self.mailing.is_wanted() && !self.dry_run;
-        blocked::sort_out(orders, last_days, &service.limits, look_up, are_mailed, now)
+        let mut blocked = BlockedOrders::new(orders);
+        if let Some(stops) = stops {
+            blocked.add_rules(orders, stops);
+        }
+        if let Some(service) = service {
+            if self.csv.is_some() {
+                blocked.add_table(orders, |names| service.resolve(names, NameSource::Cell))?;
+            } else {
+                blocked.add(typed, self.sets_last_day(), orders);
+            }
+            orders.remarks.extend(orders.new_names.warning());
+        }
+        blocked.take_out(orders, self.mailing.is_wanted() && !self.dry_run)?;
+
+        last_days.retain(|user, _| blocked.cause(user).is_none());
+        if let Some(service) = service.filter(|_| !self.sets_last_day()) {
+            last_days::keep_earlier(last_days, &service.limits);
+        }
+        Ok(blocked)
     }
 
     /// Returns the check that each order must pass.
     fn order_check(
         &self,
+        users: &[NewUserName],
         permissions: Permissions,
         service: Option<&MintService>,
         global: &Global,
         now: UnixSeconds,
     ) -> Result<OrderCheck, Failure> {
-        let check = match service {
-            Some(service) if service.is_required => service.recorder.ask(permissions)?,
+        let names = Vec::from_iter(users.iter().map(NewUserName::name));
+        let check = match service.filter(|service| service.is_required) {
             Some(service) => {
-                self.offline_check(permissions, global, now).with_related_users(|| {
-                    service.users_around(self.users.iter().map(NewUserName::name))
-                })
+                OrderCheck::from_users(service.recorder.node().users_around(&names)?, permissions)
             }
-            None => self.offline_check(permissions, global, now),
+            None => self.offline_check(&names, permissions, global, now),
         };
         let check = match service {
-            Some(service) => check.with_limits(&service.limits, self.access_until.is_some(), now),
+            Some(service) => check.with_limits(&service.limits, self.sets_last_day(), now),
             None => check,
         };
         let check = if self.unchecked { check.without_profiles() } else { check };
@@ -317,6 +392,7 @@ impl MintArgs {
     /// any, and who may have autologin, if a node is here.
     fn offline_check(
         &self,
+        names: &[&UserName],
         permissions: Permissions,
         global: &Global,
         now: UnixSeconds,
@@ -326,7 +402,7 @@ impl MintArgs {
             && !self.recording.offline
             && matches!(permissions, Permissions::Unknown)
             && let Ok(node) = AdminClient::open(config, None, &self.minter.passphrase)
-            && let Ok(users) = node.users()
+            && let Ok(users) = node.users_around(names)
         {
             return OrderCheck::from_users(users, Permissions::Unknown);
         }
@@ -356,6 +432,7 @@ impl MintArgs {
     /// Returns the orders of the command line or of the file.
     fn orders(
         &self,
+        users: &[NewUserName],
         check: &OrderCheck,
         service: Option<&MintService>,
         now: UnixSeconds,
@@ -378,11 +455,11 @@ impl MintArgs {
         };
         let mut orders = match &self.csv {
             Some(path) => orders_csv::read(path, &options, order, check, now)?,
-            None => Orders::given(self.users.iter().map(order).collect(), check)?,
+            None => Orders::given(users.iter().map(order).collect(), check)?,
         };
 
         if self.without_device {
-            known_links::keep_without_device(&mut orders, service)?;
+            known_links::keep_without_device(&mut orders, service.map(|it| it.recorder.node()))?;
         }
         if self.sheet.is_some() && orders.count > CARDS_MAX {
             let error = format!("{} cards are more than the limit of {CARDS_MAX}", orders.count);

@@ -1,11 +1,14 @@
 //! Warns if the VPN server or the app would refuse the profiles of new links.
 
+use std::path::PathBuf;
+
 use jeton_core::problem::Problem;
 use jeton_core::profile::Clients;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds};
-use jeton_openvpn::findings::{Examination, FindingName, Sampling};
-use jeton_service::node::config::{Config, source};
+use jeton_openvpn::findings::{Examination, FindingName, Sampling, Stops};
+use jeton_openvpn::server::VpnServer;
+use jeton_service::node::config::{Config, ProfilesConfig, source};
 use jeton_service::node::vpn_watch::examine;
 use jeton_service::tables::orders_csv::Orders;
 
@@ -51,6 +54,18 @@ pub(super) fn warn(
         }
     }
     has_warned
+}
+
+/// Returns the stops of this machine's servers, if a new device could bypass a rule there.
+pub(super) fn stops_for_rules(config: &Config, now: UnixSeconds) -> Option<Stops> {
+    let has_own_names =
+        matches!(config.profiles, Some(ProfilesConfig::Issue { plain_names: false, .. }));
+    // Most servers have no such directory, and a second examination would only slow `mint` down.
+    let may_have_files = |file: &PathBuf| {
+        !VpnServer::read(file).is_ok_and(|server| server.client_config_dir.is_none())
+    };
+    (has_own_names && config.openvpn.config.iter().any(may_have_files))
+        .then(|| examine(config, Sampling::First(1), now).stops)
 }
 
 fn warn_of_stop(profile: &str, cause: &Problem) {

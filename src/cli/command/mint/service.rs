@@ -19,10 +19,10 @@ use jeton_service::api::access_limits::AccessLimits;
 use jeton_service::api::inspection::Forecast;
 use jeton_service::api::notice::ServiceNotice;
 use jeton_service::api::people::ProblemInfo;
-use jeton_service::api::users::{UserInfo, UserList};
 use jeton_service::mint::Minted;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::names::{NameQuestion, NameSource, ResolvedName};
 use jeton_service::node::config::Config;
 use jeton_service::tables::orders_csv::Orders;
 use jeton_service::tables::{MintedPart, MintedParts};
@@ -40,9 +40,6 @@ const ANSWER_TIME: Duration = Duration::from_secs(10);
 
 /// Recording more links takes long enough to be interrupted.
 const QUICK_RECORDS_MAX: usize = 1_000;
-
-/// The most names for which the service is asked one by one, which spares it a list of all users.
-pub(super) const SINGLE_QUESTIONS_MAX: usize = 16;
 
 /// A service that has answered.
 pub(super) struct MintService {
@@ -81,7 +78,7 @@ impl MintService {
     /// Uses the service that `--record` asks for.
     pub(super) fn required(recorder: Recorder) -> Result<Self, Failure> {
         let limits = recorder.node().access_limits()?;
-        Ok(Self::new(recorder, true, limits))
+        Ok(Self { recorder, is_required: true, limits })
     }
 
     /// Uses the service of this machine if it answers within a second. Never asks for a passphrase.
@@ -95,27 +92,25 @@ impl MintService {
             }
             error.into()
         })?;
-        Ok(Self::new(Recorder::new(node.with_timeout(ANSWER_TIME), None), false, limits))
+        let recorder = Recorder::new(node.with_timeout(ANSWER_TIME), None);
+        Ok(Self { recorder, is_required: false, limits })
     }
 
-    fn new(recorder: Recorder, is_required: bool, limits: Option<AccessLimits>) -> Self {
-        Self { recorder, is_required, limits: limits.unwrap_or_default() }
-    }
-
-    /// Returns the users whom `names` may mean, or all users if there are no names.
-    pub(super) fn users_around<'a>(
+    /// Returns whom each of `names` means.
+    pub(super) fn resolve(
         &self,
-        names: impl ExactSizeIterator<Item = &'a UserName>,
-    ) -> Vec<UserInfo> {
-        let node = self.recorder.node();
-        if (1..=SINGLE_QUESTIONS_MAX).contains(&names.len()) {
-            let lists = names.map(|name| node.related_users(name));
-            if let Ok(lists) = lists.collect::<Result<Vec<_>, _>>() {
-                let users = |list: UserList| list.users.into_iter().chain(list.did_you_mean);
-                return lists.into_iter().flat_map(users).collect();
+        names: &[UserName],
+        source: NameSource,
+    ) -> Result<Vec<ResolvedName>, Failure> {
+        let question = NameQuestion::to_give(source);
+        let has_limits = !self.limits.blocked.is_empty() || !self.limits.last_days.is_empty();
+        match self.recorder.node().resolve_names(names, question) {
+            // Nobody's link could be withheld, so the answer would only give warnings.
+            Err(_) if !self.is_required && !has_limits => {
+                Ok(names.iter().map(|name| ResolvedName::unknown(name, question)).collect())
             }
+            answer => Ok(answer?),
         }
-        node.users().map(|list| list.users).unwrap_or_default()
     }
 
     /// Starts minting at `now`, and asks what the first link would deliver. Rejects a link that can

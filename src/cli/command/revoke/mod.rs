@@ -1,23 +1,26 @@
 //! `jeton revoke`: revokes links, and ends downloads.
 
 mod still_connecting;
+mod unmatched;
 
 use std::thread;
 use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock, SystemClock};
-use jeton_core::problem::Problem;
 use jeton_core::profile::DownloadName;
 use jeton_core::text::shell;
 use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
-use jeton_service::api::revocations::{NewRevocation, RevocationInfo, RevokeUser};
+use jeton_service::api::revocations::{NewRevocation, RevocationInfo};
 use jeton_service::api::verdict::VerdictQuery;
-use jeton_service::node::config::ProfilesConfig;
+use jeton_service::names::{NameQuestion, NameSource, given_name};
+use jeton_service::node::config::{Config, ProfilesConfig};
 use serde::Serialize;
 
 use self::still_connecting::{devices_remark, may_have_devices, report_other_ways};
+use self::unmatched::{kind_and_id, unmatched_warning};
 use crate::cli::confirmation::WaitArgs;
+use crate::cli::ending::{self, EndingCommand};
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::pasted;
@@ -26,7 +29,6 @@ use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
 use crate::client::link_verifier::LinkVerifier;
-use crate::client::typos::{alike_warning, kind_and_id, unmatched_warning};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -48,7 +50,8 @@ it refuses the device and has disconnected it. For that, each device needs its o
 certificate or tls-crypt-v2 key. Otherwise, revoke the user's certificate in your PKI.
 
 Exit codes: 0 the revocation is recorded, and with --downloads the devices are out, or jeton
-lists what it could not check; 1 it is not recorded, or a device can still connect.";
+lists what it could not check; 1 it is not recorded, a device can still connect, or --user is
+similar to the name of a user who keeps access.";
 
 /// The longest wait for the end of the second until which a user's links are revoked, in seconds.
 /// The node's clock sets that second. If it is further ahead, a remark says so.
@@ -96,7 +99,7 @@ struct RevokedLinks {
     tokens: Vec<String>,
 
     /// All links of this user that were minted so far
-    #[arg(long)]
+    #[arg(long, value_parser = given_name)]
     user: Option<UserName>,
 
     /// All links of this batch
@@ -108,13 +111,24 @@ struct RevokedLinks {
     key: Option<KeyId>,
 }
 
-pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
-    let RevokeArgs { which, downloads, wait, format, node } = args;
-    let config = node.config(global)?;
-    let node = node.open(global)?;
-    let verifier = LinkVerifier::new(&config.keys.trusted, &node);
+pub(crate) fn run(mut args: RevokeArgs, global: &Global) -> Result<(), Failure> {
+    let config = args.node.config(global)?;
+    let node = args.node.open(global)?;
+    let Some(given) = args.which.user.clone() else { return revoke(&args, &node, config) };
+    let name = ending::resolve(&node, &[given], NameQuestion::to_end(NameSource::Typed))?;
+    let command =
+        if args.downloads { EndingCommand::RevokeDevices } else { EndingCommand::RevokeLinks };
+    ending::run_for(&name, None, command, |user| {
+        args.which.user = Some(user.clone());
+        revoke(&args, &node, config)
+    })
+}
+
+fn revoke(args: &RevokeArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
+    let &RevokeArgs { ref which, downloads, wait, format, .. } = args;
+    let verifier = LinkVerifier::new(&config.keys.trusted, node);
     // All arguments are parsed before the first link is revoked.
-    let targets = targets(&which, downloads, verifier)?;
+    let targets = targets(which, downloads, verifier)?;
     if let Some(key) = which.key.filter(|key| node.key_id() == Some(*key)) {
         return Err(own_key(key));
     }
@@ -131,12 +145,12 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
         Ok::<_, Failure>(())
     });
     let judged =
-        revoked.and_then(|()| downloads.then(|| recorded(&done).judge(&node, wait)).transpose());
+        revoked.and_then(|()| downloads.then(|| recorded(&done).judge(node, wait)).transpose());
     show(&done, judged.as_ref().ok().and_then(Option::as_ref), format, downloads)?;
     let judged = judged?;
     // The warnings come last: a possible typo must not delay the revocation of others.
     for (target, info) in &done {
-        if let Some(warning) = typo_warning(&node, target, info) {
+        if let Some(warning) = unmatched_warning(target, info) {
             output::report(&warning);
         }
     }
@@ -157,13 +171,13 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
         if !devices.is_empty() {
             output::remark(&format!("Already downloaded, and still valid: {}", devices.join(", ")));
         }
-        if may_have_devices(&done, &node, &config.keys.trusted) {
+        if may_have_devices(&done, node, &config.keys.trusted) {
             output::remark(&devices_remark(which.user.as_ref(), node.has_appliance()));
         }
         return Ok(());
     };
     if let Some(user) = &which.user {
-        report_other_ways(&node, user);
+        report_other_ways(node, user);
     }
     judged.conclude()
 }
@@ -205,20 +219,6 @@ fn show(
             judged.to_json(lines).iter().try_for_each(|line| output::show(&table::to_json(line)?))
         }
     }
-}
-
-/// Returns at most one warning for a target that may be mistyped.
-fn typo_warning(
-    node: &AdminClient,
-    target: &NewRevocation,
-    info: &RevocationInfo,
-) -> Option<Problem> {
-    if let Some(warning) = unmatched_warning(target, info) {
-        return Some(warning);
-    }
-    let NewRevocation::User(RevokeUser { user, .. }) = target else { return None };
-    // An error of the node is ignored here: the revocation is done.
-    alike_warning(&node.users().ok()?.users, user)
 }
 
 fn targets(

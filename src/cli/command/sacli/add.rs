@@ -10,12 +10,13 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{local_socket, random};
 use jeton_core::problem::Problem;
-use jeton_core::text::shell;
 use jeton_core::token::UserName;
 use jeton_service::api::inspection::Would;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
+use jeton_service::mint::withholding::Withholding;
 use jeton_service::mint::{Links, Minted, Order};
+use jeton_service::names::{NameQuestion, NameSource};
 use jeton_service::node::config::{Config, source};
 use jeton_service::tables::orders_csv::Orders;
 
@@ -32,11 +33,10 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const UNCHECKED: &str = "user and permission are not checked, and ListProfileTokens does not list \
                          the link before its first use";
 
-/// A reachable node and its list of users.
+/// A reachable node, and what it knows about the user.
 struct ReachableNode {
     client: AdminClient,
     check: OrderCheck,
-    blocked: Vec<UserName>,
 }
 
 /// Mints, and prints the link as `written`.
@@ -48,14 +48,10 @@ pub(super) fn run(
     written: fn(&Links) -> String,
 ) -> Result<(), Failure> {
     let passwords = minting::passwords(global);
-    let node = ReachableNode::find(minter, global)?
+    let node = ReachableNode::find(order.user.name(), minter, global)?
         .map(|node| ReachableNode { check: node.check.with_passwords(passwords), ..node });
     let orders = match &node {
-        Some(node) => {
-            // A block also revokes the user's links and certificate, so it explains those errors.
-            node.check_block(order.user.name())?;
-            Orders::given(vec![order.clone()], &node.check)?
-        }
+        Some(node) => node.accept(order)?,
         None => {
             let check = OrderCheck::offline(permission.read()?).with_passwords(passwords);
             Orders::given(vec![order.clone()], &check)?
@@ -93,10 +89,14 @@ fn share_advice(minted: &Minted, is_read: bool) -> String {
 impl ReachableNode {
     /// Finds the service on this machine. A machine that only mints may have no configuration,
     /// admin key or service; then a remark says what is not checked.
-    fn find(minter: &MinterArgs, global: &Global) -> Result<Option<Self>, Failure> {
+    fn find(
+        user: &UserName,
+        minter: &MinterArgs,
+        global: &Global,
+    ) -> Result<Option<Self>, Failure> {
         let node = match Config::load(global.config.as_deref()) {
             Ok(config) => match AdminClient::open(&config, None, &minter.passphrase) {
-                Ok(client) => Self::ask(client)?.map(|node| node.with_profiles(&config)),
+                Ok(client) => Self::ask(client, user)?.map(|node| node.with_profiles(&config)),
                 Err(failure) => {
                     if is_listening(&config.admin.socket) {
                         output::remark(&cannot_ask(&failure));
@@ -120,29 +120,29 @@ impl ReachableNode {
         Self { check: self.check.with_profiles(source, SystemClock.now()), ..self }
     }
 
-    /// Asks the service for its users; returns `None` if it is unreachable.
-    fn ask(client: AdminClient) -> Result<Option<Self>, ClientError> {
-        match client.users() {
+    /// Asks the service about `user`; returns `None` if it is unreachable.
+    fn ask(client: AdminClient, user: &UserName) -> Result<Option<Self>, ClientError> {
+        match client.users_around(&[user]) {
             Ok(list) => {
-                let blocked = list.users.iter().filter(|info| info.blocked);
-                let blocked = blocked.map(|info| info.user.clone()).collect();
-                let check = OrderCheck::from_users(list, Permissions::Unknown);
-                Ok(Some(Self { client, check, blocked }))
+                Ok(Some(Self { client, check: OrderCheck::from_users(list, Permissions::Unknown) }))
             }
             Err(ClientError::Unreachable { .. } | ClientError::Forbidden { .. }) => Ok(None),
             Err(error) => Err(error),
         }
     }
 
-    fn check_block(&self, user: &UserName) -> Result<(), Failure> {
-        if !self.blocked.contains(user) {
-            return Ok(());
+    /// Rejects an order whose user gets no link, and warns of a name that is near another user's.
+    fn accept(&self, order: &Order) -> Result<Orders<'static>, Failure> {
+        let question = NameQuestion::to_give(NameSource::Program);
+        let names = self.client.resolve_names(slice::from_ref(order.user.name()), question)?;
+        // A block also revokes the user's links and certificate, so it explains those errors.
+        if let Some(withholding) = names.iter().find_map(|name| Withholding::find(name, false)) {
+            return Err(withholding.to_failure());
         }
-        let unblock = format!("jeton user unblock {}", shell::operand(user.as_str()));
-        Err(Failure::say(
-            format!("{user} is blocked"),
-            format!("no link was shown; if the user should have access again, run `{unblock}`"),
-        ))
+        let mut orders = Orders::given(vec![order.clone()], &self.check)?;
+        names.iter().for_each(|name| orders.new_names.add(name));
+        orders.remarks.extend(orders.new_names.warning());
+        Ok(orders)
     }
 
     /// Rejects a link that the service would refuse, and records the others. Returns a warning if
@@ -157,8 +157,8 @@ impl ReachableNode {
                     "the service would refuse the link: {}",
                     forecast.reason.as_deref().unwrap_or("it gave no reason")
                 ),
-                "no link was shown; `jeton config check` checks every profile, and `jeton mint` \
-                 mints without this check",
+                "no link was shown; `jeton status` lists the problems, and `jeton config check` \
+                 checks every profile",
             ));
         }
         let recorded = self.client.record(slice::from_ref(&minted.token), None);
@@ -193,8 +193,12 @@ mod tests {
     const DELIVER: &str = r#"{"would":"deliver","reason":null,"uses_left":1}"#;
     const NO: &str = r#"{"error":{"code":"x","message":"no","hint":"ask"}}"#;
 
+    fn ask(client: AdminClient) -> Result<Option<ReachableNode>, ClientError> {
+        ReachableNode::ask(client, &"alice".parse().unwrap())
+    }
+
     fn asked(fake: &FakeNode) -> ReachableNode {
-        ReachableNode::ask(fake.client()).unwrap().unwrap()
+        ask(fake.client()).unwrap().unwrap()
     }
 
     fn minted(user: &str) -> Minted {
@@ -256,8 +260,8 @@ mod tests {
 
     #[test]
     fn tolerates_an_unreachable_node_and_fails_on_a_refusal() {
-        assert!(ReachableNode::ask(client_of(FakeNode::unused_address())).unwrap().is_none());
+        assert!(ask(client_of(FakeNode::unused_address())).unwrap().is_none());
         let fake = FakeNode::answering([(403, NO)]);
-        assert!(ReachableNode::ask(fake.client()).is_err());
+        assert!(ask(fake.client()).is_err());
     }
 }

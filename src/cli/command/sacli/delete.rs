@@ -96,7 +96,7 @@ mod tests {
             r#"{{"tokens":[{{"id":"AQEBAQICAgICAgICAgICAg","key_id":"3f2a9c01","batch":"01010101",
                 "user":"alice","profile_type":"user-locked","uses":3,"used":1,"uses_left":2,
                 "state":"{state}","note":"","issued_at":"2026-11-23T12:00:00Z",
-                "expires_at":"2026-11-23T13:00:00Z"}}],"next":null}}"#
+                "expires_at":"2026-11-23T13:00:00Z","ends_at":"2026-11-23T13:00:00Z"}}],"next":null}}"#
         )
     }
 

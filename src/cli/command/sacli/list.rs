@@ -45,7 +45,7 @@ fn table(
         |token| token.id.to_string().into(),
         |token| token.profile_type.as_str().into(),
         left,
-        |token| token.end().to_string().into(),
+        |token| token.ends_at.to_string().into(),
         user,
     ];
     Table::from_items(tokens, &names.into_iter().zip(columns).collect::<Vec<_>>())

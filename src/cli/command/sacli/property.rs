@@ -2,7 +2,9 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::token::UserName;
+use jeton_service::names::{NameQuestion, NameSource};
 
+use crate::cli::ending::{self, EndingCommand};
 use crate::client::AdminClient;
 
 pub(super) const AUTOLOGIN: &str = "prop_autologin";
@@ -26,5 +28,10 @@ pub(super) fn set(node: &AdminClient, user: &UserName, allowed: bool) -> Result<
             format!("set {AUTOLOGIN} for each user"),
         ));
     }
-    Ok(node.permit(user, allowed)?)
+    if allowed {
+        return Ok(node.permit(user, true)?);
+    }
+    let question = NameQuestion::to_end(NameSource::Program);
+    let name = ending::resolve(node, std::slice::from_ref(user), question)?;
+    ending::run_for(&name, None, EndingCommand::DenyAutologin, |user| Ok(node.permit(user, false)?))
 }

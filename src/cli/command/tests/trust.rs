@@ -1,7 +1,11 @@
 //! `jeton ca trust`.
 
+use std::collections::BTreeMap;
+
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_service::certificates::ca::{CertificateChain, NewAuthority, renew};
+use jeton_service::certificates::ca::{
+    CertificateAuthority, CertificateChain, NewAuthority, renew,
+};
 
 use super::{RESTART, changing_nothing, installed, parse, pipe, terminal};
 use crate::cli::command::ca::TrustArgs;
@@ -84,6 +88,55 @@ fn a_renewed_root_replaces_the_old_one_in_both_files() {
     for text in ["vpn/ca.crt", OWN].map(|file| model.machine.read(file)) {
         assert!(!text.contains(&old) && text.contains(new.lines().nth(1).unwrap()), "{text}");
     }
+}
+
+#[test]
+fn refuses_a_renewed_root_that_would_lock_out_its_certificates() {
+    let model = with_separate_root();
+    trust(&model, "", pipe()).succeeded();
+    let [file, key] = [OWN, "node/ca/ca.key"].map(|it| model.machine.path(it));
+    let now = SystemClock.now();
+    let root = CertificateAuthority::read(&file, &key, None, now).unwrap();
+    let chain = CertificateChain::read(&file).unwrap();
+    for (name, start) in [("early.crt", now.plus(30 * DAY_S)), ("renewed.crt", now)] {
+        model.machine.write(name, &renew(&chain, &root, start, now.plus(90 * DAY_S)).unwrap());
+    }
+
+    let run = changing_nothing(&model, || trust(&model, "@/early.crt", pipe()));
+    let failure = run.failure.unwrap();
+    assert_has(failure.reason(), "not valid yet: the devices from jeton");
+    assert!(!failure.reason().contains("alice"), "her CA is another: {failure:?}");
+    trust(&model, "@/renewed.crt", pipe()).succeeded();
+}
+
+#[test]
+fn a_root_with_revoked_certificates_is_trusted_only_along_with_its_crl() {
+    let model = with_separate_root();
+    let machine = &model.machine;
+    let other = machine.write_ca("other", &new_root("other"));
+    machine.write("vpn/ca.crt", &machine.read("other/ca.crt"));
+    machine.write("vpn/other.pem", &other.crl(&BTreeMap::new(), SystemClock.now()).unwrap());
+    machine.append(CONF, "crl-verify other.pem");
+    let crl = machine.read("vpn/pki/crl.pem");
+
+    machine.remove("vpn/pki/crl.pem");
+    let run = changing_nothing(&model, || trust(&model, "@/vpn/pki", pipe()));
+    assert_has(run.failure.unwrap().reason(), "(\"carol\")");
+
+    machine.write("vpn/pki/crl.pem", &crl);
+    assert_has(&trust(&model, "@/vpn/pki", pipe()).succeeded().screen, "Installed the CRL of");
+    assert_has(&machine.read("vpn/other.pem"), crl.lines().nth(1).unwrap());
+}
+
+#[test]
+fn names_the_certificates_of_a_ca_that_has_the_name_of_the_new_one() {
+    let model = with_separate_root();
+    let present = CertificateChain::read(&model.machine.path("vpn/pki/ca.crt")).unwrap();
+    model.machine.write_ca("namesake", &new_root(&present.own().common_name().unwrap()));
+    let run = changing_nothing(&model, || trust(&model, "@/namesake", pipe()));
+    let failure = run.failure.unwrap();
+    assert_has(failure.hint(), "(\"alice\")");
+    assert!(!failure.hint().contains("carol"), "she is revoked: {failure:?}");
 }
 
 #[test]

@@ -1,7 +1,5 @@
 //! `jeton user block` and `unblock`: one command for a user who leaves.
 
-use std::collections::BTreeSet;
-use std::io::{self, IsTerminal as _};
 use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -9,21 +7,23 @@ use std::time::{Duration, Instant};
 use clap::ValueHint;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::text::{mail_address, shell};
+use jeton_core::text::shell;
 use jeton_core::token::{UserName, UserNameError};
 use jeton_openvpn::findings::some_of;
 use jeton_service::api::users::BlockInfo;
 use jeton_service::api::verdict::VerdictQuery;
+use jeton_service::names::{NameQuestion, NameSource, given_name};
 use jeton_service::node::config::Config;
+use jeton_service::people::ending::EndingPlan;
 use serde_json::Value;
 
 use crate::cli::confirmation::WaitArgs;
+use crate::cli::ending::{self, Consent, EndingCommand};
 use crate::cli::guesses::is_table_name;
 use crate::cli::shutout::{RecordedChanges, Shutout, ShutoutResult, pki_targets};
-use crate::cli::table_args::TableArgs;
+use crate::cli::table_args::{KeepArgs, LeaverArgs, TableArgs};
 use crate::cli::terminal::format::ChangeFormat;
-use crate::cli::terminal::{output, question, table};
-use crate::client::typos::{PossibleTypo, possible_typos};
+use crate::cli::terminal::{output, table};
 use crate::client::{self, AdminClient};
 
 const BLOCK_EXAMPLES: &str = "\
@@ -38,8 +38,7 @@ If the user can still connect in a way that jeton cannot stop, such as with a pa
 an exported profile, the output says what you must do.
 
 Exit codes: 0 the users are out, or jeton lists what it could not check; 1 a user can still
-connect, or the block failed. A name that seems to be mistyped gives 1, too, but in a table
-only a warning.";
+connect, the block failed, or a name is similar to that of a user who keeps access.";
 
 const UNBLOCK_EXAMPLES: &str = "\
 Examples:
@@ -58,11 +57,12 @@ Examples:
 pub(super) struct BlockArgs {
     /// Names of the users
     #[arg(required_unless_present = "csv", value_parser = checked_name)]
-    #[arg(conflicts_with_all = ["csv", "yes", "TableArgs"])]
+    #[arg(conflicts_with_all = ["csv", "yes", "at_most", "KeepArgs", "TableArgs", "LeaverArgs"])]
     user: Vec<String>,
 
-    /// Instead, block everyone in this table, in any form that `jeton mint --csv` reads. Without
-    /// --yes, only show the plan, and exit with 1
+    /// Instead, block the leavers in this table, in any form that `jeton mint --csv` reads. A
+    /// leaver whose date is still to come gets that last day. Without --yes, only show the plan,
+    /// and exit with 1
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(super) csv: Option<PathBuf>,
 
@@ -71,7 +71,17 @@ pub(super) struct BlockArgs {
     pub(super) yes: bool,
 
     #[command(flatten)]
+    pub(super) keep: KeepArgs,
+
+    /// Refuse a table that takes the access of more users now [default: half, but at least 3]
+    #[arg(long, value_name = "N")]
+    pub(super) at_most: Option<u32>,
+
+    #[command(flatten)]
     pub(super) table: TableArgs,
+
+    #[command(flatten)]
+    pub(super) leavers: LeaverArgs,
 
     #[command(flatten)]
     pub(super) wait: WaitArgs,
@@ -109,20 +119,34 @@ pub(super) struct BlockOutcome {
 /// Accepts the path of a table, too, so that it does not keep the other names from being blocked.
 fn checked_name(text: &str) -> Result<String, UserNameError> {
     if !is_table_name(text) {
-        UserName::check(mail_address::unwrapped(text))?;
+        given_name(text)?;
     }
     Ok(text.to_owned())
 }
 
 pub(super) fn block(args: &BlockArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
-    let (mut users, mut files) = (Vec::new(), Vec::new());
-    for text in &args.user {
-        match meant_user(text, node) {
-            Some(user) => users.push(user),
-            None => files.push(text.as_str()),
+    let given: Vec<_> = args.user.iter().filter_map(|text| given_name(text).ok()).collect();
+    let mut names = ending::resolve(node, &given, NameQuestion::to_end(NameSource::Typed))?;
+    names.retain(|name| name.is_user() || !is_table_name(name.given.as_str()));
+    let is_file = |text: &&String| {
+        is_table_name(text) && names.iter().all(|name| name.given.as_str() != text.as_str())
+    };
+    let files: Vec<_> = args.user.iter().filter(is_file).collect();
+
+    let consent = if args.format.is_none() { Consent::TypedOrConfirmed } else { Consent::Typed };
+    let mut plan = EndingPlan::of_names(&names, None);
+    let blocked = ending::run(&mut plan, EndingCommand::Block, consent, |plan| {
+        let outcome = block_users(plan, NameSource::Typed, args.wait, node, config)?;
+        match args.format.unwrap_or(ChangeFormat::Text) {
+            ChangeFormat::Text => output::show(&outcome.result.text())?,
+            ChangeFormat::Json => {
+                for line in outcome.to_json() {
+                    output::show(&table::to_json(&line)?)?;
+                }
+            }
         }
-    }
-    let blocked = block_named(&users, args, node, config);
+        outcome.result.conclude()
+    });
     let Some(first) = files.first() else { return blocked };
     if let Err(failure) = blocked {
         output::warn(failure.reason());
@@ -136,101 +160,29 @@ pub(super) fn block(args: &BlockArgs, node: &AdminClient, config: &Config) -> Re
     ))
 }
 
-/// Returns the user whom an argument means; `None` for the name of a table. A pasted `Name <ADDRESS>`
-/// means the address. Neither holds if a user has exactly that name.
-fn meant_user(text: &str, node: &AdminClient) -> Option<UserName> {
-    let meant = UserName::new(mail_address::unwrapped(text)).ok().filter(|_| !is_table_name(text));
-    let Ok(typed) = UserName::new(text) else { return meant };
-    // An earlier block of such a name does not make it a user's.
-    let is_user = || node.user(&typed).is_ok_and(|it| !it.blocked || !it.devices.is_empty());
-    if meant.as_ref() == Some(&typed) || is_user() { Some(typed) } else { meant }
-}
-
-fn block_named(
-    users: &[UserName],
-    args: &BlockArgs,
-    node: &AdminClient,
-    config: &Config,
-) -> Result<(), Failure> {
-    let may_ask = args.format.is_none() && question::is_possible() && io::stdout().is_terminal();
-    let typos = if may_ask { possible_typos(node, users) } else { Vec::new() };
-
-    // An open question must not delay the block of the other users.
-    let is_certain = |user: &&UserName| typos.iter().all(|typo| typo.typed != **user);
-    let certain: Vec<_> = users.iter().filter(is_certain).cloned().collect();
-    let first = block_and_show(&certain, args, node, config)
-        .and_then(|typos| typos.first().map_or(Ok(()), |typo| Err(mistyped(typo))));
-
-    let (mut confirmed, mut declined) = (Vec::new(), Vec::new());
-    for PossibleTypo { typed, meant } in typos {
-        output::remark(&format!("jeton knows no user {typed}. Did you mean {meant}?"));
-        if question::confirm(&format!("Block the name {typed} anyway?"))? {
-            confirmed.push(typed);
-        } else {
-            declined.push(PossibleTypo { typed, meant });
-        }
-    }
-    let second = block_and_show(&confirmed, args, node, config);
-    first.and(second)?;
-
-    let Some(PossibleTypo { meant, .. }) = declined.first() else { return Ok(()) };
-    let names = some_of(declined.iter().map(|typo| typo.typed.as_str()));
-    Err(Failure::say(format!("not blocked: {names}"), block_instead(meant)))
-}
-
-/// Returns the failure for a name that is blocked, so that a script notices the user who is not.
-pub(super) fn mistyped(PossibleTypo { typed, meant }: &PossibleTypo) -> Failure {
-    let cause = format!("jeton knows no user {typed}, and {meant} still has access");
-    Failure::say(cause, block_instead(meant))
-}
-
-fn block_instead(meant: &UserName) -> String {
-    format!("if you meant {meant}, run `jeton user block {}`", shell::operand(meant.as_str()))
-}
-
-/// Returns the names that seem to be mistyped.
-fn block_and_show(
-    users: &[UserName],
-    args: &BlockArgs,
-    node: &AdminClient,
-    config: &Config,
-) -> Result<Vec<PossibleTypo>, Failure> {
-    if users.is_empty() {
-        return Ok(Vec::new());
-    }
-    let outcome = block_users(users, &[], args.wait, node, config)?;
-    match args.format.unwrap_or(ChangeFormat::Text) {
-        ChangeFormat::Text => output::show(&outcome.result.text())?,
-        ChangeFormat::Json => {
-            for line in outcome.to_json() {
-                output::show(&table::to_json(&line)?)?;
-            }
-        }
-    }
-    outcome.result.conclude().map(|()| outcome.typos())
-}
-
-/// Blocks `users`, finishes the blocks of `blocked_before`, and waits once for all.
+/// Blocks the users whose access `plan` ends now, finishes its earlier blocks, and waits once for all.
+/// The names come from `source`.
 pub(super) fn block_users(
-    users: &[UserName],
-    blocked_before: &[UserName],
+    plan: &mut EndingPlan,
+    source: NameSource,
     wait: WaitArgs,
     node: &AdminClient,
     config: &Config,
 ) -> Result<BlockOutcome, Failure> {
-    let mut seen = BTreeSet::new();
-    let mut users: Vec<_> = users.iter().filter(|user| seen.insert(*user)).cloned().collect();
+    let mut users: Vec<_> = plan.now.iter().map(|end| end.user.clone()).collect();
     let shutout = Shutout::begin(node, config, wait);
     let mut blocks = client::blocks::block(node, &users)?;
     let last_second = blocks.last().and_then(|info| info.issued_until);
     let positions = blocks.iter().flat_map(|info| [info.since, info.position]).flatten().collect();
 
-    for access in client::blocks::ways_in(node, blocked_before, Instant::now())? {
+    plan.learn_from(&blocks, source);
+
+    for access in client::blocks::ways_in(node, &plan.unfinished, Instant::now())? {
         let before = BlockInfo::unblocked(access.user, true);
         let open_ways = access.open_ways;
         blocks.push(BlockInfo { blocked: true, known: Some(true), open_ways, ..before });
     }
-    users.extend_from_slice(blocked_before);
+    users.extend_from_slice(&plan.unfinished);
 
     // Root limits the certificates with other names than these, so they must not come from the service.
     let named = users.iter().zip(&blocks);
@@ -246,16 +198,6 @@ pub(super) fn block_users(
 }
 
 impl BlockOutcome {
-    /// Returns the names that have nothing but their block, while a user with a similar name has access.
-    pub(super) fn typos(&self) -> Vec<PossibleTypo> {
-        let blocked: BTreeSet<_> = self.blocks.iter().map(|info| &info.user).collect();
-        let typo = |info: &BlockInfo| {
-            let meant = info.did_you_mean.clone().filter(|meant| !blocked.contains(meant))?;
-            Some(PossibleTypo { typed: info.user.clone(), meant })
-        };
-        self.blocks.iter().filter_map(typo).collect()
-    }
-
     /// Returns an object for each user.
     pub(super) fn to_json(&self) -> Vec<Value> {
         self.result.to_json(&self.blocks)
@@ -263,7 +205,7 @@ impl BlockOutcome {
 }
 
 pub(super) fn unblock(args: &UnblockArgs, node: &AdminClient) -> Result<(), Failure> {
-    let user = &args.user;
+    let user = &node.typed_user(&args.user)?;
     let info = node.unblock(user, args.keep_email)?;
     let text = if info.was_blocked {
         format!("unblocked {user}: links minted since the block work; older ones stay revoked")

@@ -1,18 +1,28 @@
-//! `jeton user block --csv`: blocks the people in a table.
+//! `jeton user block --csv`: ends the access of the people in a table, now or on their last days.
 
 use std::path::Path;
 
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::counted;
+use jeton_core::token::UserName;
+use jeton_service::api::people::{LAST_DAYS_MAX, NewLastDay};
+use jeton_service::names::{NameQuestion, NameSource, NameState, cleaned};
 use jeton_service::node::config::Config;
-use jeton_service::people::leavers::{self, PlannedBlock};
-use jeton_service::tables::leaver_table;
+use jeton_service::people::ending::{EndingPlan, ListedLeaver, PlannedEnd};
+use jeton_service::people::keeping::KeepRules;
+use jeton_service::tables::TableOptions;
+use jeton_service::tables::fates::{self, PersonRow};
 use serde_json::json;
 
-use super::block::{BlockArgs, block_users, mistyped};
+use super::block::{BlockArgs, block_users};
+use super::set;
+use crate::cli::ending::{self, Consent, DerivedPlan, EndingCommand, WithoutYes};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
+
+const AS_CELL: NameQuestion = NameQuestion::to_end(NameSource::Cell);
 
 pub(super) fn run(
     path: &Path,
@@ -20,45 +30,99 @@ pub(super) fn run(
     node: &AdminClient,
     config: &Config,
 ) -> Result<(), Failure> {
-    let list = leaver_table::read(path, &args.table.options())?;
-    list.remarks.iter().for_each(|remark| output::remark(remark));
-    let plan = leavers::plan(&list.names, &node.users()?.users);
+    let patterns = args.keep.patterns()?;
+    let rows = read(path, args, node)?;
+    let kept = node.resolve_names(&KeepRules::names_among(patterns), AS_CELL)?;
+    let mut plan = EndingPlan::of_leavers(&rows, &KeepRules::new(patterns, &kept));
+    let excess = plan.excess(&rows, args.at_most, || users_with_access(node))?;
+
     let is_json = args.format == Some(ChangeFormat::Json);
-    if !is_json {
-        output::show(&describe(&plan))?;
-    }
-
-    if !args.yes || plan.is_empty() {
-        if is_json {
-            output::show(&table::to_json(&json!({ "block": plan, "blocked": [] }))?)?;
-        }
-        if plan.is_empty() {
-            return Ok(());
-        }
+    let consent = Consent::Derived(DerivedPlan {
+        yes: args.yes,
+        heading: (!is_json).then(String::new),
+        refusal: excess.map(|count| too_many(count, args.at_most)),
         // For scripts, the success of `user block` means that the users are blocked.
-        return Err(Failure::say("no one was blocked", "to carry out this plan, add --yes"));
-    }
+        without_yes: WithoutYes::Fail,
+    });
+    let mut blocked = Vec::new();
+    let result = ending::run(&mut plan, EndingCommand::Block, consent, |plan| {
+        // A last day that cannot be stored must not keep anybody from being blocked.
+        let dated = set_last_days(&plan.on_date, is_json, node);
+        if !plan.now.is_empty() {
+            let outcome = block_users(plan, NameSource::Cell, args.wait, node, config)?;
+            blocked = outcome.to_json();
+            if !is_json {
+                output::show(&outcome.result.text())?;
+            }
+            let ended = outcome.result.conclude();
+            return dated.and(ended);
+        }
+        dated
+    });
 
-    let users: Vec<_> = plan.iter().map(|block| block.user.clone()).collect();
-    let outcome = block_users(&users, &[], args.wait, node, config)?;
-    output::show(&if is_json {
-        table::to_json(&json!({ "block": plan, "blocked": outcome.to_json() }))?
-    } else {
-        format!("\n{}", outcome.result.text())
-    })?;
-    // A list of leavers usually has people who never used the VPN.
-    outcome.typos().iter().for_each(|typo| output::warn(mistyped(typo).reason()));
-    outcome.result.conclude()
+    if is_json {
+        let EndingPlan { now, on_date, undone, .. } = plan;
+        let report =
+            json!({ "block": now, "last_days": on_date, "undone": undone, "blocked": blocked });
+        output::show(&table::to_json(&report)?)?;
+    }
+    result
 }
 
-fn describe(plan: &[PlannedBlock]) -> String {
-    let mut lines = vec![format!("The plan blocks {}.", counted(plan.len(), "user"))];
-    for PlannedBlock { user, known, devices, did_you_mean } in plan {
-        lines.push(match did_you_mean {
-            _ if *known => format!("  block {user}: {}", counted(*devices, "device")),
-            Some(other) => format!("  block {user}: no such user, and {other} is not blocked"),
-            None => format!("  block {user}: no such user"),
-        });
+fn read(path: &Path, args: &BlockArgs, node: &AdminClient) -> Result<Vec<ListedLeaver>, Failure> {
+    let options = TableOptions { staff_columns: args.leavers.columns(), ..args.table.options() };
+    let list = fates::read_leavers(path, &options, SystemClock.now())?;
+    list.remarks.iter().for_each(|remark| output::remark(remark));
+    let names = node.resolve_names(&Vec::from_iter(list.rows.iter().map(given)), AS_CELL)?;
+    let addresses = Vec::from_iter(list.rows.iter().flat_map(|row| row.addresses.clone()));
+    let mut addresses = node.resolve_names(&addresses, AS_CELL)?.into_iter();
+
+    let mut leavers = Vec::new();
+    for (name, row) in names.into_iter().zip(list.rows) {
+        let mut leaver = ListedLeaver { name, fate: row.fate };
+        for address in addresses.by_ref().take(row.addresses.len()) {
+            leaver.add_address(address);
+        }
+        leavers.push(leaver);
     }
-    lines.join("\n") + "\n"
+    Ok(leavers)
+}
+
+/// Returns the cell of a row before it was cleaned, because a user may have exactly that name.
+fn given(row: &PersonRow) -> UserName {
+    let cell = UserName::new(&row.text).ok();
+    cell.filter(|_| cleaned(&row.text) == row.user.as_str()).unwrap_or_else(|| row.user.clone())
+}
+
+fn users_with_access(node: &AdminClient) -> Result<usize, Failure> {
+    let names = Vec::from_iter(node.users()?.users.into_iter().map(|info| info.user));
+    let users = node.resolve_names(&names, AS_CELL)?;
+    Ok(users.iter().filter(|user| user.state == Some(NameState::Active)).count())
+}
+
+fn too_many(count: usize, at_most: Option<u32>) -> Failure {
+    let limit = at_most.map_or_else(|| "half of all".to_owned(), |it| format!("the limit of {it}"));
+    Failure::say(
+        format!("the plan takes the access of {}, more than {limit}", counted(count, "user")),
+        format!(
+            "if all have left, add --at-most {count}. For a list of current staff, use `jeton user \
+             sync`. No one was blocked"
+        ),
+    )
+}
+
+fn set_last_days(ends: &[PlannedEnd], is_json: bool, node: &AdminClient) -> Result<(), Failure> {
+    let day = |end: &PlannedEnd| Some(NewLastDay { user: end.user.clone(), until: end.until? });
+    for part in Vec::from_iter(ends.iter().filter_map(day)).chunks(LAST_DAYS_MAX) {
+        for mut changed in node.set_last_days(part)?.users {
+            if !is_json {
+                output::show(&format!("{}\n", set::last_day(&changed)))?;
+            }
+            // The plan has shown which names are unknown, or near a user.
+            changed.is_new = false;
+            changed.namesakes.clear();
+            set::warnings(&changed).iter().for_each(output::report);
+        }
+    }
+    Ok(())
 }

@@ -42,16 +42,17 @@ pub(super) fn run(
     node: &AdminClient,
     config: &Config,
 ) -> Result<(), Failure> {
+    let named = args.users.iter().map(|user| node.typed_user(user));
+    let named = named.collect::<Result<Vec<_>, _>>()?;
     let shutout = Shutout::begin(node, config, args.wait);
-    let parts = client::blocks::confirm_last_days(node, &args.users)?;
+    let parts = client::blocks::confirm_last_days(node, &named)?;
     let positions: Vec<_> =
         parts.iter().flat_map(|part| [part.since, part.position]).flatten().collect();
 
     // Root revokes only for the names on its own command line.
     let mut users: Vec<_> = parts.into_iter().flat_map(|part| part.users).collect();
-    users.retain(|access| args.users.contains(&access.user));
-    let passed_over =
-        args.users.iter().find(|name| users.iter().all(|access| access.user != **name));
+    users.retain(|access| named.contains(&access.user));
+    let passed_over = named.iter().find(|name| users.iter().all(|access| access.user != **name));
 
     if !users.is_empty() {
         let names = users.iter().map(|access| access.user.clone()).collect();

@@ -14,8 +14,10 @@ use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::{NewUserName, UserName};
 use jeton_service::api::users::{UserInfo, UserList};
+use jeton_service::names::{NameQuestion, NameSource, ResolvedName, given_name};
 use jeton_service::node::config::Config;
 
+use crate::cli::ending::{self, EndingCommand};
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::notice;
@@ -23,7 +25,6 @@ use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
 use crate::client::AdminClient;
-use crate::client::typos::alike_warning;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -85,6 +86,7 @@ enum UserCommand {
     #[command(after_help = DENY_EXAMPLES)]
     DenyAutologin {
         /// Name of the user
+        #[arg(value_parser = given_name)]
         user: UserName,
 
         /// Output format
@@ -103,7 +105,7 @@ fn dispatch(command: UserCommand, node: &AdminClient, config: &Config) -> Result
     match command {
         UserCommand::List(args) => list::run(&args, node),
         UserCommand::Show(args) => show::run(&args, node),
-        UserCommand::Set(args) => set::run(args, node, config),
+        UserCommand::Set(args) => set::run(&args, node, config),
         UserCommand::Block(args) => match &args.csv {
             Some(path) => block_table::run(path, &args, node, config),
             None => block::block(&args, node, config),
@@ -112,39 +114,48 @@ fn dispatch(command: UserCommand, node: &AdminClient, config: &Config) -> Result
         UserCommand::Unblock(args) => block::unblock(&args, node),
         UserCommand::ConfirmLastDay(args) => last_day::run(&args, node, config),
         UserCommand::AllowAutologin { user, format } => {
-            let user = user.name();
-            node.permit(user, true)?;
-            output::show(&permitted(user, true, format)?)?;
-            // An error of the node is ignored here: the change is done.
-            let Ok(UserList { users, any_user, .. }) = node.users() else { return Ok(()) };
-            if let Some(warning) = alike_warning(&users, user) {
-                output::report(&warning);
-            }
-            if !any_user && !has_profile(&users, user) {
-                let cause = format!("there is no profile for {user}; autologin is allowed anyway");
-                output::report(&Problem::warning(cause).with_remedy(format!(
-                    "if the name was mistyped: `jeton user deny-autologin {}`; `jeton user list` \
-                     lists the users",
-                    shell::operand(user.as_str())
-                )));
-            }
-            Ok(())
+            allow_autologin(&node.typed_user(user.name())?, format, node)
         }
         UserCommand::DenyAutologin { user, format } => {
-            node.permit(&user, false)?;
-            output::show(&permitted(&user, false, format)?)?;
-            if let Some(warning) =
-                node.users().ok().and_then(|list| alike_warning(&list.users, &user))
-            {
-                output::report(&warning);
-            }
-            output::remark(
-                "Autologin links of this user are refused from now on. A profile that was \
-                 downloaded before keeps working until you revoke its certificate.",
-            );
-            Ok(())
+            let name = ending::resolve(node, &[user], NameQuestion::to_end(NameSource::Typed))?;
+            ending::run_for(&name, None, EndingCommand::DenyAutologin, |user| {
+                node.permit(user, false)?;
+                output::show(&permitted(user, false, format)?)?;
+                output::remark(
+                    "Autologin links of this user are refused from now on. A profile that was \
+                     downloaded before keeps working until you revoke its certificate.",
+                );
+                Ok(())
+            })
         }
     }
+}
+
+fn allow_autologin(
+    user: &UserName,
+    format: ChangeFormat,
+    node: &AdminClient,
+) -> Result<(), Failure> {
+    // An error of the node is ignored here, because the check only gives a warning.
+    let question = NameQuestion::to_give(NameSource::Program);
+    let names = node.resolve_names(std::slice::from_ref(user), question).unwrap_or_default();
+    node.permit(user, true)?;
+    output::show(&permitted(user, true, format)?)?;
+
+    let undo = format!(
+        "if the name was mistyped: `jeton user deny-autologin {}`; `jeton user list` lists the users",
+        shell::operand(user.as_str())
+    );
+    if let Some(meant) = names.first().and_then(ResolvedName::suggestion) {
+        let cause = format!("{user} is not the user {meant}, who is unchanged");
+        output::report(&Problem::warning(cause).with_remedy(&undo));
+    }
+    let Ok(UserList { users, any_user, .. }) = node.related_users(user) else { return Ok(()) };
+    if !any_user && !has_profile(&users, user) {
+        let cause = format!("there is no profile for {user}; autologin is allowed anyway");
+        output::report(&Problem::warning(cause).with_remedy(undo));
+    }
+    Ok(())
 }
 
 fn has_profile(users: &[UserInfo], user: &UserName) -> bool {
@@ -186,12 +197,5 @@ mod tests {
     fn finds_users_with_a_profile() {
         let has = |name| has_profile(&users(), &UserName::new(name).unwrap());
         assert_eq!((has("alice"), has("bob"), has("eve")), (true, false, false));
-    }
-
-    #[test]
-    fn warns_of_names_that_look_alike() {
-        let warning = |name| alike_warning(&users(), &UserName::new(name).unwrap());
-        assert!(warning("alice ").unwrap().cause.starts_with("alice\\u0020 is not the user alice"));
-        assert_eq!((warning("alice"), warning("eve")), (None, None));
     }
 }

@@ -9,11 +9,13 @@ use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_service::api::people::{ChangedUserSettings, NewUserSettings};
 use jeton_service::mint::access_end::{AccessEnd, AccessEndError};
+use jeton_service::names::{NameQuestion, NameSource, given_name};
 use jeton_service::node::config::Config;
 use jeton_service::sign_in::AccountCode;
 use jeton_service::texts::humanize::local_time;
 
 use crate::cli::command::address_change;
+use crate::cli::ending::{self, EndingCommand};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
@@ -25,7 +27,7 @@ Examples:
   jeton user set carl --until never
   jeton user set mira --adopt CODE            # let her company account sign in as mira
   jeton user set mira --unbind                # before she gets another company account
-  jeton user set bob carol --closed-elsewhere after you have disabled their passwords
+  jeton user set bob carol --closed-elsewhere # after you have disabled their passwords
 
 When the last day ends, jeton revokes the user's devices and refuses the user's links.
 Devices that the user adds from now on get certificates that expire by that day. If you
@@ -40,7 +42,7 @@ code: that account can then add and revoke the user's devices.";
 #[command(after_help = EXAMPLES, group = ArgGroup::new("setting").required(true).multiple(true))]
 pub(super) struct UserSetArgs {
     /// Name of the user; several names only with --closed-elsewhere
-    #[arg(required = true)]
+    #[arg(required = true, value_parser = given_name)]
     user: Vec<UserName>,
 
     /// When access ends: a day, a time, a span such as 90d or 6mo, or `never`
@@ -86,11 +88,12 @@ fn parse_email(text: &str) -> Result<Removable<MailAddress>, NotAnAddress> {
     Ok(Removable(if is_none { None } else { Some(MailAddress::pasted(text)?) }))
 }
 
-pub(super) fn run(args: UserSetArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
-    let until = args.until.map(|Removable(until)| until.as_ref().map(moment).transpose());
+pub(super) fn run(args: &UserSetArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
+    let until = args.until.as_ref().map(|Removable(until)| until.as_ref().map(moment).transpose());
     let new = NewUserSettings {
         until: until.transpose()?,
-        email: args.email.map(|Removable(email)| email),
+        email: args.email.clone().map(|Removable(email)| email),
+        corrects: None,
         closed_elsewhere: args.closed_elsewhere.then_some(true),
         account: if args.unbind {
             Some(None)
@@ -106,25 +109,46 @@ pub(super) fn run(args: UserSetArgs, node: &AdminClient, config: &Config) -> Res
         ));
     }
 
-    for user in &args.user {
-        let mut changed = node.set_user(user, &new)?;
-        address_change::warn_of_use(user, &changed.earlier_links);
-        output::show_change(args.format, describe(&new, &changed), &changed)?;
-        if args.unbind {
-            output::remark(&format!(
-                "The user's devices stay valid. To end the user's access: jeton user block {}",
-                shell::operand(user.as_str())
-            ));
-        }
-        if new.until.is_none() {
-            changed.cannot_revoke.clear();
-            changed.ends_only_links = false;
-        }
-        warnings(&changed).iter().for_each(output::report);
-        address_change::report(user, &changed.earlier_links)?;
-        if !args.yes && args.format == ChangeFormat::Text {
-            address_change::offer_revocation(&changed.earlier_links, node, config)?;
-        }
+    let store = |user: &UserName| store(user, &new, args, node, config);
+    let Some(until) = new.until.flatten() else {
+        return args.user.iter().try_for_each(|user| store(&node.typed_user(user)?));
+    };
+
+    // A later day, an address or an account gives access, which another letter case must never get.
+    let mut name = ending::resolve(node, &args.user, NameQuestion::to_end(NameSource::Typed))?;
+    let postpones = name.iter().any(|name| name.until.is_some_and(|stored| stored < until));
+    if postpones || new.email.as_ref().is_some_and(Option::is_some) || args.adopt.is_some() {
+        name = ending::resolve(node, &args.user, NameQuestion::to_give(NameSource::Typed))?;
+    }
+    ending::run_for(&name, Some(until), EndingCommand::SetLastDay, store)
+}
+
+fn store(
+    user: &UserName,
+    new: &NewUserSettings,
+    args: &UserSetArgs,
+    node: &AdminClient,
+    config: &Config,
+) -> Result<(), Failure> {
+    let mut changed = node.set_user(user, new)?;
+    address_change::warn_of_use(user, &changed.earlier_links);
+    output::show_change(args.format, describe(new, &changed), &changed)?;
+    if args.unbind {
+        output::remark(&format!(
+            "The user's devices stay valid. To end the user's access: jeton user block {}",
+            shell::operand(user.as_str())
+        ));
+    }
+    if new.until.is_none() {
+        changed.cannot_revoke.clear();
+        changed.ends_only_links = false;
+    }
+    // The command fails for these, and names them then.
+    changed.namesakes.retain(|other| !changed.near.contains(other));
+    warnings(&changed).iter().for_each(output::report);
+    address_change::report(user, &changed.earlier_links)?;
+    if !args.yes && args.format == ChangeFormat::Text {
+        address_change::offer_revocation(&changed.earlier_links, node, config)?;
     }
     Ok(())
 }
@@ -142,22 +166,24 @@ pub(in crate::cli) fn revoked_then(changed: &ChangedUserSettings) -> String {
     format!("; jeton will then revoke {}", changed.will_revoke.join(", "))
 }
 
+/// Returns the sentence about the last day that is now stored.
+pub(super) fn last_day(changed: &ChangedUserSettings) -> String {
+    let user = &changed.user;
+    match changed.until.map(local_time::both) {
+        Some(until) if changed.ends_only_links => {
+            format!("the links of {user} stop working at {until}")
+        }
+        Some(until) => format!("the access of {user} ends at {until}{}", revoked_then(changed)),
+        None => format!("{user} has no last day of access"),
+    }
+}
+
 /// Returns a line for each setting that was asked for, with the value that is now stored.
 fn describe(asked: &NewUserSettings, changed: &ChangedUserSettings) -> String {
     let user = &changed.user;
     let mut lines = Vec::new();
     if asked.until.is_some() {
-        lines.push(match changed.until {
-            Some(until) if changed.ends_only_links => {
-                format!("the links of {user} stop working at {}", local_time::both(until))
-            }
-            Some(until) => format!(
-                "the access of {user} ends at {}{}",
-                local_time::both(until),
-                revoked_then(changed)
-            ),
-            None => format!("{user} has no last day of access"),
-        });
+        lines.push(last_day(changed));
     }
     if asked.email.is_some() {
         lines.push(match &changed.email {
@@ -208,6 +234,13 @@ pub(in crate::cli) fn warnings(changed: &ChangedUserSettings) -> Vec<Problem> {
             "set `revoke_in_pki = true` under [openvpn]; if the CA's key has a passphrase, run \
              `jeton user block NAME` as root on the last day",
         ));
+    }
+    if !changed.revived_links.is_empty() {
+        let links: Vec<_> = changed.revived_links.iter().map(ToString::to_string).collect();
+        let cause = format!("these old links of {user} work again: {}", links.join(", "));
+        let user = shell::option("--user", user.as_str());
+        let remedy = format!("if they should not, run `jeton revoke {user}`");
+        warnings.push(Problem::warning(cause).with_remedy(remedy));
     }
     if !changed.ending_early.is_empty() {
         let devices = changed.ending_early.join(", ");

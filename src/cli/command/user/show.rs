@@ -34,7 +34,7 @@ pub(super) struct UserShowArgs {
 }
 
 pub(super) fn run(args: &UserShowArgs, node: &AdminClient) -> Result<(), Failure> {
-    let details = node.user(&args.user)?;
+    let details = node.user(&node.typed_user(&args.user)?)?;
     output::show(&match args.format {
         InspectFormat::Text => for_people(&details),
         InspectFormat::Json => table::to_json(&details)?,
@@ -132,7 +132,7 @@ fn links_table(links: &[UserLinkInfo]) -> Table {
             ("link", |link| json!(link.token.id)),
             ("state", |link| json!(list::state_text(&link.token))),
             ("uses_left", |link| json!(link.token.uses_left)),
-            ("expires", |link| json!(link.token.end())),
+            ("expires", |link| json!(link.token.ends_at)),
             ("mailed", |link| match &link.token.email {
                 Some(email) => json!(list::email_text(email)),
                 None => json!(link.mailed_at),

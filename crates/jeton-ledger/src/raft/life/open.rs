@@ -210,9 +210,10 @@ impl RaftLedger {
         let forwarder = Forwarder::new(raft.clone(), view.clone(), Arc::clone(&peers), log.clone());
         let forwarder = Arc::new(forwarder);
         let reachability = Reachability::new(view.clone(), Arc::clone(&peers), address.clone());
-        let changes =
-            Changes::new(raft.clone(), view.clone(), peers.clone(), forwarder.clone(), address);
-        let changes = Arc::new(changes);
+        let rollback =
+            RollbackGuard::new(&dir, identity, opening.incarnation, applied.clone(), end);
+        let rollback = Arc::new(rollback);
+        let changes = Arc::new(Changes::new(&raft, &view, &peers, &forwarder, &rollback, address));
         let every = opening.snapshot_every;
         let compactor = Arc::new(Compactor::new(raft.clone(), snapshots, writer.clone(), every));
         let len_max = opening.segment_len.payload_len_max();
@@ -230,10 +231,8 @@ impl RaftLedger {
             panics,
             voters: options.voters,
         });
-        let rollback =
-            RollbackGuard::new(&dir, identity, opening.incarnation, applied.clone(), end);
         Ok(Self {
-            rollback: Arc::new(rollback),
+            rollback,
             identity,
             raft,
             batcher,

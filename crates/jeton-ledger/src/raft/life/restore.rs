@@ -23,8 +23,8 @@ use crate::raft::store::{
 };
 use crate::raft::types::{Member, SnapshotMeta};
 use crate::{
-    AccessChange, Command, DownloadRule, Entry, NodeId, PkiDevice, RegistryChange, Revocation,
-    RevocationCause, State, StateVersion,
+    AccessChange, Command, DownloadRule, Entry, Integrity, NodeId, PkiDevice, RegistryChange,
+    Revocation, RevocationCause, State, StateVersion,
 };
 
 /// An older copy of a ledger. It is locked until this is dropped, so no node can serve it.
@@ -200,6 +200,12 @@ impl LedgerCopy {
     #[must_use]
     pub const fn log_time(&self) -> UnixSeconds {
         self.state.log_time()
+    }
+
+    /// Returns whether the copy is known to be missing entries.
+    #[must_use]
+    pub const fn integrity(&self) -> Integrity {
+        Integrity::of(&self.state, self.rolled_back_to)
     }
 
     /// Returns the time after which it may be missing changes.

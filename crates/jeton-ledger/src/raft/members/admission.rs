@@ -32,6 +32,7 @@ impl Changes {
             None if self.was_member(id) => return Err(MembershipError::WasMember(id)),
             None => {}
         }
+        self.check_may_grow()?;
         self.check_address(&address).await?;
         self.record_address().await?;
 

@@ -37,7 +37,8 @@ impl Autopilot {
 
     /// Updates the timers, and returns the change that is due.
     pub(crate) fn next_step(&self) -> Option<AutopilotStep> {
-        autopilot::next_step(&self.observe(), self.voters)
+        let voters = self.voters.filter(|_| self.changes.check_may_grow().is_ok());
+        autopilot::next_step(&self.observe(), voters)
     }
 
     /// Makes the change that is due once no other change is under way.

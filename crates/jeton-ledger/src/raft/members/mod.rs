@@ -16,7 +16,7 @@ use crate::autopilot::{AutopilotStep, LAG_MAX};
 use crate::raft::peers::{MemberChange, Peers, RoleChange, View};
 use crate::raft::runtime::{Instant, sleep};
 use crate::raft::spend::Forwarder;
-use crate::raft::store::Raft;
+use crate::raft::store::{Raft, RollbackGuard};
 use crate::raft::types::{Member, WriteError};
 use crate::{CLOCK_OFFSET_MAX, ChangeUnavailable, MembershipError, NodeId, OutcomeUnknown};
 
@@ -41,6 +41,7 @@ pub(crate) struct Changes {
     view: View,
     peers: Arc<Peers>,
     forwarder: Arc<Forwarder>,
+    rollback: Arc<RollbackGuard>,
     /// Where the others reach this node.
     address: Option<String>,
     /// Held during a change: it has two steps, and no other change may come between them.
@@ -51,15 +52,24 @@ pub(crate) struct Changes {
 
 impl Changes {
     pub(crate) fn new(
-        raft: Raft,
-        view: View,
-        peers: Arc<Peers>,
-        forwarder: Arc<Forwarder>,
+        raft: &Raft,
+        view: &View,
+        peers: &Arc<Peers>,
+        forwarder: &Arc<Forwarder>,
+        rollback: &Arc<RollbackGuard>,
         address: Option<String>,
     ) -> Self {
         let (sender, receiver) = mpsc::channel(STEPS_MAX);
-        let steps = (sender, Mutex::new(receiver));
-        Self { raft, view, peers, forwarder, address, one_at_a_time: Mutex::const_new(()), steps }
+        Self {
+            raft: raft.clone(),
+            view: view.clone(),
+            peers: Arc::clone(peers),
+            forwarder: Arc::clone(forwarder),
+            rollback: Arc::clone(rollback),
+            address,
+            one_at_a_time: Mutex::const_new(()),
+            steps: (sender, Mutex::new(receiver)),
+        }
     }
 
     /// Makes a change that node `from` asks for, if this node leads.
@@ -160,8 +170,15 @@ impl Changes {
         self.steps.1.lock().await.recv().await
     }
 
-    /// Rejects the promotion of an ephemeral node.
+    /// Rejects a new member or voter of a ledger that was rolled back. Only this node knows of the
+    /// rollback, so another node would deliver used links again.
+    fn check_may_grow(&self) -> Result<(), MembershipError> {
+        if self.rollback.is_rolled_back() { Err(MembershipError::RolledBack) } else { Ok(()) }
+    }
+
+    /// Rejects the promotion of a node that must not vote.
     fn check_may_vote(&self, id: NodeId) -> Result<(), MembershipError> {
+        self.check_may_grow()?;
         // A new leader may not have applied the node's admission yet.
         if self.peers.applied.member(id).is_none() {
             return Err(MembershipError::InProgress);

@@ -437,9 +437,12 @@ impl Ledger for RaftLedger {
     }
 
     fn status(&self) -> LedgerStatus {
-        let (born_at, log_time) = self.applied.show(|state| (state.born_at(), state.log_time()));
+        let (born_at, log_time, integrity) = self
+            .applied
+            .show(|state| (state.born_at(), state.log_time(), self.rollback.integrity(state)));
         LedgerStatus {
             ready: self.readiness(),
+            integrity,
             disk: self.disk_fault(),
             clock_fault: self.clock_fault(),
             node_id: self.identity.node_id,

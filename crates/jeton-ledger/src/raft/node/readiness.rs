@@ -11,8 +11,8 @@ use openraft::type_config::async_runtime::Instant;
 use super::RaftLedger;
 use crate::raft::store::RollbackGuard;
 use crate::{
-    ClockFault, Command, NodeId, RegistryChange, Staleness, State, StateVersion, Unavailable,
-    Unready,
+    AccessChange, ClockFault, Command, NodeId, RegistryChange, Staleness, State, StateVersion,
+    Unavailable, Unready,
 };
 
 /// How long a leader may be silent before it no longer counts as one, with equality. It sends
@@ -75,7 +75,9 @@ impl RaftLedger {
         &self.rollback
     }
 
-    /// Returns `true` if the ledger was rolled back, and `command` spends or records a link.
+    /// Returns `true` if the ledger was rolled back, and `command` relies on what may be lost: it
+    /// spends or records a link, binds an account to a name that only looks free, or declares the
+    /// ledger whole.
     pub(super) fn refuses_for_rollback(&self, command: &Command) -> bool {
         self.rollback.is_rolled_back()
             && matches!(
@@ -84,7 +86,12 @@ impl RaftLedger {
                     | Command::Issue(_)
                     | Command::SpendOnDevice(_)
                     | Command::Record { .. }
-                    | Command::Register { change: RegistryChange::RecordLink { .. }, .. }
+                    | Command::Register {
+                        change: RegistryChange::RecordLink { .. }
+                            | RegistryChange::BindAccount { .. },
+                        ..
+                    }
+                    | Command::ChangeAccess { change: AccessChange::AcknowledgeLoss, .. }
             )
     }
 

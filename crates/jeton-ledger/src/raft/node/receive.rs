@@ -132,7 +132,10 @@ impl RaftLedger {
             Request::Snapshot(piece) => self.take_piece(piece).await,
             Request::Forward(since, commands) => self.carry_out(since, commands).await,
             Request::Change(_) | Request::Members if !self.is_leader() => Response::NotLeader,
-            Request::Change(change) => Response::Change(self.change_here(from, change).await),
+            Request::Change(change) => {
+                let changed = self.change_here(from, change).await;
+                Response::Change(changed.map_err(crate::MembershipError::for_other_node))
+            }
             Request::Members => self.members_response(),
         }
     }

@@ -30,7 +30,7 @@ pub const MESSAGE_FORMAT: u16 = 4;
 
 /// The formats that nodes of this version speak. To change a message, raise [`MESSAGE_FORMAT`], keep
 /// the types of the format before it, and have `encode`, `decode_head` and `decode_body`
-/// convert them. No released version spoke format 3.
+/// convert them.
 pub const MESSAGE_FORMATS: RangeInclusive<u16> = 4..=MESSAGE_FORMAT;
 
 /// The header of every message and every answer.

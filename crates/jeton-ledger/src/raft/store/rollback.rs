@@ -16,7 +16,7 @@
 //! The number is the time up to which the ledger is complete.
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::OnceLock;
 
 use jeton_core::os::{durable, input};
 use jeton_core::token::UnixSeconds;
@@ -24,7 +24,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::identity::Identity;
 use super::machine::Applied;
-use crate::{Checkpoint, State, WatchTopic};
+use crate::{Checkpoint, Integrity, State, WatchTopic};
 
 const FILE: &str = "rolled-back";
 const FIRST_LINE: &str = "jeton rolled back 1\n";
@@ -45,7 +45,8 @@ pub struct RollbackGuard {
     applied: Applied,
     /// Where the log ended at this start; `None` unless the node was the only voter.
     start: Option<LogEnd>,
-    is_rolled_back: AtomicBool,
+    /// The time up to which the ledger is complete, once a rollback is proved.
+    rolled_back_to: OnceLock<UnixSeconds>,
 }
 
 impl RollbackGuard {
@@ -56,8 +57,8 @@ impl RollbackGuard {
         applied: Applied,
         start: Option<LogEnd>,
     ) -> Self {
-        let is_rolled_back = Self::stored_finding(dir).is_some().into();
-        Self { dir: dir.to_owned(), identity, incarnation, applied, start, is_rolled_back }
+        let rolled_back_to = Self::stored_finding(dir).map(OnceLock::from).unwrap_or_default();
+        Self { dir: dir.to_owned(), identity, incarnation, applied, start, rolled_back_to }
     }
 
     /// Returns the time up to which the ledger in `dir` is complete, if it is known to be rolled
@@ -87,7 +88,7 @@ impl RollbackGuard {
         let end =
             if checkpoint.incarnation == self.incarnation { self.applied_end() } else { start };
         if !proves_rollback(checkpoint, self.identity, end)
-            || self.is_rolled_back.swap(true, Ordering::Relaxed)
+            || self.rolled_back_to.set(end.time).is_err()
         {
             return;
         }
@@ -108,8 +109,14 @@ impl RollbackGuard {
         self.applied.topics().announce(WatchTopic::Access);
     }
 
+    /// Returns the integrity of the ledger, whose applied state is `state`.
+    pub(crate) fn integrity(&self, state: &State) -> Integrity {
+        Integrity::of(state, self.rolled_back_to.get().copied())
+    }
+
+    /// Returns what [`Integrity::is_rolled_back`] would, without locking the state.
     pub(crate) fn is_rolled_back(&self) -> bool {
-        self.is_rolled_back.load(Ordering::Relaxed)
+        self.rolled_back_to.get().is_some()
     }
 
     fn applied_end(&self) -> LogEnd {
@@ -121,7 +128,7 @@ impl RollbackGuard {
 ///
 /// Times prove nothing, but they can clear a ledger: a log with later entries is no older copy of
 /// the one that made the checkpoint. That happens if a trial of a move ran on this machine.
-fn proves_rollback(checkpoint: Checkpoint, identity: Identity, end: LogEnd) -> bool {
+pub(crate) fn proves_rollback(checkpoint: Checkpoint, identity: Identity, end: LogEnd) -> bool {
     end.index < checkpoint.index
         && end.time <= checkpoint.time
         && checkpoint.seal == seal(identity, checkpoint)

@@ -5,7 +5,11 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt as _;
 
 use super::*;
-use crate::{Command, Entry, LedgerError, Unavailable, Unready};
+use crate::raft::MovedLedger;
+use crate::{
+    AccessChange, Command, Entry, LedgerError, Membership as _, MembershipError, Unavailable,
+    Unready,
+};
 
 /// Copies a directory as a backup does, without its inode numbers.
 fn copy_dir(from: &Path, to: &Path) {
@@ -111,6 +115,8 @@ async fn a_ledger_behind_its_own_checkpoint_refuses_links_for_good_but_still_rev
     assert_eq!(ledger.status().ready, Ok(()));
     ledger.close().await;
 
+    assert!(!MovedLedger::read(&dir).unwrap().is_behind(checkpoint));
+    assert!(MovedLedger::read(&old).unwrap().is_behind(checkpoint));
     accept_clone(&old).unwrap();
     let refusal = LedgerError::Unavailable(Unavailable::Unready(Unready::RolledBack));
     for is_restarted in [false, true] {
@@ -125,6 +131,10 @@ async fn a_ledger_behind_its_own_checkpoint_refuses_links_for_good_but_still_rev
         assert_eq!(ledger.spend(spend(1, 1, 2)).await.unwrap_err(), refusal);
         assert_eq!(ledger.standing(&token_of(&spend(1, 1, 2))).unwrap_err(), refusal);
         assert!(ledger.status().ready.is_err() && ledger.status().can_revoke());
+        assert_eq!(ledger.status().integrity.check_not_rolled_back().unwrap_err(), refusal);
+        assert_eq!(ledger.change_access(AccessChange::AcknowledgeLoss).await.unwrap_err(), refusal);
+        let joined = ledger.add_learner(NodeId(2), "other:7443".to_owned()).await;
+        assert_eq!(joined, Err(MembershipError::RolledBack));
         ledger.close().await;
     }
     assert!(matches!(check_ledger(&old), Err(OpenError::RolledBack(_))));

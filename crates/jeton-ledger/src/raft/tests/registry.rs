@@ -1,4 +1,4 @@
-//! The registry in a cluster: a client for the simulation, an upgrade, and an idle node.
+//! The registry in a cluster: a client for the simulation, many changes, and an idle node.
 
 use std::num::NonZeroU32;
 use std::time::Duration;
@@ -11,12 +11,11 @@ use super::history::{ClientHistory, PATIENCE, random_node};
 use super::link::on_device;
 use super::spend;
 use super::world::{NOW, World, simulate};
-use crate::raft::MESSAGE_FORMATS;
 use crate::size::IS_SHIPPED;
 use crate::{
-    AccountHash, DeviceId, DeviceRef, Issuance, LastDayState, Ledger as _, LedgerError,
-    MachineCredential, NodeId, Note, PkiDevice, PkiSerial, PublicKeyHash, RegistryChange,
-    RevocationCause, SignInLimits, State, StateVersion, TokenRecord, Unavailable,
+    AccountHash, DeviceId, DeviceRef, Issuance, LastDayState, Ledger as _, MachineCredential,
+    NodeId, Note, PkiDevice, PkiSerial, PublicKeyHash, RegistryChange, RevocationCause,
+    SignInLimits, State, TokenRecord,
 };
 
 /// Each contractor has one link more than these limits allow devices.
@@ -175,26 +174,6 @@ impl Contractor {
             assert!(self.has_left(state) && old.revocation.is_some(), "a revocation was lost");
         }
     }
-}
-
-#[test]
-fn before_the_upgrade_downloads_work_and_newer_changes_wait() {
-    simulate(1, async |world| {
-        world.add_machine(1);
-        world.install(1, (StateVersion::OLDEST_SERVED, MESSAGE_FORMATS));
-        let ledger = world.start(1).await;
-        ledger.bootstrap().await.unwrap();
-
-        let contractor = Contractor::new(1, &world);
-        ledger.register(contractor.first_changes()).await.unwrap();
-        assert!(contractor.download(&world, 0).await);
-
-        let serial = PkiSerial::from_bytes(&[1]).unwrap();
-        let user = UserName::new("alice").unwrap();
-        let certificate = PkiDevice { serial, user, not_after: UnixSeconds::new(NOW) };
-        let refused = ledger.register(vec![RegistryChange::RevokedInPki(certificate)]).await;
-        assert_eq!(refused, Err(LedgerError::Unavailable(Unavailable::OldMember)));
-    });
 }
 
 #[test]

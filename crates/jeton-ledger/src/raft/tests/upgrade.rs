@@ -125,7 +125,7 @@ fn a_node_that_returns_to_an_older_version_is_refused_and_says_why() {
 /// Starts the sole voter 1, with a ledger of the last state version that is too old to serve.
 async fn create_old_ledger(world: &World) {
     world.add_machine(1);
-    world.install(1, (StateVersion::REGISTRY, MESSAGE_FORMATS));
+    world.install(1, (StateVersion::NODES, MESSAGE_FORMATS));
     world.start(1).await.bootstrap().await.unwrap();
 }
 

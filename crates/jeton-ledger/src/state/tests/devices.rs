@@ -4,7 +4,8 @@ use std::num::NonZeroU32;
 
 use super::*;
 use crate::{
-    DownloadRule, ProfileChange, Registry, Revocation, RevocationCause, Spend, TokenState,
+    DownloadRule, ProfileChange, Registry, Revocation, RevocationCause, Spend, SuccessorSource,
+    TokenState,
 };
 
 #[test]
@@ -108,6 +109,7 @@ fn a_device_needs_a_link_until_it_has_one_or_is_gone() {
         ("link of another device", true),
         ("other link", false),
         ("replaced", false),
+        ("replaced by a device that is revoked", true),
         ("revoked", false),
         ("blocked for a time", false),
         ("last day", false),
@@ -123,6 +125,12 @@ fn a_device_needs_a_link_until_it_has_one_or_is_gone() {
                 ledger.record(link(2), "", Some(device.clone()));
                 ledger.download(link(2)).unwrap();
             }
+            "replaced by a device that is revoked" => {
+                ledger.record(link(2), "", Some(device.clone()));
+                let DownloadId { token, number } = ledger.download(link(2)).unwrap();
+                let rule = DownloadRule::Download { token: token.nonce, number };
+                ledger.apply(Command::EndDownloads(rule));
+            }
             "revoked" => ledger.register(RegistryChange::RevokeInPki {
                 certificate: pki_device(1),
                 cause: RevocationCause::Device,
@@ -133,7 +141,9 @@ fn a_device_needs_a_link_until_it_has_one_or_is_gone() {
             }
             _ => ledger.register(RegistryChange::SetLastDay { user: alice(), until: Some(START) }),
         }
-        assert_eq!(ledger.state.needs_renewal_link(&link(1), &device, START), expected, "{event}");
+        let source = SuccessorSource::Jeton;
+        let is_needed = ledger.state.needs_renewal_link(&link(1), device.id(), source, START);
+        assert_eq!(is_needed, expected, "{event}");
     }
 }
 

@@ -111,7 +111,6 @@ fn an_unblock_ends_only_a_request_that_is_not_carried_out() {
     }
 }
 
-/// `SNAPSHOTS=overwrite` writes the files, which is allowed only until version 7 is released.
 #[test]
 fn commands_and_snapshots_of_version_7_keep_their_bytes() {
     let changes = [

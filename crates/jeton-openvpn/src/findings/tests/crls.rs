@@ -64,6 +64,18 @@ pub(super) const CASES: &[Case] = &[
         site.issue();
         site.server(&format!("<crl-verify>\n{}</crl-verify>", site.ca.crl(&[])));
     }),
+    fault(CrlVerifyMissing, "only a directory has a revocation", |site| {
+        site.issue();
+        site.write("revoked/4660", "");
+        site.server("crl-verify revoked dir");
+    })
+    .saying("1 revoked certificate of this server back in: 1234"),
+    fault(CrlVerifyMissing, "only an inline block has a revocation", |site| {
+        site.issue();
+        let crl = site.ca.crl(&[&site.ca.client("bob")]);
+        site.server(&format!("<crl-verify>\n{crl}</crl-verify>"));
+    })
+    .saying("would let 1 revoked certificate of this server back in"),
     fault(CrlVerifyMissing, "the server asks for no certificate", |site| {
         site.issue();
         site.server("verify-client-cert none");

@@ -37,8 +37,10 @@ fn a_newer_reading_of_the_service_keeps_the_pki_that_only_root_sees() {
             }
         });
         assert_eq!(own.crls, Some(Vec::new()));
-        assert_eq!([own.pki.is_none(), own.pki_ca.is_none()], [has_new_ca; 2]);
-        assert_eq!([own.missing_rows.is_some(), own.has_other_pki_layout], [!has_new_ca; 2]);
+        let kept = own
+            .main_pki
+            .map(|pki| [pki.ca.is_some(), pki.missing_rows.is_some(), pki.has_other_layout]);
+        assert_eq!(kept, (!has_new_ca).then_some([true; 3]));
     }
 }
 
@@ -48,7 +50,7 @@ fn a_revocation_that_root_has_not_published_yet_is_no_missing_row() {
     revoke(&site, "bob");
     site.move_pki_away();
     let own = read_after(&site, || site.write("crl.pem", &site.ca.crl(&[&site.ca.client("eve")])));
-    assert!(own.pki.is_some() && own.missing_rows.is_none());
+    assert!(own.main_pki.unwrap().missing_rows.is_none());
 }
 
 #[test]
@@ -62,6 +64,6 @@ fn the_service_counts_the_missing_rows_itself_only_if_it_can_read_the_index() {
                 site.spoil_index();
             }
         });
-        assert_eq!(own.missing_rows.is_none(), is_readable);
+        assert_eq!(own.main_pki.unwrap().missing_rows.is_none(), is_readable);
     }
 }

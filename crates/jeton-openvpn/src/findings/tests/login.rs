@@ -79,7 +79,11 @@ pub(super) const CASES: &[Case] = &[
     absent(ClientConfigUnreadable, "open files", |site| ccd(site, "alice", "user daemon")),
     stops(NameRulesBypassed, "only known names", |site| ccd_with_devices(site, "bob", EXCLUSIVE))
         .saying("such as bob"),
-    fault(NameRulesBypassed, "a user's file", |site| ccd_with_devices(site, "bob", "")),
+    absent(NameRulesBypassed, "the file of a router", |site| ccd_with_devices(site, "router", "")),
+    fault(NameRulesBypassed, "all other names are disabled", |site| {
+        ccd_with_devices(site, "bob", "");
+        site.write("ccd/DEFAULT", "disable\n");
+    }),
     warning(NameRulesBypassed, "a script", |site| {
         ccd_with_devices(site, "DEFAULT", "learn-address x");
     }),

@@ -2,11 +2,13 @@
 
 mod ca_periods;
 mod loading;
+mod openssl;
 mod outdated_index;
 pub(crate) mod pki;
 mod running;
 mod site;
 mod stopping;
+mod user_rules;
 
 use self::site::Site;
 use super::{FindingName, VpnFinding};
@@ -38,6 +40,7 @@ tables! {
     negotiation,
     new_crl,
     routes,
+    server_trust,
     transport,
     trust,
     x509,

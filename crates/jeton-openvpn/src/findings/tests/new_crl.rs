@@ -12,7 +12,7 @@ use super::{Case, Site, fault, stops, warning};
 use crate::findings::FindingName::{
     CertificateExpires, CrlExpired, CrlExpires, CrlInvalid, CrlUnreadable, PkiRevocationsMissing,
 };
-use crate::findings::{ServerAdmission, read_admission};
+use crate::findings::{ServerAdmission, ServerPki, read_admission};
 
 const WARNED: &str = "first put the revoked rows back into index.txt, and then run `cd ";
 const NOT_WARNED: &str = "every client: run `cd ";
@@ -122,6 +122,10 @@ fn admission(site: &Site) -> ServerAdmission {
     read_admission(&site.servers, &site.named_pkis, None, None, NOW).servers.remove(0)
 }
 
+fn pki(site: &Site) -> Option<ServerPki> {
+    admission(site).trust.pkis().next().cloned()
+}
+
 #[test]
 fn counts_the_serial_numbers_that_only_the_crl_of_the_pkis_ca_has() {
     type Change = fn(&mut Site);
@@ -173,7 +177,7 @@ fn counts_the_serial_numbers_that_only_the_crl_of_the_pkis_ca_has() {
     for (case, expected, change) in cases {
         let mut site = Site::new();
         change(&mut site);
-        let count = admission(&site).missing_rows.map(|missing| missing.count);
+        let count = pki(&site).and_then(|pki| pki.missing_rows).map(|missing| missing.count);
         assert_eq!(count, (expected > 0).then_some(expected), "{case}");
     }
 }
@@ -193,7 +197,7 @@ fn names_a_linked_pki_by_its_canonical_path() {
     site.move_pki_away();
     let moved = site.named_pkis.remove(0).canonicalize().unwrap();
     symlink(&moved, site.path("pki")).unwrap();
-    assert_eq!(admission(&site).missing_rows.unwrap().pki, moved);
+    assert_eq!(pki(&site).unwrap().missing_rows.unwrap().pki, moved);
 }
 
 #[test]
@@ -208,13 +212,13 @@ fn knows_a_server_by_its_file_in_the_pki_and_by_its_common_name() {
 #[test]
 fn has_commands_for_easy_rsa_only_with_the_key_of_the_ca() {
     let site = Site::new();
-    let server = admission(&site);
-    let install = format!("jeton crl install pki/crl.pem --openvpn {}", server.file.display());
-    assert_eq!((server.lacks_ca_key, &server.files.easy_rsa.unwrap().finish[1]), (false, &install));
+    let found = pki(&site).unwrap();
+    let install = format!("jeton crl install pki/crl.pem --openvpn {}", site.servers[0].display());
+    assert_eq!((found.lacks_ca_key, &found.easy_rsa.unwrap().finish[1]), (false, &install));
 
     remove_key(&site);
-    let server = admission(&site);
-    assert_eq!((server.lacks_ca_key, server.files.easy_rsa), (true, None));
+    let found = pki(&site).unwrap();
+    assert_eq!((found.lacks_ca_key, found.easy_rsa), (true, None));
 }
 
 #[test]
@@ -224,13 +228,12 @@ fn tells_the_pki_of_a_user_from_that_of_root() {
     if geteuid().is_root() {
         chown(&index, Some(4711), None).unwrap();
     }
-    assert!(admission(&site).has_pki_of_user);
+    assert!(pki(&site).unwrap().is_of_user);
 
     // Any user can link to a file of root.
     fs::remove_file(&index).unwrap();
     symlink("/etc/passwd", &index).unwrap();
-    let server = admission(&site);
-    assert!(server.pki.is_some() && !server.has_pki_of_user);
+    assert!(!pki(&site).unwrap().is_of_user);
 }
 
 #[test]
@@ -238,7 +241,7 @@ fn a_server_refuses_only_what_all_crls_of_the_latest_date_list() {
     let site = Site::new();
     let [anna, bob] = ["anna", "bob"].map(|name| revoke(&site, name));
     site.write("crl.pem", &(site.ca.crl(&[&anna]) + &site.ca.crl(&[&anna, &bob])));
-    assert_eq!(admission(&site).revoked.len(), 1);
+    assert_eq!(admission(&site).trust.cas[0].revoked.len(), 1);
     site.append("crl.pem", &site.ca.crl_during(day(0)..day(9), &[&anna, &bob]));
-    assert_eq!(admission(&site).revoked.len(), 2);
+    assert_eq!(admission(&site).trust.cas[0].revoked.len(), 2);
 }

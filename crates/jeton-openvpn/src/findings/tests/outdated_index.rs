@@ -72,6 +72,10 @@ fn only_a_certificate_that_the_pki_does_not_know_shows_an_old_copy() {
 
         let ca_file = site.path("jeton/ca.crt");
         let read = read_admission(&site.servers, &site.named_pkis, None, Some(&ca_file), NOW);
-        assert_eq!(read.servers[0].has_outdated_index, expected, "{case}");
+        assert_eq!(
+            read.servers[0].trust.pkis().any(|pki| pki.has_outdated_index),
+            expected,
+            "{case}"
+        );
     }
 }

@@ -5,6 +5,7 @@ use jeton_core::x509::{CLIENT_AUTH, Certificate, SERVER_AUTH};
 use super::{dates, rules};
 use crate::client::handshake;
 use crate::findings::finding::{FindingName, VpnFinding};
+use crate::findings::next_roots;
 use crate::findings::pair::{ClientSide, Pairing};
 
 pub(super) fn findings(pair: &Pairing<'_>) -> Vec<VpnFinding> {
@@ -78,6 +79,11 @@ fn check_chain(pair: &Pairing<'_>, leaf: &Certificate, extra: &[Certificate]) ->
     let remedy = pair.side.renewal_remedy(leaf);
     found.extend(dates::check("the server's certificate", leaf, &remedy, pair.calendar));
     found.extend(dates::check_cas_above(&chain, pair.calendar));
+    let place = match pair.client.issued {
+        Some(issued) => issued.file.display().to_string(),
+        None => format!("`ca.crt` of the profiles' PKI, or to `<ca>` in {}", pair.client.origin),
+    };
+    found.extend(next_roots::findings(pair.side, trusted, &place, pair.calendar.now));
     found
 }
 

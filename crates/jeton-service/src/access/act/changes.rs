@@ -12,11 +12,13 @@ use tokio::time::Instant;
 
 use crate::access::decide::cases::Judged;
 use crate::access::decide::files::{OtherNames, pki_certificates};
+use crate::access::decide::verdict::JudgedUser;
 use crate::access::state::Access;
 use crate::api::revocations::NewRevocation;
 use crate::api::users::BlockInfo;
 use crate::api::ways_in::{DeviceRevocation, LastDayConfirmation, UserAccess};
 use crate::error::ServiceError;
+use crate::names::ResolvedName;
 use crate::people::{Device, People, ViewOf};
 
 /// A block that is not recorded yet.
@@ -68,15 +70,18 @@ pub(crate) async fn revoke_device(
 impl Access {
     /// Prepares the blocks of `users`. It does so even if the profiles cannot be read.
     pub(crate) async fn prepare_blocks(&self, users: &[UserName]) -> Vec<PreparedBlock> {
-        let people = self.view_or_all(users, ViewOf::users(users)).await.ok();
+        let people = self.view_near(users, ViewOf::users(users)).await.ok();
         let state = self.state();
         let at = self.ledger.now();
-        let names = people.as_ref().map(OtherNames::new);
+        let names = people.as_ref().map(|people| OtherNames::new(people, users.len()));
 
         let mut blocks = Vec::new();
         for user in users {
             let own = state.downloads().of_user(user);
             let revocation = NewRevocation::user(user.clone()).with_downloads();
+            let resolved = names.as_ref().map(|names| names.resolve(user));
+            let mut near = resolved.as_ref().map(ResolvedName::users_left).unwrap_or_default();
+            near.retain(|other| !users.contains(other));
             let info = BlockInfo {
                 blocked: true,
                 ends_downloads: self.profiles.has_download_keys(),
@@ -85,7 +90,8 @@ impl Access {
                     .count(),
                 since: self.coordinator.next_position(),
                 known: Some(people.as_ref().is_none_or(|people| people.user(user).is_some())),
-                did_you_mean: names.as_ref().and_then(|names| names.meant_by(user)),
+                did_you_mean: near.first().cloned(),
+                near,
                 unendable: self.unendable(&revocation).await,
                 ..BlockInfo::unblocked(user.clone(), state.access().blocked().contains(user))
             };
@@ -112,13 +118,8 @@ impl Access {
 
         let judged = judgment.cases.iter().zip(judgment.verdicts());
         for (info, (case, judged)) in blocks.iter_mut().zip(judged) {
-            // Another node may know the name, or the user who was meant.
-            match case.subject.user() {
-                Some(user) if user.is_known => (info.known, info.did_you_mean) = (Some(true), None),
-                Some(user) => {
-                    info.did_you_mean = user.related.first().or(user.mistyped.as_ref()).cloned();
-                }
-                None => {}
+            if let Some(user) = case.subject.user() {
+                add_other_nodes(info, user);
             }
             (info.verdict, info.summary) = (Some(judged.verdict), Some(judged.summary));
             (info.open_ways, info.doubts) = (judged.open_ways, judged.doubts);
@@ -195,4 +196,20 @@ impl Access {
     fn recorded_position(&self) -> Option<u64> {
         self.coordinator.revoked_position().map(|position| position.0)
     }
+}
+
+/// Adds to `info` that another node knows the name, or the user who was meant.
+fn add_other_nodes(info: &mut BlockInfo, user: &JudgedUser) {
+    if user.is_known {
+        info.known = Some(true);
+        // A node lists near users in a verdict only if it does not know the name.
+        if !user.near.is_empty() {
+            info.near.clear();
+        }
+    } else if let Some(meant) = user.related.first().or(user.mistyped.as_ref())
+        && !info.near.contains(meant)
+    {
+        info.near.push(meant.clone());
+    }
+    info.did_you_mean = info.near.first().cloned();
 }

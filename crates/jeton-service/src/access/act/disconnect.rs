@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use jeton_core::token::UserName;
-use jeton_ledger::{RevocationPosition, WatchTopic};
+use jeton_ledger::{PkiSerial, RevocationPosition, WatchTopic};
 use tokio::time::{Instant, sleep};
 
 use crate::access::decide::cases::{Case, Judged};
@@ -49,6 +50,8 @@ struct IntruderWatch {
     judged_at: Option<Instant>,
     /// The version of the lists and the position of the revocations that were last looked at.
     seen: Option<(u64, RevocationPosition)>,
+    /// The certificates of the PKIs that the servers then refused.
+    pki_revocations: Arc<[BTreeSet<PkiSerial>]>,
 }
 
 /// Returns `true` and restarts the period if `every` has passed since `last`.
@@ -70,6 +73,7 @@ impl Access {
 
         let mut changes = self.ledger.watch(WatchTopic::Access);
         let mut lists = self.people.connections.watch();
+        let mut servers = self.machine.watch();
         let mut watch = IntruderWatch::default();
         loop {
             let (took, next_round) = self.look_for_intruders(&mut watch).await;
@@ -80,6 +84,7 @@ impl Access {
             tokio::select! {
                 _ = wake::changed(&mut changes, next_round) => {}
                 () = wake::next(&mut lists) => {}
+                () = wake::next(&mut servers) => {}
             }
         }
     }
@@ -93,12 +98,19 @@ impl Access {
         let state = self.state();
         let mut users = shut_out_users(&state);
         self.intrusions.lock().retain(|user| users.contains(user));
-        let has_revocations = state.access().last_real_position() != RevocationPosition::default();
+        let in_pkis = Arc::clone(&self.machine.watch().borrow().pki_revocations);
+        let has_revocations = state.access().last_real_position() != RevocationPosition::default()
+            || in_pkis.iter().any(|revoked| !revoked.is_empty());
         if (users.is_empty() && !has_revocations) || connections.tunnels(None).is_empty() {
             return (Duration::ZERO, Duration::MAX);
         }
         let is_alert = is_alert(&state, &self.intrusions.lock(), self.ledger.now());
-        if is_alert && is_due(&mut watch.asked_at, ASK_EVERY) {
+        // Another tool may have revoked a client that has connected since the last list.
+        let has_new_crl = watch.pki_revocations != in_pkis;
+        if has_new_crl {
+            (watch.pki_revocations, watch.seen) = (in_pkis, None);
+        }
+        if (is_alert && is_due(&mut watch.asked_at, ASK_EVERY)) || has_new_crl {
             connections.refresh().await;
         }
 

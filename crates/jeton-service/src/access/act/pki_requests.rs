@@ -59,7 +59,7 @@ impl Access {
     /// Records which requests for the users in `people` the PKI has carried out.
     pub(in crate::access) async fn record_finished_revocations(&self, people: &People) {
         // After an error, the node's next look at all users does it.
-        let _ = self.ledger.register(people.finished_revocations(&self.state())).await;
+        let _ = self.ledger.register(people.finished_revocations()).await;
     }
 
     /// Records the missing requests for the users who were shut out since the last call.

@@ -22,6 +22,7 @@ use crate::api::revocations::{
     NewRevocation, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
 use crate::api::ways_in::{UserAccess, WayIn, WayInKind};
+use crate::people::Device;
 
 /// What to judge.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
@@ -133,13 +134,13 @@ impl Case {
             // Until the servers refuse the certificate, its client would only connect again.
             let until = files.people.now;
             let own_name =
-                device.filter(|it| it.has_other_name()).and_then(|it| it.older_common_name());
+                device.and_then(|it| it.older_tunnel_name()).filter(|name| *name != user.as_str());
             let names = BTreeSet::from_iter(own_name.map(str::to_owned));
             let devices = RevokedDevices { has_plain_name: names.is_empty(), names, until };
             let scope = TunnelScope { user: user.clone(), devices: Some(devices) };
             let scopes = Vec::from_iter(reasons.open_ways.is_empty().then_some(scope));
             return Self {
-                subject: VerdictSubject::PkiDevice(name),
+                subject: VerdictSubject::PkiDevice(device.map_or(name, Device::described)),
                 reasons,
                 scopes,
                 all_devices_of: None,

@@ -3,6 +3,7 @@
 //! A [`Doubt`] becomes a sentence only for output. Each sentence contains its answer: a command, or
 //! the name of a [`Limitation`] for `openvpn.ignore`.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use jeton_core::problem::ProblemName;
@@ -94,9 +95,16 @@ impl Limitation {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CommandLines {
     pub(crate) config_file: Option<PathBuf>,
+    /// Whether the reader has a button for each step of a verdict, and so needs no command.
+    pub(crate) has_buttons: bool,
 }
 
 impl CommandLines {
+    /// Tells the reader to run `command`, or to `act` if there is a button for that.
+    pub(super) fn run(&self, command: &str, act: &str) -> String {
+        if self.has_buttons { act.to_owned() } else { format!("run `{command}`") }
+    }
+
     pub(super) fn line(&self, subcommand: &str, operands: &str) -> String {
         match &self.config_file {
             Some(file) => format!("jeton {subcommand} --config {} {operands}", shell::path(file)),
@@ -120,18 +128,15 @@ impl CommandLines {
     /// Returns the remedy for the passwords of `users`.
     pub(super) fn password_remedy(&self, users: &[UserName]) -> String {
         let which = if users.len() == 1 { "the" } else { "each" };
-        format!(
-            "disable {which} account where its password is checked, and then run `{}`",
-            self.for_users("user set --closed-elsewhere", users)
-        )
+        let command = self.for_users("user set --closed-elsewhere", users);
+        let mark = self.run(&command, "mark it as disabled");
+        format!("disable {which} account where its password is checked, and then {mark}")
     }
 
     /// Returns the remedy for a blocked name that another person may have now.
     pub(super) fn unblock_remedy(&self, user: &UserName) -> String {
-        format!(
-            "if the name {user} belongs to a new person, run `{}`",
-            self.for_users("user unblock", [user])
-        )
+        let unblock = self.run(&self.for_users("user unblock", [user]), "unblock it");
+        format!("if the name {user} belongs to a new person, {unblock}")
     }
 }
 
@@ -206,6 +211,9 @@ pub(crate) enum Doubt {
     /// A replaced or outdated device of the same user, which may be the revoked phone itself.
     OlderProfile {
         device: String,
+        /// Nodes compare their doubts as JSON, and older nodes do not know this field.
+        #[serde(skip)]
+        is_from_pki: bool,
         label: String,
         last_seen: Option<UnixSeconds>,
     },
@@ -221,8 +229,10 @@ pub(crate) enum Doubt {
     OpaqueProfile {
         user: UserName,
     },
+    /// The PKIs keep the files of their certificates in `dirs`.
     UnknownCertificate {
         user: UserName,
+        dirs: BTreeSet<PathBuf>,
     },
     /// `count` older certificates work and have no owner. The `similar` ones resemble the user.
     Unassigned {
@@ -443,10 +453,9 @@ pub(super) fn blocked_login(
     );
     let device = device.map_or_else(|| "DEVICE".to_owned(), shell::operand);
     let remedy = format!(
-        "if {user} is using a device of {holder}, run `{}`; if the login belongs to {holder}, run \
-         `{}`",
-        commands.line("device revoke", &device),
-        commands.for_users("user unblock", [user])
+        "if {user} is using a device of {holder}, {}; if the login belongs to {holder}, {}",
+        commands.run(&commands.line("device revoke", &device), "revoke that device"),
+        commands.run(&commands.for_users("user unblock", [user]), "unblock the name")
     );
     (cause, remedy)
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 
 use jeton_core::token::{UnixSeconds, UserName};
+use jeton_core::x509::Certificate;
 use jeton_ledger::{CertificateKey, NodeId, PkiSerial};
 use jeton_openvpn::findings::{ServerAdmission, UnnamedServer};
 use jeton_openvpn::pki::{OlderDetails, UnindexedCertificate};
@@ -57,7 +58,9 @@ impl AccessFacts {
     pub(super) fn has_all_indexes(&self, servers: &[ServerAdmission]) -> bool {
         self.knows_pki
             && self.index_bypasses.is_empty()
-            && servers.iter().all(|it| it.foreign_cas.is_empty() && !it.has_outdated_index)
+            && servers.iter().all(|it| {
+                !it.trust.has_unlisted() && it.trust.pkis().all(|pki| !pki.has_outdated_index)
+            })
     }
 
     /// Returns the owner of the entry with this `fingerprint`, if it has one.
@@ -93,6 +96,12 @@ impl AccessFacts {
         self.index_bypasses.clone_from(&people.index_bypasses);
         self.has_renewed_root = people.has_renewed_root;
         self.add_fingerprint_owners(people);
+        for (dir, pem) in &people.intermediates {
+            let signed = Certificate::all_in(pem).unwrap_or_default();
+            for server in &mut self.servers {
+                server.trust.add_intermediates(dir, &signed);
+            }
+        }
         self.blind_spots.extend(people.pki_doubts.iter().cloned().map(Doubt::PkiUnreadable));
     }
 

@@ -11,7 +11,7 @@ use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdin
 use super::reasons::Reasons;
 use super::verdict::JudgedUser;
 use crate::api::ways_in::WayIn;
-use crate::names::NameIndex;
+use crate::names::{KnownUsers, NameIndex, NameQuestion, NameSource, ResolvedName};
 use crate::people::connections::ServerTunnels;
 use crate::people::{ClientNames, Device, OlderPlace, People};
 
@@ -70,8 +70,9 @@ impl FileEvidence<'_> {
             let is_handled = self.facts.has_appliance && device.revocation_request.is_some();
             if !is_handled && !self.facts.has_discarded_root(device) {
                 doubts.push(Doubt::OlderProfile {
+                    is_from_pki: !device.is_from_jeton(),
                     device: device.name(),
-                    label: device.details.label.as_str().to_owned(),
+                    label: device.shown_label().to_string(),
                     last_seen: device.last_seen.time(),
                 });
             }
@@ -174,18 +175,20 @@ pub(crate) fn pki_certificates(people: &People, user: &UserName) -> Vec<PkiDevic
 pub(crate) struct OtherNames<'a> {
     people: &'a People,
     index: OnceLock<NameIndex>,
-    /// The users who can connect.
-    with_access: OnceLock<NameIndex>,
+    known: OnceLock<KnownUsers>,
+    /// How many names the request has.
+    count: usize,
     /// How many older certificates work without an owner.
     unassigned: OnceLock<usize>,
 }
 
 impl<'a> OtherNames<'a> {
-    pub(crate) const fn new(people: &'a People) -> Self {
+    pub(crate) const fn new(people: &'a People, count: usize) -> Self {
         Self {
             people,
             index: OnceLock::new(),
-            with_access: OnceLock::new(),
+            known: OnceLock::new(),
+            count,
             unassigned: OnceLock::new(),
         }
     }
@@ -206,24 +209,17 @@ impl<'a> OtherNames<'a> {
             ..JudgedUser::new(user.clone())
         };
         if !judged.is_known {
-            judged.near = self.index().near(user.as_str()).into_iter().cloned().collect();
-            judged.mistyped = self.meant_by(user);
+            let resolved = self.resolve(user);
+            judged.near = resolved.near.iter().map(|near| near.user.clone()).collect();
+            judged.mistyped = resolved.near_with_access().next().map(|near| near.user.clone());
         }
         judged
     }
 
-    /// Returns the user with access whom `user` may have meant, if jeton does not know that name.
-    pub(crate) fn meant_by(&self, user: &UserName) -> Option<UserName> {
-        if self.people.knows(user) {
-            return None;
-        }
-        self.related_with_access(user).into_iter().next().or_else(|| {
-            let with_access = self.with_access.get_or_init(|| {
-                let users = self.people.users().map(|person| &person.name);
-                NameIndex::of_names(users.filter(|other| self.can_connect(other)))
-            });
-            with_access.look_alike(user.as_str(), || true).cloned()
-        })
+    /// Returns whom `user` means as the name in a request.
+    pub(crate) fn resolve(&self, user: &UserName) -> ResolvedName {
+        let known = self.known.get_or_init(|| self.people.known_users());
+        known.resolve_among(self.count, user, NameQuestion::to_end(NameSource::Program))
     }
 
     fn related_with_access(&self, user: &UserName) -> Vec<UserName> {
@@ -248,11 +244,6 @@ impl<'a> OtherNames<'a> {
     }
 
     fn can_connect(&self, user: &UserName) -> bool {
-        let Some(person) = self.people.user(user) else { return false };
-        let can_download = self.people.has_own_profile(person)
-            || person.is_bound()
-            || person.live_links().next().is_some();
-        person.working_devices().next().is_some()
-            || (can_download && person.has_access(self.people.now))
+        self.people.user(user).is_some_and(|person| self.people.can_connect(person))
     }
 }

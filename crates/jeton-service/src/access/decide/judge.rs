@@ -10,7 +10,7 @@ use std::slice;
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
 use jeton_ledger::{CertificateKey, PkiDevice, PkiSerial};
-use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer};
+use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer, servers_admitting};
 use jeton_openvpn::pki::{UnindexedCertificate, blank_fingerprint};
 
 use super::doubt::{Doubt, NAME_IT};
@@ -123,14 +123,16 @@ impl AccessFacts {
     pub(super) fn unknown_certificate_doubt(&self, holdings: &Holdings) -> Option<Doubt> {
         let needs_ca = |server: &ServerAdmission| server.has_ca && server.password_line.is_none();
         let lists_all = self.knows_pki && self.servers.iter().all(needs_ca);
-        (lists_all && holdings.profile.is_none())
-            .then(|| Doubt::UnknownCertificate { user: holdings.user.clone() })
+        (lists_all && holdings.profile.is_none()).then(|| Doubt::UnknownCertificate {
+            user: holdings.user.clone(),
+            dirs: self.pkis().map(|pki| pki.issued_dir.clone()).collect(),
+        })
     }
 
     /// Judges a certificate that the PKI has only as a file.
     fn file_way(&self, unindexed: &UnindexedCertificate) -> Option<WayIn> {
         let PkiDevice { serial, user, .. } = &unindexed.certificate;
-        let admitting = self.servers_admitting(*serial, None);
+        let admitting = self.servers_admitting(*serial, Some(&unindexed.pki));
         if !self.servers.is_empty() && admitting.is_empty() {
             return None;
         }
@@ -172,17 +174,14 @@ impl AccessFacts {
         serial: PkiSerial,
         pki: Option<&Path>,
     ) -> Vec<&ServerAdmission> {
-        let has_pki = |server: &ServerAdmission| server.pki.as_deref() == pki;
-        let is_pki_known = pki.is_some() && self.servers.iter().any(has_pki);
-        let with_ca = self.servers.iter().filter(|server| server.has_ca);
-        with_ca
-            .filter(|server| !server.revoked.contains(&serial))
-            .filter(|server| !is_pki_known || has_pki(server) || !server.foreign_cas.is_empty())
-            .collect()
+        servers_admitting(&self.servers, serial, pki)
     }
 
     pub(super) fn former_cas(&self) -> impl Iterator<Item = &FormerCa> {
-        self.servers.iter().filter(|server| server.has_ca).flat_map(|server| &server.former_cas)
+        self.servers
+            .iter()
+            .filter(|server| server.has_ca)
+            .flat_map(|server| server.trust.former_cas())
     }
 
     fn former_ca_way(&self, device: &HeldDevice) -> Option<WayIn> {
@@ -316,7 +315,7 @@ impl AccessFacts {
             // One server may have lost the CRL of a former CA that another server still has.
             let knows_no_issuer = |server: &ServerAdmission| {
                 server.has_ca
-                    && server.former_cas.iter().all(|ca| ca.used_until < device.created_at)
+                    && server.trust.former_cas().all(|ca| ca.used_until < device.created_at)
             };
             if self.ca_since.is_some_and(|since| device.created_at < since)
                 && (self.servers.is_empty() || self.servers.iter().any(knows_no_issuer))
@@ -344,21 +343,20 @@ impl AccessFacts {
             return doubts;
         }
 
-        for ca in &server.foreign_cas {
-            doubts.push(Doubt::OtherCa { server: name.clone(), ca: ca.clone() });
+        for ca in server.trust.unlisted() {
+            doubts.push(Doubt::OtherCa { server: name.clone(), ca: ca.name.clone() });
         }
-        for ca in server.former_cas.iter().filter(|ca| ca.is_trusted()) {
+        for ca in server.trust.former_cas().filter(|ca| ca.is_trusted()) {
             doubts.push(Doubt::FormerCa { server: name.clone(), ca: ca.name.clone() });
         }
-        if server.pki.is_some() && !self.knows_pki {
+        if server.trust.pkis().next().is_some() && !self.knows_pki {
             doubts.push(Doubt::PkiNotListed { server: name.clone() });
         }
         // One cause is one doubt: a CA that signs without its index explains a missing row, too.
-        if let Some(pki) = server.pki.clone()
-            && server.has_outdated_index
-            && self.index_bypasses.is_empty()
-        {
-            doubts.push(Doubt::IndexOutdated { server: name.clone(), pki });
+        if self.index_bypasses.is_empty() {
+            for pki in server.trust.pkis().filter(|pki| pki.has_outdated_index) {
+                doubts.push(Doubt::IndexOutdated { server: name.clone(), pki: pki.dir.clone() });
+            }
         }
         doubts
     }

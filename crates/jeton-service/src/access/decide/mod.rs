@@ -18,6 +18,7 @@
 //!   judge, remedy  the reasons that follow from the files, and the commands that remove them
 //!   appliance      the same for a server from which jeton has only exported profiles
 //!   older          the doubts about certificates from before jeton, and their owners
+//!   unlisted       what a revocation may miss while the ledger is not whole
 //!   cases          all reasons that one node finds for a subject
 //! the results
 //!   verdict        `out`, `unchecked` or `open`
@@ -50,5 +51,6 @@ mod steps;
 pub(crate) mod survey;
 #[cfg(test)]
 mod tests;
+pub(super) mod unlisted;
 pub(super) mod verdict;
 mod wording;

@@ -1,10 +1,13 @@
 //! The commands that revoke a certificate of the PKI. They work on this machine as printed. Pure.
 
+use jeton_core::profile::PkiLayout;
+use std::path::Path;
+
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
 use jeton_core::x509::openssl::decimal_serial;
 use jeton_ledger::{PkiDevice, PkiSerial};
-use jeton_openvpn::findings::ServerAdmission;
+use jeton_openvpn::findings::{ServerAdmission, ServerPki};
 use jeton_openvpn::pki::{UnindexedCertificate, install_crl};
 use jeton_openvpn::server::CrlVerify;
 
@@ -31,7 +34,9 @@ impl AccessFacts {
         let mut closing = matches!(self.revoking, PkiRevoking::Running(_));
         match &self.revoking {
             PkiRevoking::Off => is_restored = false,
-            PkiRevoking::Silent => is_restored &= !self.is_bound_to_fail(serial, admitting),
+            PkiRevoking::Silent => {
+                is_restored &= !self.is_bound_to_fail(serial, Some(&unindexed.pki), admitting);
+            }
             PkiRevoking::Running(obstacles) => {
                 if let Some(obstacle) = obstacles.iter().find(|it| it.serials.contains(&serial)) {
                     cause = format!("{cause}: {}", obstacle.cause);
@@ -60,7 +65,7 @@ impl AccessFacts {
         let digits = not_after.minus(1).to_string().replace(|c: char| !c.is_ascii_digit(), "");
         let expiry = digits.get(if digits.as_str() < "2050" { 2 } else { 0 }..).unwrap_or_default();
         // Root may have added the row meanwhile, and OpenSSL rejects an index that has it twice.
-        let index = shell::path(&unindexed.pki.join("index.txt"));
+        let index = shell::path(&PkiLayout::new(&unindexed.pki).index());
         format!(
             "as root, run `cut -f4 {index} | grep -qx {serial} || printf 'R\\t{expiry}Z\\t%s\\t{serial}\\tunknown\\t/CN=%s\\n' \
              \"$(date -u +%y%m%d%H%M%SZ)\" {} >> {index} && {}`",
@@ -111,7 +116,8 @@ impl AccessFacts {
         };
         // Root never revokes a certificate that is marked as a CA.
         closing &= !certificate.older.is_ca;
-        let can_succeed = !self.is_bound_to_fail(serial, admitting) && !certificate.older.is_ca;
+        let can_succeed = !self.is_bound_to_fail(serial, certificate.pki.as_deref(), admitting)
+            && !certificate.older.is_ca;
         let own_command = own_command.filter(|_| can_succeed);
         let action = match own_command.or(easy_rsa) {
             Some(command) => format!("as root, run `{command}`"),
@@ -130,8 +136,15 @@ impl AccessFacts {
     /// Returns `true` if a command of jeton would not revoke the certificate with this `serial`,
     /// because one has failed already, because the CA's key is missing, or because root changes only
     /// a PKI of its own.
-    fn is_bound_to_fail(&self, serial: PkiSerial, admitting: &[&ServerAdmission]) -> bool {
-        let is_beyond_root = |it: &&ServerAdmission| it.has_pki_of_user || it.lacks_ca_key;
+    fn is_bound_to_fail(
+        &self,
+        serial: PkiSerial,
+        dir: Option<&Path>,
+        admitting: &[&ServerAdmission],
+    ) -> bool {
+        let is_beyond_root = |server: &&ServerAdmission| {
+            pki_at(server, dir).is_some_and(|pki| pki.is_of_user || pki.lacks_ca_key)
+        };
         self.refused.contains(&serial)
             || (!admitting.is_empty() && admitting.iter().all(is_beyond_root))
     }
@@ -153,7 +166,7 @@ impl AccessFacts {
         let steps = format!(
             "{steps}. Make the CRL valid for years, because OpenVPN refuses everyone once it expires"
         );
-        let all_missing = self.servers.iter().filter_map(|server| server.missing_rows.as_ref());
+        let all_missing = self.pkis().filter_map(|pki| pki.missing_rows.as_ref());
         let in_same_pki = all_missing.filter(|rows| certificate.pki.as_ref() == Some(&rows.pki));
         match in_same_pki.max_by_key(|rows| rows.count) {
             Some(missing) => missing.warn_before(&steps),
@@ -169,21 +182,35 @@ impl AccessFacts {
         admitting: &[&ServerAdmission],
     ) -> bool {
         // A server that refuses this certificate counts too, because it may read the PKI's `crl.pem`.
-        let undoes_revocation = self.servers.iter().any(|server| {
-            server.missing_rows.is_some() && admitting.iter().any(|other| other.pki == server.pki)
-        });
+        let dir = certificate.pki.as_deref();
+        let undoes_revocation = admitting
+            .iter()
+            .filter_map(|it| pki_at(it, dir))
+            .any(|used| self.pkis().any(|pki| pki.dir == used.dir && pki.missing_rows.is_some()));
         // `easyrsa revoke` takes the name of a file, and a client may have it as its common name.
         let mut server_names = self.servers.iter().flat_map(|server| &server.own_names);
         let own_name = certificate.older.common_name(user);
         let revokes_server = !certificate.is_revoked && server_names.any(|name| name == own_name);
         undoes_revocation || revokes_server
     }
+
+    pub(super) fn pkis(&self) -> impl Iterator<Item = &ServerPki> {
+        self.servers.iter().flat_map(|server| server.trust.pkis())
+    }
+}
+
+/// Returns what `server` knows of the PKI in `dir`. Commands for another PKI would revoke a namesake.
+fn pki_at<'a>(server: &'a ServerAdmission, dir: Option<&Path>) -> Option<&'a ServerPki> {
+    server.trust.pki(dir?)
 }
 
 /// Returns how to revoke `certificate` at the `admitting` servers if no command is known to work.
 fn steps_by_hand(certificate: &HeldCertificate, admitting: &[&ServerAdmission]) -> String {
     let serial = certificate.serial;
-    let lacks_key = admitting.iter().any(|it| it.lacks_ca_key);
+    let lacks_key = admitting
+        .iter()
+        .filter_map(|it| pki_at(it, certificate.pki.as_deref()))
+        .any(|pki| pki.lacks_ca_key);
     let pki = match &certificate.pki {
         Some(dir) if lacks_key => {
             format!("its PKI on the machine with the CA's key, which is not in {}", dir.display())
@@ -226,7 +253,8 @@ fn easy_rsa_command(
     certificate: &HeldCertificate,
     admitting: &[&ServerAdmission],
 ) -> Option<String> {
-    let recipes = admitting.iter().map(|server| server.files.easy_rsa.as_ref());
+    let recipes =
+        admitting.iter().map(|it| pki_at(it, certificate.pki.as_deref())?.easy_rsa.as_ref());
     let recipes: Vec<_> = recipes.collect::<Option<_>>()?;
     let first = recipes.first()?;
     let mut steps = vec![first.enter.clone()];

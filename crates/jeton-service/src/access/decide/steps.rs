@@ -1,65 +1,111 @@
-//! Lists the commands in a verdict's texts that the API can carry out, so that the pages can show a
-//! button in place of each. Pure.
+//! Lists what a verdict recommends and the API can carry out, so that the pages can show a button in
+//! place of a command. Pure.
+
+use std::slice;
 
 use jeton_core::text::shell;
-use jeton_core::token::UserName;
+use jeton_core::token::{AdminRole, UserName};
 
 use super::doubt::{CommandLines, Doubt};
 use super::reasons::Reasons;
 use crate::api::verdict::{StepAction, VerdictStep};
-use crate::api::ways_in::WayInKind;
+use crate::api::ways_in::{WayIn, WayInKind};
 
-/// Returns the steps that the `doubts` and the `reasons` recommend. `user` is set if the verdict
-/// is about a user.
-#[expect(clippy::wildcard_enum_match_arm, reason = "most doubts name no command")]
+/// Returns the steps that the `open_ways` and the `doubts` of a verdict recommend. `user` is set if
+/// the verdict is about a user.
 pub(super) fn steps(
     user: Option<&UserName>,
     reasons: &Reasons,
+    open_ways: &[WayIn],
     doubts: &[Doubt],
     commands: &CommandLines,
 ) -> Vec<VerdictStep> {
-    let older = reasons.older_profiles().into_iter();
-    let mut steps: Vec<_> = older.map(|device| revoke(device, commands)).collect();
-    for doubt in doubts {
-        match doubt {
-            Doubt::BlockedLogin { user, device, .. } => {
-                steps.extend(device.clone().map(|device| revoke(device, commands)));
-                steps.push(for_user(StepAction::Unblock, "user unblock", user, commands));
-            }
-            Doubt::CameBack { user, .. } => {
-                steps.push(for_user(StepAction::Unblock, "user unblock", user, commands));
-            }
-            Doubt::SimilarNames { related, .. } if related.len() == 1 => {
-                let commands = CommandLines::default();
-                let block = |user| for_user(StepAction::Block, "user block", user, &commands);
-                steps.extend(related.iter().map(block));
-            }
-            Doubt::Unassigned { .. } => {
-                let command = commands.line("device assign", "").trim_end().to_owned();
-                steps.push(VerdictStep { action: StepAction::Assign, target: None, command });
-            }
-            _ => {}
+    let buttons = CommandLines { has_buttons: true, ..CommandLines::default() };
+    let mut steps = Vec::new();
+    for (index, way) in open_ways.iter().enumerate() {
+        if let Some(user) = user.filter(|_| way.kind == WayInKind::Password) {
+            let text = Some(buttons.password_remedy(slice::from_ref(user)));
+            steps.push(VerdictStep {
+                open_way: Some(index),
+                text,
+                ..close_elsewhere(user, commands)
+            });
+        }
+    }
+    for (index, doubt) in doubts.iter().enumerate() {
+        for step in of_doubt(doubt, user, commands) {
+            steps.push(VerdictStep {
+                doubt: Some(index),
+                text: Some(doubt.text(&buttons)),
+                ..step
+            });
         }
     }
 
-    let has_password = reasons.open_ways.iter().any(|way| way.kind == WayInKind::Password);
-    if let Some(user) = user
-        && (has_password || doubts.iter().any(is_closed_elsewhere))
-    {
-        let subcommand = "user set --closed-elsewhere";
-        steps.push(for_user(StepAction::CloseElsewhere, subcommand, user, commands));
+    // Only another node sees such a device, so it is from the PKI of that node.
+    for device in reasons.older_profiles() {
+        if !steps.iter().any(|step| step.target.as_ref() == Some(&device)) {
+            steps.push(revoke(&device, AdminRole::Admin, commands));
+        }
     }
     steps
 }
 
-/// Returns `true` if only the administrator can end what `doubt` is about, and then tells jeton.
-const fn is_closed_elsewhere(doubt: &Doubt) -> bool {
-    matches!(doubt, Doubt::Appliance | Doubt::SharedProfile { .. } | Doubt::OpaqueProfile { .. })
+#[expect(clippy::wildcard_enum_match_arm, reason = "most doubts name no command")]
+fn of_doubt(
+    doubt: &Doubt,
+    subject: Option<&UserName>,
+    commands: &CommandLines,
+) -> Vec<VerdictStep> {
+    let unblock = |user| for_user(StepAction::Unblock, "user unblock", user, commands);
+    match doubt {
+        Doubt::OlderProfile { device, is_from_pki, .. } => {
+            let role = if *is_from_pki { AdminRole::Admin } else { AdminRole::Operator };
+            vec![revoke(device, role, commands)]
+        }
+        Doubt::BlockedLogin { user, device, .. } => {
+            let revocation = device.iter().map(|device| revoke(device, AdminRole::Admin, commands));
+            revocation.chain([unblock(user)]).collect()
+        }
+        Doubt::CameBack { user, .. } => vec![unblock(user)],
+        Doubt::SimilarNames { related, .. } if related.len() == 1 => {
+            let commands = CommandLines::default();
+            related
+                .iter()
+                .map(|user| for_user(StepAction::Block, "user block", user, &commands))
+                .collect()
+        }
+        Doubt::Unassigned { .. } => {
+            let command = commands.line("device assign", "").trim_end().to_owned();
+            vec![step(StepAction::Assign, None, command)]
+        }
+        // These ask for a repeated block, for which the page of a blocked user has no button.
+        Doubt::IndexOutdated { .. } | Doubt::UnknownCertificate { .. } => Vec::from_iter(
+            subject.map(|user| for_user(StepAction::Block, "user block", user, commands)),
+        ),
+        // Only the administrator can end this access, and then tells jeton.
+        Doubt::Appliance | Doubt::SharedProfile { .. } | Doubt::OpaqueProfile { .. } => {
+            Vec::from_iter(subject.map(|user| close_elsewhere(user, commands)))
+        }
+        _ => Vec::new(),
+    }
 }
 
-fn revoke(device: String, commands: &CommandLines) -> VerdictStep {
-    let command = commands.line("device revoke", &shell::operand(&device));
-    VerdictStep { action: StepAction::RevokeDevice, target: Some(device), command }
+const fn step(action: StepAction, target: Option<String>, command: String) -> VerdictStep {
+    let role = Some(AdminRole::Admin);
+    VerdictStep { action, target, command, role, open_way: None, doubt: None, text: None }
+}
+
+fn revoke(device: &str, role: AdminRole, commands: &CommandLines) -> VerdictStep {
+    let command = commands.line("device revoke", &shell::operand(device));
+    VerdictStep {
+        role: Some(role),
+        ..step(StepAction::RevokeDevice, Some(device.to_owned()), command)
+    }
+}
+
+fn close_elsewhere(user: &UserName, commands: &CommandLines) -> VerdictStep {
+    for_user(StepAction::CloseElsewhere, "user set --closed-elsewhere", user, commands)
 }
 
 fn for_user(
@@ -68,6 +114,5 @@ fn for_user(
     user: &UserName,
     commands: &CommandLines,
 ) -> VerdictStep {
-    let command = commands.for_users(subcommand, [user]);
-    VerdictStep { action, target: Some(user.as_str().to_owned()), command }
+    step(action, Some(user.as_str().to_owned()), commands.for_users(subcommand, [user]))
 }

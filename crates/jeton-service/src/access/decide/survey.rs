@@ -99,7 +99,7 @@ impl<'a> TunnelSurvey<'a> {
 
         let person = self.people.user(&scope.user);
         // An assigned certificate has a common name of its own.
-        let may_have_name = |device: &Device| match device.older_common_name() {
+        let may_have_name = |device: &Device| match device.older_tunnel_name() {
             _ if !is_exact => true,
             Some(own) => own == name,
             None => !devices.names.contains(name),

@@ -114,13 +114,13 @@ pub(crate) fn decide(
     }
     let user = if let VerdictSubject::User(user) = subject { Some(&user.name) } else { None };
     AccessVerdict {
+        steps: steps(user, reasons, &open_ways, &doubts, commands),
         verdict,
         summary,
         open_ways,
         doubts: doubts.iter().map(|doubt| doubt.text(commands)).collect(),
         tunnels_left: (!tunnels.is_empty()).then(|| tunnels.join(". ")),
         pki_certificate: reasons.pki_certificate,
-        steps: steps(user, reasons, &doubts, commands),
     }
 }
 

@@ -1,5 +1,7 @@
 //! Turns a doubt into a sentence. Pure.
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::slice;
 
 use jeton_core::text::counted;
@@ -8,7 +10,8 @@ use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 
 use super::doubt::{
-    CommandLines, Doubt, NAME_IT, NamedCertificate, at_node, blocked_login, first, listed,
+    CommandLines, Doubt, Limitation, NAME_IT, NamedCertificate, at_node, blocked_login, first,
+    listed,
 };
 use crate::api::owners::{own_names, unassigned_notice};
 
@@ -33,8 +36,9 @@ impl Doubt {
     pub(crate) fn text(&self, commands: &CommandLines) -> String {
         let text = self.statement(commands);
         match self.limitation() {
+            // Assigning is quick and makes the verdict certain, so nobody is invited to skip it.
+            None | Some(Limitation::Unassigned) => text,
             Some(limitation) => limitation.offer(&text),
-            None => text,
         }
     }
 
@@ -105,7 +109,7 @@ impl Doubt {
                 "the device {device} is older than jeton's CA, so it may be from a former CA; \
                  check that no server trusts such a CA"
             ),
-            Self::OlderProfile { device, label, last_seen } => {
+            Self::OlderProfile { device, label, last_seen, .. } => {
                 older_profile(device, label, *last_seen, commands)
             }
             Self::UnknownLinks { count } => format!(
@@ -122,10 +126,7 @@ impl Doubt {
                 "jeton finds no certificate in the profile of {user}; {}",
                 commands.password_remedy(slice::from_ref(user))
             ),
-            Self::UnknownCertificate { user } => format!(
-                "{user} has connected with a certificate that the PKI does not list; add it to \
-                 index.txt, and repeat the block"
-            ),
+            Self::UnknownCertificate { user, dirs } => unknown_certificate(user, dirs),
             Self::Unassigned { count, similar } => unassigned(*count, similar, commands),
             Self::SimilarFiles { user, similar } => similar_files(user, similar, commands),
 
@@ -140,7 +141,7 @@ impl Doubt {
             }
             Self::NotConfirmed { cause, remedy } => format!("{cause}; {remedy}"),
             Self::RemotesPending => "jeton is still testing the other addresses in the profiles; \
-                                     repeat this command in a few seconds"
+                                     try again in a few seconds"
                 .to_owned(),
 
             Self::SocketUnusable { server, why: text }
@@ -148,16 +149,16 @@ impl Doubt {
             | Self::ServerRemark { server, remark: text } => format!("{server}: {text}"),
             Self::NoList { server } => format!(
                 "{server}: a tunnel may remain, because jeton has no fresh list of its connections; \
-                 repeat this, and check that `jeton enforce` runs"
+                 try again, and check that `jeton enforce` runs"
             ),
             Self::UnknownTunnels { server, names } => format!(
                 "{server}: a tunnel may remain, because jeton cannot tell whose these are: {}; check \
                  that none is the user's, or restart the server, which closes them",
                 tunnel_names(names)
             ),
-            Self::MayBeConnected { server, user } => format!(
-                "{server}: a tunnel of {user} may remain; repeat this command, or restart the server"
-            ),
+            Self::MayBeConnected { server, user } => {
+                format!("{server}: a tunnel of {user} may remain; try again, or restart the server")
+            }
             Self::BlockedLogin { server, user, holder, device } => {
                 let (cause, remedy) =
                     blocked_login((server, user, holder), device.as_deref(), commands);
@@ -168,11 +169,23 @@ impl Doubt {
             }
 
             Self::UnknownName { user, near, is_certain } => unknown_name(user, near, *is_certain),
-            Self::SimilarNames { user, related } => similar_names(user, related),
+            Self::SimilarNames { user, related } => similar_names(user, related, commands),
             Self::NodeUnasked { node, is_too_old } => unasked_node(node, *is_too_old),
             Self::AtNode { node, text, .. } => at_node(node, text),
         }
     }
+}
+
+/// A row of the index needs the serial number, which neither a list of tunnels nor the log shows.
+fn unknown_certificate(user: &UserName, dirs: &BTreeSet<PathBuf>) -> String {
+    let dirs: Vec<_> = dirs.iter().map(|dir| dir.display().to_string()).collect();
+    let place = if dirs.is_empty() { "its PKI".to_owned() } else { dirs.join(" or ") };
+    format!(
+        "{user} has connected with a certificate that the PKI does not list; copy it from a backup \
+         or from the user's profile to a new .crt file in {place}, and repeat the block, which then \
+         prints how to revoke it. If you have no copy, write `disable` into the file {user} in the \
+         server's `client-config-dir`"
+    )
 }
 
 fn older_profile(
@@ -188,8 +201,8 @@ fn older_profile(
     };
     format!(
         "the older profile {device} ({label}, {connection}) can still connect. It may be on the same \
-         phone or on another machine; if it is lost too, run `{}`",
-        commands.line("device revoke", &shell::operand(device))
+         phone or on another machine; if it is lost too, {}",
+        commands.run(&commands.line("device revoke", &shell::operand(device)), "revoke it")
     )
 }
 
@@ -200,9 +213,9 @@ fn unassigned(count: usize, similar: &[NamedCertificate], commands: &CommandLine
         _ => format!(", among them {}", certificate_names(similar, " and ")),
     };
     format!(
-        "{}{among}. jeton cannot tell whether the user has one; run `{}`, which asks for each owner",
+        "{}{among}. The user may have one; {}",
         unassigned_notice(count),
-        commands.line("device assign", "").trim_end()
+        commands.run(commands.line("device assign", "").trim_end(), "assign the owners")
     )
 }
 
@@ -248,22 +261,23 @@ fn unknown_name(user: &UserName, near: &[UserName], is_certain: bool) -> String 
 }
 
 /// The command has one name only: with all of them, it would block each colleague among them.
-fn similar_names(user: &UserName, related: &[UserName]) -> String {
+fn similar_names(user: &UserName, related: &[UserName], commands: &CommandLines) -> String {
     let command = match first(related) {
         [only] => CommandLines::default().for_users("user block", [only]),
         _ => "jeton user block NAME".to_owned(),
     };
     format!(
-        "is {} the same person as {user}? If not, there is nothing to do; if so, run `{command}`",
-        listed(related, " or ")
+        "is {} the same person as {user}? If not, there is nothing to do; if so, {}",
+        listed(related, " or "),
+        commands.run(&command, "block that user too")
     )
 }
 
 fn unasked_node(node: &str, is_too_old: bool) -> String {
     let (why, remedy) = if is_too_old {
-        ("runs an older jeton", "repeat this command on that node")
+        ("runs an older jeton", "repeat this on that node")
     } else {
-        ("does not answer", "repeat this command when that node is back")
+        ("does not answer", "try again when that node is back")
     };
     format!(
         "the node {node} {why}, so a VPN server there may still accept a certificate from your PKI; \

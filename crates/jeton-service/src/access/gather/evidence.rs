@@ -16,11 +16,13 @@ use crate::access::decide::facts::{AccessFacts, HeldProfile};
 use crate::access::decide::files::FileEvidence;
 use crate::access::decide::owners::possible_owners;
 use crate::access::decide::servers::{ServerEvidence, asked_lists};
+use crate::access::decide::unlisted::{self, RevokingSite};
 use crate::access::state::Access;
 use crate::api::revocations::{NewRevocation, RevokeBatch, RevokeToken, RevokeUser};
 use crate::api::servers::ServerConfirmation;
-use crate::api::ways_in::unlisted_certificates;
+use crate::api::ways_in::WayIn;
 use crate::error::ServiceError;
+use crate::names::NameHistory;
 use crate::people::connections::ServerTunnels;
 use crate::people::{People, ViewOf, ViewScope, must_be_out};
 use crate::redeem::ProfileStore;
@@ -38,18 +40,18 @@ impl Access {
         Ok(people)
     }
 
-    /// Returns the view `of` some `users`, or all users if one of `users` is unknown. Only a look at
-    /// all names finds the name that a typo stands for.
-    pub(crate) async fn view_or_all(
+    /// Returns the view `of` some `names`, with everyone whom the resolver may return for them.
+    pub(crate) async fn view_near(
         &self,
-        users: &[UserName],
+        names: &[UserName],
         of: ViewOf,
     ) -> Result<People, ServiceError> {
-        let people = self.view(ViewScope::Everything, of).await?;
-        if users.iter().all(|user| people.knows(user)) {
+        let people = self.view(ViewScope::Everything, of.clone()).await?;
+        let had_device = |person| people.history(person) == NameHistory::HadDevice;
+        if names.iter().all(|name| people.user(name).is_some_and(had_device)) {
             return Ok(people);
         }
-        self.view(ViewScope::Everything, ViewOf::All).await
+        self.view(ViewScope::Everything, of.and_near(names)).await
     }
 
     /// Returns a view that shows whose the tunnels in `lists` are: `people`, if that does.
@@ -183,18 +185,31 @@ impl Access {
         }
     }
 
-    /// Returns which certificates `new` should end and cannot, because a restore has lost them.
+    /// Returns which devices `new` should revoke and cannot, because the ledger has lost them.
     pub(crate) async fn unendable(&self, new: &NewRevocation) -> Option<String> {
-        let now = self.ledger.now();
-        let gap = self.state().access().loss().gap;
-        let gap = gap.filter(|gap| new.ends_downloads() && now < gap.expires_at)?;
+        self.unlisted_way(new).await.map(|way| way.cause)
+    }
+
+    /// Returns the access that `new` may leave, because the ledger is not whole.
+    pub(in crate::access) async fn unlisted_way(&self, new: &NewRevocation) -> Option<WayIn> {
         let batch = match new {
+            _ if !new.ends_downloads() => return None,
             NewRevocation::Download(_) => return None,
             NewRevocation::User(RevokeUser { user, .. }) if user.is_doctor() => return None,
             NewRevocation::Token(RevokeToken { token, .. }) => Some(token.batch()),
             NewRevocation::Batch(RevokeBatch { batch, .. }) => Some(*batch),
             NewRevocation::User(_) | NewRevocation::Key(_) => None,
         };
+        let (integrity, now) = (self.ledger.status().integrity, self.ledger.now());
+        let site = RevokingSite {
+            issues_certificates: self.profiles.serves_any_user(),
+            can_revoke: self.profiles.has_download_keys() || self.machine.has_named_server(),
+        };
+        let way = unlisted::way(integrity, site, now)?;
+        // Without a restore, a listed link may have delivered a device that is lost.
+        if integrity.is_set_back() {
+            return Some(way);
+        }
 
         // A restored ledger lists only links that were minted later.
         let mut query =
@@ -208,7 +223,7 @@ impl Access {
             query.after = Some(next);
             yield_now().await;
         }
-        Some(format!("{}, so they are not revoked", unlisted_certificates(gap)))
+        Some(way)
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -32,6 +33,8 @@ pub(crate) struct AccessSettings {
     /// Whether new devices get the name of their user as their common name.
     pub(crate) has_plain_names: bool,
     pub(crate) ignore: Vec<String>,
+    /// The certificates that a server refused at the last comparison, for each of its PKIs.
+    pub(crate) pki_revocations: Arc<[BTreeSet<PkiSerial>]>,
 }
 
 /// Says which clients the servers of a machine admit. Tests replace the files with values.
@@ -131,7 +134,7 @@ impl Machine {
             ca: read.ca,
             revoking: self.revoking(),
             refused: self.refused.lock().clone(),
-            commands: CommandLines { config_file },
+            commands: CommandLines { config_file, has_buttons: false },
             ignore,
             ..AccessFacts::default()
         };

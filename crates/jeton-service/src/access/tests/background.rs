@@ -215,7 +215,7 @@ async fn notices_without_an_event_that_an_older_block_has_come_into_effect() {
     for (seconds, is_in_effect) in [(1, false), (5, false), (30, true)] {
         timeout(Duration::from_secs(seconds), &mut task).await.unwrap_err();
         assert_eq!(node.access.intrusions.lock().is_in_effect(&user("mira")), is_in_effect);
-        node.files.lock().servers[0].revoked.insert("01".parse().unwrap());
+        node.files.lock().servers[0].trust.revoke("01".parse().unwrap());
     }
 }
 

@@ -127,7 +127,7 @@ async fn a_block_requests_the_certificates_of_the_user_and_waits_for_root() {
             sleep(Duration::from_millis(5)).await;
         }
         sleep(Duration::from_millis(300)).await;
-        node.files.lock().servers[0].revoked.extend(requests(&node));
+        node.files.lock().servers[0].trust.revoked_mut().extend(requests(&node));
     };
     assert_eq!(tokio::join!(node.block("mira"), root).0.verdict, Some(Out));
     assert_eq!(requests(&node), [serial(2)]);
@@ -194,7 +194,7 @@ async fn the_revocation_of_a_certificate_lets_the_users_clients_connect_again() 
         [WayInKind::PkiCertificate]
     );
 
-    node.files.lock().servers[0].revoked.insert(serial(1));
+    node.files.lock().servers[0].trust.revoke(serial(1));
     assert!(judge().await.unwrap().summary.unwrap().ends_with("is out: 1 connection closed"));
     assert_eq!(node.closed(), [("mira".to_owned(), false)]);
 }

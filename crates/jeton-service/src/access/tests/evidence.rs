@@ -167,13 +167,14 @@ fn root_gets_only_the_requested_certificates_and_the_oldest_request_first() {
 }
 
 #[tokio::test]
-async fn one_unknown_name_needs_the_view_of_all_users() {
+async fn an_unknown_name_adds_only_the_near_users_to_a_view() {
     let site = Site::new();
     site.issue("mira").await;
-    for (names, expected) in [(["mira", "mira"], false), (["mira", "typo"], true)] {
-        let (node, users) = (site.bare_node(), names.map(user));
-        let people = node.access.view_or_all(&users, ViewOf::users(&users)).await.unwrap();
-        assert_eq!(people.has_all_users, expected);
+    site.issue("bertram").await;
+    for (name, expected) in [("mira", 1), ("mria", 1), ("stranger", 0)] {
+        let (node, users) = (site.bare_node(), [user(name)]);
+        let people = node.access.view_near(&users, ViewOf::users(&users)).await.unwrap();
+        assert_eq!(people.users().filter(|it| !it.devices.is_empty()).count(), expected, "{name}");
     }
 }
 

@@ -19,7 +19,7 @@ use jeton_ledger::{
     Membership, MembershipFuture, NodeId, Note, Platform, PublicKeyHash, RegistryChange, RequestId,
     ServerReport, TokenRecord,
 };
-use jeton_openvpn::findings::{Admissions, ServerAdmission};
+use jeton_openvpn::findings::{Admissions, CaKind, ServerAdmission, ServerTrust, TrustedCa};
 use jeton_openvpn::pki::reader::PkiPlaces;
 use jeton_openvpn::probe::ProbeOutcome;
 use parking_lot::Mutex;
@@ -198,11 +198,16 @@ impl Site {
     pub(super) async fn node(&self) -> TestNode {
         let node = self.bare_node();
         let file = PathBuf::from("/etc/openvpn/server.conf");
+        // Not every node has an index, which would be a doubt at a server that trusts a PKI.
+        let mut trust = ServerTrust::default();
+        let (name, kind) = ("root".to_owned(), CaKind::OwnRoot);
+        trust.cas.push(TrustedCa { name, kind, certificates: Vec::new(), revoked: [].into() });
         node.files.lock().servers.push(ServerAdmission {
             file: file.clone(),
             is_running: true,
             has_process: true,
             has_ca: true,
+            trust,
             ..ServerAdmission::default()
         });
         // Most tests have a PKI with several users, and are not about owners.

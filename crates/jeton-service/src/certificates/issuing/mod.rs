@@ -192,6 +192,12 @@ impl Issuing {
             .map_err(|_| IssuingError::NoKey)
     }
 
+    /// Returns `true` if this node still has the key of `device`, which was counted for `request_id`.
+    pub(crate) fn has_key(&self, request_id: RequestId, device: &DownloadRecord) -> bool {
+        let key = self.keys.get(KeyDigest::from_key((request_id, device.id.token)));
+        key.is_some_and(|key| key.hash() == device.public_key)
+    }
+
     /// Drops the key of a request that the ledger has refused. Requests for a link that is used up
     /// would otherwise push out the keys that other clients may still ask for again.
     pub fn drop_key(&self, token: TokenId, request_id: RequestId) {

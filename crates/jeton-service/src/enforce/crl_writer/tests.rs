@@ -114,6 +114,26 @@ fn keeps_each_byte_that_is_not_its_crl() {
 }
 
 #[test]
+fn the_copy_keeps_an_earlier_crl_of_a_pki_while_the_latest_lacks_one_of_its_revocations() {
+    let (site, pki) = (Site::new(), Site::named("Easy-RSA CA"));
+    site.trust(&[&pki]);
+    let own = site.crl(9, &[]);
+    let [first, more, fewer, other, all] =
+        [(9, &[1][..]), (8, &[1, 2]), (7, &[2]), (6, &[2, 3]), (5, &[1, 2, 3])]
+            .map(|(age, serials)| pki.crl(age, serials));
+    for (written, earlier) in
+        [(&first, ""), (&more, ""), (&fewer, more.as_str()), (&other, &more), (&all, "")]
+    {
+        site.write(written);
+        site.offer(&own).unwrap();
+        assert_eq!(site.text(), format!("{written}{own}"));
+        let kept = fs::read_to_string(kept_path(&site.file())).unwrap();
+        let (crls, _signers) = kept.split_once("-----BEGIN CERTIFICATE").unwrap();
+        assert_eq!(crls, format!("jeton kept lists 1\n{own}{written}{earlier}"));
+    }
+}
+
+#[test]
 fn keeps_the_mode_and_the_hard_links_of_the_file() {
     let site = Site::new();
     let mut writer = site.writer();

@@ -6,22 +6,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::durable;
+use jeton_core::profile::PkiLayout;
 use jeton_core::token::UserName;
 use jeton_core::x509::{CLIENT_AUTH, Certificate, SERVER_AUTH};
 use jeton_ledger::PkiSerial;
-use jeton_openvpn::pki::{certificates_at, issued_files, read_certificates, revoked_file};
+use jeton_openvpn::pki::{certificates_at, issued_files, read_certificates};
 use jeton_openvpn::server::VpnServer;
-
-/// Where easy-rsa keeps certificates under the names of their users.
-const BY_NAME: [&str; 3] = ["issued", "renewed/issued", "expired"];
-
-/// Where easy-rsa 3, easy-rsa 2 and OpenSSL keep certificates under their serial numbers.
-const BY_SERIAL: [(&str, &str); 4] = [
-    ("certs_by_serial", "pem"),
-    ("renewed/certs_by_serial", "crt"),
-    ("", "pem"),
-    ("newcerts", "pem"),
-];
 
 /// The directories and extensions of the exports that `easyrsa revoke` deletes.
 const EXPORTS: [(&str, &str); 7] = [
@@ -48,13 +38,13 @@ impl<'a> CertificateSearch<'a> {
     }
 
     pub(super) fn find(&self, serial: PkiSerial, user: &UserName) -> Option<CertificateFile> {
-        let (pki, read) = (self.pki, |path| CertificateFile::read(path, serial));
-        let by_name = BY_NAME.map(|dir| pki.join(dir).join(format!("{}.crt", user.as_str())));
+        let (pki, read) = (PkiLayout::new(self.pki), |path| CertificateFile::read(path, serial));
+        let by_name = pki.certificates_by_name(user.as_str());
         if let Some(file) = by_name.into_iter().find_map(read) {
             return Some(file);
         }
         let under_other_name = self.issued().get(&serial).cloned();
-        let by_serial = BY_SERIAL.map(|(dir, end)| pki.join(dir).join(format!("{serial}.{end}")));
+        let by_serial = pki.certificates_by_serial(serial);
         under_other_name.into_iter().chain(by_serial).find_map(read)
     }
 
@@ -83,7 +73,7 @@ pub(super) struct CertificateFile {
 impl CertificateFile {
     /// Finds a certificate among the files of those that the PKI has revoked.
     pub(super) fn find_revoked(pki: &Path, serial: PkiSerial) -> Option<Self> {
-        Self::read(revoked_file(pki, serial), serial)
+        Self::read(PkiLayout::new(pki).revoked_certificate(serial), serial)
     }
 
     fn read(path: PathBuf, serial: PkiSerial) -> Option<Self> {
@@ -106,15 +96,16 @@ impl CertificateFile {
     /// `attic`, because jeton deletes nothing. The certificate goes last, so that this can be repeated.
     pub(super) fn retire(&self, pki: &Path, attic: &Path) -> io::Result<()> {
         let dir = durable::parent(&self.path);
-        if BY_NAME.iter().all(|place| pki.join(place) != dir) {
+        let layout = PkiLayout::new(pki);
+        if layout.directories_by_name().iter().all(|place| place != dir) {
             // The PKI's own tools leave a file that is named by its serial number in place.
             return keep_as_revoked(pki, self.serial, &self.certificate);
         }
 
         let serial = self.serial;
-        let revoked = pki.join("revoked");
+        let revoked = layout.revoked();
         // The key and the request of a renewed certificate belong to its successor, too.
-        if dir == pki.join("issued") {
+        if dir == layout.issued() {
             let name = self.path.file_stem().unwrap_or_default().display();
             for (dir, end) in [("private", "key"), ("reqs", "req")] {
                 let to = revoked.join(format!("{dir}_by_serial/{serial}.{end}"));
@@ -125,7 +116,7 @@ impl CertificateFile {
                 move_file(&pki.join(&file), &attic.join(serial.to_string()).join(&file))?;
             }
         }
-        move_file(&self.path, &revoked_file(pki, serial))
+        move_file(&self.path, &layout.revoked_certificate(serial))
     }
 }
 
@@ -136,7 +127,7 @@ pub(super) fn keep_as_revoked(
     serial: PkiSerial,
     certificate: &Certificate,
 ) -> io::Result<()> {
-    let file = revoked_file(pki, serial);
+    let file = PkiLayout::new(pki).revoked_certificate(serial);
     if file.exists() {
         return Ok(());
     }

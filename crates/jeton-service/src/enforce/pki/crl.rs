@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
-use jeton_core::profile::IndexRevocation;
+use jeton_core::profile::{IndexRevocation, PkiLayout};
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Certificate, Crl, is_jeton_crl};
+use jeton_core::x509::{CaCrls, Certificate, Crl, is_jeton_crl};
 use jeton_ledger::PkiSerial;
 use jeton_openvpn::server::{CrlVerify, VpnServer, remember_crls};
 
@@ -45,7 +45,7 @@ impl<'a> CrlPlaces<'a> {
         now: UnixSeconds,
     ) -> Result<Self, Failure> {
         for server in servers {
-            server.check_reach(&pki.join("crl.pem"))?;
+            server.check_reach(&PkiLayout::new(pki).crl())?;
             if let Some(line) = &server.crl
                 && let CrlVerify::File(path) | CrlVerify::Directory(path) = &line.value
             {
@@ -64,7 +64,7 @@ impl<'a> CrlPlaces<'a> {
         }
 
         let mut paths = at_servers.clone();
-        paths.insert(root_files::resolved(&pki.join("crl.pem")));
+        paths.insert(root_files::resolved(&PkiLayout::new(pki).crl()));
         let mut places = Self {
             pki,
             ca,
@@ -85,23 +85,19 @@ impl<'a> CrlPlaces<'a> {
 
     fn add_file(&mut self, path: PathBuf, now: UnixSeconds) -> Result<(), Failure> {
         let crls = read_crls(&path, self.ca)?;
-        check_not_jetons(&crls)?;
+        if crls.iter().any(is_jeton_crl) {
+            return Err(crl_install::shared_key());
+        }
         let replaced = self.remember(&path, &crls);
         self.dates.extend(crls.iter().chain(&replaced).map(Crl::this_update));
 
-        let mut refused = BTreeSet::new();
-        let rank = |crl: &&Crl| (crl.this_update() <= now, crl.this_update());
-        if let Some(latest) = crls.iter().max_by_key(rank) {
-            let certain = latest.certain_serials(crls.iter().chain(&replaced), now);
-            let current = crls.iter().filter(|crl| latest.this_update() <= crl.this_update());
-            for crl in current {
-                self.listed.extend(crl.serials().filter_map(PkiSerial::from_bytes));
-                self.has_tie |= self.at_servers.contains(&path)
-                    && crl.this_update() < now
-                    && !crl.serials().all(|serial| certain.contains(serial));
-            }
-            refused.extend(certain.into_iter().filter_map(PkiSerial::from_bytes));
-        }
+        let of_ca = CaCrls::new(&crls, now).with_replaced(&replaced);
+        let refused = of_ca.certainly_revoked();
+        self.listed.extend(of_ca.listed());
+        // Only a CRL of a later second ends a tie, so one of this second has to wait.
+        let mut past = of_ca.current().filter(|crl| crl.this_update() < now);
+        self.has_tie |= self.at_servers.contains(&path)
+            && past.any(|crl| crl.revoked().any(|serial| !refused.contains(&serial)));
         self.files.push((path, refused));
         Ok(())
     }
@@ -172,7 +168,7 @@ impl<'a> CrlPlaces<'a> {
 
     /// Returns the next CRL number and advances it, if the PKI numbers its CRLs.
     fn take_number(&self) -> Result<Option<u128>, Failure> {
-        let path = self.pki.join("crlnumber");
+        let path = PkiLayout::new(self.pki).crl_number();
         let text = input::text(&path, input::KEY_MAX).unwrap_or_default();
         let Ok(number) = u128::from_str_radix(text.trim(), 16) else { return Ok(None) };
 
@@ -216,21 +212,7 @@ impl<'a> CrlPlaces<'a> {
 }
 
 /// Returns the CRLs of `ca` in the file at `path`.
-fn read_crls(path: &Path, ca: &Certificate) -> Result<Vec<Crl>, Failure> {
+pub(super) fn read_crls(path: &Path, ca: &Certificate) -> Result<Vec<Crl>, Failure> {
     let text = root_files::read(path)?;
     Ok(Crl::parse_pem(&text).flatten().filter(|crl| crl.is_from_key_of(ca)).collect())
-}
-
-/// Returns the latest CRL of `ca` in the file at `path`.
-pub(super) fn read_latest(path: &Path, ca: &Certificate) -> Result<Option<Crl>, Failure> {
-    let crls = read_crls(path, ca)?;
-    check_not_jetons(&crls)?;
-    Ok(crls.into_iter().max_by_key(Crl::this_update))
-}
-
-fn check_not_jetons(crls: &[Crl]) -> Result<(), Failure> {
-    if crls.iter().any(is_jeton_crl) {
-        return Err(crl_install::shared_key());
-    }
-    Ok(())
 }

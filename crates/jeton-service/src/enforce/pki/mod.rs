@@ -38,5 +38,5 @@ pub use revoker::{
     Authorization, PkiOutcome, PkiRevoker, check_can_edit, check_can_revoke, needs_passphrase,
 };
 pub use runner::PkiService;
-pub use target::PkiTarget;
+pub use target::{PkiTarget, TypedCertificates};
 pub use tunnels::disconnect_users;

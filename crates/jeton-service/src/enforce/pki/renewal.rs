@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::Certificate;
+use jeton_core::x509::{CaCrls, Certificate, is_jeton_crl};
 use jeton_openvpn::pki::{ca_certificate_file, read_certificates, servers_of};
 use jeton_openvpn::server::VpnServer;
 
-use super::crl::{CrlPlaces, read_latest};
+use super::crl::{CrlPlaces, read_crls};
 use super::revoker::{
     Authorization, check_owner, check_unused, open_authority, read_index, unwritable,
 };
@@ -43,7 +43,7 @@ pub(super) fn renew_crls(
             continue;
         };
         let servers = servers_of(&pki, &all);
-        let mut expiries = servers.iter().filter_map(|server| expiry(server, &ca));
+        let mut expiries = servers.iter().filter_map(|server| expiry(server, &ca, now));
         if expiries.any(|at| at <= now.plus(AHEAD_S))
             || CrlPlaces::read(&pki, &ca, &servers, now).is_ok_and(|places| places.has_tie)
         {
@@ -54,8 +54,13 @@ pub(super) fn renew_crls(
     renewals
 }
 
-fn expiry(server: &VpnServer, ca: &Certificate) -> Option<UnixSeconds> {
-    read_latest(&root_files::resolved(server.crl_file()?), ca).ok()??.next_update()
+/// Returns when the latest CRL of `ca` at `server` expires, unless jeton signs that as its own CRL.
+fn expiry(server: &VpnServer, ca: &Certificate, now: UnixSeconds) -> Option<UnixSeconds> {
+    let crls = read_crls(&root_files::resolved(server.crl_file()?), ca).ok()?;
+    if crls.iter().any(is_jeton_crl) {
+        return None;
+    }
+    CaCrls::new(&crls, now).latest()?.next_update()
 }
 
 fn renew(

@@ -13,7 +13,7 @@ use jeton_core::os::clock::Clock;
 use jeton_core::os::file_access::check_writers;
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::os::{durable, input};
-use jeton_core::profile::IndexEditor;
+use jeton_core::profile::{IndexEditor, PkiLayout};
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Certificate;
 use jeton_ledger::PkiSerial;
@@ -410,7 +410,7 @@ impl PkiChange<'_> {
         self.records.keep_copy(before)?;
 
         // The writes above have waited for the disk, which has given easy-rsa time to start.
-        let path = self.pki.join("index.txt");
+        let path = PkiLayout::new(self.pki).index();
         let old = input::open_regular(&path)?;
         let staged = durable::write_beside_like(&path, &old, text.as_bytes())?;
         check_unused(self.pki, before).map_err(|failure| io::Error::other(failure.reason()))?;
@@ -420,7 +420,7 @@ impl PkiChange<'_> {
 
 /// Fails if another program works on `pki`. Only recent versions of easy-rsa 3.2 take a lock.
 pub(super) fn check_unused(pki: &Path, index_before: &str) -> Result<(), Failure> {
-    let lock = pki.join("lock.file");
+    let lock = PkiLayout::new(pki).lock();
     let cause = if lock.exists() {
         format!("easy-rsa is running, or has left {} behind", lock.display())
     } else if read_index(pki)?.to_text() != index_before {
@@ -445,7 +445,8 @@ pub(super) fn unwritable(pki: &Path) -> impl Fn(io::Error) -> Failure {
 
 /// Fails if another user could make root sign or move something else.
 pub(super) fn check_owner(pki: &Path) -> Result<(), Failure> {
-    let paths = ["index.txt", "issued", "private", "reqs", "revoked"].map(|name| pki.join(name));
+    let pki = PkiLayout::new(pki);
+    let paths = [pki.index(), pki.issued(), pki.private(), pki.requests(), pki.revoked()];
     for path in paths.iter().filter(|path| path.exists()) {
         check_writers(path, &[geteuid().as_raw()])
             .map_err(|error| Failure::new(&error, BY_HAND))?;
@@ -459,7 +460,7 @@ fn read_ca(pki: &Path) -> Result<Certificate, Failure> {
 }
 
 pub(super) fn read_index(pki: &Path) -> Result<IndexEditor, Failure> {
-    let path = pki.join("index.txt");
+    let path = PkiLayout::new(pki).index();
     let bytes = input::regular(&path, input::INDEX_MAX);
     let index = bytes.and_then(|bytes| {
         let text = str::from_utf8(&bytes).map_err(io::Error::other)?;

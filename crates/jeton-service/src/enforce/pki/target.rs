@@ -1,8 +1,10 @@
 //! A certificate that root is asked to revoke. Pure.
 
+use std::collections::HashSet;
+
 use jeton_core::token::UserName;
 use jeton_core::x509::Certificate;
-use jeton_ledger::{CertificateKey, PkiSerial};
+use jeton_ledger::{CertificateKey, DeviceId, PkiSerial};
 
 use crate::api::ways_in::{PkiRequest, WayIn};
 
@@ -29,6 +31,31 @@ impl PkiTarget {
     /// Returns `false` if it belongs to another PKI than that of `ca`.
     pub(super) fn may_be_from(&self, ca: Option<&Certificate>) -> bool {
         self.key.zip(ca).is_none_or(|(key, ca)| key == CertificateKey::issued_by(ca, self.serial))
+    }
+}
+
+/// The certificates as a command line or a table names them.
+#[derive(Debug, Default)]
+pub struct TypedCertificates {
+    texts: HashSet<String>,
+    serials: HashSet<PkiSerial>,
+}
+
+impl TypedCertificates {
+    pub fn new<'a>(texts: impl IntoIterator<Item = &'a str>) -> Self {
+        let texts: HashSet<_> = texts.into_iter().map(str::to_owned).collect();
+        let serials = texts.iter().filter_map(|text| text.parse().ok()).collect();
+        Self { texts, serials }
+    }
+
+    /// Returns `true` if the serial number, the ID or a name of `target` was typed. Root checks all of
+    /// them against the index, so the service cannot pass off another certificate as this one.
+    pub fn include(&self, target: &PkiTarget) -> bool {
+        let PkiTarget { serial, name, key, .. } = target;
+        let id = key.filter(|key| key.serial == *serial).map(|key| key.to_string());
+        let mut spellings =
+            [name.to_string(), DeviceId::Pki(*serial).name(name)].into_iter().chain(id);
+        self.serials.contains(serial) || spellings.any(|spelling| self.texts.contains(&spelling))
     }
 }
 

@@ -137,6 +137,18 @@ fn drops_only_an_expired_revocation_without_the_option() {
 }
 
 #[test]
+fn only_the_option_makes_jetons_copy_forget_a_revocation_that_the_file_has_lost() {
+    for drops_revocations in [false, true] {
+        let host = Host { drops_revocations, ..Host::new() };
+        let (copy, earlier) = (host.site.path("crl.pem.jeton-kept"), host.pki.crl(200, &[1, 2]));
+        write(&copy, &format!("jeton kept lists 1\n{}{earlier}", host.text()));
+        host.install(host.pki.crl(0, &[1])).unwrap();
+        assert!(read(&copy).starts_with("jeton kept lists 1\n"));
+        assert_eq!(read(&copy).contains(&earlier), !drops_revocations);
+    }
+}
+
+#[test]
 fn replaces_a_crl_from_the_future_but_keeps_its_revocations() {
     let host = Host::new();
     let revoked =
@@ -210,4 +222,40 @@ fn does_not_replace_the_crl_that_jeton_signs_with_the_same_key() {
     host.set_text(&host.pki.authority().crl(&BTreeMap::new(), NOW.minus(9)).unwrap());
     let failure = host.install(host.pki.crl(0, &[])).unwrap_err();
     assert!(failure.reason().contains("jeton signs its own CRL"));
+}
+
+#[test]
+fn names_the_certificates_that_a_crl_would_let_back_in() {
+    let host = Host::new();
+    host.pki.client(1, "mira");
+    let failure = host.install(host.pki.crl(0, &[])).unwrap_err();
+    assert!(failure.reason().ends_with("back in: 01 (\"mira\")"), "{failure:?}");
+}
+
+#[test]
+fn refuses_a_distribution_point_unless_the_crl_in_effect_has_the_same() {
+    let host = Host::new();
+    host.pki.client(2, "olga");
+    let old = host.text();
+    let failure = host.install(host.pki.scoped_crl(0, "http://ca.test/1")).unwrap_err();
+    for words in ["issuingDistributionPoint", "02 (\"olga\")"] {
+        assert!(failure.reason().contains(words), "{failure:?}");
+    }
+    assert_eq!(host.text(), old);
+
+    host.set_text(&host.pki.scoped_crl(50, "http://ca.test/1"));
+    host.install(host.pki.scoped_crl(40, "http://ca.test/2")).unwrap_err();
+    host.install(host.pki.scoped_crl(30, "http://ca.test/1")).unwrap();
+    host.install(host.pki.crl(20, &[1])).unwrap();
+}
+
+#[test]
+fn reports_when_the_crl_expires_and_whether_that_is_earlier_than_before() {
+    let host = Host::new();
+    let expiry = |pem: &str| Crl::from_der(&der(pem)).unwrap().next_update();
+    let (long, short) = (host.pki.crl(50, &[1]), host.pki.crl_for_a_day(0));
+    let installed = host.install(&long).unwrap();
+    assert_eq!((installed.expires_at, installed.shortened_from), (expiry(&long), None));
+    let installed = host.install(&short).unwrap();
+    assert_eq!((installed.expires_at, installed.shortened_from), (expiry(&short), expiry(&long)));
 }

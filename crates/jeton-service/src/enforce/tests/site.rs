@@ -10,7 +10,10 @@ use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Crl;
 use jeton_core::x509::params::{certificate_params, generate_key};
 use jeton_ledger::PkiSerial;
-use rcgen::{BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair};
+use rcgen::{
+    BasicConstraints, CertificateParams, CrlIssuingDistributionPoint, ExtendedKeyUsagePurpose,
+    IsCa, Issuer, KeyPair,
+};
 use tempfile::TempDir;
 
 use crate::certificates::ca::CertificateAuthority;
@@ -147,6 +150,36 @@ impl TestPki {
     pub(crate) fn authority(&self) -> CertificateAuthority {
         let key = self.path("private/ca.key");
         CertificateAuthority::read(&self.path("ca.crt"), &key, None, NOW).unwrap()
+    }
+
+    /// Returns a CRL that revokes certificate 1, is `age` seconds old, and lasts for a day.
+    pub(crate) fn crl_for_a_day(&self, age: u64) -> String {
+        self.foreign_crl(age, None)
+    }
+
+    /// Returns the same for only the certificates that name the distribution point `url`.
+    pub(crate) fn scoped_crl(&self, age: u64, url: &str) -> String {
+        let distribution_point = rcgen::CrlDistributionPoint { uris: vec![url.to_owned()] };
+        self.foreign_crl(age, Some(CrlIssuingDistributionPoint { distribution_point, scope: None }))
+    }
+
+    fn foreign_crl(&self, age: u64, point: Option<CrlIssuingDistributionPoint>) -> String {
+        let period = certificate_params("", IsCa::NoCa, NOW.minus(age)..NOW.plus(DAY_S));
+        let revoked = rcgen::RevokedCertParams {
+            serial_number: vec![1_u8].into(),
+            revocation_time: period.not_before,
+            reason_code: None,
+            invalidity_date: None,
+        };
+        let params = rcgen::CertificateRevocationListParams {
+            this_update: period.not_before,
+            next_update: period.not_after,
+            crl_number: vec![1_u8].into(),
+            issuing_distribution_point: point,
+            revoked_certs: vec![revoked],
+            key_identifier_method: self.params.key_identifier_method.clone(),
+        };
+        params.signed_by(&Issuer::from_params(&self.params, &self.key)).unwrap().pem().unwrap()
     }
 
     /// Returns a CRL as easy-rsa signs it, which is `age` seconds old.

@@ -13,6 +13,7 @@ use super::request_fault::RequestFault;
 use crate::api::error::{ErrorBody, ErrorInfo};
 use crate::enforce::coordinator::EnforcementError;
 use crate::mint::MintError;
+use crate::mint::withholding::Withholding;
 use crate::people::PeopleError;
 use crate::people::assignment::AssignmentError;
 use crate::people::binding::AdoptionError;
@@ -68,8 +69,8 @@ pub(super) enum AdminError {
     NoMail,
     #[error("jeton does not trust its own signing key")]
     UntrustedSigningKey,
-    #[error("the user is blocked")]
-    Blocked,
+    #[error(transparent)]
+    Withheld(Withholding),
     #[error("need autologin")]
     NeedAutologin,
     #[error("there is no profile to deliver: {0}")]
@@ -180,7 +181,8 @@ impl AdminError {
             response.insert_header((header::WWW_AUTHENTICATE, "Bearer"));
         }
         let (code, hint) = (code.to_owned(), hint.to_owned());
-        let error = ErrorInfo { code, message: self.to_string(), hint, field: self.field() };
+        let (field, concerns_one_user) = (self.field(), self.concerns_one_user());
+        let error = ErrorInfo { code, message: self.to_string(), hint, field, concerns_one_user };
         response.json(ErrorBody { error, reason })
     }
 
@@ -234,15 +236,16 @@ impl AdminError {
                 "copy its public key into the directory `profile` of `keys.trusted`",
             ),
             Self::NeedAutologin => ("need_autologin", "an admin can allow it for this user"),
+            Self::NoProfile(ProfileError::BypassesRule { .. }) => ("no_profile", RULES_HINT),
             Self::NoProfile(_) => ("no_profile", "GET /api/v1/users says who has a profile"),
             Self::NotAProfileToken => (
                 "no_profile_token",
                 "check that the link is complete and that jeton trusts its key",
             ),
-            Self::Blocked => {
+            Self::Withheld(Withholding { is_blocked: true, .. }) => {
                 ("blocked", "an admin can unblock the user: `jeton user unblock NAME`")
             }
-            Self::Dead(Refusal::AccessEnded) => {
+            Self::Withheld(_) | Self::Dead(Refusal::AccessEnded) => {
                 ("access_ended", "an admin can change the date: `jeton user set NAME --until WHEN`")
             }
             Self::Dead(_) => ("dead", "mint a new link, later if necessary"),
@@ -270,6 +273,8 @@ impl AdminError {
     }
 }
 
+const RULES_HINT: &str = "see \"Rules for one user\" in the manual";
+
 const fn people_code_and_hint(error: &PeopleError) -> (&'static str, &'static str) {
     match error {
         PeopleError::NoUser { .. } => ("no_user", "`jeton user list` lists the users"),
@@ -286,6 +291,7 @@ const fn people_code_and_hint(error: &PeopleError) -> (&'static str, &'static st
             ("self_service", "`jeton device renew --mail` asks the user to sign in")
         }
         PeopleError::Guest(_) => ("guest", "set a last day first, or pass `include_guests`"),
+        PeopleError::NameRule(_) => ("name_rule", RULES_HINT),
         PeopleError::NoSelfService(_) => ("no_self_service", "mint a renewal link instead"),
         PeopleError::NoAddress(_) => ("no_address", "run `jeton user set NAME --email ADDRESS`"),
         PeopleError::NoAccess(_) => ("no_access", "see `jeton user show NAME`"),
@@ -334,6 +340,7 @@ const fn enforcement_status(error: &EnforcementError) -> StatusCode {
     }
 }
 
+const RESTORE_LEDGER: &str = "run `jeton ledger restore` on jeton's machine";
 const UPGRADE_MEMBERS: &str =
     "upgrade or remove the older members that `jeton cluster status` lists";
 
@@ -348,7 +355,7 @@ const fn ledger_code_and_hint(error: &LedgerError) -> (&'static str, &'static st
              trust-clock --help`",
         ),
         LedgerError::Unavailable(Unavailable::Unready(Unready::RolledBack)) => {
-            ("ledger_unavailable", "run `jeton ledger restore` on jeton's machine")
+            ("ledger_unavailable", RESTORE_LEDGER)
         }
         LedgerError::Unavailable(Unavailable::Unready(Unready::OldStateVersion(_))) => {
             ("ledger_unavailable", UPGRADE_MEMBERS)
@@ -403,6 +410,7 @@ const fn membership_code_and_hint(error: &MembershipError) -> (&'static str, &'s
             ("is_ephemeral", "choose a learner that keeps its ledger; see `jeton cluster status`")
         }
         MembershipError::OldMember => ("old_member", UPGRADE_MEMBERS),
+        MembershipError::RolledBack => ("cluster_unavailable", RESTORE_LEDGER),
         MembershipError::Silent(_) => {
             ("silent", "check that it is running, that its address is right, and its disk")
         }
@@ -451,7 +459,7 @@ impl ResponseError for AdminError {
             | Self::NoSigningKey
             | Self::NoMail
             | Self::UntrustedSigningKey
-            | Self::Blocked
+            | Self::Withheld(_)
             | Self::Dead(_)
             | Self::People(_)
             | Self::Assignment(_)

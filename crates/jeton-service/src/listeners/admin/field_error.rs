@@ -1,4 +1,5 @@
-//! Which field of a request an error is about, so that a form can show it beside that field. Pure.
+//! What an error is about: a field of the request, beside which a form shows it, or one user, whom a
+//! run over many users skips. Pure.
 
 use jeton_core::profile::ProfileError;
 
@@ -8,6 +9,19 @@ use crate::api::error::FieldError;
 use crate::people::PeopleError;
 
 impl AdminError {
+    /// Returns `true` if the cause lies with the user or device, so that the same request may succeed
+    /// for another.
+    pub(super) const fn concerns_one_user(&self) -> bool {
+        matches!(
+            self,
+            Self::Withheld(_)
+                | Self::Dead(_)
+                | Self::NeedAutologin
+                | Self::NoProfile(_)
+                | Self::People(_)
+        )
+    }
+
     /// Returns the field that caused this error, with a message for the person who filled it in.
     #[expect(clippy::wildcard_enum_match_arm, reason = "most errors are about no field")]
     pub(super) fn field(&self) -> Option<FieldError> {

@@ -5,14 +5,15 @@
 //! `session` (signed-in browsers), `same_origin` (which site a request comes from) and `host`
 //! (which names this listener has). `error` and `request_fault` say why a request failed. `api`, for
 //! programs, and `pages`, for people, translate requests into calls of the
-//! [`Service`](crate::service::Service). `enforcement` has the routes of `jeton enforce`, and `sign_in_test`
-//! that of `jeton sign-in test`.
+//! [`Service`](crate::service::Service), or of `links`, which mints, records and emails links.
+//! `enforcement` has the routes of `jeton enforce`, and `sign_in_test` that of `jeton sign-in test`.
 
 mod api;
 mod enforcement;
 mod error;
 mod field_error;
 mod host;
+mod links;
 mod listener;
 mod node_setup;
 mod pages;

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use actix_web::web::{self, Data, Json, Payload, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::token::AdminRole;
-use jeton_ledger::raft::encode_backup;
 use jeton_ledger::{LedgerError, Unavailable};
 
 use super::enforcement::{AtSocket, admit_this_machine, read};
@@ -42,6 +41,7 @@ async fn invite(
     let operator = listener.enter_with_token(&request, AdminRole::Admin)?;
     let enclosures: InvitationSecrets = read(payload, REQUEST_LEN_MAX).await?;
     let Some(inviter) = listener.inviter.clone() else { return Ok(Json(None)) };
+    listener.service.ledger.status().integrity.check_not_rolled_back()?;
 
     let key = if enclosures.ca_key.is_some() { " that gets the key of the CA" } else { "" };
     let by = operator.clone();
@@ -100,8 +100,8 @@ async fn back_up_survivor(
     let service = Arc::clone(&listener.service);
     let backup = web::block(move || {
         let state = service.cluster.surviving_state();
-        state.map(|state| encode_backup(&state, &service.other_persistent_members()))
+        service.backup_of(&state.map_err(|_| LedgerError::Unavailable(Unavailable::DamagedState))?)
     });
-    let bytes = backup.await?.map_err(|_| LedgerError::Unavailable(Unavailable::DamagedState))?;
+    let bytes = backup.await??;
     Ok(HttpResponse::Ok().content_type("application/octet-stream").body(bytes))
 }

@@ -26,17 +26,26 @@ const REMEMBERED_MAX: usize = 10;
 /// and the one that delivers it. A verdict is kept for longer than this and the id's time together.
 const CLOCKS_DIFFER: u64 = 10;
 
-/// Returns `true` if the download with this `id` can still be repeated at `now`.
-pub(super) fn is_repeatable(id: RequestId, now: UnixSeconds) -> bool {
-    id.made_at().is_some_and(|made_at| {
-        made_at <= now.plus(CLOCKS_DIFFER) && now < made_at.plus(RequestId::REPEATABLE)
-    })
+/// The file of a download, below its ID.
+pub(super) const FILE: &str = "/profile.ovpn";
+
+/// Returns for how many more seconds the download with this `id` can be repeated; `None` if it cannot
+/// at `now`.
+pub(super) fn seconds_left(id: RequestId, now: UnixSeconds) -> Option<u64> {
+    let made_at = id.made_at().filter(|made_at| *made_at <= now.plus(CLOCKS_DIFFER))?;
+    made_at.plus(RequestId::REPEATABLE).get().checked_sub(now.get()).filter(|left| *left > 0)
+}
+
+/// Splits the path of a download, or of its file, into the path of the link's page and the ID.
+pub(super) fn split_path(path: &str) -> Option<(&str, RequestId)> {
+    let (link, id) = path.strip_suffix(FILE).unwrap_or(path).rsplit_once('/')?;
+    Some((link, request_id::from_hex(id)?))
 }
 
 /// Returns the ID of the download of `token` that the browser can repeat at `now`.
 pub(super) fn find(headers: &HeaderMap, token: &str, now: UnixSeconds) -> Option<RequestId> {
     let (_, id) = download_cookies(headers).find(|(name, _)| *name == cookie_name(token))?;
-    request_id::from_hex(id).filter(|id| is_repeatable(*id, now))
+    request_id::from_hex(id).filter(|id| seconds_left(*id, now).is_some())
 }
 
 /// Returns the cookies that make a browser remember the new download `id` of `token`.

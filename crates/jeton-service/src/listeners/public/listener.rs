@@ -11,8 +11,8 @@ use futures_util::FutureExt as _;
 use jeton_core::profile::Passwords;
 use jeton_core::text::percent;
 use jeton_core::token::url::PublicUrl;
-use jeton_core::token::{KeyPurpose, UnixSeconds, UserName};
-use jeton_ledger::{Ledger, LedgerError, OutcomeUnknown, Platform};
+use jeton_core::token::{KeyPurpose, UnixSeconds, UserName, VerifiedToken};
+use jeton_ledger::{Ledger, LedgerError, OutcomeUnknown, Platform, RequestId, State};
 use zeroize::Zeroizing;
 
 use super::limits::PublicLimits;
@@ -27,7 +27,7 @@ use crate::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedL
 use crate::net::presence::Presence;
 use crate::net::rate_limit::{Subnet, SubnetRates};
 use crate::redeem::cache::QrCodes;
-use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt};
+use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt, RepeatState};
 use crate::service::Service;
 use crate::sign_in::{SessionText, SignIn};
 use crate::texts::share::Sender;
@@ -164,6 +164,16 @@ impl PublicListener {
     /// Returns the time by which tokens are judged.
     pub(super) fn now(&self) -> UnixSeconds {
         self.ledger.now()
+    }
+
+    /// Returns what this node has applied of the ledger.
+    pub(super) fn state(&self) -> State {
+        self.ledger.copy().state
+    }
+
+    /// Returns what has become of the download of `token` with this `id`.
+    pub(super) fn repeat_state(&self, token: &VerifiedToken, id: RequestId) -> RepeatState {
+        self.redeemer.repeat_state(token, id)
     }
 
     /// Returns why no profile can be delivered now, if so, in words that any client may see.

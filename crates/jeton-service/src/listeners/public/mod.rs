@@ -4,6 +4,7 @@
 //! profile          GET and HEAD of a profile; attachment is the response
 //! share            the page for people, and its download button
 //! begun_download   the cookie with which a browser repeats that download
+//! link_history     what the pages tell about the past of a link
 //! account_page     the pages of users who sign in
 //! connect          the page for people who type only the host into OpenVPN Connect
 //! crl              the certificates of ended downloads
@@ -31,6 +32,7 @@ mod dispatch;
 mod health;
 mod intent;
 mod limits;
+mod link_history;
 mod listener;
 mod notice;
 mod page;

@@ -5,7 +5,10 @@
 
 use jeton_core::token::UnixSeconds;
 
+use super::link_history::LinkHistory;
+use super::platform::ClientSystem;
 use super::refusal::Denial;
+use crate::activity::Reason;
 use crate::net::http_server::UnknownClient;
 use crate::redeem::Refusal;
 use crate::texts::share::{Html, Language, LocalizedTime};
@@ -24,6 +27,8 @@ pub(super) struct Notice {
     pub(super) button: Option<(String, &'static str)>,
     /// The address at which the reader signs in with another account.
     pub(super) other_account: Option<String>,
+    /// The system for which the page explains how to import a file that was downloaded before.
+    pub(super) import_on: Option<ClientSystem>,
     pub(super) is_refusal: bool,
 }
 
@@ -40,6 +45,7 @@ impl Notice {
             code: None,
             button: None,
             other_account: None,
+            import_on: None,
             is_refusal: true,
         }
     }
@@ -77,6 +83,34 @@ impl Notice {
         }
     }
 
+    /// Adapts the notice of a link that is refused for good, for this `reason`, to its `history`.
+    pub(super) fn with_history(
+        self,
+        reason: Reason,
+        history: LinkHistory,
+        system: ClientSystem,
+    ) -> Self {
+        let was_delivered = history.is_used && matches!(reason, Reason::Expired | Reason::UsedUp);
+        let text = match (was_delivered, history.is_from_account) {
+            (true, true) if history.has_working_file => self.language.text("account-used-text"),
+            (_, true) => self.language.text("account-new-link"),
+            (true, false) if reason == Reason::Expired => {
+                format!("{} {}", self.text, self.language.text("expired-used-text"))
+            }
+            (_, false) => self.text,
+        };
+        let import_on = (was_delivered && history.has_working_file).then_some(system);
+        Self { text, import_on, ..self }
+    }
+
+    /// Adds that the download can be repeated for so many more seconds.
+    pub(super) fn repeatable_for(self, seconds: u64) -> Self {
+        Self {
+            text: format!("{} {}", self.text, free_repeat_terms(self.language, seconds)),
+            ..self
+        }
+    }
+
     fn at(self, id: &str, time: &LocalizedTime) -> Self {
         let when = self.language.message(id).markup("date", &time.date);
         Self { when: Some(when.part("relative", time.relative.clone()).html()), ..self }
@@ -99,6 +133,11 @@ impl Notice {
     pub(super) fn good_news(self) -> Self {
         Self { is_refusal: false, ..self }
     }
+}
+
+/// Says what repeating a download gives and costs, and that this ends in so many `seconds`.
+pub(super) fn free_repeat_terms(language: Language, seconds: u64) -> String {
+    language.message("free-repeat").part("relative", language.in_seconds(seconds)).plain()
 }
 
 /// Returns the notice of a refused redemption, in the order of the checks.

@@ -3,6 +3,7 @@
 //! Each page contains its style, which the policy allows by its hash. It has no script and loads
 //! nothing: the logo is a part of it. Everything from outside is escaped.
 
+use std::borrow::Borrow;
 use std::net::IpAddr;
 use std::sync::{Arc, LazyLock};
 
@@ -18,7 +19,7 @@ use jeton_ledger::Platform;
 use sha2::{Digest as _, Sha256};
 
 use super::listener::PublicListener;
-use super::notice::Notice;
+use super::notice::{Notice, free_repeat_terms};
 use super::platform::{ClientApp, ClientSystem};
 use crate::redeem::cache::QrCode;
 use crate::texts::share::{Html, Language, LocalizedTime, Sender};
@@ -91,11 +92,20 @@ pub(super) struct SharePage<'a> {
     pub(super) address: Vec<&'a str>,
     /// The path to which the download form is sent.
     pub(super) action: &'a str,
-    /// The path of the file whose download this browser has begun, and can repeat.
-    pub(super) begun_file: Option<String>,
+    /// The download that this browser has begun, if it was counted and can be repeated.
+    pub(super) repeat: Option<FreeRepeat>,
+    /// The device that a download revokes.
+    pub(super) replaces: Option<String>,
     pub(super) qr: Option<Arc<QrCode>>,
     /// The path of the reader's devices, if the reader has signed in.
     pub(super) devices: Option<String>,
+}
+
+/// A download that can be repeated without spending a further use.
+pub(super) struct FreeRepeat {
+    /// The path of the file.
+    pub(super) file: String,
+    pub(super) seconds_left: u64,
 }
 
 /// When the page with the instructions downloads the file.
@@ -112,12 +122,19 @@ pub(super) enum DownloadStart {
 struct InstructionsPage<'a> {
     site: Site<'a>,
     language: Language,
-    system: ClientSystem,
+    steps: ImportSteps,
     start: DownloadStart,
-    /// The path of the file.
-    file: &'a str,
+    repeat: &'a FreeRepeat,
     /// The path of the reader's devices, if the reader has signed in.
     devices: Option<String>,
+}
+
+/// What to do with a file that was downloaded, as a part of a page.
+#[derive(Template)]
+#[template(path = "import_steps.html")]
+struct ImportSteps {
+    language: Language,
+    system: ClientSystem,
 }
 
 /// The page where a person pastes a link.
@@ -141,6 +158,7 @@ struct NoticePage<'a> {
     site: Site<'a>,
     language: Language,
     notice: &'a Notice,
+    steps: Option<ImportSteps>,
 }
 
 impl<'a> Site<'a> {
@@ -163,27 +181,36 @@ impl<'a> Site<'a> {
         Some(self.language.message("contact").markup("contact", contact.html()).html())
     }
 
-    /// Returns the page that begins the download of `file`.
+    /// Returns the page that begins the download of `repeat`.
     pub(super) fn download(
         self,
         system: ClientSystem,
-        file: &str,
+        repeat: &FreeRepeat,
         start: DownloadStart,
         devices: Option<String>,
     ) -> HttpResponse {
         let mut head = HttpResponse::Ok();
         if start == DownloadStart::AtOnce {
-            head.insert_header((header::REFRESH, format!("0; url={file}")));
+            head.insert_header((header::REFRESH, format!("0; url={}", repeat.file)));
         }
         self.render(
             head,
-            &InstructionsPage { site: self, language: self.language, system, start, file, devices },
+            &InstructionsPage {
+                site: self,
+                language: self.language,
+                steps: ImportSteps { language: self.language, system },
+                start,
+                repeat,
+                devices,
+            },
         )
     }
 
     /// Returns a page with a notice. `head` has its status.
     pub(super) fn notice(self, head: HttpResponseBuilder, notice: &Notice) -> HttpResponse {
-        self.render(head, &NoticePage { site: self, language: self.language, notice })
+        let language = self.language;
+        let steps = notice.import_on.map(|system| ImportSteps { language, system });
+        self.render(head, &NoticePage { site: self, language, notice, steps })
     }
 
     pub(super) fn render(
@@ -229,11 +256,17 @@ impl KindTexts {
     }
 }
 
-impl InstructionsPage<'_> {
+impl ImportSteps {
     /// Returns the step with the message `id`, which links to OpenVPN Connect and to Tunnelblick.
     fn install(&self, id: &str) -> Html {
         let step = self.language.message(id).markup("app", ClientApp::TUNNELBLICK.link()).html();
         step.linking(ClientApp::connect_for(self.system).address)
+    }
+}
+
+impl FreeRepeat {
+    fn terms(&self, language: impl Borrow<Language>) -> String {
+        free_repeat_terms(*language.borrow(), self.seconds_left)
     }
 }
 

@@ -40,7 +40,7 @@ impl RedemptionLog {
         let uses_left = delivery.uses_left;
         let kind = match context.intent {
             Intent::Look => EventKind::Viewed { token: Some(token), found: Ok(uses_left) },
-            Intent::Spend(_) => {
+            Intent::Spend(_) | Intent::Repeat(_) => {
                 self.metrics.redeemed(delivery.kind);
                 let device = delivery.device.map(|id| id.name(&token.user));
                 EventKind::Delivered { token, uses_left, number: delivery.name.number, device }
@@ -59,7 +59,7 @@ impl RedemptionLog {
         let reason = row.reason;
         let kind = match context.intent {
             Intent::Look => EventKind::Viewed { token, found: Err(reason) },
-            Intent::Spend(_) => {
+            Intent::Spend(_) | Intent::Repeat(_) => {
                 self.metrics.refused(reason);
                 EventKind::Refused { token, reason }
             }
@@ -82,7 +82,7 @@ fn write_delivery(delivery: &Delivery, context: RequestContext, left_out: u64) {
         target: "jeton::redemption",
         outcome = match context.intent {
             Intent::Look => "shown",
-            Intent::Spend(_) => "delivered",
+            Intent::Spend(_) | Intent::Repeat(_) => "delivered",
         },
         token = %delivery.token.id(),
         download = (context.intent != Intent::Look).then(|| field::display(delivery.name)),

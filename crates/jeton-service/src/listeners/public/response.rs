@@ -7,9 +7,12 @@ use actix_web::http::{StatusCode, header};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 
 use super::agent::UserAgent;
+use super::begun_download;
+use super::link_history::LinkHistory;
 use super::listener::PublicListener;
 use super::notice::Notice;
 use super::page::Site;
+use super::platform::ClientSystem;
 use super::refusal::Denial;
 use crate::activity::Reason;
 use crate::net::http_server::Unserved;
@@ -39,18 +42,36 @@ pub(super) fn refusal(
     if row.text.is_empty() {
         return head.finish();
     }
-    let notice = |language| {
-        let notice = Notice::for_denial(denial, language, listener.now());
-        let needs_new_link = matches!(
-            row.reason,
-            Reason::DeviceLimit | Reason::Expired | Reason::Revoked | Reason::UsedUp
-        );
-        if !needs_new_link || !listener.admits_users() {
-            return notice;
-        }
-        notice.leading_to(listener.public_path(ACCOUNT_PATH), "my-devices")
-    };
+    let notice = |language| refusal_notice(request, listener, denial, language);
     explain(request, listener, (head, row.status), &row.text, notice)
+}
+
+/// Returns the notice of `denial`, with what its reader can still do.
+fn refusal_notice(
+    request: &HttpRequest,
+    listener: &PublicListener,
+    denial: &Denial,
+    language: Language,
+) -> Notice {
+    let (reason, now) = (denial.row().reason, listener.now());
+    let mut notice = Notice::for_denial(denial, language, now);
+    if matches!(reason, Reason::OutcomeUnknown | Reason::NotIssued)
+        && let Some((_, id)) = begun_download::split_path(listener.own_path(request))
+        && let Some(seconds) = begun_download::seconds_left(id, now)
+    {
+        return notice.repeatable_for(seconds);
+    }
+
+    let is_over = matches!(reason, Reason::Expired | Reason::Revoked | Reason::UsedUp);
+    if let Some(token) = denial.token().filter(|_| is_over) {
+        let mut history = LinkHistory::of(&listener.state(), token.id(), now);
+        history.is_from_account &= listener.admits_users();
+        notice = notice.with_history(reason, history, ClientSystem::from_request(request));
+    }
+    if (is_over || reason == Reason::DeviceLimit) && listener.admits_users() {
+        notice = notice.leading_to(listener.public_path(ACCOUNT_PATH), "my-devices");
+    }
+    notice
 }
 
 /// Returns the response for a route that does not exist.

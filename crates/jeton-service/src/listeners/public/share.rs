@@ -8,12 +8,15 @@
 //!   key, for one use
 //! - `GET /t/T/R`: in a browser, a page that begins the download and says what to do with the file
 //! - `GET /t/T/R/profile.ovpn`: the profile, for one use; programs get it from `/t/T/R`, too
-//! - `HEAD` of both: the headers of the profile; spends nothing
+//! - `GET /t/T/R/profile.ovpn?again`: the profile if R was counted before, and otherwise the way back to
+//!   `/t/T`; spends nothing
+//! - `HEAD` of these: the headers of the profile; spends nothing
 //!
 //! R is the id of the download. Browsers hand downloads to other programs, which ask again, and
 //! transfers break: who asks again with R within two minutes gets the same download, and no further
-//! use is spent, on any node. After that, R leads back to the page. For those two minutes, the page
-//! and its button lead to the same R in the browser that has pressed the button.
+//! use is spent, on any node. After that, R leads back to the page. For those two minutes, the button
+//! leads to the same R in the browser that has pressed it, unless it is sent to `/t/T?new`. If the
+//! ledger has counted R, the page offers `?again` and `?new` as separate buttons.
 //!
 //! R needs no secret that all nodes share: anyone who invents an R has the link, and gets no more
 //! by it than by the button.
@@ -24,26 +27,32 @@ use actix_web::web::Bytes;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse};
 use jeton_core::profile::{Clients, Passwords};
 use jeton_core::text::percent::{self, Plus};
+use jeton_core::token::VerifiedToken;
 use jeton_core::token::url::{REST_PATH, SHARE_PATH, token_in_path};
 use jeton_ledger::{Platform, RequestId};
 
 use super::agent::UserAgent;
+use super::begun_download::FILE;
+use super::link_history;
 use super::listener::{PublicListener, WorkerListener};
-use super::page::{DownloadStart, KindTexts, SharePage, Site};
+use super::page::{DownloadStart, FreeRepeat, KindTexts, SharePage, Site};
 use super::platform::{ClientApp, ClientSystem};
 use super::refusal::Denial;
 use crate::certificates::ca::{ClientPublicKey, REQUEST_LEN_MAX};
 use crate::listeners::public::{attachment, attempt, begun_download, intent, request_id, response};
 use crate::net::http_server::body;
 use crate::net::web_security::{SEC_FETCH_SITE, set_cookie, values};
-use crate::redeem::{Delivery, Intent};
+use crate::redeem::{Delivery, Intent, RepeatState};
 use crate::texts::share::Language;
 
 /// The maximum size of the form in bytes. It has no fields, but some browsers send a few bytes.
 const BODY_LEN_MAX: usize = 1024;
 
-/// The file of a download, below its id.
-const FILE: &str = "/profile.ovpn";
+/// The query with which the file of a download is only repeated.
+const AGAIN: &str = "again";
+
+/// The query with which the button begins a download although the browser remembers one.
+const NEW: &str = "new";
 
 /// The bytes in a piece of the address for *Import from URL*: less than `https://`.
 const PIECE_LEN: usize = 6;
@@ -75,17 +84,49 @@ pub(super) async fn show(
     token: Result<&str, Denial>,
 ) -> HttpResponse {
     let text = token.as_ref().ok().copied().unwrap_or_default();
-    let begun = begun_download::find(request.headers(), text, listener.now());
-    let file = begun.map(|begun| format!("{}{FILE}", download_path(listener, text, begun)));
-    let page = match (attempt::redeem(request, listener, id, Intent::Look, token).await, &file) {
-        (Ok(delivery), _) => render(request, listener, text, &delivery, file),
+    let looked = attempt::redeem(request, listener, id, Intent::Look, token).await;
+    let begun = BegunDownload::find(request, listener, text, &looked);
+    let page = match looked {
+        Ok(delivery) => render(request, listener, text, &delivery, begun),
         // The browser's own download may have had the last use.
-        (Err(denial), Some(file)) if denial.is_used_up() => {
-            Ok(instructions(request, listener, file, DownloadStart::OnRequest))
-        }
-        (Err(denial), _) => Err(denial),
+        Err(denial) => match begun.and_then(|begun| begun.free_repeat(listener, text)) {
+            Some(repeat) => Ok(instructions(request, listener, &repeat, DownloadStart::OnRequest)),
+            None => Err(denial),
+        },
     };
     page.unwrap_or_else(|denial| response::refusal(request, listener, &denial))
+}
+
+/// The download that a browser remembers, and what the ledger says about it.
+#[derive(Clone, Copy)]
+struct BegunDownload {
+    id: RequestId,
+    state: RepeatState,
+}
+
+impl BegunDownload {
+    /// Returns the browser's download of the link `text`, unless the link was `looked` at and is
+    /// refused for another reason than its uses. Without a cookie, this does not read the ledger.
+    fn find(
+        request: &HttpRequest,
+        listener: &PublicListener,
+        text: &str,
+        looked: &Result<Delivery, Denial>,
+    ) -> Option<Self> {
+        let id = begun_download::find(request.headers(), text, listener.now())?;
+        let token: &VerifiedToken = match looked {
+            Ok(delivery) => &delivery.token,
+            Err(denial) => denial.token().filter(|_| denial.is_used_up())?,
+        };
+        Some(Self { id, state: listener.repeat_state(token, id) })
+    }
+
+    /// Returns the offer to repeat the download, if that is free.
+    fn free_repeat(self, listener: &PublicListener, token: &str) -> Option<FreeRepeat> {
+        let seconds_left = begun_download::seconds_left(self.id, listener.now())?;
+        let file = format!("{}{FILE}?{AGAIN}", download_path(listener, token, self.id));
+        (self.state == RepeatState::Free).then_some(FreeRepeat { file, seconds_left })
+    }
 }
 
 /// Answers the button: leads to the download, unless the link would give none.
@@ -104,15 +145,20 @@ pub(super) async fn press(
     };
     let token = asked.and_then(|()| parts(request, listener).0);
     let text = token.as_ref().ok().copied().unwrap_or_default();
-    let begun = begun_download::find(request.headers(), text, listener.now());
-    match attempt::redeem(request, listener, id, Intent::Look, token).await {
-        Ok(_) => {}
-        Err(denial) if denial.is_used_up() && begun.is_some() => {}
-        Err(denial) => return response::refusal(request, listener, &denial),
+    let looked = attempt::redeem(request, listener, id, Intent::Look, token).await;
+    let begun = BegunDownload::find(request, listener, text, &looked);
+    // After Back, a browser may show the page from its cache, so the plain button must be free, too.
+    // A download that is not counted yet keeps its ID, because its request may still be under way.
+    let resumed = begun.filter(|begun| match begun.state {
+        _ if request.query_string() == NEW => false,
+        RepeatState::Free => true,
+        RepeatState::NotCounted | RepeatState::Lost => looked.is_ok(),
+    });
+    if let Some(begun) = resumed {
+        return response::see_other(&download_path(listener, text, begun.id));
     }
-    // After Back, a browser may show the page from its cache, so the button must be free, too.
-    if let Some(begun) = begun {
-        return response::see_other(&download_path(listener, text, begun));
+    if let Err(denial) = looked {
+        return response::refusal(request, listener, &denial);
     }
 
     // The address of the download is a secret, and the id of this request is in the log.
@@ -160,10 +206,11 @@ async fn download(
     token: Result<&str, Denial>,
     begun: RequestId,
 ) -> HttpResponse {
-    if !begun_download::is_repeatable(begun, listener.now()) {
-        let link = token.map_or_else(|_| "/".to_owned(), |token| format!("{SHARE_PATH}/{token}"));
+    let link =
+        token.as_ref().map_or_else(|_| "/".to_owned(), |text| format!("{SHARE_PATH}/{text}"));
+    let Some(seconds_left) = begun_download::seconds_left(begun, listener.now()) else {
         return response::see_other(&listener.public_path(&link));
-    }
+    };
     // Show the page to a preview bot, because a person may paste this address into a chat. A request
     // from our own page is no preview, although the browser in an app may send a bot's name.
     let agent = UserAgent::from_request(request);
@@ -172,36 +219,45 @@ async fn download(
     }
     let path = listener.public_path(listener.own_path(request));
     if !path.ends_with(FILE) && *request.method() == Method::GET && agent.reads_pages() {
-        return instructions(request, listener, &format!("{path}{FILE}"), DownloadStart::AtOnce);
+        let repeat = FreeRepeat { file: format!("{path}{FILE}"), seconds_left };
+        return instructions(request, listener, &repeat, DownloadStart::AtOnce);
     }
     let text = token.as_ref().ok().copied().unwrap_or_default();
     let is_head = *request.method() == Method::HEAD;
-    let intent = if is_head { Intent::Look } else { Intent::Spend(begun) };
+    let intent = match request.query_string() {
+        _ if is_head => Intent::Look,
+        AGAIN => Intent::Repeat(begun),
+        _ => Intent::Spend(begun),
+    };
     let mut delivery = attempt::redeem(request, listener, id, intent, token).await;
     if is_head && delivery.as_ref().is_err_and(Denial::is_used_up) {
         // This download may have had the last use. It can be repeated, which spends nothing.
         let token = parts(request, listener).0;
-        delivery = attempt::redeem(request, listener, id, Intent::Spend(begun), token).await;
+        delivery = attempt::redeem(request, listener, id, Intent::Repeat(begun), token).await;
     }
     let is_over = delivery.as_ref().is_err_and(Denial::ends_download);
-    let mut response = attachment::respond(request, listener, delivery);
+    let mut response = if is_over && intent == Intent::Repeat(begun) {
+        response::see_other(&listener.public_path(&link))
+    } else {
+        attachment::respond(request, listener, delivery)
+    };
     if is_over && begun_download::find(request.headers(), text, listener.now()) == Some(begun) {
         set_cookie(&mut response, &begun_download::forget(text));
     }
     response
 }
 
-/// Returns the page that says what to do with `file`.
+/// Returns the page that says what to do with the file of `repeat`.
 fn instructions(
     request: &HttpRequest,
     listener: &PublicListener,
-    file: &str,
+    repeat: &FreeRepeat,
     start: DownloadStart,
 ) -> HttpResponse {
     let system = ClientSystem::from_request(request);
     Site::for_request(request, listener).download(
         system,
-        file,
+        repeat,
         start,
         listener.devices_path(request),
     )
@@ -218,20 +274,18 @@ fn parts<'a>(
     listener: &PublicListener,
 ) -> (Result<&'a str, Denial>, Option<RequestId>) {
     let path = listener.own_path(request);
-    let download = path.strip_suffix(FILE).unwrap_or(path).rsplit_once('/');
-    let begun = download.and_then(|(link, id)| Some((link, request_id::from_hex(id)?)));
+    let begun = begun_download::split_path(path);
     let (link, begun) = begun.map_or((path, None), |(link, id)| (link, Some(id)));
     (token_in_path(link, SHARE_PATH).map_err(Denial::Link), begun)
 }
 
-/// Returns the page of the link that `delivery` describes. `begun_file` is the path of the download
-/// that the browser can repeat.
+/// Returns the page of the link that `delivery` describes.
 fn render(
     request: &HttpRequest,
     listener: &PublicListener,
     token: &str,
     delivery: &Delivery,
-    begun_file: Option<String>,
+    begun: Option<BegunDownload>,
 ) -> Result<HttpResponse, Denial> {
     let import = listener.public_url().import_by_path_of(token).map_err(Denial::Link)?;
     let claims = delivery.token.claims();
@@ -248,6 +302,8 @@ fn render(
     let uses = delivery.uses_left.unwrap_or_default().into();
     let system = ClientSystem::from_request(request);
     let app = ClientApp::for_system(system, import.is_some()).filter(|_| !fits_no_usual_app);
+    let is_counted = begun.is_some_and(|begun| begun.state != RepeatState::NotCounted);
+    let query = if is_counted { format!("?{NEW}") } else { String::new() };
     let page = SharePage {
         site,
         language,
@@ -270,8 +326,12 @@ fn render(
         prefers_import: app.is_some_and(ClientApp::is_connect),
         import,
         address: pieces.filter_map(|piece| str::from_utf8(piece).ok()).collect(),
-        action: &listener.public_path(&format!("{SHARE_PATH}/{token}")),
-        begun_file,
+        action: &listener.public_path(&format!("{SHARE_PATH}/{token}{query}")),
+        repeat: begun.and_then(|begun| begun.free_repeat(listener, token)),
+        replaces: delivery
+            .is_from_account
+            .then(|| link_history::replaced_device(&listener.state(), delivery.token.id()))
+            .flatten(),
         qr: import.and_then(|import| listener.qr_codes.of(import)),
         devices: listener.devices_path(request),
     };

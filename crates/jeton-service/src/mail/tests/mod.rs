@@ -78,6 +78,19 @@ fn a_journal_of_version_1_gives_the_same_links_again() {
 }
 
 #[test]
+fn forgets_the_links_that_a_newer_ledger_refuses_unless_their_user_has_a_device() {
+    for (born_at, has_device, sent, is_empty) in
+        [(THEN, false, 0, false), (THEN + 1, false, 1, true), (THEN + 1, true, 0, false)]
+    {
+        let (_dir, path) = stored();
+        let mut journal = Journal::open(&path).unwrap();
+        assert_eq!(journal.forget_older_than(UnixSeconds::new(born_at), |_| has_device), sent);
+        assert_eq!(journal.is_empty(), is_empty, "{born_at} {has_device}");
+        assert_eq!(journal.unexpired_links(UnixSeconds::new(THEN)).is_empty(), born_at > THEN);
+    }
+}
+
+#[test]
 fn an_expired_link_is_replaced_unless_it_was_sent() {
     let (_dir, path) = stored();
     let postings = run(&path, "true", &minter(), THEN + 3_600).unwrap();

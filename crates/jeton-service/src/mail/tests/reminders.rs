@@ -33,7 +33,7 @@ fn a_reminder_links_to_the_page_and_speaks_of_no_token() {
 
     assert_eq!([PAGE, "https://"].map(|link| text.matches(link).count()), [3, 3], "{text}");
     assert_eq!(text.matches("sign in with your company account").count(), 2, "{text}");
-    for id in ["dont-share", "valid-until", "mail-how"] {
+    for id in ["dont-share", "expires", "mail-how"] {
         assert!(!text.contains(&mailer.language().text(id)), "{id}: {text}");
     }
 }

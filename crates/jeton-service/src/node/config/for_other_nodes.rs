@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::input;
-use jeton_core::profile::Passwords;
+use jeton_core::profile::{Passwords, PkiLayout};
 use jeton_core::token::url::PublicUrl;
 use serde_json::Value;
 
@@ -137,7 +137,7 @@ impl Config {
 
         let (template, key) = match &self.profiles {
             Some(ProfilesConfig::EasyRsa { pki, template, control_key, .. }) => {
-                paths.push(("profiles.pki", Some(pki.join("ca.crt"))));
+                paths.push(("profiles.pki", Some(PkiLayout::new(pki).ca_certificate())));
                 (template, control_key)
             }
             Some(ProfilesConfig::Issue { ca_cert, template, control_key, .. }) => {

@@ -37,6 +37,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{copies, file_access, input};
+use jeton_core::profile::PkiLayout;
 use jeton_core::token::IpNetwork;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::pki;
@@ -267,7 +268,7 @@ impl Config {
         let from_profiles = match &self.profiles {
             Some(ProfilesConfig::EasyRsa { pki, fingerprints: None, .. }) => Some(pki.as_path()),
             Some(ProfilesConfig::Directory { crl: Some(file), .. })
-                if file.ends_with("index.txt") =>
+                if PkiLayout::is_index(file) =>
             {
                 file.parent()
             }

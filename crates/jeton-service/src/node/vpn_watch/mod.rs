@@ -334,16 +334,6 @@ fn configure_people(service: &Service, config: &Config, result: &Examination) {
     let dirs = files.map(|file| durable::parent(file).to_owned());
     service.surveys.watch_dirs([config.ledger.dir.clone()].into_iter().chain(dirs).collect());
 
-    service.access.machine.configure(AccessSettings {
-        config_file: config.file.clone(),
-        servers: config.openvpn.config.clone(),
-        named_pkis: config.pki_places().dirs,
-        ca_cert: config.ca_cert().map(ToOwned::to_owned),
-        revokes_in_pki: config.openvpn.revoke_in_pki,
-        has_plain_names: config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names),
-        ignore: config.openvpn.ignore.clone(),
-    });
-
     let profiles = config.profiles.as_ref();
     service.people_sources.settings.store(Arc::new(PeopleSettings {
         pki_places: config.pki_places(),
@@ -353,8 +343,21 @@ fn configure_people(service: &Service, config: &Config, result: &Examination) {
         requires_tls_crypt_v2: result.requires_tls_crypt_v2,
         user_rules: result.user_rules.clone(),
         refused_cas: result.refused_cas.clone(),
+        acceptance: result.acceptance.clone(),
         ignore: config.openvpn.ignore.clone(),
     }));
+
+    // This wakes the tasks that read the settings above, so it comes last.
+    service.access.machine.configure(AccessSettings {
+        config_file: config.file.clone(),
+        servers: config.openvpn.config.clone(),
+        named_pkis: config.pki_places().dirs,
+        ca_cert: config.ca_cert().map(ToOwned::to_owned),
+        revokes_in_pki: config.openvpn.revoke_in_pki,
+        pki_revocations: Arc::clone(&result.pki_revocations),
+        has_plain_names: config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names),
+        ignore: config.openvpn.ignore.clone(),
+    });
 }
 
 /// Replaces the findings of `service`, and logs what has changed.

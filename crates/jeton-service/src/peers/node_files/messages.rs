@@ -87,7 +87,8 @@ pub struct SecretSettings {
 pub struct InvitingCluster {
     pub ledger_id: [u8; 16],
     pub members: BTreeSet<NodeId>,
-    /// Always `true`: the request to join may describe the machine of the new node.
+    /// Always `true`. Nothing reads it, but version 0.10.0 refuses a message without it.
+    #[serde(default)]
     pub records_traits: bool,
 }
 

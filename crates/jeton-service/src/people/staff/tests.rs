@@ -1,6 +1,8 @@
 //! Who is blocked, who is spared, and which plans are refused.
 
-use jeton_ledger::{Command, DownloadRule, RegistryChange};
+use jeton_ledger::{
+    AccessChange, Command, DownloadRule, RegistryChange, RequestId, RevocationCause,
+};
 
 use super::*;
 use crate::people::tests::{Office, day, user};
@@ -15,10 +17,12 @@ fn list(staff: &str, disabled: &str, keep: &str) -> StaffList {
     }
 }
 
+/// Writes `!` after a user who is undone.
 fn fates(plan: &StaffPlan) -> String {
     let blocked = plan.block.iter().map(|leaver| format!("{}:Block", leaver.user));
     let spared = plan.spared.iter().map(|spared| match (&spared.listed_as, spared.reason) {
         (Some(_), SparingReason::LetterCase) => format!("{}:OtherName", spared.user),
+        (_, reason) if spared.undone => format!("{}:{reason:?}!", spared.user),
         (_, reason) => format!("{}:{reason:?}", spared.user),
     });
     blocked.chain(spared).collect::<Vec<_>>().join(" ")
@@ -39,8 +43,8 @@ fn blocks_missing_and_disabled_users_and_spares_each_doubt() {
         (list("bob old", "ann", "a*"), "ann:Kept"),
         (list("Ann bob old", "", ""), ""),
         (list("bob old", "ANN", ""), "ann:Block"),
-        (list("Ann bob old", "ann", ""), "ann:ListedTwice"),
-        (list("ann bob old", "ann", ""), "ann:ListedTwice"),
+        (list("Ann bob old", "ann", ""), "ann:ListedTwice!"),
+        (list("ann bob old", "ann", ""), "ann:ListedTwice!"),
         (list("ann bob", "", ""), "old:PkiOnly"),
         (list("ann bob", "old", ""), "old:Block"),
         (StaffList { include_pki: true, ..list("ann bob", "", "") }, "old:Block"),
@@ -61,7 +65,7 @@ fn spares_a_missing_user_only_until_the_last_day() {
         office.register(RegistryChange::SetLastDay { user: user(name), until: Some(day(50)) });
     }
     for (today, list, expected) in [
-        (49, list("ann", "", ""), "cleo:LastDay cyril:LastDay"),
+        (49, list("ann", "", ""), "cleo:LastDay! cyril:LastDay!"),
         (49, list("ann cleo", "cyril", ""), "cyril:Block"),
         (49, list("ann", "", "c*"), "cleo:Kept cyril:Kept"),
         (50, list("ann cleo", "", ""), "cyril:Block"),
@@ -81,8 +85,8 @@ fn letter_case_decides_only_between_users_who_differ_in_it() {
     for (staff, disabled, expected) in [
         ("lars", "Lars", "Lars:Block"),
         ("Lars", "lars", "lars:Block"),
-        ("", "Lars", "Lars:Block lars:LetterCase"),
-        ("", "LARS", "Lars:LetterCase lars:LetterCase"),
+        ("", "Lars", "Lars:Block lars:LetterCase!"),
+        ("", "LARS", "Lars:LetterCase! lars:LetterCase!"),
     ] {
         let list = list(&format!("ann bob {staff}"), disabled, "");
         assert_eq!(fates(&plan(&office.view(), &list)), expected, "{list:?}");
@@ -152,7 +156,7 @@ fn a_binding_is_access_even_without_a_device_from_jeton() {
         (list("ann", "", ""), "old:Block"),
         (list("Ann old", "", ""), ""),
         (list("old", "Ann", ""), "ann:Block"),
-        (list("ANN old", "Ann", ""), "ann:ListedTwice"),
+        (list("ANN old", "Ann", ""), "ann:ListedTwice!"),
     ] {
         assert_eq!(fates(&plan(&office.view(), &list)), expected, "{list:?}");
     }
@@ -187,12 +191,14 @@ fn spares_the_staff_under_their_other_names() {
 }
 
 #[test]
-fn only_an_owner_of_another_name_ends_the_protection_of_an_older_certificate() {
-    for (owner, expected) in [("client1", "client1:PkiOnly"), ("mira", "mira:Block")] {
+fn a_missing_owner_of_only_older_certificates_is_undone_unless_the_pki_is_included() {
+    for (owner, expected) in [("client1", "client1:Assigned!"), ("mira", "mira:Assigned!")] {
         let mut office = Office::new();
         let certificate = office.pki("client1", 100, None);
         office.assign(&certificate, owner);
         assert_eq!(fates(&plan(&office.view(), &list("ann", "", ""))), expected);
+        let with_pki = StaffList { include_pki: true, ..list("ann", "", "") };
+        assert_eq!(fates(&plan(&office.view(), &with_pki)), format!("{owner}:Block"));
     }
 }
 
@@ -215,17 +221,71 @@ fn a_separate_accent_is_the_same_name() {
 }
 
 #[test]
-fn a_pattern_matches_the_whole_name() {
-    for (pattern, name, expected) in [
-        ("r*", "r", true),
-        ("r*", "xr", false),
-        ("r", "r1", false),
-        ("r?", "r", false),
-        ("r?", "r\u{fc}", true),
-        ("*ab", "aabab", true),
-        ("*a*b", "xaxbx", false),
-        ("a.b", "axb", false),
-    ] {
-        assert_eq!(matches(pattern, name), expected, "{pattern} {name}");
+fn a_typo_spares_a_missing_user_only_if_its_cell_matches_nobody() {
+    let mut office = Office::new();
+    for name in ["ann", "bob", "cem", "nadia.roth", "nadja.roth"] {
+        office.issue(name, 100);
     }
+    for (staff, disabled, keep, expected) in [
+        ("nadja.roth nadai.roth", "", "", "nadia.roth:Typo!"),
+        ("nadja.roth nadai.roth@corp.test", "", "", "nadia.roth:Typo!"),
+        ("nadja.roth", "", "", "nadia.roth:Block"),
+        ("nadja.roth nadai.roth", "nadia.roth", "", "nadia.roth:Block"),
+        ("nadja.roth", "nadai.roth", "", "nadia.roth:Block"),
+        ("nadja.roth", "", "nadai.roth", "nadia.roth:Typo!"),
+        ("nadja.roth", "", "Nadia.Roth@corp.test", "nadia.roth:Kept"),
+        ("nadja.roth nadai.roth", "", "NADIA*", "nadia.roth:Kept"),
+    ] {
+        let list = list(&format!("ann bob cem {staff}"), disabled, keep);
+        assert_eq!(fates(&plan(&office.view(), &list)), expected, "{list:?}");
+    }
+}
+
+#[test]
+fn a_typo_that_once_got_a_last_day_still_spares_its_user() {
+    let mut office = Office::new();
+    for name in ["ann", "nadia.roth"] {
+        office.issue(name, 100);
+    }
+    office.register(RegistryChange::SetLastDay { user: user("nadai.roth"), until: Some(day(9)) });
+    assert_eq!(fates(&plan(&office.view(), &list("ann nadai.roth", "", ""))), "nadia.roth:Typo!");
+}
+
+#[test]
+fn finishes_no_block_of_a_name_that_has_got_a_certificate_since() {
+    let mut office = Office::new();
+    office.issue("ann", 100);
+    let certificate = office.pki("laptop", 100, None);
+    let change = AccessChange::Block { user: user("laptop"), at: office.now };
+    office.apply(Command::ChangeAccess { request_id: RequestId([9; 16]), change });
+    office.register(RegistryChange::RevokeInPki { certificate, cause: RevocationCause::Block });
+    let before = plan(&office.view(), &list("ann", "", ""));
+    assert_eq!((before.unfinished, before.reissued), (vec![user("laptop")], vec![]));
+
+    office.pki("laptop", 200, None);
+    let after = plan(&office.view(), &list("ann", "", ""));
+    assert_eq!((after.unfinished, after.reissued), (vec![], vec![user("laptop")]));
+}
+
+/// Such logins are often one edit apart, and the staff without a VPN match no user.
+#[test]
+fn a_company_with_short_logins_blocks_its_leavers_and_leaves_nothing_undone() {
+    const SURNAMES: &str = "smith jones brown miller davis wilson moore rodriguez richardson white harris \
+        martin clark lewis lee walker hall allen young king wright hill scott green adams";
+    let logins =
+        SURNAMES.split(' ').flat_map(|name| ('a'..='t').map(move |it| format!("{it}{name}")));
+    let (mut office, mut staff, mut leavers) = (Office::new(), Vec::new(), Vec::new());
+    for (number, login) in logins.enumerate() {
+        if number % 2 == 0 {
+            office.issue(&login, 100);
+        }
+        if number % 26 == 0 { &mut leavers } else { &mut staff }.push(user(&login));
+    }
+    assert_eq!((staff.len(), leavers.len()), (480, 20));
+
+    let addresses = staff.iter().map(|login| user(&format!("{login}@corp.test"))).collect();
+    let plan = plan(&office.view(), &StaffList { staff, addresses, ..StaffList::default() });
+    leavers.sort();
+    assert_eq!(Vec::from_iter(plan.block.into_iter().map(|leaver| leaver.user)), leavers);
+    assert_eq!((plan.spared.len(), plan.refusal), (0, None));
 }

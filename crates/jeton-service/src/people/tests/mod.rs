@@ -7,5 +7,7 @@ mod one_user;
 mod owners;
 mod renewals;
 mod sightings;
+mod stalled_links;
+mod successors;
 
 pub(crate) use office::{Office, day, user};

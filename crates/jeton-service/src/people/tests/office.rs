@@ -10,7 +10,7 @@ use jeton_ledger::{
     ProfileChange, PublicKeyHash, RegistryChange, RequestId, SignInLimits, Spend, State,
     StateVersion, TokenRecord,
 };
-use jeton_openvpn::findings::RefusedCas;
+use jeton_openvpn::findings::{PkiAcceptance, RefusedCas};
 use jeton_openvpn::pki::{PkiClient, PkiIndex};
 
 use crate::people::evidence::SelectedUsers;
@@ -31,6 +31,7 @@ pub(crate) struct Office {
     pub(crate) now: UnixSeconds,
     pub(crate) state: State,
     pub(crate) index: PkiIndex,
+    pub(crate) other_pkis: Vec<PkiIndex>,
     pub(crate) clients: ClientNames,
     pub(crate) has_plain_names: bool,
     /// Whether jeton issues the certificates of new devices.
@@ -40,6 +41,7 @@ pub(crate) struct Office {
     /// What the next downloads depend on.
     pub(crate) basis: Option<Arc<ProfileBasis>>,
     pub(crate) refused_cas: RefusedCas,
+    pub(crate) acceptance: PkiAcceptance,
     user_index: UserIndex,
     last_id: u128,
 }
@@ -50,12 +52,14 @@ impl Office {
             now: day(0),
             state: State::new(day(0)),
             index: PkiIndex::default(),
+            other_pkis: Vec::new(),
             clients: ClientNames::default(),
             has_plain_names: false,
             issues: true,
             change: None,
             basis: None,
             refused_cas: RefusedCas::default(),
+            acceptance: PkiAcceptance::default(),
             user_index: UserIndex::default(),
             last_id: 0,
         };
@@ -173,7 +177,12 @@ impl Office {
 
     /// Downloads a profile with a certificate of the PKI.
     pub(crate) fn deliver(&mut self, certificate: &PkiDevice, name: &str) {
-        let TokenRecord { token, kind, user, issued_at, expires_at, .. } = self.link(name, None);
+        let link = self.link(name, None);
+        self.deliver_by(link, certificate);
+    }
+
+    pub(crate) fn deliver_by(&mut self, link: TokenRecord, certificate: &PkiDevice) {
+        let TokenRecord { token, kind, user, issued_at, expires_at, .. } = link;
         let (max, request_id) = (NonZeroU32::MIN, RequestId(self.next_id()));
         let spend = Spend { token, max, kind, user, issued_at, expires_at, request_id };
         let origin = DeviceOrigin { platform: Platform::Ios, kind, network: None, basis: None };
@@ -194,14 +203,18 @@ impl Office {
         self.clients.last_listed.extend(names.clone().map(|name| (name, self.now)));
         self.clients.connected = Some(names.collect());
 
-        let changes = self.view().unrecorded_sightings(&self.state);
+        let changes = self.view().unrecorded_sightings(&self.state, false);
         let count = changes.len();
         changes.into_iter().for_each(|change| self.register(change));
         count
     }
 
     pub(crate) fn view(&self) -> People {
-        self.view_with(std::slice::from_ref(&self.index))
+        self.view_with(&self.pkis())
+    }
+
+    fn pkis(&self) -> Vec<PkiIndex> {
+        [&self.index].into_iter().chain(&self.other_pkis).cloned().collect()
     }
 
     pub(crate) fn view_with(&self, pkis: &[PkiIndex]) -> People {
@@ -210,7 +223,7 @@ impl Office {
 
     /// Returns a view as the service builds it, with an index that lasts as long as the office.
     pub(crate) fn view_of(&mut self, scope: ViewScope, of: &ViewOf) -> People {
-        let pkis = with_owners(std::slice::from_ref(&self.index), &self.state);
+        let pkis = with_owners(&self.pkis(), &self.state);
         let clients = Arc::new(self.clients.clone());
         let sources = IndexedSources {
             now: self.now,
@@ -256,6 +269,7 @@ impl Office {
             serves_any_user: self.issues,
             has_plain_names: self.has_plain_names,
             refused_cas: &self.refused_cas,
+            acceptance: &self.acceptance,
             profile_change: &|_, _| self.change,
             saved_sighting: &|_| None,
         })

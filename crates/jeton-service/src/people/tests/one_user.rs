@@ -9,6 +9,7 @@ use super::office::{Office, day, user};
 use crate::access::decide::owners::possible_owners;
 use crate::access::decide::survey::{TunnelScope, TunnelSurvey};
 use crate::api::connections::Tunnel;
+use crate::names::{NameQuestion, NameSource};
 use crate::people::connections::ServerTunnels;
 use crate::people::{People, ViewOf, ViewScope};
 
@@ -114,6 +115,27 @@ fn the_view_of_one_user_has_her_row_and_her_related_names_after_each_change() {
             let all = office.view_of(scope, &ViewOf::All);
             for (name, own) in NAMES.map(user).iter().zip(&own) {
                 assert_eq!(facts(own, name), facts(&all, name), "{name}, {scope:?}, step {step}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_name_resolves_in_its_own_view_as_among_all_users() {
+    let mut office = Office::new();
+    let others =
+        ["mria", "olga,", "Olga <olga>", "permited", "o.breg@a.test", "only-in-the-legder"];
+    for (step, change) in STEPS.into_iter().enumerate() {
+        change(&mut office);
+        for name in NAMES.into_iter().chain(others).map(user) {
+            let of = ViewOf::users([&name]).and_near(std::slice::from_ref(&name));
+            let own = office.view_of(ViewScope::Everything, &of).known_users();
+            let all = office.view_of(ViewScope::Everything, &ViewOf::All).known_users();
+            for source in NameSource::ALL {
+                for question in [NameQuestion::to_end(source), NameQuestion::to_give(source)] {
+                    let expected = all.resolve(&name, question);
+                    assert_eq!(own.resolve(&name, question), expected, "step {step}");
+                }
             }
         }
     }

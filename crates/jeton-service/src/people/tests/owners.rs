@@ -2,14 +2,19 @@
 
 use std::sync::Arc;
 
-use jeton_ledger::{CertificateKey, PkiDevice, RegistryChange, RevocationCause};
+use jeton_core::token::UserName;
+use jeton_ledger::{
+    AccessChange, CertificateKey, Command, DeviceRef, PkiDevice, RegistryChange, RequestId,
+    RevocationCause,
+};
 use jeton_openvpn::pki::PkiIndex;
 
 use super::{Office, day, user};
-use crate::api::owners::NewOwner;
+use crate::api::owners::{NewOwner, OwnerQuestion, OwnerQuestionKind};
 use crate::api::people::NotAsNamed;
-use crate::people::assignment::{not_as_named, plan, warnings};
+use crate::people::assignment::{not_as_named, not_invited, plan, stopped_links, view_for};
 use crate::people::older::OwnedPkis;
+use crate::people::owner_questions::questions;
 use crate::people::{Device, People, ViewOf, ViewScope, count_unassigned};
 
 type Step = fn(&mut Office, &PkiDevice);
@@ -34,6 +39,28 @@ impl Office {
         row.certificate.user = serial.listed_name("CORP\\fay");
         row.older.odd_name = Some("CORP\\fay".to_owned());
         row.certificate.clone()
+    }
+
+    fn block_name(&mut self, name: &str) {
+        let change = AccessChange::Block { user: user(name), at: self.now };
+        self.apply(Command::ChangeAccess {
+            request_id: RequestId([name.as_bytes()[0]; 16]),
+            change,
+        });
+    }
+
+    fn last_day(&mut self, name: &str, until: u64) {
+        self.register(RegistryChange::SetLastDay { user: user(name), until: Some(day(until)) });
+    }
+
+    /// Returns the questions about these assignments, from the view that the service would build.
+    fn questions(&mut self, pairs: &[(&str, &str)], is_table: bool) -> Vec<OwnerQuestion> {
+        let mut wanted = wanted(pairs);
+        wanted.iter_mut().for_each(|one| one.line = is_table.then_some(2));
+        let of = view_for(&self.view().older, &wanted);
+        let people = self.view_of(ViewScope::Everything, &of);
+        assert!(!people.has_all_users);
+        questions(&people, &self.state, &plan(&people, &wanted).unwrap())
     }
 
     /// Returns another PKI with the same names and serial numbers.
@@ -77,6 +104,25 @@ fn an_owner_has_no_certificate_of_another_ca_with_the_same_name_and_number() {
     office.assign(&certificate, "anna");
     assert_eq!(names(&office.view_with(&pkis)), ["anna.pki-01", "client1.pki-01"]);
     assert_eq!(count_unassigned(&pkis, &office.state, day(0)), 1);
+}
+
+#[test]
+fn a_revocation_does_not_reach_the_same_serial_number_of_another_pki() {
+    let mut office = Office::new();
+    let lost = office.pki("anna", 100, None);
+    let mut second = office.twin_pki();
+    second.clients[0].certificate.user = user("laptop");
+    office.other_pkis.push(second);
+    let to_anna = wanted(&[("laptop", "anna")]);
+    assert!(plan(&office.view(), &to_anna).is_ok());
+
+    office.register(RegistryChange::RevokeInPki {
+        certificate: lost,
+        cause: RevocationCause::Device,
+    });
+    let error = plan(&office.view(), &to_anna).unwrap_err().to_string();
+    assert!(error.contains("has the serial number of anna.pki-01"), "{error}");
+    assert!(plan(&office.view(), &wanted(&[("laptop", "bert")])).is_ok());
 }
 
 #[test]
@@ -160,27 +206,159 @@ fn a_pasted_owner_stands_for_the_address_unless_a_user_has_that_very_name() {
         ("Anna Holt", "Anna Holt"),
         ("Bert <bert@example.com>", "Bert <bert@example.com>"),
     ] {
-        let planned = plan(&people, &wanted(&[("client1", typed)])).unwrap();
-        assert_eq!(planned[0].change.user.as_str(), owner);
+        let wanted = wanted(&[("client1", typed)]);
+        assert_eq!(plan(&people, &wanted).unwrap()[0].change.user.as_str(), owner);
     }
 }
 
 #[test]
-fn warns_of_a_mistyped_owner_and_of_links_that_stop() {
+fn warns_of_links_that_stop() {
     let mut office = Office::new();
     office.pki("anna1", 100, None);
-    office.issue("bertram", 100);
     let people = office.view();
-    for (owner, is_from_pki, expected) in [
-        ("anna", false, None),
-        ("bertarm", false, Some("bertarm is a new user; did you mean bertram?")),
-        ("anna", true, Some("links for anna1 will stop working")),
-        ("anna1", true, None),
-    ] {
-        let planned = plan(&people, &wanted(&[("anna1", owner)])).unwrap();
-        let found = warnings(&people, &planned, is_from_pki).concat();
-        assert!(expected.map_or(found.is_empty(), |start| found.starts_with(start)), "{found}");
+    for (owner, warns) in [("anna", true), ("anna1", false)] {
+        let warning = stopped_links(&plan(&people, &wanted(&[("anna1", owner)])).unwrap());
+        assert_eq!(warning.is_some_and(|text| text.starts_with("links for anna1 will")), warns);
     }
+}
+
+#[test]
+fn asks_before_an_assignment_revokes_takes_or_frees_a_certificate() {
+    use OwnerQuestionKind::{Frees, Revokes, Takes};
+    fn to_bert(office: &mut Office, certificate: &PkiDevice) {
+        office.assign(certificate, "bert");
+    }
+    fn to_anna(office: &mut Office, certificate: &PkiDevice) {
+        office.assign(certificate, "anna");
+    }
+    fn lost(office: &mut Office, certificate: &PkiDevice) {
+        let (certificate, cause) = (certificate.clone(), RevocationCause::Device);
+        office.register(RegistryChange::RevokeInPki { certificate, cause });
+    }
+    let block_anna: Step = |office, _| office.block_name("anna");
+    let block_name: Step = |office, _| office.block_name("guest1");
+    let last_day: Step = |office, _| office.last_day("guest1", 50);
+    let revoked: Step = |office, _| office.index.clients[0].revoked_at = Some(day(0));
+
+    // Each row gives the certificate guest1, which expires on day 100, to anna.
+    let table: &[(&[Step], bool, &[OwnerQuestionKind])] = &[
+        (&[], true, &[]),
+        (&[to_anna], true, &[]),
+        (&[to_bert], false, &[]),
+        (&[to_bert], true, &[Takes]),
+        (&[block_anna], false, &[Revokes]),
+        (&[block_anna, to_bert], true, &[Takes, Revokes]),
+        (&[block_anna, to_anna], true, &[Revokes]),
+        (&[block_anna, to_anna, revoked], true, &[]),
+        (&[block_name], false, &[Frees]),
+        (&[block_name, revoked], false, &[]),
+        (&[block_name, lost], false, &[]),
+        (&[last_day], false, &[Frees]),
+        (&[last_day, |office, _| office.last_day("anna", 50)], false, &[]),
+        (&[last_day, |office, _| office.last_day("anna", 51)], false, &[Frees]),
+        (&[|office, _| office.last_day("guest1", 100)], false, &[]),
+        (&[to_bert, |office, _| office.last_day("bert", 50)], false, &[Frees]),
+    ];
+    for (row, (steps, is_table, expected)) in table.iter().enumerate() {
+        for spelling in ["guest1", "01", "guest1.pki-01", &format!("01-{}", "0".repeat(64))] {
+            let mut office = Office::new();
+            let certificate = office.pki("guest1", 100, None);
+            steps.iter().for_each(|step| step(&mut office, &certificate));
+            let found = office.questions(&[(spelling, "anna")], *is_table);
+            let kinds: Vec<_> = found.iter().map(|question| question.kind).collect();
+            assert_eq!(kinds, *expected, "row {row}, {spelling}");
+        }
+    }
+}
+
+#[test]
+fn asks_before_it_makes_a_new_user_who_is_near_another() {
+    let mut office = Office::new();
+    for name in ["client1", "client2", "anna-laptop", "anna-phone", "olga", "jsmith", "jsmiht"] {
+        office.pki(name, 100, None);
+    }
+    let mistyped = office.pki("tablet", 100, None);
+    office.assign(&mistyped, "karl.brandl");
+    office.issue("mira.holt", 100);
+    office.issue("bertram", 100);
+    office.link("jsmith@example.com", None);
+    office.block_name("lars");
+
+    let table: &[(&[_], bool, &[&str])] = &[
+        (&[("client1", "mira.holt")], false, &[]),
+        (&[("client1", "mira.holt,")], true, &[]),
+        (&[("client1", "zoe")], false, &[]),
+        (&[("client1", "mira.hotl")], true, &["mira.holt"]),
+        (&[("client1", "Mira.Holt"), ("client2", "Mira.Holt")], false, &["mira.holt"]),
+        // A name that has only a block is asked about, but not offered.
+        (&[("client1", "Lars")], false, &[""]),
+        (&[("client1", "Olga")], false, &["olga"]),
+        // A cell is held to the strict rule.
+        (&[("client1", "bertran")], false, &["bertram"]),
+        (&[("client1", "bertran")], true, &[]),
+        (&[("client1", "zoe.lang"), ("client2", "zoe.lnag")], true, &["zoe.lnag", "zoe.lang"]),
+        // These are near only to the names of certificates, or to the owner who is being corrected.
+        (&[("olga", "olga@example.com")], false, &[]),
+        (&[("anna-laptop", "anna")], false, &[]),
+        (&[("tablet", "karl.brandt")], false, &[]),
+        (&[("olga", "olga"), ("jsmiht", "jsmiht")], false, &[]),
+        (&[("jsmith", "jsmith")], false, &["jsmith@example.com"]),
+    ];
+    for (pairs, is_table, expected) in table {
+        let found = office.questions(pairs, *is_table);
+        let meant: Vec<_> =
+            found.iter().map(|it| it.meant.as_ref().map_or("", UserName::as_str)).collect();
+        assert_eq!(meant, *expected, "{pairs:?}");
+    }
+}
+
+#[test]
+fn only_another_owner_ends_the_unused_renewal_link() {
+    let mut office = Office::new();
+    let certificate = office.pki("laptop", 100, None);
+    office.assign(&certificate, "anna");
+    let device = DeviceRef::Pki(PkiDevice { user: user("anna"), ..certificate });
+    let used = office.link("anna", Some(device.clone()));
+    office.download(used, 100);
+    let unused = office.link("anna", Some(device));
+    office.link("anna", None);
+    // This refuses the link only while the certificate is anna's.
+    let certificate = office.view().find_device("laptop").unwrap().pki_certificate().unwrap();
+    office.register(RegistryChange::RevokeInPki { certificate, cause: RevocationCause::Device });
+
+    let people = office.view();
+    for (owner, expected) in [("anna", vec![]), ("bert", vec![unused])] {
+        let wanted = wanted(&[("laptop", owner)]);
+        let links = plan(&people, &wanted).unwrap()[0].stale_renewals(&office.state, office.now);
+        assert_eq!(links, expected);
+    }
+}
+
+#[test]
+fn a_name_is_not_invited_only_where_somebody_else_is() {
+    let mut office = Office::new();
+    office.pki("jsmith", 100, None);
+    office.pki("olga", 100, None);
+    assert!(not_invited(&office.view()).is_empty());
+    office.link("olga", None);
+    assert_eq!(not_invited(&office.view()), [&user("jsmith")].into());
+}
+
+#[test]
+fn an_assigned_certificate_is_called_by_its_common_name_unless_it_has_a_label() {
+    let names = |office: &Office| {
+        let people = office.view();
+        let device = people.find_device("01").unwrap();
+        [device.shown_label().to_string(), device.described()]
+    };
+    let mut office = Office::new();
+    let certificate = office.pki("laptop", 100, None);
+    assert_eq!(names(&office), ["", "laptop.pki-01"]);
+    office.assign(&certificate, "anna");
+    assert_eq!(names(&office), ["laptop", "laptop (anna.pki-01)"]);
+    let device = DeviceRef::Pki(PkiDevice { user: user("anna"), ..certificate });
+    office.register(RegistryChange::SetLabel { device, label: "Work".parse().unwrap() });
+    assert_eq!(names(&office), ["Work", "laptop (anna.pki-01)"]);
 }
 
 #[test]
@@ -216,7 +394,7 @@ fn a_request_is_finished_once_the_index_has_the_revocation() {
     office.register(RegistryChange::RevokeInPki { certificate, cause: RevocationCause::Block });
     let mut record = |revoked_at| {
         office.index.clients[0].revoked_at = revoked_at;
-        let changes = office.view().finished_revocations(&office.state);
+        let changes = office.view().finished_revocations();
         changes.into_iter().map(|change| office.register(change)).count()
     };
     assert_eq!([None, Some(day(0)), Some(day(0))].map(&mut record), [0, 1, 0]);

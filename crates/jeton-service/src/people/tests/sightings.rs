@@ -1,5 +1,7 @@
 //! When users and devices were last connected.
 
+use jeton_ledger::{PkiDevice, RegistryChange, RevocationCause};
+
 use super::office::{Office, day, user};
 use crate::people::Sighting::{At, Never, Unknown};
 use crate::people::{ClientNames, download_last_seen};
@@ -58,19 +60,61 @@ fn a_plain_name_identifies_a_certificate_of_the_pki_if_no_other_device_fits() {
         office.connect(&[listed_as]);
         let people = office.view();
         assert_eq!(people.user(&user("olga")).unwrap().devices[0].is_connected, expected, "{case}");
-        assert_eq!(office.state.registry().pki_devices().count(), 0);
+        assert_eq!(office.state.registry().pki_devices().count(), usize::from(expected), "{case}");
     }
 }
 
 #[test]
-fn the_only_device_of_a_user_keeps_its_time_over_a_restart() {
+fn an_older_certificate_keeps_its_time_over_a_restart_and_takes_it_to_its_next_owner() {
+    let times = |office: &Office, name| -> Vec<_> {
+        office.view().user(&user(name)).unwrap().devices.iter().map(|it| it.last_seen).collect()
+    };
     let mut office = Office::new();
-    office.pki("olga", 900, None);
-    office.connect(&["olga"]);
+    let certificate = office.pki("laptop", 900, None);
+    office.assign(&certificate, "anna");
+    office.connect(&["laptop"]);
     office.clients = ClientNames::default();
-    assert_eq!(office.view().user(&user("olga")).unwrap().devices[0].last_seen, At(day(0)));
-    office.pki("olga", 800, None);
-    assert_eq!(office.view().user(&user("olga")).unwrap().devices[0].last_seen, Unknown);
+    let unused = office.pki("tablet", 800, None);
+    office.assign(&unused, "anna");
+    assert_eq!(times(&office, "anna"), [At(day(0)), Unknown]);
+
+    office.assign(&PkiDevice { user: user("anna"), ..certificate }, "bert");
+    assert_eq!([times(&office, "anna"), times(&office, "bert")], [[Unknown], [At(day(0))]]);
+    assert_eq!(office.view().user(&user("bert")).unwrap().last_seen, At(day(0)));
+}
+
+#[test]
+fn a_name_that_two_owners_share_is_recorded_for_neither_certificate() {
+    let mut office = Office::new();
+    let first = office.pki("laptop", 900, None);
+    office.pki("laptop", 900, None);
+    office.assign(&first, "anna");
+    office.connect(&["laptop"]);
+    assert!(office.view().devices().all(|device| device.last_seen == Unknown));
+}
+
+#[test]
+fn a_connection_displaces_no_record_and_keeps_no_certificate_in_the_lists() {
+    let mut office = Office::new();
+    let olga = office.pki("olga", 900, None);
+    // Another PKI has given olga's serial number to a leaver.
+    let certificate = PkiDevice { user: user("leaver"), ..olga };
+    office.register(RegistryChange::RevokeInPki { certificate, cause: RevocationCause::Device });
+    office.pki("mira", 900, None);
+    office.connect(&["olga", "mira"]);
+    assert!(office.state.registry().pki_device(olga.serial).unwrap().revocation.is_some());
+
+    office.index.clients.clear();
+    assert!(office.view().devices().map(|device| device.user.as_str()).eq(["leaver"]));
+}
+
+#[test]
+fn a_connection_leaves_the_owner_of_a_profile_file_to_its_first_download() {
+    let mut office = Office::new();
+    office.pki("client1", 900, None);
+    office.clients.last_listed.insert("client1".to_owned(), day(0));
+    let changes = office.view().unrecorded_sightings(&office.state, true);
+    assert!(matches!(changes[..], [RegistryChange::Seen { device: None, .. }]), "{changes:?}");
 }
 
 #[test]

@@ -21,6 +21,7 @@ pub(super) mod causes;
 mod certificate;
 mod differences;
 mod disks;
+mod integrity;
 pub(crate) mod links;
 mod node;
 mod notice;
@@ -32,7 +33,7 @@ mod test_device;
 pub(crate) mod tests;
 
 use jeton_core::problem::{Problem, ProblemName, Topic};
-use jeton_ledger::{MemberList, Unready};
+use jeton_ledger::MemberList;
 use jeton_openvpn::findings::VpnFinding;
 
 pub use self::certificate::CertificateState;
@@ -57,11 +58,8 @@ impl Service {
         let state = self.ledger.copy().state;
         let mut problems = node::ledger_problems(&status, members, self.cluster.wanted_voters());
         problems.extend(self.stall_problems(members));
-        // Proof of a rollback has its own problem, with another remedy.
-        if status.ready != Err(Unready::RolledBack) {
-            problems.extend(node::set_back(state.access().loss()));
-        }
-        problems.extend(node::unlisted_devices(state.access().loss(), self.now()));
+        let has_listener = self.nodes.has_cluster_listener();
+        problems.extend(integrity::problems(status.integrity, has_listener, self.now()));
         problems.extend(self.cluster.peer_errors());
         problems.extend(differences::problems(&self.comparisons.known.lock(), members));
         problems.extend(self.ability_problems(members));

@@ -1,16 +1,14 @@
 //! The problems of the ledger, of the nodes that share it, and of the audit log. Pure.
 
 use jeton_core::problem::{Level, Problem, ProblemName};
-use jeton_core::text::counted;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::autopilot::{self, AutopilotStep, VoterCount};
 use jeton_ledger::{
-    CLOCK_OFFSET_MAX, ClockFault, LedgerStatus, Loss, MemberList, MemberRole, MemberStatus, NodeId,
+    CLOCK_OFFSET_MAX, ClockFault, LedgerStatus, MemberList, MemberRole, MemberStatus, NodeId,
     Unready,
 };
 
 use crate::activity::AuditLoss;
-use crate::api::ways_in::{REVOKE_UNLISTED, unlisted_certificates};
 use crate::service::membership::is_reachable;
 
 /// A member may be this many log entries behind the leader. One that keeps up is less than a
@@ -20,8 +18,6 @@ const LAG_MAX: u64 = 1_000;
 /// How long a lost line of the audit log is a problem, in seconds.
 const AUDIT_LOSS_SHOWN: u64 = 3_600;
 
-const RESTORE_LEDGER: &str =
-    "run `jeton ledger restore`, and then send new links. Until then, blocks and revocations work";
 const FINISH_UPGRADE: &str = "upgrade and start every member, or remove one that is gone with \
     `jeton cluster remove`; `jeton cluster status` shows their versions";
 const START_VOTERS: &str = "start the voters that are down, and check the network between them";
@@ -51,9 +47,14 @@ pub(super) fn ledger_problems(
     problems
 }
 
-/// Returns why the node is not ready, or else what is wrong with its disk. Leaves out the clock.
+/// Returns why the node is not ready, or else what is wrong with its disk. Leaves out the clock
+/// and a rollback, which other problems can hide here.
 fn readiness(status: &LedgerStatus) -> Option<Problem> {
-    let unready = status.ready.as_ref().err().filter(|why| !matches!(why, Unready::Clock(_)));
+    let unready = status
+        .ready
+        .as_ref()
+        .err()
+        .filter(|why| !matches!(why, Unready::Clock(_) | Unready::RolledBack));
     if let Some(disk) = status.disk {
         let cause = unready.map_or_else(|| disk.to_string(), ToString::to_string);
         return Some(fault(ProblemName::DiskFault, cause, disk.remedy()));
@@ -70,8 +71,7 @@ fn readiness(status: &LedgerStatus) -> Option<Problem> {
         }
         Unready::NoLeader(_) | Unready::Stale(_) => (ProblemName::NoMajority, START_VOTERS),
         Unready::OldStateVersion(_) => (ProblemName::UpgradeUnfinished, FINISH_UPGRADE),
-        Unready::RolledBack => (ProblemName::LedgerRolledBack, RESTORE_LEDGER),
-        Unready::Clock(wrong) => return Some(clock(*wrong)),
+        Unready::Clock(_) | Unready::RolledBack => return None,
     };
     Some(fault(name, why.to_string(), remedy))
 }
@@ -164,26 +164,6 @@ fn silence_remedy(member: &MemberStatus, list: &MemberList, wanted: Option<Voter
     format!("start it, or check its network and its disk. If it is gone for good, {action}")
 }
 
-/// Returns the fault for revocations that a VPN server had and the ledger lacked.
-pub(super) fn set_back(loss: Loss) -> Option<Problem> {
-    let cause = format!(
-        "the ledger was rolled back to an older copy: it has recovered {} from VPN servers, the last \
-         at {}. Links that were used or revoked since that copy may work again, and newer devices \
-         are not listed",
-        counted(loss.adopted, "revocation"),
-        loss.adopted_at?
-    );
-    let remedy = "revoke those links again, then run `jeton ledger acknowledge-loss`";
-    Some(fault(ProblemName::LedgerSetBack, cause, remedy))
-}
-
-/// Returns the warning for certificates that a restore may have lost, until they have expired.
-pub(super) fn unlisted_devices(loss: Loss, now: UnixSeconds) -> Option<Problem> {
-    let gap = loss.gap.filter(|gap| now < gap.expires_at)?;
-    let cause = format!("{}, so a block may miss them", unlisted_certificates(gap));
-    Some(Problem::warning(cause).named(ProblemName::DevicesUnlisted).with_remedy(REVOKE_UNLISTED))
-}
-
 pub(super) fn audit_loss(loss: AuditLoss, now: UnixSeconds) -> Option<Problem> {
     let AuditLoss { lines, last_at, fault: disk } = loss;
     if lines == 0 || last_at.plus(AUDIT_LOSS_SHOWN) < now {
@@ -217,6 +197,7 @@ mod tests {
             Staleness { age: Some(Duration::from_secs(age_s)), max: Duration::from_secs(10) };
         LedgerStatus {
             ready: if staleness.is_stale() { Err(Unready::Stale(staleness)) } else { Ok(()) },
+            integrity: jeton_ledger::Integrity::Whole,
             disk: None,
             clock_fault: None,
             staleness,
@@ -362,7 +343,6 @@ mod tests {
             (Ok(()), Some(full), None, ProblemName::DiskFault, full.remedy()),
             (Err(Unready::Disk(full)), Some(full), None, ProblemName::DiskFault, full.remedy()),
             (Err(Unready::Disk(full)), None, None, ProblemName::DiskFault, full.remedy()),
-            (Err(Unready::RolledBack), None, None, ProblemName::LedgerRolledBack, RESTORE_LEDGER),
             (
                 Err(Unready::OldStateVersion(vec![])),
                 None,
@@ -393,14 +373,6 @@ mod tests {
             let members = roles.iter().zip(1..).map(|(role, number)| member(number, *role));
             assert_eq!(voters(&list(members, true)).is_some(), is_even, "{roles:?}");
         }
-    }
-
-    #[test]
-    fn a_ledger_is_set_back_once_it_has_adopted_a_revocation() {
-        assert_eq!(set_back(Loss::default()), None);
-        let loss = Loss { adopted: 2, adopted_at: Some(UnixSeconds::new(9)), ..Loss::default() };
-        let problem = set_back(loss).unwrap();
-        assert!(problem.is_fault() && problem.cause.contains("recovered 2 revocations"));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use jeton_openvpn::findings::VpnFinding;
 
 use super::causes::without_consequences;
 use super::links::LinkInquiry;
-use crate::api::notice::{ServiceNotice, is_about_links};
+use crate::api::notice::ServiceNotice;
 use crate::service::Service;
 
 /// An expiry is urgent from this many seconds before it.
@@ -72,7 +72,7 @@ fn most_urgent(
     }
     for problem in problems {
         let urgency = match (problem.is_fault(), problem.name) {
-            (true, Some(name)) if is_about_links(name.as_str()) => Urgency::DeadLinks,
+            (true, Some(name)) if name.is_about_links() => Urgency::DeadLinks,
             (true, _) => Urgency::OtherError,
             (false, Some(ProblemName::LinksUnreachable | ProblemName::VpnAddressUnreachable)) => {
                 Urgency::SilentAddress

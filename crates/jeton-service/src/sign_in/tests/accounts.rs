@@ -31,7 +31,10 @@ impl World {
     }
 
     async fn download(&self, token: &str) -> Result<Delivery, Refusal> {
-        let intent = Intent::Spend(RequestId(random::bytes().unwrap()));
+        self.redeem(token, Intent::Spend(RequestId(random::bytes().unwrap()))).await
+    }
+
+    async fn redeem(&self, token: &str, intent: Intent) -> Result<Delivery, Refusal> {
         let attempt =
             Attempt { token, client: CLIENT, intent, public_key: None, platform: Platform::Ios };
         self.redeemer.redeem(attempt).await.map_err(|refused| refused.refusal)
@@ -182,13 +185,16 @@ async fn the_limit_is_exact_and_a_replacement_stays_within_it() {
         assert_eq!(world.download(link).await.unwrap().valid_until, Some(NOW.plus(20 * DAY)));
     }
     assert!(matches!(world.download(&links[3]).await, Err(Refusal::DeviceLimit)));
+    assert!(matches!(world.redeem(&links[3], Intent::Look).await, Err(Refusal::DeviceLimit)));
     assert_eq!(world.link(&session, None).await, Err(SignInRefusal::DeviceLimit));
 
     let before = world.device_names(&session).await;
     let first = world.link(&session, Some(&before[0])).await.unwrap();
     let second = world.link(&session, Some(&before[0])).await.unwrap();
     assert_eq!(world.device_names(&session).await, before);
+    assert!(world.redeem(&second, Intent::Look).await.is_ok());
     assert!(world.download(&first).await.is_ok());
+    assert!(matches!(world.redeem(&second, Intent::Look).await, Err(Refusal::DeviceLimit)));
     assert!(matches!(world.download(&second).await, Err(Refusal::DeviceLimit)));
     let after = world.device_names(&session).await;
     assert!(after.len() == 3 && !after.contains(&before[0]), "{after:?}");
@@ -219,7 +225,7 @@ async fn a_user_neither_sees_nor_changes_the_device_of_another_user() {
 }
 
 #[tokio::test]
-async fn signing_out_revokes_the_links_of_that_session_even_after_it_has_expired() {
+async fn signing_out_revokes_the_links_of_all_sessions_until_the_end_of_its_own() {
     for signs_out_after in [899, 900] {
         let world = world();
         let session = world.sign_in(&member("1", "mira")).await.unwrap();
@@ -231,11 +237,27 @@ async fn signing_out_revokes_the_links_of_that_session_even_after_it_has_expired
         let other = world.link(&elsewhere, None).await.unwrap();
 
         world.clock.set(NOW.plus(signs_out_after));
+        drop(world.ask(AccountRequest::SignOut(session.clone())).await);
+        for link in [unused, other] {
+            assert!(matches!(world.download(&link).await, Err(Refusal::Revoked)));
+        }
+
+        world.clock.set(NOW.plus(900));
+        let later = world.link(&elsewhere, None).await.unwrap();
         drop(world.ask(AccountRequest::SignOut(session)).await);
-        assert!(matches!(world.download(&unused).await, Err(Refusal::Revoked)));
-        assert!(world.download(&other).await.is_ok());
+        assert!(world.download(&later).await.is_ok());
         assert_eq!(world.device_names(&elsewhere).await.len(), 2);
     }
+}
+
+#[tokio::test]
+async fn the_list_marks_a_short_lived_device_as_due_without_asking_for_a_successor() {
+    let world = world();
+    let session = world.sign_in(&member("1", "mira")).await.unwrap();
+    assert!(world.download(&world.link(&session, None).await.unwrap()).await.is_ok());
+    let device = world.show(&session).await.unwrap().devices.remove(0);
+    // Its 20 days have just begun, and no server reports connections.
+    assert!(device.is_due && !device.needs_new_profile && !device.has_never_connected);
 }
 
 #[tokio::test]

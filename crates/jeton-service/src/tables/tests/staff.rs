@@ -10,7 +10,7 @@ use crate::tables::TableOptions;
 use crate::tables::account_state::AccountState;
 use crate::tables::staff_table::{StaffColumns, parse, read_text};
 
-fn with(columns: &StaffColumns) -> TableOptions<'static> {
+pub(super) fn with(columns: &StaffColumns) -> TableOptions<'static> {
     TableOptions { staff_columns: columns.clone(), ..TableOptions::default() }
 }
 
@@ -20,7 +20,7 @@ fn read(text: &str, columns: &StaffColumns) -> Result<StaffTable, String> {
 }
 
 /// Returns a table with further columns, whose `cells` are those of Anna, Ben and Lars.
-fn table(headings: &str, cells: &str) -> String {
+pub(super) fn table(headings: &str, cells: &str) -> String {
     let lines = ["anna", "ben", "lars"].into_iter().zip(cells.split('|'));
     let lines: Vec<_> = lines.map(|(name, cells)| format!("{name},{cells}\n")).collect();
     format!("Username,{headings}\n{}", lines.concat())
@@ -174,7 +174,7 @@ fn refuses_a_table_that_may_lack_staff_or_is_too_large() {
 }
 
 /// Parses options of `jeton user sync`, as a shell splits them.
-fn given(options: &str) -> StaffColumns {
+pub(super) fn given(options: &str) -> StaffColumns {
     let mut columns = StaffColumns::default();
     let word = regex_lite::Regex::new(r"(--[a-z-]+)[ =](?:'([^']*)'|(\S+))").unwrap();
     for found in word.captures_iter(options) {

@@ -9,7 +9,7 @@ use zip::write::SimpleFileOptions;
 
 use super::{NOW, assert_refused, assert_remark, orders, users};
 use crate::mint::Order;
-use crate::tables::{TableOptions, leaver_table, owner_table, staff_table};
+use crate::tables::{TableOptions, fates, owner_table, staff_table};
 
 const OFFICE: &str = "192.0.2.0/24";
 const FORMULA: &str = "<c><f>B2</f><v></v></c>";
@@ -219,7 +219,7 @@ fn a_hidden_row_gets_no_link_and_no_block_but_counts_as_staff() {
         assert_eq!(users(&orders), ["mira"]);
         assert_remark(&orders, "hidden or filtered out: jon (line 3)");
         let (bytes, options) = (book.bytes(), TableOptions::default());
-        assert_eq!(leaver_table::parse(&*bytes, &options).unwrap().names.len(), 1);
+        assert_eq!(fates::parse(&*bytes, &options, NOW).unwrap().rows.len(), 1);
         assert_eq!(staff_table::parse(&*bytes, &options, NOW).unwrap().staff.len(), 2);
         assert_remark(&orders, "hidden in the workbook, but are used: `network`");
     }

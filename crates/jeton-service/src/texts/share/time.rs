@@ -53,6 +53,12 @@ impl Language {
         self.time(at, UnixSeconds::new(rounded_up(at.get())), "in-span", wait)
     }
 
+    /// Formats a short wait to the second: `in 20 seconds`.
+    pub(crate) fn in_seconds(self, seconds: u64) -> String {
+        let span = self.message("seconds").count("count", seconds).plain();
+        self.message("in-span").part("span", span).plain()
+    }
+
     fn time(self, at: UnixSeconds, shown: UnixSeconds, id: &str, seconds: u64) -> LocalizedTime {
         let date = self.date(shown, &TimeZone::system());
         LocalizedTime {

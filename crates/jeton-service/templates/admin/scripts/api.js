@@ -6,9 +6,9 @@ const HINTS = {
   blocked: "an admin can choose Unblock on the user's page",
   no_address: "an admin can add one with Edit settings on the user's page",
   no_access: "the user's page says why",
-  no_device: "reload the page",
+  no_device: "",
   no_profile: "the user's page says why",
-  no_user: "reload the page",
+  no_user: "",
   request: "",
   role: "ask an admin",
 };
@@ -29,8 +29,8 @@ export class FieldError extends ApiError {
   }
 }
 
-/** Sends a request to the API. If the session has ended, goes to the sign-in page, which
- * leads back here. */
+/** Sends a request to the API. If the session has ended, goes to the sign-in page, which leads back
+ * here. While a dialog is open, it throws instead, so that the dialog keeps its input. */
 export async function api(method, path, body) {
   let response;
   try {
@@ -43,11 +43,16 @@ export async function api(method, path, body) {
     throw new ApiError("jeton is not responding", "is it running, and are you connected?");
   }
   const result = await response.json().catch(() => ({}));
-  if (response.status === 401) return signIn();
+  if (response.status === 401) {
+    if (!document.querySelector("dialog[open]")) return signIn();
+    throw new ApiError("your session has ended", "open these pages in another tab and sign in there. Then try again here");
+  }
   if (response.ok) return result;
   const error = result.error ?? {};
-  if (error.field) throw new FieldError(error.field.name, error.field.message, undefined, error.code);
-  throw new ApiError(error.message ?? `jeton returned status ${response.status}`, HINTS[error.code] ?? error.hint, error.code);
+  const failure = error.field
+    ? new FieldError(error.field.name, error.field.message, undefined, error.code)
+    : new ApiError(error.message ?? `jeton returned status ${response.status}`, HINTS[error.code] ?? error.hint, error.code);
+  throw Object.assign(failure, { concernsOneUser: error.concerns_one_user === true });
 }
 
 /** Goes to the sign-in page. The promise never settles, so callers stop there. */

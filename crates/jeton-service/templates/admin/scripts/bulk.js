@@ -15,6 +15,8 @@ const SPARED = {
   listed_twice: "Kept, because your list contains them both as enabled and as disabled",
   pki_only: "Kept, because they only have a certificate from before jeton",
   last_day: "Not on your list, but kept, because their last day is still to come",
+  typo: "Not on your list, but kept, because the list contains a name that may be a typo of theirs",
+  assigned: "Not on your list, but kept, because they only have certificates from before jeton, as a router does",
 };
 
 export function compareStaff(button) {
@@ -54,21 +56,25 @@ function showStaffPlan(opener, plan, remarks, rowOf) {
   const users = plan.block.map(({ user }) => user);
   const withCells = ({ user }) => (rowOf(user) ? `${user} (${describeRow(rowOf(user))})` : user);
   const isContradictory = ({ user, reason }) => reason !== "kept" && rowOf(user)?.contradicted_by;
+  const undone = plan.spared.filter((spared) => spared.undone).map(({ user }) => user);
   const details = [
     ...listed("Not on your list", plan.block.filter(({ disabled }) => !disabled).map(({ user }) => user), "problem"),
     ...listed("Marked as having left", plan.block.filter(({ disabled }) => disabled).map(withCells), "problem"),
     ...listed("Kept, because the row contradicts itself", plan.spared.filter(isContradictory).map(withCells)),
     ...listed("Blocked before, but not known to be out", plan.unfinished, "problem"),
+    ...listed("Blocked, but a certificate was issued to the name since, which jeton leaves alone", plan.reissued, "problem"),
     ...remarks.map((remark) => message("p", "soft", remark)),
-    ...byReason(SPARED, plan.spared.filter((spared) => !isContradictory(spared)).map(({ user, reason }) => [user, reason])),
+    ...byReason(SPARED, plan.spared.filter((spared) => !isContradictory(spared)).map(({ user, reason, listed_as: cell }) => [cell ? `${user} (as ${cell})` : user, reason])),
+    ...listed("May have left, but keep their access until you block them", undone, "problem"),
     ...listed("On your list, but still blocked", plan.listed_but_blocked),
     ...listed("No user matches", plan.unused_patterns),
     ...listed("Warning", plan.warnings),
   ];
-  // A repeated block finishes what the first one has left.
+  // A repeated block finishes what the first one has left. It would also revoke a reissued certificate.
   const all = [...users, ...plan.unfinished];
   if (all.length === 0) {
-    showOutcome(opener, "No user needs to be blocked", details);
+    const needsDecision = undone.length > 0 || plan.reissued.length > 0;
+    showOutcome(opener, needsDecision ? "Some users need your decision" : "No user needs to be blocked", details);
     return;
   }
 

@@ -1,6 +1,6 @@
 // Opens dialogs, and sends their forms.
 import { $, $$, asSentence, busy, errorLines, message, showError, showToast } from "./dom.js";
-import { finder } from "./lists.js";
+import { finder, swap, swapAfter } from "./lists.js";
 import { updateTimes } from "./times.js";
 
 /** Opens `dialog`. When it closes, the browser returns the focus to `opener`. If that button was
@@ -42,6 +42,7 @@ export function openForm(dialog, opener, submit) {
         if (button.isConnected && !$("dialog[open]")) open(dialog, opener);
         if (isOpen()) showFormError(form, error);
         else showToast(`Failed: ${title}`, errorLines(error).filter(Boolean).join(" "), true);
+        swapAfter(error);
       }
     });
   };
@@ -78,7 +79,7 @@ function showFormError(form, error) {
   text.scrollIntoView({ block: "nearest" });
 }
 
-/** Asks a question. If the reader agrees, runs `send`, and then `report` with its result. */
+/** Asks a question. If the reader agrees, runs `send` and then `report` with its result, and reloads the page. */
 export function ask(opener, { title, text, details = [], action, isHarmless = false, send, report }) {
   const dialog = $("#question");
   $("h2", dialog).textContent = title;
@@ -90,6 +91,7 @@ export function ask(opener, { title, text, details = [], action, isHarmless = fa
     const result = await send();
     opening.close();
     report(result);
+    await swap();
   });
   $("[data-task=close]", dialog).focus();
 }

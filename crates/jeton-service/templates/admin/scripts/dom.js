@@ -28,6 +28,11 @@ export function listed(title, names, className = "remark", separator = ", ") {
   return names.length ? [message("p", className, `${title}:`, names.join(separator))] : [];
 }
 
+/** Returns a paragraph for the users whom a change that ends access may have meant, if there are any. */
+export function nearUsers({ near = [] }) {
+  return listed("These users have a similar name, and keep their access", near, "problem");
+}
+
 /** Returns a paragraph for each reason among `entries`, which are pairs of a name and a reason. */
 export function byReason(titles, entries) {
   const reasons = new Set(entries.map(([, reason]) => reason));

@@ -1,12 +1,12 @@
 // The behavior of the admin pages that HTML alone cannot provide: copying, confirming,
-// changing without a reload, and times in the reader's zone. Lists come from the server
-// as HTML and are swapped in. Changes go to /api/v1, which makes every decision.
-// No module builds HTML from text.
+// changing without a reload, and times in the reader's zone. Each page comes from the server
+// as HTML, and is swapped in again after every action. Changes go to /api/v1, which makes
+// every decision. No module builds HTML from text.
 import { handleFragment } from "./sign_in.js";
 import { compareStaff } from "./bulk.js";
 import { open } from "./dialogs.js";
 import { $, busy, errorLines, showToast } from "./dom.js";
-import { refresh } from "./lists.js";
+import { refresh, swapAfter } from "./lists.js";
 import { addUser, chooseUser, closeLinks, copy, discardLinks, newLink, renew, sendAgain } from "./new_link.js";
 import * as owners from "./owners.js";
 import { mailRenewals, remind } from "./renewals.js";
@@ -35,7 +35,7 @@ const tasks = {
   sendAgain,
 };
 
-// One listener serves all buttons, because lists are replaced.
+// One listener serves all buttons, because the content of the page is replaced.
 document.addEventListener("click", async (event) => {
   const button = event.target.closest("button[data-task]:enabled");
   if (!button) return;
@@ -43,6 +43,7 @@ document.addEventListener("click", async (event) => {
     await busy(button, () => tasks[button.dataset.task](button));
   } catch (error) {
     showToast(...errorLines(error), true);
+    swapAfter(error);
   }
 });
 

@@ -6,48 +6,97 @@ import { updateTimes } from "./times.js";
 /** A search starts when no key was pressed for this long. */
 const TYPING_PAUSE_MS = 250;
 
-let latestSwap = 0;
+const dialogsOf = (page) => $$("body > dialog, body > dialog [name]", page).map(({ id, name }) => id || name).join();
 
-/** Replaces the list with that of `address` and keeps the focus. Returns `true` on
- * success. */
-export async function swap(address = location.href) {
-  const number = ++latestSwap;
-  let response;
-  try {
-    response = await fetch(address, { headers: { Accept: "text/html" } });
-  } catch {
-    return showToast("jeton is not responding.", "Is it running, and are you connected?", true);
-  }
-  if (new URL(response.url).pathname === "/sign-in") return signIn();
-  // A user is no longer listed once the last setting or link is gone.
-  if (response.status === 404) return location.assign("/users");
+/** The dialogs and their fields as the service has sent them, before a script adds any. */
+const loadedDialogs = dialogsOf(document);
 
-  const page = new DOMParser().parseFromString(await response.text(), "text/html");
-  const list = $("#list", page);
-  if (number !== latestSwap) return undefined;
-  if (!list) return showToast($("main p", page)?.textContent ?? "That did not work.", "", true);
-  const focused = document.activeElement;
-  const findFocused = $("#list").contains(focused) ? finder(focused) : undefined;
-  $("#list").replaceWith(document.adoptNode(list));
-  updateTimes(list);
-  $("#announcement").textContent = $(".count", list)?.textContent ?? "";
-  if (findFocused) (findFocused() ?? $("#main")).focus();
-  return true;
+/** The request for the page that was made last. */
+let latest;
+
+/** Shows the present state of the page at `address`, and keeps the focus. Returns `true` on success.
+ *
+ * This is the only way in which a page changes, so call it after every action. */
+export function swap(address = location.href) {
+  const mine = fetchPage(address).then((page) => {
+    // A later request may know of a later change.
+    if (latest !== mine) return latest;
+    if (page) show(page);
+    return page !== undefined;
+  });
+  latest = mine;
+  return mine;
 }
 
-/** Returns a function that finds the same button in a reloaded list, by its row and its task. */
+/** Returns the page at `address`. If there is none to show, tells the reader why, or leaves. */
+async function fetchPage(address) {
+  let response, text;
+  try {
+    response = await fetch(address, { headers: { Accept: "text/html" } });
+    text = await response.text();
+  } catch {
+    return showToast("jeton is not responding, so this page may be out of date.", "Is it running, and are you connected?", true);
+  }
+  if (new URL(response.url).pathname === "/sign-in") return afterDialogs(signIn);
+  // A user is no longer listed once the last setting or link is gone.
+  if (response.status === 404) return afterDialogs(() => location.assign("/users"));
+
+  const page = new DOMParser().parseFromString(text, "text/html");
+  if (response.ok) return page;
+  return showToast("This page may be out of date.", $("main p", page)?.textContent ?? `jeton returned status ${response.status}.`, true);
+}
+
+/** Replaces the header and the content with those of `page`. */
+function show(page) {
+  // Other settings or another role bring other dialogs, and scripts hold on to the loaded ones.
+  if (dialogsOf(page) !== loadedDialogs) afterDialogs(() => location.reload());
+
+  const focused = document.activeElement;
+  const findFocused = finder(focused);
+  const [main, fresh] = [$("#main"), $("#main", page)];
+  // The search form stays, because the reader may be typing.
+  const form = $("form[data-live]", main);
+  const parts = $$(":scope > :not(noscript)", fresh);
+  const place = parts.findIndex((part) => part.matches("form[data-live]"));
+  for (const part of $$(":scope > *", main)) if (part !== form) part.remove();
+  main.prepend(...parts.filter((_, index) => index < place));
+  main.append(...parts.filter((_, index) => index > place));
+  Object.assign(main.dataset, fresh.dataset);
+  $("body > header").replaceWith($("body > header", page));
+
+  updateTimes();
+  $("#announcement").textContent = $(".count", main)?.textContent ?? "";
+  if (!focused.isConnected) (findFocused() ?? main).focus({ preventScroll: true });
+}
+
+/** Runs `leave` once no dialog is open, because a dialog may have input, or a link that is shown only once. */
+function afterDialogs(leave) {
+  const dialog = $("dialog[open]");
+  if (dialog) dialog.addEventListener("close", () => afterDialogs(leave), { once: true });
+  else leave();
+}
+
+/** Returns a function that finds the same button or link in a reloaded page, by its row and its purpose. */
 export function finder(element) {
-  const key = (button) => {
-    const { id, user } = button.closest("[data-user]")?.dataset ?? {};
-    return JSON.stringify([button.dataset.task, id, user]);
+  const key = (control) => {
+    const { id, user } = control.closest("[data-user]")?.dataset ?? {};
+    return JSON.stringify([control.dataset.task, control.getAttribute("href"), id, user]);
   };
   const wanted = key(element);
-  return () => $$("[data-task]").find((candidate) => key(candidate) === wanted);
+  return () => $$("[data-task], a[href]").find((candidate) => key(candidate) === wanted);
+}
+
+/** Reloads the page after an action that jeton has refused, because an outdated page may have offered it. */
+export function swapAfter(error) {
+  if (error.code && !error.field) swap();
 }
 
 export async function refresh() {
   if (await swap()) showToast("The page is up to date.");
 }
+
+// Back can bring up the page as it was when the reader left it.
+addEventListener("pageshow", ({ persisted }) => persisted && $("body > header") && swap());
 
 for (const form of $$("form[data-live]")) {
   let timer;

@@ -2,7 +2,7 @@
 import { api, ApiError, FieldError, userPath } from "./api.js";
 import { open, openForm, showOutcome } from "./dialogs.js";
 import { $, $$, deviceName, message, showError, showToast, subject, withUnit } from "./dom.js";
-import { describeEarlier, usedLink } from "./earlier_links.js";
+import { describeEarlier, mailboxOf, usedLink } from "./earlier_links.js";
 import { finder, swap } from "./lists.js";
 import { formatDate, MINUTE_MS, untilFrom, updateTimes } from "./times.js";
 
@@ -64,7 +64,7 @@ export async function sendAgain(pressed) {
     : "The new link replaces the one that no longer works.";
   const sentences = [
     lostAutologin === undefined ? kindTitle && `The profile type stays ${kindTitle}.` : `${shown} may no longer have autologin, so the profile type is now User-locked.`,
-    createForm.email && email && "Another address also corrects the stored one.",
+    createForm.email && email && "Another address corrects the stored one at once, even if the email fails.",
     replaces,
   ];
   $("[data-replaces]", createDialog).textContent = sentences.filter(Boolean).join(" ");
@@ -73,11 +73,18 @@ export async function sendAgain(pressed) {
 
   const parts = ["email", "resending", ...(network === undefined ? ["unknown-network"] : [])];
   const settings = { title: `Send again to ${shown}`, user, email, parts, hours: INVITATION_HOURS };
-  const finish = ({ mail }) => {
-    const kept = `Not revoked: ${withUnit(earlier.length, "earlier link")}. You can revoke links on the user's page.`;
-    return mail?.sent === false && earlier.length > 0 && message("p", "remark", kept, "jeton keeps them if the new link was not emailed.");
+  const identify = () => {
+    if (network === undefined && !createForm.network.value.trim() && !createForm.anywhere.checked) {
+      throw new FieldError("network", "The earlier link may have had a network limit", "Enter the network, or select Works from anywhere");
+    }
+    return { user, profile_type: kind, replaces: true };
   };
-  openCreateDialog(button, settings, { identify: () => ({ user, profile_type: kind, replaces: true }), finish });
+  const finish = ({ mail, earlier_links: ended = [] }) => {
+    const kept = earlier.filter(({ dataset }) => !ended.some(({ id }) => id === dataset.id));
+    const text = `Not revoked: ${withUnit(kept.length, "earlier link")}. You can revoke links on the user's page.`;
+    return mail?.sent === false && kept.length > 0 && message("p", "remark", text, "Until the new link is emailed, jeton revokes only the links that went to another address.");
+  };
+  openCreateDialog(button, settings, { identify, finish });
   createForm.uses.value = uses;
   createForm.note.value = note;
   createForm.network.value = network ?? "";
@@ -91,9 +98,9 @@ async function explainEndedInvitation(pressed) {
   const ids = $$("li", $("template", pressed).content).map(({ dataset }) => dataset.id);
   const { links, devices } = await api("GET", `users/${encodeURIComponent(user)}`);
   const used = links.filter(({ id, used: count }) => count > 0 && ids.includes(id));
-  const warnings = used.flatMap(({ id, email }) => {
-    const own = devices.filter(({ download, state }) => download?.startsWith(`${id}/`) && state !== "revoked");
-    return own.length ? [usedLink(user, { mailed_to: email?.to, devices: own.map(({ name }) => name) })] : [];
+  const warnings = used.flatMap((link) => {
+    const own = devices.filter(({ download, state }) => download?.startsWith(`${link.id}/`) && state !== "revoked");
+    return own.length ? [usedLink(user, { mailed_to: mailboxOf(link), devices: own.map(({ name }) => name) })] : [];
   });
   const title = "That invitation is no longer waiting";
   if (warnings.length) showOutcome(pressed, title, warnings);
@@ -133,8 +140,12 @@ export function addUser(button) {
     }
     return { user };
   };
-  const undo = async () => {
-    if (added && (await removeUser(added))) added = undefined;
+  const undo = async (token) => {
+    const user = token?.user ?? added;
+    if (token) await revokeCanceled(token);
+    if (!user || !(await removeUser(user))) return;
+    added = undefined;
+    if (token) showToast(`Canceled: ${user} was not added.`, onItsWay(token) && `${onItsWay(token)} Its link is revoked.`, onItsWay(token) !== "");
   };
   const finish = async ({ user, mail }) => {
     const notSaved = mail?.sent === false ? await saveAddress(user, address) : undefined;
@@ -144,12 +155,16 @@ export function addUser(button) {
   createForm.user.focus();
 }
 
-/** Removes the settings of a new user who got no link. Returns `true` if that has worked. */
+/** Removes all that makes a user of a new name. Returns `true` if that has worked. */
 async function removeUser(user) {
   try {
     // A request that seemed to fail may have created a link, and then the last day must stay.
-    if ((await workingLinks(user)).length > 0) throw new ApiError("a link was created");
-    await api("POST", userPath(user, "settings"), { until: null, email: null });
+    const links = await linksOf(user);
+    if (links.some(({ used }) => used > 0)) throw new ApiError("the link was already used");
+    if (links.some(({ refusal }) => !refusal)) throw new ApiError("a link was created");
+    // Revoking only the link would leave an invitation that has ended.
+    if (links.length > 0) await api("POST", "revocations", { user });
+    await api("POST", userPath(user, "settings"), { email: null, ...(createForm.until && { until: null }) });
     return true;
   } catch (error) {
     showToast(`${user} stays in the list of users.`, `That is because ${error.message}.`, true);
@@ -194,9 +209,9 @@ async function checkNewName(name) {
 let usualHours;
 
 /** Opens the form with the optional `parts`. `identify` returns the fields that say whose link it is, and
- * `undo` takes back what it has stored if no link comes of it. `finish` runs once the link is shown, and
+ * `undo` takes back what it has stored, and a link that came too late. `finish` runs once the link is shown, and
  * may return a paragraph to show with it. */
-function openCreateDialog(opener, { title, user, parts, email = "", hours = 1, mayAutologin = false }, { identify, undo, finish }) {
+function openCreateDialog(opener, { title, user, parts, email = "", hours = 1, mayAutologin = false }, { identify, undo = withdraw, finish }) {
   $("h2", createDialog).textContent = title;
   for (const part of $$("[data-part]", createDialog)) {
     part.hidden = !parts.includes(part.dataset.part);
@@ -234,48 +249,61 @@ async function createLink(identify, undo, isWanted) {
   const fields = readForm();
   underWay += 1;
   try {
-    const request = { ...fields, ...(await identify()) };
-    const token = isWanted() ? await api("POST", "tokens", request) : undefined;
+    let token;
+    try {
+      const request = { ...fields, ...(await identify()) };
+      if (isWanted()) token = await api("POST", "tokens", request);
+    } catch (error) {
+      await undo();
+      throw error;
+    }
     if (isWanted()) return token;
-    if (token) await withdraw(token);
-  } catch (error) {
-    await undo?.();
-    throw error;
+    await undo(token);
+    return undefined;
   } finally {
     underWay -= 1;
   }
-  await undo?.();
-  return undefined;
 }
 
-/** Revokes a link whose dialog was canceled too late to stop it, and says so. */
-async function withdraw({ id, user, expires_at, mail, stored_email: stored, earlier_links: earlier = [] }) {
+/** Revokes the link of a dialog that was canceled too late to stop it, if there is one, and says so. */
+async function withdraw(token) {
+  if (!token) return;
+  const { user, mail, stored_email: stored, earlier_links: earlier = [] } = token;
+  const devices = earlier.flatMap((link) => link.devices);
+  const used = devices.length ? `An earlier link was used, and ${devices.join(" and ")} can connect.` : "";
   // The earlier links are gone by now, so this email is all that the user has.
   if (mail?.sent && earlier.length > 0) {
-    const devices = earlier.flatMap((link) => link.devices);
-    const used = devices.length ? ` An earlier link was used, and ${devices.join(" and ")} can connect.` : "";
-    showToast(`Too late to cancel: the new link of ${user} has replaced the earlier ones.`, `It was emailed to ${mail.to}.${used}`, true);
+    showToast(`Too late to cancel: the new link of ${user} has replaced the earlier ones.`, `It was emailed to ${mail.to}. ${used}`.trim(), true);
     return;
   }
-  const emailed = mail?.sent || mail?.failure?.may_arrive ? `The email to ${mail.to} was already on its way.` : "";
-  try {
-    await api("POST", "revocations", { token: id, expires_at });
-  } catch (error) {
-    throw new ApiError(`the canceled link of ${user} still works, because ${error.message}. ${emailed}`.trim(), "revoke it on the user's page");
-  }
-  const address = stored && stored === mail?.to ? " That is also the user's stored address." : "";
-  const hint = earlier.length ? "So are the links that it had already replaced." : emailed + address;
-  showToast(`Canceled: the new link of ${user} is revoked.`, hint, hint !== "");
+  await revokeCanceled(token);
+  const hint = [
+    earlier.some(({ fate }) => fate === "revoked") && "So are the links that it had already replaced.",
+    onItsWay(token),
+    stored && stored === mail?.to && `The user's stored address is ${stored}.`,
+    used,
+  ].filter(Boolean);
+  showToast(`Canceled: the new link of ${user} is revoked.`, hint.join(" "), hint.length > 0);
 }
 
-/** Returns the IDs of the links of `user` that still work. */
-async function workingLinks(user) {
-  const { tokens } = await api("GET", `tokens?${new URLSearchParams({ user })}`).catch((error) => {
+const onItsWay = ({ mail }) => (mail?.sent || mail?.failure?.may_arrive ? `The email to ${mail.to} was already on its way.` : "");
+
+async function revokeCanceled(token) {
+  try {
+    await api("POST", "revocations", { token: token.id, expires_at: token.expires_at });
+  } catch (error) {
+    throw new ApiError(`the canceled link of ${token.user} still works, because ${error.message}. ${onItsWay(token)}`.trim(), "revoke it on the user's page");
+  }
+}
+
+/** Returns the recorded links of `user`, in any state. */
+async function linksOf(user) {
+  const { tokens } = await api("GET", `tokens?${new URLSearchParams({ user, state: "all" })}`).catch((error) => {
     // The request that creates the link says what is wrong with the name.
     if (error.code !== "request") throw error;
     return { tokens: [] };
   });
-  return tokens.map(({ id }) => id);
+  return tokens;
 }
 
 /** Returns the address to email the link to, if any. The form shows only one of the two fields. */
@@ -374,7 +402,8 @@ function showLinks(token, opener) {
   $("[data-qr]", linksDialog).replaceChildren(document.adoptNode(image));
   $("details", linksDialog).open = false;
   $("[data-lost-key]", linksDialog).hidden = !token.delivers_lost_key;
-  $("[data-remarks]", linksDialog).replaceChildren(...describeEarlier(token));
+  const address = token.changes_address ? [message("p", "remark", "The VPN address changes with the new profile, because PiVPN's fixed address belongs to the old certificate's name.")] : [];
+  $("[data-remarks]", linksDialog).replaceChildren(...address, ...describeEarlier(token));
   showMail(token);
   // A link that was mailed is not lost when the dialog closes.
   isCopied = token.mail?.sent === true;
@@ -399,6 +428,7 @@ function showMail({ user, mail, stored_email: stored }) {
   problem.hidden = true;
   if (mail && !mail.sent) {
     showError(problem, { message: `The link works, but was not emailed: ${mail.problem}`, hint: mail.hint });
+    if (isStored) $("[data-remarks]", linksDialog).append(message("p", "good", "The address is stored:", stored));
   }
 }
 

@@ -1,9 +1,9 @@
 // Shows the service's verdict about a block or the revocation of a device.
 import { api } from "./api.js";
 import { showOutcome } from "./dialogs.js";
-import { $, asSentence, errorLines, message, showToast } from "./dom.js";
+import { $, errorLines, hasAppliance, message, showToast } from "./dom.js";
 import { swap } from "./lists.js";
-import { withButtons } from "./steps.js";
+import { verdictLines } from "./steps.js";
 
 /** How long the VPN servers have to confirm, in seconds. */
 const WAIT_S = 15;
@@ -46,11 +46,25 @@ async function followVerdicts(opener, revoked, first) {
   if (page && last.worst === "unchecked" && page !== location.pathname) {
     last.lines.push(Object.assign(message("a", "", "Show this user's other devices"), { href: page }));
   }
+  if (last.worst !== "out") last.lines.push(checkAgain(opener, revoked, last));
   // Bad news reopens the dialog, but never replaces the result of a later action.
   const isWorse = last.worst === "open" && first.worst !== "open";
   if ($("#outcome").open ? waiting.isConnected : isWorse) showOutcome(opener, last.title, [...last.lines, ...remarks]);
   else if (last.worst !== first.worst) showToast(`${last.title}.`, "", last.worst !== "out");
   swap();
+}
+
+/** Returns a button that asks for the verdicts again, while the `shown` ones stay in sight. */
+function checkAgain(opener, revoked, shown) {
+  const lines = [...shown.lines];
+  const button = Object.assign(message("button", "button small", "Check again"), { type: "button" });
+  button.onclick = () => {
+    followVerdicts(opener, revoked, { ...shown, lines });
+    $("#outcome h2").focus();
+  };
+  const paragraph = message("p", "", "");
+  paragraph.append(button);
+  return paragraph;
 }
 
 async function askAgain(users, device, since) {
@@ -69,19 +83,21 @@ function titled({ users, device, name }, verdicts) {
 
 const userTitle = ({ verdict, summary }, user) => (verdict === "out" ? `${user} can no longer connect` : summary);
 
-function deviceTitle({ verdict }, name) {
+function deviceTitle({ verdict, summary }, name) {
   const subject = name[0].toUpperCase() + name.slice(1);
   if (verdict === "out") return `${subject} can no longer connect`;
-  return verdict === "open" ? `${subject} can STILL connect` : `jeton could not check that ${name} is locked out`;
+  if (verdict === "open") return `${subject} can STILL connect`;
+  return hasAppliance() ? summary : `${subject} is revoked, but jeton could not check everything`;
 }
 
 /** Returns the worst of the `verdicts`, its title, and the lines below that. */
 function describe(verdicts) {
   const sorted = Object.keys(STYLES).flatMap((name) => verdicts.filter(({ verdict }) => verdict === name));
-  const lines = sorted.flatMap(({ verdict, title, open_ways: ways, doubts }, index) => [
-    ...(index === 0 ? [] : [message("p", STYLES[verdict], `${title}.`)]),
-    ...ways.map((way) => message("p", "problem", `Still open: ${asSentence(way.cause)}`, `What to do: ${asSentence(way.remedy)}`)),
-    ...doubts.map((doubt) => message("p", "remark", `Not checked: ${asSentence(doubt)}`)),
-  ]);
-  return { worst: sorted[0].verdict, title: sorted[0].title, lines: withButtons(lines, verdicts.flatMap(({ steps = [] }) => steps)) };
+  const lines = sorted.flatMap((one, index) => {
+    // The title of `out` leaves out what jeton has revoked, closed or spared.
+    const facts = one.verdict === "out" ? `${one.summary}.` : "";
+    if (index > 0) return [message("p", STYLES[one.verdict], facts || `${one.title}.`), ...verdictLines(one)];
+    return facts ? [message("p", "good", facts)] : verdictLines(one);
+  });
+  return { worst: sorted[0].verdict, title: sorted[0].title, lines };
 }

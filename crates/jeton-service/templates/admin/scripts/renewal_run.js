@@ -4,21 +4,6 @@ import { api, ApiError } from "./api.js";
 import { INVITATION_HOURS } from "./new_link.js";
 import { MINUTE_MS } from "./times.js";
 
-/** The errors of the API that concern one user or device. Any other error would recur. */
-const ERRORS_OF_ONE = new Set([
-  "access_ended",
-  "blocked",
-  "dead",
-  "need_autologin",
-  "no_access",
-  "no_address",
-  "no_device",
-  "no_profile",
-  "no_self_service",
-  "no_user",
-  "self_service",
-]);
-
 /** Emails a renewal link. Returns the API's report on the email. */
 export async function mailLink({ user, device, email }) {
   const request = { user, renews: device, exclusive: true, email, lifetime: INVITATION_HOURS * 3600 };
@@ -90,10 +75,10 @@ async function attempt(renewal, send) {
     if (sent) return { state: "sent" };
     const { may_arrive: mayArrive, stop_after: stopAfter, pattern } = failure;
     return { state: mayArrive ? "perhaps" : "failed", problem, hint, stopAfter, pattern };
-  } catch ({ code, message: problem, hint }) {
+  } catch ({ code, message: problem, hint, concernsOneUser }) {
     // Another run has renewed this device since the plan was shown.
     if (code === "needless_renewal") return { state: "needless", isSkipped: true };
-    if (ERRORS_OF_ONE.has(code)) return { state: "failed", problem, hint, isSkipped: true };
+    if (concernsOneUser) return { state: "failed", problem, hint, isSkipped: true };
     // Without an answer from jeton, nobody knows whether the email has left.
     return { state: code ? "failed" : "perhaps", problem, hint, stopAfter: 1 };
   }

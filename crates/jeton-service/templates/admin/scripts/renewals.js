@@ -2,7 +2,6 @@
 import { api, ApiError } from "./api.js";
 import { ask, showOutcome } from "./dialogs.js";
 import { asSentence, byReason, listed, message, showToast, subject, withUnit } from "./dom.js";
-import { swap } from "./lists.js";
 import { INVITATION_HOURS } from "./new_link.js";
 import { RunProgress } from "./progress.js";
 import { mailLink, mailReminder, MailRun } from "./renewal_run.js";
@@ -18,6 +17,7 @@ const SKIPPED = {
   no_later_expiry: "Skipped, because a new profile would not last longer",
   not_issuing: "Skipped, because jeton issues no certificates here",
   no_address: "Skipped, because the user has no email address",
+  name_rule: "Skipped, because of the VPN server's rules for the certificate's name",
   reminded: "Skipped, because the user was reminded less than a week ago",
 };
 
@@ -32,7 +32,12 @@ function obstacle({ skipped, email, unmailed_link: unmailedLink }) {
 /** Returns `true` if a device is skipped because its user has got a link or a reminder before. */
 const hadItsTurn = ({ skipped }) => skipped === "live_link" || skipped === "reminded";
 
-const listSkipped = (skipped) => byReason(SKIPPED, skipped.map((renewal) => [renewal.device, obstacle(renewal)]));
+const describeRule = ({ device, rule }) => [`${device}: ${rule.cause}.`, rule.remedy && asSentence(rule.remedy)].filter(Boolean).join(" ");
+
+const listSkipped = (skipped) => [
+  ...byReason(SKIPPED, skipped.map((renewal) => [renewal.device, obstacle(renewal)])),
+  ...listed("These rules apply", skipped.filter(({ rule }) => rule).map(describeRule), "remark", "\n\n"),
+];
 
 const describe = ({ device, email }) => `${device} to ${email}`;
 
@@ -84,7 +89,6 @@ export async function mailRenewals(button) {
     report: (results) => {
       const sent = results.filter(({ state }) => state === "sent").length;
       showOutcome(button, `Emailed ${sent} of ${mails}`, describeResults(results, skipped, canResume));
-      swap();
     },
   });
 }

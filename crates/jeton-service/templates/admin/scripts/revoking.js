@@ -1,21 +1,23 @@
 // Revokes links and devices, and blocks users.
 import { api, userPath } from "./api.js";
 import { ask, showOutcome } from "./dialogs.js";
-import { $, deviceName, hasAppliance, message, showToast, subject, withUnit } from "./dom.js";
-import { linksLeft, listLinks, usedLink } from "./earlier_links.js";
+import { $, deviceName, hasAppliance, message, nearUsers, showToast, subject, withUnit } from "./dom.js";
+import { linksLeft, listLinks, mailboxOf, renewWarnings, usedLink } from "./earlier_links.js";
 import { swap } from "./lists.js";
 import { reportRevocation } from "./outcome.js";
+import { formatDate } from "./times.js";
 
 function revokeLinks(button, { revocation, done, user, ...question }) {
   ask(button, {
     ...question,
     send: () => api("POST", "revocations", revocation),
-    report: ({ used, devices }) => {
+    report: ({ used, devices, near }) => {
+      renewWarnings();
       // The link may have been used since the page was loaded.
       if (devices) showOutcome(button, done.replace(/\.$/, ""), [usedLink(user, { devices })]);
+      else if (near) showOutcome(button, done.replace(/\.$/, ""), nearUsers({ near }));
       else if (used === 0) showToast(done);
       else showToast(done, `${used ? "It was already used. " : ""}Devices that already have a profile can still connect.`);
-      swap();
     },
   });
 }
@@ -73,7 +75,9 @@ export async function revokeDevice(button) {
   const { id, user, shown, described } = device;
   // A link that renews the device ends with it.
   const { links } = await api("GET", `users/${encodeURIComponent(user)}`);
-  const working = links.filter(({ refusal, renews }) => !refusal && renews !== id);
+  // Whoever has used a link at a wrong address can read only that mailbox.
+  const isInReach = (link) => !device.mailedTo || mailboxOf(link)?.toLowerCase() === device.mailedTo.toLowerCase();
+  const working = links.filter((link) => !link.refusal && link.renews !== id && isInReach(link));
   const hasRenewal = links.some(({ refusal, renews }) => !refusal && renews === id);
   const also = Object.assign(document.createElement("input"), { type: "checkbox" });
   const choice = message("label", "check", "");
@@ -91,6 +95,7 @@ export async function revokeDevice(button) {
       return api("POST", "devices/revocations", { device: id });
     },
     report: (result) => {
+      renewWarnings();
       const remarks = result.links.length ? [linksLeft(user, result.links)] : [];
       return reportRevocation(button, { device: result.device, name: deviceName(device), owner: user, remarks }, [result]);
     },
@@ -99,7 +104,8 @@ export async function revokeDevice(button) {
 
 /** Revokes a device of which `button` has only the name. */
 export async function revokeNamedDevice(button) {
-  const { devices: [{ name, user, label }] } = await api("GET", `devices?${new URLSearchParams({ name: button.dataset.id })}`);
+  const { devices: [{ name, user, label: own, common_name: commonName }] } = await api("GET", `devices?${new URLSearchParams({ name: button.dataset.id })}`);
+  const label = own || (commonName !== user && commonName) || "";
   Object.assign(button.dataset, { user, shown: user, label, described: label ? `${label} (${name})` : name });
   await revokeDevice(button);
 }
@@ -128,12 +134,13 @@ export function block(button) {
       : `jeton refuses all links of ${shown} and revokes their devices. Unblocking does not restore the devices. jeton then checks whether ${shown} has any remaining access.`,
     action: "Block",
     send: () => api("PUT", userPath(user, "blocked"), { blocked: true }),
-    report: (result) => reportRevocation(button, { users: [user] }, [result]),
+    report: (result) => reportRevocation(button, { users: [user], remarks: nearUsers(result) }, [result]),
   });
 }
 
 export function unblock(button) {
-  const { user, shown, email } = subject(button);
+  const { user, shown, email, until } = subject(button);
+  const lastDay = until ? [message("p", "remark", `The last day stays, and so access ends on ${formatDate(new Date(until))}.`)] : [];
   const keep = Object.assign(document.createElement("input"), { type: "checkbox" });
   const label = message("label", "check", "");
   const field = message("div", "field", "");
@@ -142,14 +149,11 @@ export function unblock(button) {
   ask(button, {
     title: `Unblock ${shown}?`,
     text: `Links that were created after the block will work. Older links ${hasAppliance() ? "" : "and revoked devices "}stay revoked.`,
-    details: email ? [field] : [],
+    details: [...lastDay, ...(email ? [field] : [])],
     action: "Unblock",
     isHarmless: true,
     send: () => api("PUT", userPath(user, "blocked"), { blocked: false, keep_email: keep.checked }),
-    report: ({ removed_email: removed }) => {
-      showToast(`Unblocked ${shown}.`, removed && `Removed the email address ${removed}.`);
-      swap();
-    },
+    report: ({ removed_email: removed }) => showToast(`Unblocked ${shown}.`, removed && `Removed the email address ${removed}.`),
   });
 }
 
@@ -160,6 +164,6 @@ export function confirmLastDay(button) {
     text: `The server's clock jumped past this date. If you confirm, jeton ${hasAppliance() ? "lists what you have to revoke for" : "revokes the devices of"} ${shown}. This cannot be undone.`,
     action: hasAppliance() ? "Confirm" : "Revoke the devices",
     send: () => api("POST", "last-days/confirmations", { users: [user] }),
-    report: ({ users: [access], since }) => (access ? reportRevocation(button, { users: [user] }, [{ ...access, since }]) : swap()),
+    report: ({ users: [access], since }) => access && reportRevocation(button, { users: [user] }, [{ ...access, since }]),
   });
 }

@@ -1,27 +1,32 @@
 // Changes the settings of a user, and the label of a device.
 import { api, userPath } from "./api.js";
 import { openForm, showOutcome } from "./dialogs.js";
-import { $, deviceName, message, showToast, subject } from "./dom.js";
+import { $, $$, deviceName, listed, message, nearUsers, showToast, subject } from "./dom.js";
 import { describeEarlier } from "./earlier_links.js";
-import { swap } from "./lists.js";
-import { formatDate, lastDayBefore, untilFrom } from "./times.js";
+import { finder, swap } from "./lists.js";
+import { formatDate, lastDayBefore, untilFrom, updateTimes } from "./times.js";
 
 export async function permit(button) {
-  const data = subject(button);
-  const allowed = data.autologin !== "true";
-  await api("PUT", userPath(data.user, "autologin"), { allowed });
-
-  data.autologin = allowed;
-  button.setAttribute("aria-checked", allowed);
-  showToast(`${data.shown} may ${allowed ? "now" : "no longer"} download autologin profiles.`);
-  if (!button.isConnected) await swap();
+  const { user, shown, autologin } = subject(button);
+  const allowed = autologin !== "true";
+  const near = nearUsers(await api("PUT", userPath(user, "autologin"), { allowed }));
+  await swap();
+  const done = `${shown} may ${allowed ? "now" : "no longer"} download autologin profiles`;
+  if (near.length) showOutcome(button, done, near);
+  else showToast(`${done}.`);
 }
 
-export function editSettings(button) {
+export async function editSettings(pressed) {
+  // The form must begin with the present settings, and name the links that exist now.
+  const findButton = finder(pressed);
+  const button = (await swap()) && findButton();
+  if (!button) return;
+
   const { user, shown, email, until, closedElsewhere, bound } = subject(button);
   const lastDay = until ? lastDayBefore(new Date(until)) : "";
   const wasClosed = closedElsewhere === "true";
   const dialog = $("#settings");
+  const dormant = $$("li", $("#dormant-links").content.cloneNode(true));
 
   const form = openForm(dialog, button, async (_, opening) => {
     // Only changes are sent: a last day may end at another time than this browser's midnight.
@@ -31,16 +36,26 @@ export function editSettings(button) {
     if (form.closed.checked !== wasClosed) changes.closed_elsewhere = form.closed.checked;
     if (form.account.value.trim()) changes.account = form.account.value.trim();
     if (form.unbind.checked) changes.account = null;
-    if (Object.keys(changes).length === 0) return dialog.close();
+    const revokesLinks = form.revoke.checked;
+    if (Object.keys(changes).length === 0 && !revokesLinks) return dialog.close();
 
+    // The links come first, so that none works in between.
+    if (revokesLinks) await api("POST", "revocations", { user });
     const saved = await api("POST", userPath(user, "settings"), changes);
-    const warnings = describeEarlier(saved);
+    const warnings = [
+      ...nearUsers(saved),
+      ...describeEarlier(saved),
+      ...listed("These old links work again", saved.revived_links ?? []),
+    ];
     await swap();
     opening.close();
     return reportSettings(button, `Saved the settings for ${shown}`, saved, "until" in changes, warnings);
   });
   form.email.value = email;
   form.until.value = lastDay;
+  $("[data-dormant]", form).hidden = dormant.length === 0;
+  $("[data-dormant] ul", form).replaceChildren(...dormant);
+  updateTimes(form);
   form.closed.checked = wasClosed;
   form.closed.closest(".field").hidden = closedElsewhere === undefined;
   form.account.closest(".field").hidden = bound !== "false";

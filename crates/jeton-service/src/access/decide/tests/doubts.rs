@@ -41,7 +41,7 @@ fn a_permanent_doubt_is_accepted_by_its_own_name_only() {
         (Doubt::NoServer, "", Files),
         (Doubt::ServerUnreadable(text()), "", Files),
         (Doubt::SharedProfile { line: text(), users: vec![user("mira")] }, "", Files),
-        (Doubt::UnknownCertificate { user: user("mira") }, "", Files),
+        (Doubt::UnknownCertificate { user: user("mira"), dirs: [].into() }, "", Files),
         (Doubt::NodeUnasked { node: text(), is_too_old: false }, "", Files),
         (Doubt::NoList { server: server() }, "", Tunnels),
         (Doubt::MayBeConnected { server: server(), user: user("mira") }, "", Tunnels),
@@ -57,7 +57,7 @@ fn a_permanent_doubt_is_accepted_by_its_own_name_only() {
 
 #[test]
 fn a_printed_command_works_for_any_names() {
-    let here = CommandLines { config_file: Some("/etc/my jeton.toml".into()) };
+    let here = CommandLines { config_file: Some("/etc/my jeton.toml".into()), has_buttons: false };
     for (commands, names, expected) in [
         (&CommandLines::default(), ["a", "b c"], "jeton user block a 'b c'"),
         (&here, ["a", "-b"], "jeton user block --config '/etc/my jeton.toml' -- a -b"),

@@ -77,7 +77,7 @@ fn knows_the_pki_only_if_it_has_read_one_and_failed_to_read_none() {
 
 #[test]
 fn a_pki_that_a_server_does_not_trust_explains_none_of_its_cas() {
-    let mut scene = Scene::after(|it| it.facts.servers[0].foreign_cas.push("CA".to_owned()));
+    let mut scene = Scene::after(|it| it.facts.servers[0].trust.add_unlisted("CA"));
     scene.facts.add_pkis(&scene.office.view());
     assert!(matches!(scene.case("mira").reasons.doubts[..], [Doubt::OtherCa { .. }]));
 }

@@ -41,7 +41,7 @@ fn profile_with(serial: &str, expiry: u64) -> HeldProfile {
 }
 
 fn refuse(scene: &mut Scene) {
-    scene.facts.servers[0].revoked.insert("0A".parse().unwrap());
+    scene.facts.servers[0].trust.revoke("0A".parse().unwrap());
 }
 
 #[test]

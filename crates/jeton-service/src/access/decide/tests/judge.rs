@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::{
-    EasyRsaRecipe, FormerCa, MissingRows, ServerAdmission, UnnamedServer,
+    CaKind, EasyRsaRecipe, FormerCa, MissingRows, ServerAdmission, ServerTrust, UnnamedServer,
 };
 use jeton_openvpn::pki::{OlderDetails, UnindexedCertificate};
 use jeton_openvpn::server::{CrlVerify, Restart};
@@ -31,10 +31,15 @@ fn server(name: &str, pki: &str, revoked: &[u8]) -> ServerAdmission {
     ServerAdmission {
         name: name.to_owned(),
         has_ca: true,
-        pki: Some(pki.into()),
-        revoked: revoked.iter().copied().map(serial).collect(),
+        trust: ServerTrust::of_pki(pki, revoked.iter().copied().map(serial)),
         ..ServerAdmission::default()
     }
+}
+
+/// Returns `server` after a `change` of what it trusts.
+fn trusting(mut server: ServerAdmission, change: impl FnOnce(&mut ServerTrust)) -> ServerAdmission {
+    change(&mut server.trust);
+    server
 }
 
 fn facts(servers: impl Into<Vec<ServerAdmission>>) -> AccessFacts {
@@ -94,7 +99,7 @@ fn has_doubt(access: &Reasons, words: &str) -> bool {
 
 #[test]
 fn a_certificate_is_open_at_each_server_that_may_trust_its_pki() {
-    let foreign = ServerAdmission { foreign_cas: vec!["CA".to_owned()], ..server("b", "/b", &[]) };
+    let foreign = trusting(server("b", "/b", &[]), |it| it.add_unlisted("CA"));
     let without_ca = ServerAdmission { has_ca: false, ..server("b", "/a", &[]) };
     for (servers, open_at) in [
         (vec![server("a", "/a", &[1])], None),
@@ -111,6 +116,34 @@ fn a_certificate_is_open_at_each_server_that_may_trust_its_pki() {
         let access = facts(servers.clone()).judge(&with_certificate(Some("/a"), true));
         let found = access.open_ways.first().map(|way| way.cause.split_once("reached ").unwrap().1);
         assert_eq!(found, open_at, "{servers:?}");
+    }
+}
+
+/// Both PKIs count their serial numbers from 01.
+#[test]
+fn only_the_crl_of_its_own_pki_revokes_a_certificate_at_a_server_with_two() {
+    for (in_old, in_new, pki, is_open) in [
+        (&[1][..], &[][..], Some("/old"), false),
+        (&[1], &[], Some("/new"), true),
+        (&[], &[1], Some("/new"), false),
+        (&[], &[1], Some("/old"), true),
+        (&[1], &[], None, true),
+        (&[1], &[1], None, false),
+    ] {
+        let mut both = server("a", "/old", in_old);
+        both.trust.add_pki("/new", in_new.iter().copied().map(serial));
+        let access = facts([both]).judge(&with_certificate(pki, true));
+        assert_eq!(access.can_connect(), is_open, "{in_old:?} {in_new:?} {pki:?}");
+        assert_eq!(access.doubts, []);
+    }
+}
+
+#[test]
+fn offers_no_easy_rsa_command_for_another_pki_of_the_server() {
+    let both = trusting(with_missing_rows("/old", 0), |it| it.add_pki("/new", []));
+    for (pki, has_easy_rsa) in [("/old", true), ("/new", false)] {
+        let ways = facts([both.clone()]).judge(&with_certificate(Some(pki), false)).open_ways;
+        assert_eq!(ways[0].remedy.contains("cd /old"), has_easy_rsa, "{ways:?}");
     }
 }
 
@@ -135,7 +168,7 @@ fn the_servers_decide_about_a_certificate_and_else_the_index() {
 #[test]
 fn a_certificate_that_no_index_lists_is_open_unless_it_is_refused() {
     let in_profile = Holdings { profile: profile(1), ..mira() };
-    let without_pki = ServerAdmission { pki: None, ..server("a", "/a", &[1]) };
+    let without_pki = trusting(server("a", "/a", &[1]), |it| it.cas[0].kind = CaKind::Unlisted);
     for holdings in [in_profile, with_certificate(None, false)] {
         for (servers, can_revoke_downloads, is_open) in [
             (vec![], false, true),
@@ -167,8 +200,8 @@ fn the_certificate_of_a_profile_is_one_way_in_if_the_index_lists_it() {
 
 #[test]
 fn judges_only_the_wanted_certificates() {
-    let former_cas = vec![former_ca(CREATED_AT, false, &[])];
-    let facts = facts([ServerAdmission { former_cas, ..server("a", "/a", &[]) }]);
+    let former = former_ca(CREATED_AT, false, &[]);
+    let facts = facts([trusting(server("a", "/a", &[]), |it| it.add_former(former))]);
     let holdings =
         Holdings { devices: with_device().devices, ..with_certificate(Some("/a"), false) };
     for (number, expected) in
@@ -191,7 +224,8 @@ fn a_former_ca_vouches_for_the_devices_of_its_time_that_it_has_not_revoked() {
         (former_ca(CREATED_AT, true, &[9]), true, false, None),
         (former_ca(CREATED_AT, true, &[]), false, false, None),
     ] {
-        let server = ServerAdmission { former_cas: vec![ca], has_ca, ..server("a", "/a", &[]) };
+        let server =
+            ServerAdmission { has_ca, ..trusting(server("a", "/a", &[]), |it| it.add_former(ca)) };
         let access = facts([server.clone()]).judge(&with_device());
         assert_eq!(kinds(&access), is_open.then_some(WayInKind::FormerCa).as_slice(), "{server:?}");
         assert_eq!(access.doubts.len(), usize::from(doubt.is_some()), "{server:?}");
@@ -201,9 +235,10 @@ fn a_former_ca_vouches_for_the_devices_of_its_time_that_it_has_not_revoked() {
 
 #[test]
 fn doubts_a_device_that_is_older_than_the_ca_unless_each_server_knows_its_issuer() {
-    let knowing = |ends: &[u64]| ServerAdmission {
-        former_cas: ends.iter().map(|end| former_ca(*end, true, &[9])).collect(),
-        ..server("a", "/a", &[])
+    let knowing = |ends: &[u64]| {
+        trusting(server("a", "/a", &[]), |trust| {
+            ends.iter().for_each(|end| trust.add_former(former_ca(*end, true, &[9])));
+        })
     };
     let later = Some(CREATED_AT + 1);
     for (ca_since, servers, is_doubted) in [
@@ -281,11 +316,11 @@ fn doubts_what_it_cannot_see_at_a_server() {
             "unreadable",
             false,
         ),
-        (|facts| facts.servers[1].foreign_cas.push("X".to_owned()), "trusts the CA X", true),
+        (|facts| facts.servers[1].trust.add_unlisted("X"), "trusts the CA X", true),
         (|facts| facts.knows_pki = false, "in the PKI of b", true),
     ] {
         for has_ca in [true, false] {
-            let first = ServerAdmission { pki: None, ..server("a", "", &[]) };
+            let first = trusting(server("a", "", &[]), |it| it.cas.clear());
             let mut facts = facts([first, ServerAdmission { has_ca, ..server("b", "/b", &[]) }]);
             assert_eq!(facts.judge(&mira()).doubts, []);
 
@@ -405,7 +440,7 @@ fn doubts_an_unknown_certificate_only_where_nothing_else_explains_the_tunnel() {
 #[test]
 fn offers_easy_rsa_only_if_the_name_stands_for_one_valid_certificate_of_that_pki() {
     let mut facts = facts([server("a", "/a", &[])]);
-    facts.servers[0].files.easy_rsa = Some(EasyRsaRecipe {
+    facts.servers[0].trust.pki_mut().easy_rsa = Some(EasyRsaRecipe {
         enter: "cd /a".to_owned(),
         call: "./easyrsa".to_owned(),
         finish: Vec::new(),
@@ -425,12 +460,11 @@ fn offers_easy_rsa_only_if_the_name_stands_for_one_valid_certificate_of_that_pki
 /// A server that reads a CRL file, and for whose `pki` easy-rsa can revoke mira. The index of that PKI
 /// is missing `count` of the server's revocations.
 fn with_missing_rows(pki: &str, count: usize) -> ServerAdmission {
-    let mut server = ServerAdmission {
-        crl: Some(CrlVerify::File("/x.pem".into())),
-        missing_rows: (count > 0).then(|| MissingRows { pki: pki.into(), count }),
-        ..server("a", pki, &[])
-    };
-    server.files.easy_rsa = Some(EasyRsaRecipe {
+    let mut server =
+        ServerAdmission { crl: Some(CrlVerify::File("/x.pem".into())), ..server("a", pki, &[]) };
+    server.trust.pki_mut().missing_rows =
+        (count > 0).then(|| MissingRows { pki: pki.into(), count });
+    server.trust.pki_mut().easy_rsa = Some(EasyRsaRecipe {
         enter: format!("cd {pki}"),
         call: "./easyrsa".to_owned(),
         finish: vec!["gen-crl".to_owned()],
@@ -444,8 +478,7 @@ fn offers_no_easy_rsa_command_that_undoes_a_revocation_or_revokes_a_server() {
     const OWN: &str = "JETON_OPENVPN_REVOKE_IN_PKI=true jeton device revoke 01";
     const REVOKE: &str = "cd /a && ./easyrsa revoke mira && gen-crl";
     let healthy = || with_missing_rows("/a", 0);
-    let refusing =
-        |pki| ServerAdmission { revoked: [serial(1)].into(), ..with_missing_rows(pki, 1) };
+    let refusing = |pki| trusting(with_missing_rows(pki, 1), |it| it.revoke(serial(1)));
     let named = |name: &str| ServerAdmission { own_names: vec![name.to_owned()], ..healthy() };
     for (case, servers, is_revoked, command) in [
         ("healthy", vec![named("gateway")], false, REVOKE),
@@ -522,7 +555,9 @@ fn the_steps_by_hand_name_the_place_that_each_server_reads() {
 #[test]
 fn offers_no_command_that_needs_a_missing_key() {
     let crl = Some(CrlVerify::File("/x.pem".into()));
-    let keyless = ServerAdmission { crl, lacks_ca_key: true, ..server("a", "/a", &[]) };
+    let keyless = trusting(ServerAdmission { crl, ..server("a", "/a", &[]) }, |it| {
+        it.pki_mut().lacks_ca_key = true;
+    });
     let ways = facts([keyless]).judge(&with_certificate(Some("/a"), false)).open_ways;
     let expected = "revoke the certificate 01 with the tools of its PKI on the machine with the \
                     CA's key, which is not in /a; then install a new CRL";

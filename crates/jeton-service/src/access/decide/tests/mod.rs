@@ -1,5 +1,6 @@
 //! Table tests of the decisions.
 
+mod access_model;
 mod doubts;
 mod due;
 mod facts;

@@ -105,17 +105,18 @@ impl Site {
         let mut server = ServerAdmission {
             name: format!("server{at}.conf"),
             has_ca: !has(Trait::OnlyFingerprints),
-            pki: (!has(Trait::OnlyFingerprints)).then(pki_dir),
-            revoked: withdrawn(Origin::Pki),
             password_line: has(Trait::CertificateOptional).then(|| "line 9".to_owned()),
             restart: if has(Trait::NotRestarted) { Restart::Unknown } else { Restart::NotNeeded },
             ..ServerAdmission::default()
         };
+        if server.has_ca {
+            server.trust.add_pki(pki_dir(), withdrawn(Origin::Pki));
+        }
         if has(Trait::TrustsForeignCa) {
-            server.foreign_cas.push("Other CA".to_owned());
+            server.trust.add_unlisted("Other CA");
         }
         if !has(Trait::LostFormerCrl) {
-            server.former_cas.push(FormerCa {
+            server.trust.add_former(FormerCa {
                 name: "jeton CA".to_owned(),
                 used_until: CA_REPLACED_AT,
                 revoked: withdrawn(Origin::FormerCa),
@@ -319,7 +320,7 @@ fn chooses_the_command_that_can_revoke_the_certificate() {
     ] {
         let site = Site::single(Origin::Pki, &[], false);
         let mut facts = AccessFacts { revoking, ..site.facts() };
-        facts.servers[0].files.easy_rsa = Some(EasyRsaRecipe {
+        facts.servers[0].trust.pki_mut().easy_rsa = Some(EasyRsaRecipe {
             enter: "cd /".to_owned(),
             call: "easyrsa".to_owned(),
             finish: vec!["finish".to_owned()],
@@ -361,8 +362,8 @@ fn recommends_no_command_that_is_bound_to_be_refused() {
         let site = Site::single(Origin::Pki, &[], false);
         let refused = BTreeSet::from([serial(usize::from(!has_failed))]);
         let mut facts = AccessFacts { revoking, refused, ..site.facts() };
-        facts.servers[0].has_pki_of_user = is_of_user;
-        facts.servers[0].files.easy_rsa = has_easy_rsa.then(|| EasyRsaRecipe {
+        facts.servers[0].trust.pki_mut().is_of_user = is_of_user;
+        facts.servers[0].trust.pki_mut().easy_rsa = has_easy_rsa.then(|| EasyRsaRecipe {
             enter: "cd /".to_owned(),
             call: "easyrsa".to_owned(),
             finish: Vec::new(),
@@ -421,6 +422,6 @@ fn leaves_a_certificate_without_an_entry_to_the_administrator() {
     }
 
     let mut facts = site.facts();
-    facts.servers[0].revoked.insert(serial(7));
+    facts.servers[0].trust.revoke(serial(7));
     assert_eq!(facts.judge(&holdings).open_ways, []);
 }

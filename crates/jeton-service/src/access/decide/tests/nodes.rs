@@ -45,7 +45,7 @@ fn a_node_without_a_server_has_the_verdict_of_the_node_with_one() {
         ("mira", |it| _ = it.office.pki("mira", 100, None), Open),
         ("mira", |it| it.runs[0].remotes.accepting = vec![standby()], Open),
         ("mira", |it| it.connect(tunnel("mira.4f3c2a10")), Open),
-        ("mira", |it| it.facts.servers[0].foreign_cas.push("Other".to_owned()), Unchecked),
+        ("mira", |it| it.facts.servers[0].trust.add_unlisted("Other"), Unchecked),
         ("mira", |it| it.lists[0].socket = unusable(), Unchecked),
         ("mira", |it| _ = it.office.issue("mira-b", 100), Unchecked),
         ("olgs", |it| it.block("olgs"), Unchecked),

@@ -35,7 +35,7 @@ impl Scene {
     fn refuse_last_row(&mut self) {
         self.revoke_last_row();
         let serial = self.last_row().certificate.serial;
-        self.facts.servers[0].revoked.insert(serial);
+        self.facts.servers[0].trust.revoke(serial);
     }
 
     /// Turns the last row into a `peer-fingerprint` entry of the server.

@@ -37,7 +37,7 @@ fn a_day_passes(scene: &mut Scene) {
 }
 
 fn other_ca(scene: &mut Scene) {
-    scene.facts.servers[0].foreign_cas.push("Other".to_owned());
+    scene.facts.servers[0].trust.add_unlisted("Other");
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn a_way_in_is_an_error_until_it_is_closed() {
     }
     fn unrefused(scene: &mut Scene) {
         scene.revoke_olgas_certificate();
-        scene.facts.servers[0].revoked.clear();
+        scene.facts.servers[0].trust.revoked_mut().clear();
     }
     fn past_last_day(scene: &mut Scene) {
         scene.set_last_day("olga", day(0).plus(9));
@@ -136,7 +136,7 @@ fn repeats_for_a_day_only_the_doubts_that_have_no_problem_of_their_own() {
     ]);
 
     let mut scene = Scene::new();
-    scene.facts.servers[0].foreign_cas = (0..30).map(|number| number.to_string()).collect();
+    (0..30).for_each(|number| scene.facts.servers[0].trust.add_unlisted(&number.to_string()));
     assert_eq!(scene.problems().len(), 20);
 }
 

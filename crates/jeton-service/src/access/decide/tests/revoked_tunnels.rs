@@ -1,5 +1,6 @@
 //! The tunnel of a revoked device whose user still has access.
 
+use jeton_openvpn::findings::PkiAcceptance;
 use jeton_openvpn::server::TunnelNames::Login;
 
 use super::scene::{Change, Scene, tunnel, unusable};
@@ -61,8 +62,8 @@ fn stops_no_client_that_may_have_a_certificate_which_jeton_cannot_list() {
     let blind_spots: [Change; 7] = [
         |it| it.facts.knows_pki = false,
         |it| it.facts.index_bypasses.push("ca.srl".into()),
-        |it| it.facts.servers[0].foreign_cas.push("Other".into()),
-        |it| it.facts.servers[0].has_outdated_index = true,
+        |it| it.facts.servers[0].trust.add_unlisted("Other"),
+        |it| it.facts.servers[0].trust.pki_mut().has_outdated_index = true,
         |it| it.facts.servers[0].password_line = Some("server.conf:9".into()),
         |it| it.facts.servers.clear(),
         Scene::touch,
@@ -80,5 +81,39 @@ fn leaves_an_older_tunnel_to_the_revocation_at_first() {
         scene.connect(tunnel("olga"));
         scene.office.now = day(0).plus(seconds);
         assert_eq!(farewell(&scene), expected);
+    }
+}
+
+/// Gives nina a certificate that easy-rsa has revoked on `revoked_on`, or that only a CRL lists.
+fn revoke_elsewhere(scene: &mut Scene, revoked_on: Option<u64>, is_in_crl: bool) {
+    let serial = scene.office.pki("nina", 100, revoked_on).serial;
+    if is_in_crl {
+        scene.facts.servers[0].trust.revoke(serial);
+    }
+    scene.office.acceptance = PkiAcceptance::find(&scene.facts.servers, day(1));
+}
+
+#[test]
+fn closes_the_tunnel_of_a_certificate_that_another_tool_has_revoked_at_the_server() {
+    const DURING: Change = |it| revoke_elsewhere(it, Some(1), true);
+    const BEFORE: Change = |it| revoke_elsewhere(it, Some(0), true);
+    const ONLY_IN_INDEX: Change = |it| revoke_elsewhere(it, Some(1), false);
+    const REISSUED: Change = |it| drop(it.office.pki("nina", 100, None));
+    const OTHER_CA: Change = |it| it.facts.servers[0].trust.add_unlisted("Other");
+    let table: &[(&[Change], Option<Farewell>)] = &[
+        (&[REISSUED], None),
+        (&[DURING], Some(Stop)),
+        (&[BEFORE], Some(Stop)),
+        (&[|it| revoke_elsewhere(it, None, true)], Some(Stop)),
+        (&[ONLY_IN_INDEX], None),
+        (&[ONLY_IN_INDEX, GAP], None),
+        (&[DURING, ONLY_IN_INDEX], Some(Reconnect)),
+        (&[DURING, REISSUED], Some(Reconnect)),
+        (&[BEFORE, REISSUED], None),
+        (&[DURING, OTHER_CA], Some(Reconnect)),
+        (&[BEFORE, OTHER_CA], None),
+    ];
+    for (row, (changes, expected)) in table.iter().enumerate() {
+        assert_eq!(farewell_after(changes, "nina"), *expected, "row {row}");
     }
 }

@@ -20,7 +20,7 @@ fn reinstall(scene: &mut Scene) {
 }
 
 fn add_former_ca(scene: &mut Scene, is_discarded: bool) {
-    scene.facts.servers[0].former_cas.push(FormerCa {
+    scene.facts.servers[0].trust.add_former(FormerCa {
         name: "old".to_owned(),
         used_until: day(9),
         revoked: [].into(),
@@ -71,7 +71,7 @@ fn a_younger_root_proves_nothing_if_it_was_renewed_or_has_no_index() {
         &[
             (&[reinstall, |it| it.facts.has_renewed_root = true], Open),
             (&[reinstall, |it| it.facts.knows_pki = false], Open),
-            (&[reinstall, |it| it.facts.servers[0].foreign_cas.push("CA".to_owned())], Open),
+            (&[reinstall, |it| it.facts.servers[0].trust.add_unlisted("CA")], Open),
         ],
     );
 }

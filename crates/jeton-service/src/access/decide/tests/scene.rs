@@ -8,7 +8,7 @@ use jeton_ledger::{
     AccessChange, Command, DeviceId, DownloadId, DownloadRule, PkiDevice, RegistryChange,
     RequestId, RevocationCause,
 };
-use jeton_openvpn::findings::ServerAdmission;
+use jeton_openvpn::findings::{ServerAdmission, ServerTrust};
 use jeton_openvpn::probe::RemoteAddress;
 use jeton_openvpn::server::{Restart, VpnProtocol};
 
@@ -125,6 +125,7 @@ impl Scene {
             is_running: true,
             has_process: true,
             has_ca: true,
+            trust: ServerTrust::of_pki(&self.office.index.dir, []),
             ..ServerAdmission::default()
         });
         self.reports.push(ServerInfo {
@@ -215,7 +216,10 @@ impl Scene {
         let certificate = self.office.pki("olga", 100, Some(0));
         let serial = certificate.serial;
         self.request(certificate, RevocationCause::Device);
-        self.facts.servers.iter_mut().for_each(|server| server.revoked.extend([serial]));
+        self.facts
+            .servers
+            .iter_mut()
+            .for_each(|server| server.trust.revoked_mut().extend([serial]));
         Judged::Device(user("olga"), DeviceId::Pki(serial))
     }
 
@@ -264,7 +268,7 @@ impl Scene {
 
     pub(super) fn cases(&self, judged: &[Judged]) -> Vec<Case> {
         self.with_evidence(|evidence| {
-            let names = OtherNames::new(evidence.files.people);
+            let names = OtherNames::new(evidence.files.people, 1);
             let mut cases: Vec<_> =
                 judged.iter().map(|it| Case::new(it, evidence.files, &names)).collect();
             complete_all(&mut cases, evidence, self.swept);

@@ -1,17 +1,16 @@
 //! Verdicts at a server with an old OpenVPN, an old copy of its PKI, or a second process.
 
-use jeton_openvpn::findings::UnnamedServer;
+use jeton_core::profile::RevokedEntry;
+use jeton_ledger::PkiDevice;
+use jeton_openvpn::findings::{PkiAcceptance, UnnamedServer};
 
 use super::scene::{Change, Scene, assert_verdicts};
 use crate::access::decide::cases::Judged;
-use crate::api::ways_in::Verdict::{Out, Unchecked};
-use crate::people::tests::user;
+use crate::api::ways_in::Verdict::{Open, Out, Unchecked};
+use crate::people::tests::{day, user};
 
 const TOO_OLD: Change = |it| it.facts.servers[0].too_old = Some("upgrade it".to_owned());
-const OLD_COPY: Change = |it| {
-    it.facts.servers[0].pki = Some("/pki".into());
-    it.facts.servers[0].has_outdated_index = true;
-};
+const OLD_COPY: Change = |it| it.facts.servers[0].trust.pki_mut().has_outdated_index = true;
 
 #[test]
 fn nothing_is_out_at_an_openvpn_that_reads_only_one_crl() {
@@ -38,5 +37,27 @@ fn a_second_process_of_a_named_file_cannot_be_ignored() {
         scene.ignore("server-not-named");
         scene.facts.sift_unnamed(&[]);
         assert_eq!(scene.mira().verdict, expected);
+    }
+}
+
+#[test]
+fn a_certificate_counts_while_a_server_admits_it_however_long_ago_it_was_revoked() {
+    for (is_admitted, verdict, devices) in [(true, Open, 1), (false, Out, 0)] {
+        let mut scene = Scene::new();
+        let PkiDevice { serial, not_after, .. } = scene.office.pki("mira", 3_000, Some(0));
+        let trust = &mut scene.facts.servers[0].trust;
+        if is_admitted {
+            let (serial, name) = (serial.as_bytes().to_vec(), "mira".to_owned());
+            trust.pki_mut().unenforced.push(RevokedEntry { serial, name, not_after });
+        } else {
+            trust.revoke(serial);
+        }
+        scene.office.now = day(401);
+        scene.office.acceptance = PkiAcceptance::find(&scene.facts.servers, day(401));
+        // The user is still known, although her device from jeton has long expired.
+        scene.set_last_day("mira", day(500));
+
+        assert_eq!(scene.mira().verdict, verdict);
+        assert_eq!(scene.office.view().devices().filter(|it| it.is_working()).count(), devices);
     }
 }

@@ -159,7 +159,7 @@ fn closes_once_the_tunnels_that_a_revoked_certificate_may_have() {
     ] {
         let mut scene = scene_with(&["noor"], CommonName, listed);
         let judged = scene.revoke_olgas_certificate();
-        scene.facts.servers[0].revoked.retain(|_| is_refused);
+        scene.facts.servers[0].trust.revoked_mut().retain(|_| is_refused);
         assert_eq!(closings(&scene, &[judged]), expected, "{:?}", scene.lists);
     }
 }

@@ -117,7 +117,7 @@ fn a_server_that_certainly_does_not_run_causes_no_doubt() {
 fn a_probe_vouches_for_a_file_of_unknown_age_only_for_devices_from_jeton() {
     fn refused_certificate(scene: &mut Scene) {
         let serial = scene.office.pki("mira", 100, Some(0)).serial;
-        scene.facts.servers[0].revoked.insert(serial);
+        scene.facts.servers[0].trust.revoke(serial);
     }
     assert_miras(&[
         (&[Scene::touch], Out, ""),
@@ -489,7 +489,7 @@ fn the_other_ways_of_a_user_leave_out_devices_and_tunnels() {
     let mut scene = Scene::after(|it| it.lists[0].socket = None);
     scene.report(Failed, None);
     scene.office.pki("olga", 100, None);
-    scene.facts.servers[0].foreign_cas.push("Other".to_owned());
+    scene.facts.servers[0].trust.add_unlisted("Other");
     let access = scene.case("olga").other_ways(&CommandLines::default()).unwrap();
     let kinds: Vec<_> = access.open_ways.iter().map(|way| way.kind).collect();
     assert_eq!((kinds, access.pki_certificate), (vec![WayInKind::PkiCertificate], Some(true)));

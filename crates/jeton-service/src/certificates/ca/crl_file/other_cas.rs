@@ -4,11 +4,17 @@
 //! it admits all certificates of a CA whose CRL is missing (`verify_callback`). So jeton must not
 //! write its own CRL without the others.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Certificate, Crl, name};
+use jeton_core::x509::{CaCrls, Certificate, Crl};
 
 use super::pem_block::CrlBlock;
 use crate::certificates::ca::CertificateChain;
+
+/// The most earlier CRLs of one CA in jeton's copy. Some CAs drop expired certificates from each CRL.
+const EARLIER_MAX: usize = 4;
 
 /// The certificates by which the signer of a CRL is recognized.
 pub(super) struct KnownCas<'a> {
@@ -16,16 +22,16 @@ pub(super) struct KnownCas<'a> {
     trusted: Option<&'a [Certificate]>,
     /// The CAs that a server trusted when their CRLs were copied.
     remembered: Vec<Certificate>,
-    /// jeton's CA, and the CAs above it.
-    own_chain: Vec<Certificate>,
+    /// All of these, jeton's CA, and the CAs above it.
+    all: Vec<Certificate>,
 }
 
 /// What to do with the CRLs of other CAs. All fields are in PEM.
 #[derive(Default)]
 pub(super) struct OtherCrls<'a> {
-    /// The latest CRL of each CA, for jeton's copy.
+    /// For jeton's copy: the latest CRL of each CA, and the earlier ones that revoke more.
     pub(super) keep: Vec<&'a [u8]>,
-    /// The CRLs in `keep` that the file lacks.
+    /// The latest CRLs that the file lacks.
     pub(super) restore: Vec<&'a [u8]>,
     /// The CA certificates for jeton's copy. They show later that a server has dropped a CA.
     pub(super) trusted_signers: String,
@@ -40,20 +46,22 @@ pub(super) fn choose<'a>(
     cas: &KnownCas<'_>,
     now: UnixSeconds,
 ) -> OtherCrls<'a> {
-    // A CRL from a wrong clock must not outrank the corrected CRL that follows it.
-    let rank = |crl: &Crl| (crl.this_update() <= now, crl.this_update(), crl.number());
-
-    let mut latest: Vec<&CrlBlock<'a>> = Vec::new();
-    for block in in_copy.iter().chain(in_file).chain(late).filter(|block| block.own.is_none()) {
-        match latest.iter_mut().find(|other| cas.have_same_signer(&other.crl, &block.crl)) {
-            Some(other) if rank(&block.crl) >= rank(&other.crl) => *other = block,
-            Some(_) => {}
-            None => latest.push(block),
+    let blocks: Vec<_> =
+        in_copy.iter().chain(in_file).chain(late).filter(|block| block.own.is_none()).collect();
+    let mut by_ca: Vec<Vec<&Crl>> = Vec::new();
+    for CrlBlock { crl, .. } in &blocks {
+        let is_of_ca = |other: &&Crl| other.has_same_ca(crl, &cas.all);
+        match by_ca.iter_mut().find(|crls| crls.first().is_some_and(is_of_ca)) {
+            Some(crls) => crls.push(crl),
+            None => by_ca.push(vec![crl]),
         }
     }
 
     let mut chosen = OtherCrls::default();
-    for block in latest {
+    let block_of = |crl: &Crl| blocks.iter().rfind(|block| block.crl == *crl);
+    for crls in by_ca {
+        let latest = CaCrls::new(crls.iter().copied(), now).latest();
+        let Some(block) = latest.and_then(block_of) else { continue };
         if in_file.iter().all(|present| present.crl != block.crl) {
             if !cas.may_need(&block.crl, now) {
                 continue;
@@ -61,11 +69,28 @@ pub(super) fn choose<'a>(
             chosen.restore.push(block.pem);
         }
         chosen.keep.push(block.pem);
-        if let Some(signer) = find_signer(&block.crl, cas.ever_trusted()) {
+        let earlier = with_lost_revocations(crls, &block.crl).into_iter().filter_map(block_of);
+        chosen.keep.extend(earlier.map(|earlier| earlier.pem));
+        if let Some(signer) = block.crl.signer_among(cas.ever_trusted()) {
             chosen.trusted_signers.push_str(&signer.to_pem());
         }
     }
     chosen
+}
+
+/// Returns the last few `crls` of a CA that revoke a certificate which no later CRL up to `latest`
+/// lists. They stay in jeton's copy, so that `jeton status` can report the loss.
+fn with_lost_revocations<'a>(mut crls: Vec<&'a Crl>, latest: &Crl) -> Vec<&'a Crl> {
+    crls.retain(|crl| crl.this_update() < latest.this_update());
+    crls.sort_by_key(|crl| Reverse(crl.this_update()));
+    let mut listed: BTreeSet<_> = latest.revoked().collect();
+    crls.retain(|crl| {
+        let before = listed.len();
+        listed.extend(crl.revoked());
+        listed.len() > before
+    });
+    crls.truncate(EARLIER_MAX);
+    crls
 }
 
 impl<'a> KnownCas<'a> {
@@ -76,42 +101,25 @@ impl<'a> KnownCas<'a> {
         own: &CertificateChain,
     ) -> Self {
         let own_chain = own.to_pem().unwrap_or_default();
-        Self {
-            trusted,
-            remembered: Certificate::parse_pem(kept).flatten().collect(),
-            own_chain: Certificate::parse_pem(own_chain.as_bytes()).flatten().collect(),
-        }
+        let remembered: Vec<_> = Certificate::parse_pem(kept).flatten().collect();
+        let mut all = [remembered.as_slice(), trusted.unwrap_or_default()].concat();
+        all.extend(Certificate::parse_pem(own_chain.as_bytes()).flatten());
+        Self { trusted, remembered, all }
     }
 
     fn ever_trusted(&self) -> impl Iterator<Item = &Certificate> {
         self.remembered.iter().chain(self.trusted.unwrap_or_default())
     }
 
-    fn signer(&self, crl: &Crl) -> Option<&Certificate> {
-        find_signer(crl, self.ever_trusted().chain(&self.own_chain))
-    }
-
-    /// Returns `true` if one CA has signed both CRLs. Many CAs have the name `Easy-RSA CA`.
-    fn have_same_signer(&self, left: &Crl, right: &Crl) -> bool {
-        if !name::is_equivalent(left.issuer(), right.issuer()) {
-            return false;
-        }
-        match (self.signer(left), self.signer(right)) {
-            (Some(left), Some(right)) => left.has_same_key(right),
-            (None, None) => left.authority_key_id() == right.authority_key_id(),
-            (Some(_), None) | (None, Some(_)) => false,
-        }
-    }
-
     /// Returns `true` unless it is certain that the servers can do without `crl`.
     fn may_need(&self, crl: &Crl, now: UnixSeconds) -> bool {
-        let signer = self.signer(crl);
+        let signer = crl.signer_among(&self.all);
         let has_expired = crl.next_update().is_some_and(|expiry| expiry <= now);
         if signer.is_none() && has_expired {
             return false;
         }
         let Some(trusted) = self.trusted else { return true };
-        if find_signer(crl, trusted).is_some() {
+        if crl.signer_among(trusted).is_some() {
             return true;
         }
 
@@ -126,15 +134,4 @@ impl<'a> KnownCas<'a> {
         };
         !is_root
     }
-}
-
-/// Returns the CA that has signed `crl`. If jeton cannot verify the algorithm, the name and the key
-/// identifier decide.
-fn find_signer<'a>(
-    crl: &Crl,
-    cas: impl IntoIterator<Item = &'a Certificate>,
-) -> Option<&'a Certificate> {
-    let mut namesakes =
-        cas.into_iter().filter(|ca| name::is_equivalent(ca.subject(), crl.issuer()));
-    namesakes.find(|ca| crl.is_from_key_of(ca))
 }

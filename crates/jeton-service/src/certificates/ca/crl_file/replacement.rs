@@ -1,11 +1,11 @@
-//! Replaces the CRLs of one CA in a file, and decides whether an administrator's CRL may do that.
-//! Pure.
+//! Replaces the CRLs of one CA in a file, if an administrator's CRL is fit to follow them. Whom that
+//! locks out or lets back in is for the caller to check. Pure.
 
 use std::collections::BTreeSet;
 
 use jeton_core::text::encoding;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Certificate, Crl, PkiSerial, is_jeton_crl, pem};
+use jeton_core::x509::{CaCrls, Certificate, Crl, is_jeton_crl, pem};
 use x509_cert::der::oid::db::rfc5280::ID_CE_DELTA_CRL_INDICATOR;
 
 use super::pem_block::finish_line;
@@ -27,8 +27,6 @@ pub(crate) enum CrlRefusal {
     Future(UnixSeconds),
     /// A different CRL with this date is in effect, and the new CRL is not later.
     NotLater(UnixSeconds),
-    /// The new CRL is missing these revocations.
-    Drops(BTreeSet<PkiSerial>),
     /// jeton signs its own CRL with the same key, and OpenVPN uses only one CRL of each CA.
     SharedKey,
     /// The server's file has a damaged certificate or key.
@@ -52,7 +50,7 @@ pub(crate) fn parse_new_crls(input: &[u8], now: UnixSeconds) -> Result<Vec<Crl>,
             return Err(CrlRefusal::Delta);
         }
         let date = crl.this_update();
-        if all.iter().any(|other| name_same_ca(crl, other) && other.this_update() > date) {
+        if all.iter().any(|other| crl.has_same_ca(other, &[]) && other.this_update() > date) {
             continue;
         }
         if date > now {
@@ -66,17 +64,11 @@ pub(crate) fn parse_new_crls(input: &[u8], now: UnixSeconds) -> Result<Vec<Crl>,
     if latest.is_empty() { Err(CrlRefusal::Own) } else { Ok(latest) }
 }
 
-fn name_same_ca(left: &Crl, right: &Crl) -> bool {
-    left.issuer_identity() == right.issuer_identity()
-}
-
 /// A new CRL, and the CA that has signed it.
 #[derive(Clone, Debug)]
 pub(crate) struct CrlReplacement {
     pub(crate) crl: Crl,
     pub(crate) ca: Certificate,
-    /// The revocations that `crl` may leave out; `None` for all.
-    pub(crate) may_drop: Option<BTreeSet<PkiSerial>>,
 }
 
 /// The new content of a server's file.
@@ -85,6 +77,9 @@ pub(crate) struct ReplacedCrls {
     pub(crate) text: Vec<u8>,
     /// Whether something unreadable was removed.
     pub(crate) was_damaged: bool,
+    /// The CRLs with which to compare those in `text`: the same, except that each replaced CA has its
+    /// earlier CRLs, from the file and from jeton's copy.
+    pub(crate) before: Vec<Crl>,
 }
 
 /// Returns `file` with each of the `replacements`. `kept` is jeton's copy of the file's CRLs, and
@@ -108,6 +103,7 @@ pub(crate) fn replace_crls(
     }
 
     let mut kept: Vec<_> = Crl::parse_pem(kept).flatten().collect();
+    let (mut before, mut installed) = (Vec::new(), Vec::new());
     for new in replacements {
         let is_of_ca = |crl: &Crl| crl.is_from_key_of(&new.ca);
         let present: Vec<_> = Crl::parse_pem(&text).flatten().filter(is_of_ca).collect();
@@ -117,6 +113,8 @@ pub(crate) fn replace_crls(
         // A running server may still have what the file has lost.
         let known: Vec<_> = present.iter().chain(kept.iter().filter(|crl| is_of_ca(crl))).collect();
         new.check(&known, now)?;
+        before.extend(known.into_iter().cloned());
+        installed.push(&new.crl);
         text = with_crl(&text, &new.ca, &new.crl.to_pem());
     }
 
@@ -126,14 +124,15 @@ pub(crate) fn replace_crls(
     for crl in kept {
         let is_needed = is_jeton_crl(&crl) || trusted.iter().any(|ca| crl.may_be_signed_by(ca));
         let is_replaced = replacements.iter().any(|new| crl.is_from_key_of(&new.ca))
-            || present.iter().any(|other| name_same_ca(&crl, other));
+            || present.iter().any(|other| crl.has_same_ca(other, trusted));
         if is_needed && !is_replaced && crl.this_update() <= now {
             finish_line(&mut text);
             text.extend_from_slice(crl.to_pem().as_bytes());
             present.push(crl);
         }
     }
-    Ok(ReplacedCrls { text: without_blank_lines(&text), was_damaged })
+    before.extend(present.into_iter().filter(|crl| !installed.contains(&crl)));
+    Ok(ReplacedCrls { text: without_blank_lines(&text), was_damaged, before })
 }
 
 impl CrlReplacement {
@@ -142,32 +141,22 @@ impl CrlReplacement {
         if known.iter().any(|crl| is_jeton_crl(crl)) {
             return Err(CrlRefusal::SharedKey);
         }
-        // A CRL from a wrong clock does not outrank the new CRL, but its revocations count.
-        let in_effect = known.iter().map(|crl| crl.this_update()).filter(|at| *at <= now).max();
-        let listed = serials(&self.crl);
-        let mut dropped = BTreeSet::<PkiSerial>::new();
-        for crl in known.iter().filter(|crl| Some(crl.this_update()) >= in_effect) {
-            let date = crl.this_update();
-            if (self.crl.this_update()..=now).contains(&date) && !is_same_list(crl, &self.crl) {
-                return Err(CrlRefusal::NotLater(date));
+        // A CRL from a wrong clock does not outrank the new CRL.
+        let not_earlier = self.crl.this_update()..=now;
+        for crl in CaCrls::new(known.iter().copied(), now).current() {
+            if not_earlier.contains(&crl.this_update()) && !is_same_list(crl, &self.crl) {
+                return Err(CrlRefusal::NotLater(crl.this_update()));
             }
-            dropped.extend(serials(crl).difference(&listed));
         }
-
-        dropped.retain(|serial| self.may_drop.as_ref().is_some_and(|may| !may.contains(serial)));
-        if dropped.is_empty() { Ok(()) } else { Err(CrlRefusal::Drops(dropped)) }
+        Ok(())
     }
-}
-
-fn serials(crl: &Crl) -> BTreeSet<PkiSerial> {
-    crl.serials().filter_map(PkiSerial::from_bytes).collect()
 }
 
 /// Returns `true` if two CRLs of a CA have the same effect. Each ECDSA signature is different, even
 /// of the same content.
 fn is_same_list(left: &Crl, right: &Crl) -> bool {
     (left.this_update(), left.next_update()) == (right.this_update(), right.next_update())
-        && serials(left) == serials(right)
+        && left.revoked().collect::<BTreeSet<_>>() == right.revoked().collect()
 }
 
 /// Returns `text` with `crl` in place of the CRLs of `ca`. `crl` comes first, because `openssl crl`

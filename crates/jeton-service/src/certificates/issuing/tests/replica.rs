@@ -120,6 +120,7 @@ impl Ledger for Replica {
         let behind = state.reached().get().saturating_sub(self.clock().get());
         LedgerStatus {
             ready: Ok(()),
+            integrity: jeton_ledger::Integrity::of(&state, None),
             disk: None,
             clock_fault: (behind > CLOCK_OFFSET_MAX)
                 .then(|| ClockFault::Ledger(-behind.cast_signed())),

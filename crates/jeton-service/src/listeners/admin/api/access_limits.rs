@@ -33,5 +33,12 @@ pub(super) async fn list(
     let last_days = state.registry().last_days();
     let last_days = last_days.map(|(user, day)| AccessEnd { user: user.clone(), until: day.until });
     let ends_only_links = listener.service.access.has_appliance();
-    Ok(Json(AccessLimits { blocked, last_days: last_days.collect(), lost_keys, ends_only_links }))
+    Ok(Json(AccessLimits {
+        blocked,
+        last_days: last_days.collect(),
+        lost_keys,
+        ends_only_links,
+        rolled_back: listener.service.ledger.status().integrity.is_rolled_back(),
+        born_at: state.born_at(),
+    }))
 }

@@ -15,10 +15,11 @@ use jeton_ledger::Note;
 use super::body::RequestBody;
 use super::error_responses::{LoginErrors, MintErrors, RoleErrors};
 use super::fields::Fields;
-use super::mint::{lifetime, mint_and_record};
+use super::mint::lifetime;
 use crate::api::access_server::{AuthToken, LoginProperties, NewTokenUrl, PasswordLogin};
 use crate::api::tokens::MintedToken;
 use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::links::minting::mint_and_record;
 use crate::listeners::admin::listener::{
     AdminListener, LOGIN_PREFIX, is_logged_in, token_in_headers,
 };
@@ -93,7 +94,7 @@ pub(super) async fn token_url(
         let order = fields?.read(NewTokenUrl::read)?.order();
         mint_and_record(&listener, operator, order, Note::default(), None, None, false).await
     };
-    let minted = minting.await;
+    let minted = minting.await.map(|(_, answer)| answer);
     if has_limits || is_logged_in(&request) {
         return Ok(respond(minted.map(|minted| minted.import_url)));
     }

@@ -1,5 +1,7 @@
 //! `GET /api/v1/devices` and `POST /api/v1/devices/labels`: the devices, and their labels.
 
+use std::collections::HashSet;
+
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_core::token::{AdminRole, UserName};
@@ -11,7 +13,7 @@ use super::fields::Fields;
 use crate::api::people::{DeviceInfo, DeviceList, NewLabel};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
-use crate::people::assignment::not_as_named;
+use crate::people::assignment::{not_as_named, not_invited};
 use crate::people::{Device, ViewOf, ViewScope};
 
 /// List devices
@@ -49,11 +51,14 @@ pub(super) async fn list(
 
     listener.service.people_sources.connections.refresh().await;
     let of = match (&name, &user) {
+        _ if only_unassigned => ViewOf::All,
         (Some(name), None) => ViewOf::device(name),
         (None, Some(user)) => ViewOf::users([user]),
         (Some(_), Some(_)) | (None, None) => ViewOf::All,
     };
-    let people = listener.service.people_of(ViewScope::Devices, of).await?;
+    // Only the links show who is invited.
+    let scope = if only_unassigned { ViewScope::Everything } else { ViewScope::Devices };
+    let people = listener.service.people_of(scope, of).await?;
     let mut devices = match (&name, &user) {
         (Some(name), _) => vec![people.find_device(name)?],
         (None, _) if only_unassigned => listener.service.access.unassigned(&people).await?,
@@ -73,8 +78,10 @@ pub(super) async fn list(
     for namesake in user.iter().flat_map(|user| people.namesakes(user)) {
         warnings.push(format!("{} is another user, with a similar name", namesake.name));
     }
+    let not_invited = if only_unassigned { not_invited(&people) } else { HashSet::new() };
     let to_api = |device: &Device| DeviceInfo {
         not_as_named: only_unassigned.then(|| not_as_named(&people, device)).flatten(),
+        not_invited: not_invited.contains(&device.user),
         ..device.to_api()
     };
     Ok(Json(DeviceList { devices: devices.into_iter().map(to_api).collect(), warnings }))

@@ -16,6 +16,7 @@ pub fn body(data: &[u8]) {
     read(data, NewMemberChange::read);
     read(data, super::access_server::password);
     read(data, super::records::read);
+    read(data, super::names::read);
     read(data, super::owners::read);
     read(data, super::staff::read);
     read(data, super::staff::read_table);

@@ -11,7 +11,7 @@ use super::fields::Fields;
 use crate::api::inspection::{Forecast, Question, Would};
 use crate::listeners::admin::listener::client_address;
 use crate::listeners::admin::{AdminError, AdminListener};
-use crate::redeem::{Attempt, Intent};
+use crate::redeem::{Attempt, Intent, Refusal};
 
 /// Check a link without using it
 ///
@@ -50,11 +50,19 @@ pub(super) async fn inspect(
         },
         Err(refused) => Forecast {
             code: Some(refused.refusal.reason().to_string()),
-            reason: Some(refused.refusal.to_string()),
+            reason: Some(cause_of(&refused.refusal)),
             ..Forecast::refusal(refused.token.as_deref())
         },
     };
     Ok(Json(forecast))
+}
+
+/// Describes a refusal. Only the ledger's own error tells a short outage from a rollback.
+fn cause_of(refusal: &Refusal) -> String {
+    if let Refusal::LedgerUnavailable(error) = refusal {
+        return error.to_string();
+    }
+    refusal.to_string()
 }
 
 impl Forecast {

@@ -30,6 +30,7 @@ pub(super) async fn invite(
 ) -> Result<Json<Invite>, AdminError> {
     let operator = listener.enter_with_token(&request, AdminRole::Admin)?;
     Fields::from_body(&request, &body)?.finish()?;
+    listener.service.ledger.status().integrity.check_not_rolled_back()?;
     let by = operator.clone();
     let invite = |node: Changeable| async move {
         let inviter = node.inviter.ok_or(AdminError::NoClusterListener)?;

@@ -1,11 +1,12 @@
 //! `GET /api/v1/state` and `GET /api/v1/backup`: the state that this node has counted, as a hash and as
 //! a whole.
 
+use std::sync::Arc;
+
 use actix_web::web::{self, Data, Json};
 use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::text::hex;
 use jeton_core::token::AdminRole;
-use jeton_ledger::raft::encode_backup;
 use jeton_ledger::{StateAt, snapshot};
 
 use super::error_responses::ReadErrors;
@@ -56,8 +57,7 @@ pub(super) async fn backup(
 ) -> Result<HttpResponse, AdminError> {
     listener.enter(&request, AdminRole::Admin)?;
     Fields::none(&request)?;
-    let others = listener.service.other_persistent_members();
-    let state = listener.service.ledger.copy().state;
-    let bytes = web::block(move || encode_backup(&state, &others)).await?;
+    let service = Arc::clone(&listener.service);
+    let bytes = web::block(move || service.backup_of(&service.ledger.copy().state)).await??;
     Ok(HttpResponse::Ok().content_type("application/octet-stream").body(bytes))
 }

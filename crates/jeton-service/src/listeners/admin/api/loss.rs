@@ -14,8 +14,9 @@ use crate::listeners::admin::listener::{AdminListener, Changeable};
 
 /// Acknowledge what the ledger has lost
 ///
-/// This clears the error about a ledger rollback. After a restore, revocations no longer
-/// report certificates that they cannot revoke, and new accounts can sign in again. Role: admin.
+/// This clears the error `ledger-set-back`. Revocations no longer report certificates that they
+/// cannot revoke, and new accounts can sign in again. It fails while the ledger is rolled back, which
+/// only a restore repairs. Role: admin.
 #[utoipa::path(
     post,
     path = "/api/v1/loss",
@@ -31,11 +32,11 @@ pub(super) async fn acknowledge(
     let operator = listener.enter(&request, AdminRole::Admin)?;
     Fields::from_body(&request, &body)?.finish()?;
     let state = listener.service.ledger.copy().state;
-    let loss = state.access().loss();
-    let restored = loss.gap.is_some() || state.registry().may_lack_bindings();
+    let set_back = listener.service.ledger.status().integrity.is_set_back();
+    let restored = state.access().loss().gap.is_some() || state.registry().may_lack_bindings();
     let clear = |node: Changeable| async move {
         node.ledger.change_access(AccessChange::AcknowledgeLoss).await
     };
     listener.change(operator, "acknowledged what the ledger has lost".to_owned(), clear).await?;
-    Ok(Json(AcknowledgedLoss { set_back: loss.adopted_at.is_some(), restored }))
+    Ok(Json(AcknowledgedLoss { set_back, restored }))
 }

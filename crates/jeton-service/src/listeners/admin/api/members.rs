@@ -12,6 +12,7 @@ use jeton_ledger::{MemberList, MemberRole, Membership, MembershipError, NodeId};
 use super::body::RequestBody;
 use super::error_responses::{ChangeErrors, ReadErrors};
 use super::fields::Fields;
+use crate::activity::ActionKind;
 use crate::api::cluster::{
     Demotion, Leading, Members, MembersChanged, NewMemberChange, Promotion, Removal, Replacement,
 };
@@ -76,7 +77,7 @@ pub(super) async fn change(
         return Ok(Json(MembersChanged { changed: format!("nothing changed: {already}") }));
     };
     let done = change.to_string();
-    let what = format!("cluster: {done}");
+    let what = ActionKind::Cluster(done.clone());
     let changed = already.map_or_else(|| done.clone(), |already| format!("{done}; {already}"));
     let carry_out = |node: Changeable| async move { change.carry_out(node.cluster.as_ref()).await };
     listener.change(operator, what, carry_out).await?;

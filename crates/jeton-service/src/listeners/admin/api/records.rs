@@ -6,30 +6,22 @@ use std::sync::Arc;
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json};
 use futures_util::future::try_join_all;
-use jeton_core::token::{
-    AdminRole, Claims, ProfileKind, Purpose, TimeError, TokenId, UnixSeconds, VerifiedToken,
-    VerifyError,
-};
-use jeton_ledger::{DeviceRef, EmailOutcome, EmailUpdate, Note, TokenRecord};
+use jeton_core::token::{AdminRole, ProfileKind, Purpose, TimeError, VerifiedToken, VerifyError};
+use jeton_ledger::EmailOutcome;
 
 use super::body::RequestBody;
-use super::corrections::end_links;
 use super::error_responses::RecordErrors;
 use super::fields::Fields;
-use super::mailing::outcome_words;
-use super::mint::{language, token_words};
-use super::renewals::renewed_device;
-use super::user_settings::correct_stored_address;
+use super::mint::language;
 use crate::api::tokens::{
     CORRECTED_MAX, LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, NewRecord, NewRecords,
-    RECORDS_MAX, RecordRequest, Recorded, RecordedToken,
+    RECORDS_MAX, RecordRequest, Recorded,
 };
 use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
-use crate::people::PeopleError;
-use crate::people::earlier_links::WrongAddresses;
+use crate::listeners::admin::links::recording::record_one;
+use crate::listeners::admin::links::renewed::renewed_device;
+use crate::listeners::admin::listener::AdminListener;
 use crate::redeem::Refusal;
-use crate::service::link_records::{RenewedDevice, store_email};
 
 /// Record links that were minted elsewhere
 ///
@@ -63,14 +55,14 @@ pub(super) async fn record(
     let tokens = renewals.filter_map(|(token, _)| token.as_ref().ok());
     let users: Vec<_> = tokens.map(|token| token.claims().user.clone()).collect();
     let people =
-        if users.is_empty() { None } else { Some(listener.service.people_or_all(&users).await?) };
+        if users.is_empty() { None } else { Some(listener.service.people_near(&users).await?) };
 
     let mut changes = Vec::new();
     for (token, link) in verified {
         let (token, kind) = check(&listener, token)?;
         let device = match (&people, &link.renews) {
             (Some(people), Some(name)) => {
-                Some(renewed_device(&listener, people, &token.claims().user, name)?.to_ref())
+                Some(renewed_device(&listener, people, &token.claims().user, name)?)
             }
             _ => None,
         };
@@ -82,76 +74,6 @@ pub(super) async fn record(
         return Ok(Json(Recorded::One(only)));
     }
     Ok(Json(Recorded::Several(recorded)))
-}
-
-async fn record_one(
-    listener: &AdminListener,
-    operator: Operator,
-    token: Arc<VerifiedToken>,
-    kind: ProfileKind,
-    details: LinkRecord,
-    device: Option<DeviceRef>,
-) -> Result<RecordedToken, AdminError> {
-    let claims = token.claims();
-    let (user, ledger) = (&claims.user, &listener.service.ledger);
-    let operator = operator.about(user);
-    let note = details.note.clone().unwrap_or_default();
-    let standing = ledger.standing(&token)?;
-    let answer = standing.answer(kind, claims.uses, claims.expires_at(), ledger.now());
-    let mut recorded = RecordedToken::new(token.id(), kind, claims, note.clone(), answer.ends_at);
-
-    let email = details.email(token.id());
-    let words = format!("recorded {} {} for {user}", token_words(listener, kind), claims.nonce);
-    let what = match (&email, details.outcome) {
-        (None, _) => words,
-        (Some(email), None) => format!("{words}, {MAILED_TO}{}", email.to),
-        (Some(email), Some(EmailOutcome::Unknown)) if email.problem.is_empty() => {
-            format!("{words}, to be {MAILED_TO}{}", email.to)
-        }
-        (Some(email), Some(_)) => outcome_words(email, user),
-    };
-    let sent_to = match &email {
-        Some(email) => (email.outcome == EmailOutcome::Sent).then(|| email.to.clone()),
-        None if details.corrects.is_empty() => None,
-        None => ledger.copy().state.emails().sent_to(user, token.id()).cloned(),
-    };
-
-    let link = TokenRecord::of(token.id(), kind, claims);
-    let renewed = device.map(|device| RenewedDevice { device, is_exclusive: details.exclusive });
-    let records = Arc::clone(&listener.service.link_records);
-    records.note_network(link.token, claims.network);
-    let store = move |node: Changeable| async move {
-        records.store(&*node.ledger, link, note, renewed).await?;
-        let Some(email) = email else { return Ok(()) };
-        store_email(&*node.ledger, email).await.map_err(AdminError::from)
-    };
-    match listener.change(operator.clone(), what, store).await {
-        Err(AdminError::People(PeopleError::NeedlessRenewal)) => {
-            return Ok(RecordedToken { passed_over: true, ..recorded });
-        }
-        stored => stored?,
-    }
-
-    if let Some(to) = &sent_to {
-        let corrects = Vec::from_iter(details.corrects.into_iter().filter(|it| !it.is_same(to)));
-        let wrong = WrongAddresses::Only(&corrects);
-        let links = wrong.links(&ledger.copy().state, user);
-        recorded.earlier_links = end_links(listener, &operator, user, links).await;
-        recorded.stored_email = correct_stored_address(listener, &operator, user, wrong, to).await;
-    }
-    Ok(recorded)
-}
-
-impl LinkRecord {
-    fn email(&self, token: TokenId) -> Option<EmailUpdate> {
-        Some(EmailUpdate {
-            token,
-            to: self.mailed_to.clone()?,
-            outcome: self.outcome.unwrap_or(EmailOutcome::Sent),
-            problem: self.problem.clone().unwrap_or_default(),
-            language: self.language.clone(),
-        })
-    }
 }
 
 /// Takes `tokens`, or else `token`, or else `links`.
@@ -208,31 +130,4 @@ fn check(
         return Err(AdminError::Dead(Refusal::BeforeLedger));
     }
     Ok((token, kind))
-}
-
-impl RecordedToken {
-    pub(super) fn new(
-        token: TokenId,
-        kind: ProfileKind,
-        claims: &Claims,
-        note: Note,
-        ends_at: UnixSeconds,
-    ) -> Self {
-        Self {
-            id: token.nonce,
-            key_id: token.key_id,
-            batch: token.nonce.batch(),
-            user: claims.user.clone(),
-            profile_type: kind,
-            uses: claims.uses.count(),
-            network: claims.network,
-            note,
-            issued_at: claims.issued_at,
-            expires_at: claims.expires_at(),
-            passed_over: false,
-            stored_email: None,
-            ends_at: Some(ends_at),
-            earlier_links: Vec::new(),
-        }
-    }
 }

@@ -10,13 +10,14 @@ use jeton_ledger::RegistryChange;
 use super::body::RequestBody;
 use super::error_responses::{ReminderErrors, RenewalErrors};
 use super::fields::Fields;
-use super::mailing::MailRequest;
 use crate::api::renewals::{NewReminder, ReminderReport, RenewalPlan, RenewalQuery, RenewalReason};
 use crate::api::tokens::MailReport;
 use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::links::mailing::MailRequest;
+use crate::listeners::admin::links::renewed::signs_in;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::people::renewal::{self, NextProfile};
-use crate::people::{Device, People, PeopleError, Person, ViewOf, ViewScope};
+use crate::people::{Device, PeopleError, Person, ViewOf, ViewScope, name_rules};
 
 /// List the devices that need a new profile
 ///
@@ -60,14 +61,17 @@ pub(super) async fn plan(
 
     let redeemer = Arc::clone(&listener.service.redeemer);
     let has_sign_in = listener.service.sign_in.admits_users();
+    let settings = listener.service.people_sources.settings.load_full();
     let plan = move || {
-        renewal::plan(&people, &query, has_sign_in, |user, kind| {
+        let mut plan = renewal::plan(&people, &query, has_sign_in, |user, kind| {
             let profile = redeemer.profiles.load(user, kind).ok()?;
             let issued_until = profile.certificate_until(people.now);
             let expires_at = issued_until.or_else(|| profile.not_after());
             let is_issued = issued_until.is_some();
             Some(NextProfile { expires_at, is_issued, is_export: profile.is_export() })
-        })
+        });
+        name_rules::apply(&mut plan, &people, &settings.user_rules);
+        plan
     };
     Ok(Json(web::block(plan).await?))
 }
@@ -124,27 +128,4 @@ async fn mail_reminder(
     let page = listener.service.account_page().ok_or(AdminError::NoSigningKey)?;
     let mail = MailRequest::new(listener, to, person.language)?;
     mail.remind(device, page, listener.service.now()).await
-}
-
-/// Returns `true` if `person` replaces devices by signing in.
-fn signs_in(listener: &AdminListener, person: &Person) -> bool {
-    listener.service.sign_in.admits_users() && person.is_self_service()
-}
-
-/// Returns the device that a link for `user` is to renew. It must be a device of that user.
-pub(super) fn renewed_device<'a>(
-    listener: &AdminListener,
-    people: &'a People,
-    user: &UserName,
-    name: &str,
-) -> Result<&'a Device, PeopleError> {
-    let person = people.find_user(user)?;
-    if signs_in(listener, person) {
-        return Err(PeopleError::SelfService(user.clone()));
-    }
-    let devices = &person.devices;
-    let found = devices.iter().find(|device| device.name() == name);
-    found.ok_or_else(|| PeopleError::NoDevice {
-        similar: devices.iter().map(Device::name).collect(),
-    })
 }

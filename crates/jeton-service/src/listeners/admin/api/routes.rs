@@ -12,7 +12,7 @@ use utoipa::OpenApi;
 use super::totals::Totals;
 use super::{
     access_limits, access_server, activity, blocks, clock, devices, downloads, health, inspect,
-    invites, ledger_state, loss, members, metrics, mint, notice, openapi, overview, owners,
+    invites, ledger_state, loss, members, metrics, mint, names, notice, openapi, overview, owners,
     records, renewals, revocations, servers, session_info, staff, status, tokens, user_settings,
     users, ways_in,
 };
@@ -64,6 +64,7 @@ routes! {
     GET "/api/v1/devices" => devices::list;
     POST "/api/v1/devices/labels" => devices::label;
     POST "/api/v1/devices/owners" => owners::assign;
+    POST "/api/v1/names" => names::resolve;
     GET "/api/v1/users" => users::list;
     GET "/api/v1/users/{user}" => users::show;
     POST "/api/v1/users/{user}/settings" => user_settings::set;

@@ -100,7 +100,7 @@ impl TokenInfo {
             issued_at: record.issued_at,
             expires_at: record.expires_at,
             refusal: answer.refusal,
-            ends_at: Some(answer.ends_at),
+            ends_at: answer.ends_at,
             email,
         }
     }

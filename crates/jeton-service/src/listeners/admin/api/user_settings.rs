@@ -6,26 +6,25 @@ use std::collections::BTreeMap;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use futures_util::future::try_join_all;
-use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{AdminRole, NewUserName, UnixSeconds, UserName};
 use jeton_ledger::RegistryChange;
 
 use super::body::RequestBody;
-use super::corrections::end_links;
 use super::error_responses::{LastDayErrors, SettingErrors};
 use super::fields::Fields;
 use super::users::user_in_path;
-use crate::activity::AccessEvent;
+use crate::activity::{AccessEvent, ActionKind};
 use crate::api::people::{
     ChangedUserSettings, ChangedUsers, DeviceSource, LAST_DAYS_MAX, NewLastDay, NewLastDays,
     NewUserSettings,
 };
-use crate::api::tokens::EarlierLink;
+use crate::api::tokens::CORRECTED_MAX;
 use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::links::corrections::end_misdirected;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::names::NameIndex;
+use crate::names::{NameIndex, NameQuestion, NameSource, ResolvedName};
+use crate::people::address_correction::AddressCorrection;
 use crate::people::binding::{self, AdoptionError};
-use crate::people::earlier_links::WrongAddresses;
 use crate::people::{Device, People, PeopleError, Person};
 use crate::sign_in::AccountCode;
 
@@ -33,7 +32,7 @@ use crate::sign_in::AccountCode;
 ///
 /// When the last day ends, jeton revokes the user's devices and refuses links. A bound account
 /// signs in as this user; removing the binding revokes no device. Role: admin, or operator for
-/// `email` alone.
+/// `email` and `corrects` alone.
 #[utoipa::path(
     post,
     path = "/api/v1/users/{user}/settings",
@@ -61,8 +60,8 @@ pub(super) async fn set(
 
     let users = std::slice::from_ref(&user);
     // Only a user whose binding is to be removed has to exist.
-    let people = if new.account == Some(None) {
-        listener.service.people_or_all(users).await?
+    let people = if new.account == Some(None) || new.until.flatten().is_some() {
+        listener.service.people_near(users).await?
     } else {
         listener.service.people_around(users).await?
     };
@@ -78,51 +77,29 @@ pub(super) async fn set(
         None => {}
     }
 
-    // The links come before the address, so that a repeat finishes an interrupted request.
-    let earlier_links = match &new.email {
-        Some(email) => end_misdirected(&listener, &operator, &people, &user, email.as_ref()).await,
+    let earlier_links = match new.correction(people.user(&user)) {
+        Some(correction) => end_misdirected(&listener, &operator, &user, &correction).await,
         None => Vec::new(),
     };
+    let near =
+        new.until.flatten().and_then(|_| near_users(&people, users).pop()).unwrap_or_default();
     store(&listener, operator, &user, new).await?;
     let changed = changed(&listener, &people, &people.name_index(), user);
-    Ok(Json(ChangedUserSettings { earlier_links, ..changed }))
+    Ok(Json(ChangedUserSettings { earlier_links, near, ..changed }))
 }
 
-/// Revokes the links that went to another address than the `new` one, or else to the removed one.
-async fn end_misdirected(
-    listener: &AdminListener,
-    operator: &Operator,
-    people: &People,
-    user: &UserName,
-    new: Option<&MailAddress>,
-) -> Vec<EarlierLink> {
-    let person = people.user(user);
-    let former = person.map_or(&[][..], |person| person.settings.email.as_slice());
-    let wrong = new.map_or(WrongAddresses::Only(former), WrongAddresses::AllBut);
-    let links = wrong.links(&listener.service.ledger.copy().state, user);
-    let mut earlier = end_links(listener, operator, user, links).await;
-    if former.iter().any(|address| wrong.contain(address)) {
-        earlier.extend(person.into_iter().flat_map(Person::links_to_unknown_addresses));
+impl NewUserSettings {
+    /// Returns what these settings say about the addresses of `person`, if anything.
+    fn correction(&self, person: Option<&Person>) -> Option<AddressCorrection> {
+        let former = person.map_or(&[][..], |person| person.settings.email.as_slice());
+        let right = self.email.as_ref().and_then(Option::as_ref);
+        match (&self.corrects, &self.email) {
+            (Some(wrong), _) => Some(AddressCorrection::of(wrong, right)),
+            (None, Some(Some(right))) => Some(AddressCorrection::to([right])),
+            (None, Some(None)) => Some(AddressCorrection::of(former, None)),
+            (None, None) => None,
+        }
     }
-    earlier
-}
-
-/// Replaces the stored address of `user` by the `right` one, if it is `wrong`. Returns the address
-/// that is stored afterwards, which also shows whether the change has failed.
-pub(super) async fn correct_stored_address(
-    listener: &AdminListener,
-    operator: &Operator,
-    user: &UserName,
-    wrong: WrongAddresses<'_>,
-    right: &MailAddress,
-) -> Option<MailAddress> {
-    let stored = listener.service.ledger.copy().state.registry().user(user)?.email.clone()?;
-    if !wrong.contain(&stored) {
-        return Some(stored);
-    }
-    let new = NewUserSettings { email: Some(Some(right.clone())), ..NewUserSettings::default() };
-    let changed = store(listener, operator.clone(), user, new).await;
-    Some(changed.map_or(stored, |()| right.clone()))
 }
 
 /// Set the last days of access of several users
@@ -150,7 +127,7 @@ pub(super) async fn set_last_days(
     // Of two dates for one user, the later in the request counts.
     let last_days: BTreeMap<_, _> = days.iter().map(|day| (&day.user, day.until)).collect();
     let users: Vec<_> = days.iter().map(|day| day.user.clone()).collect();
-    let people = listener.service.people_around(&users).await?;
+    let people = listener.service.people_near(&users).await?;
     days.iter().try_for_each(|day| check(&people, &day.user, Some(day.until)))?;
 
     // Changes that wait together share an entry of the log.
@@ -161,8 +138,19 @@ pub(super) async fn set_last_days(
     try_join_all(set).await?;
 
     let names = people.name_index();
-    let users = users.into_iter().map(|user| changed(&listener, &people, &names, user));
+    let users = near_users(&people, &users).into_iter().zip(users).map(|(near, user)| {
+        ChangedUserSettings { near, ..changed(&listener, &people, &names, user) }
+    });
     Ok(Json(ChangedUsers { users: users.collect() }))
+}
+
+/// Returns for each of `users` the other users with access whom that name may have meant.
+fn near_users(people: &People, users: &[UserName]) -> Vec<Vec<UserName>> {
+    let names = people.known_users().resolve_all(users, NameQuestion::to_end(NameSource::Program));
+    let left = |name: &ResolvedName| {
+        name.users_left().into_iter().filter(|other| !users.contains(other)).collect()
+    };
+    names.iter().map(left).collect()
 }
 
 /// Checks that `user` can get settings, and that a new last day ends `until` a time to come.
@@ -198,9 +186,8 @@ async fn store(
         }
         Ok::<_, AdminError>(())
     };
-    listener
-        .change(operator, format!("set for {user}: {}", descriptions.join(", ")), register)
-        .await
+    let what = ActionKind::Settings { user: user.clone(), changes: descriptions.join(", ") };
+    listener.change(operator, what, register).await
 }
 
 /// Returns the settings that `user` has now. `people` and their `names` are from before the change.
@@ -221,6 +208,8 @@ fn changed(
     let revokes_in_pki = listener.service.access.machine.revokes_in_pki() && !has_appliance;
     let (revocable, others): (Vec<_>, Vec<_>) =
         outlasting.partition(|device| revokes_in_pki || device.source() == DeviceSource::Jeton);
+    let has_no_end_yet = until.is_none_or(|until| people.now < until);
+    let revived = before.filter(|_| has_no_end_yet).map(|person| person.dormant_links(people.now));
     let namesakes = names.namesakes(user.as_str()).cloned().collect();
     ChangedUserSettings {
         until,
@@ -228,8 +217,10 @@ fn changed(
         closed_elsewhere: settings.closed_elsewhere,
         account: settings.account.map(|account| AccountCode(account).to_string()),
         earlier_links: Vec::new(),
+        revived_links: revived.iter().flatten().map(|link| link.token.record.token.nonce).collect(),
         is_new: before.is_none(),
         namesakes,
+        near: Vec::new(),
         ending_early: ending_early.map(Device::name).collect(),
         will_revoke: revocable.into_iter().map(Device::name).collect(),
         cannot_revoke: others.into_iter().map(Device::name).collect(),
@@ -245,7 +236,7 @@ async fn unbind(
     operator: Operator,
     user: UserName,
 ) -> Result<(), AdminError> {
-    let what = format!("set for {user}: no account");
+    let what = ActionKind::Settings { user: user.clone(), changes: "no account".to_owned() };
     let operator = operator.changing(AccessEvent::Unbind { user: user.clone() });
     let changes = vec![RegistryChange::UnbindAccount(user)];
     let register = |node: Changeable| async move { node.ledger.register(changes).await };
@@ -281,7 +272,11 @@ async fn adopt(
 
 fn read(fields: &mut Fields) -> Result<NewUserSettings, AdminError> {
     let closed = "closed_elsewhere";
+    let corrects = fields
+        .has("corrects")
+        .then(|| fields.list_or_empty("corrects", CORRECTED_MAX, "email addresses"));
     Ok(NewUserSettings {
+        corrects: corrects.transpose()?,
         until: fields.has("until").then_some(fields.optional("until")?),
         email: fields.has("email").then_some(fields.address("email")?),
         closed_elsewhere: fields.has(closed).then(|| fields.boolean(closed)).transpose()?,

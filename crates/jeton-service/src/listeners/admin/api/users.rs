@@ -2,7 +2,6 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
-use jeton_core::text::mail_address;
 use jeton_core::text::percent::{self, Plus};
 use jeton_core::token::{AdminRole, NewUserName, UserName};
 
@@ -15,6 +14,7 @@ use crate::api::users::{Permission, Permitted, UserDetails, UserLinkInfo, UserLi
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::listeners::admin::request_fault::RequestFault;
+use crate::names::{NameQuestion, NameSource, cleaned};
 use crate::people::{Device, Person};
 use crate::sign_in::AccountCode;
 
@@ -52,14 +52,17 @@ pub(super) async fn list(
 
     let people = match &related {
         _ if ready || idle.is_some() => listener.service.people_live().await?,
-        Some(name) => listener.service.people_or_all(std::slice::from_ref(name)).await?,
+        Some(name) => listener.service.people_near(std::slice::from_ref(name)).await?,
         None => listener.service.people().await?,
     };
     let pasted_address = related.as_ref().and_then(pasted_address);
     let mut did_you_mean = None;
     let related: Option<Vec<_>> = related.map(|name| {
         let index = people.name_index();
-        let meant = index.look_alike(name.as_str(), || true).and_then(|user| people.user(user));
+        let resolved =
+            people.known_users().resolve(&name, NameQuestion::to_end(NameSource::Program));
+        let meant = resolved.suggestion().filter(|_| !resolved.is_user());
+        let meant = meant.and_then(|user| people.user(user));
         did_you_mean = meant.map(|person| person.to_api(&people, sees_email(&operator)));
         let others = index.related(name.as_str()).into_iter().map(|other| other.user.clone());
         others.chain([name]).collect()
@@ -85,7 +88,7 @@ pub(super) async fn list(
 }
 
 fn pasted_address(name: &UserName) -> Option<UserName> {
-    UserName::new(mail_address::unwrapped(name.as_str())).ok().filter(|address| address != name)
+    UserName::new(cleaned(name.as_str())).ok().filter(|address| address != name)
 }
 
 /// Show the settings, links and devices of a user
@@ -172,8 +175,13 @@ pub(super) async fn permit(
     let permitted = user.clone();
     let permit = |node: Changeable| async move { node.ledger.permit(permitted, autologin).await };
     let event = AccessEvent::Autologin { user: user.clone(), allowed: autologin };
+    let near = if autologin {
+        Vec::new()
+    } else {
+        listener.service.resolve_ended(&user).await.users_left()
+    };
     listener.change(operator.about(&user).changing(event), what, permit).await?;
-    Ok(Json(Permitted { user, autologin }))
+    Ok(Json(Permitted { user, autologin, near }))
 }
 
 /// Returns the user in the path. The router's own decoding repairs what is badly encoded, so the

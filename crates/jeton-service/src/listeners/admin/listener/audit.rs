@@ -8,11 +8,8 @@ use jeton_core::token::AdminRole;
 use jeton_ledger::{Ledger, LedgerError, Membership, OutcomeUnknown};
 
 use super::{AdminListener, Inviter, Operator};
-use crate::activity::{Event, EventFilter, EventKind};
+use crate::activity::{Event, EventFilter, EventKind, OperatorAction};
 use crate::listeners::admin::error::AdminError;
-
-/// Precedes the mail address, and any error that may quote it, at the end of a change's description.
-pub(in crate::listeners::admin) const MAILED_TO: &str = "mailed to ";
 
 /// What an operator can change.
 #[derive(Debug)]
@@ -35,7 +32,7 @@ impl AdminListener {
     pub(in crate::listeners::admin) async fn change<T, Changed, Failed>(
         &self,
         operator: Operator,
-        what: String,
+        what: impl Into<OperatorAction>,
         change: impl FnOnce(Changeable) -> Changed,
     ) -> Result<T, AdminError>
     where
@@ -43,13 +40,13 @@ impl AdminListener {
         Changed: Future<Output = Result<T, Failed>> + Send + 'static,
         Failed: Into<AdminError>,
     {
-        self.change_all(vec![(operator, what)], change).await
+        self.change_all(vec![(operator, what.into())], change).await
     }
 
     /// Does what [`Self::change`] does for one `change` that consists of several `actions`.
     pub(in crate::listeners::admin) async fn change_all<T, Changed, Failed>(
         &self,
-        actions: Vec<(Operator, String)>,
+        actions: Vec<(Operator, impl Into<OperatorAction> + Send + 'static)>,
         change: impl FnOnce(Changeable) -> Changed,
     ) -> Result<T, AdminError>
     where
@@ -66,9 +63,9 @@ impl AdminListener {
             let changed = changed.await.map_err(Into::into);
             for (operator, what) in actions {
                 match &changed {
-                    Ok(_) => operator.did(&what),
+                    Ok(_) => operator.did(what),
                     Err(error) if error.is_outcome_unknown() => {
-                        operator.did(&format!("perhaps {what}"));
+                        operator.did(OperatorAction { is_uncertain: true, ..what.into() });
                     }
                     Err(_) => {}
                 }
@@ -98,16 +95,12 @@ impl AdminListener {
             .activity
             .recent(max, |event| may_see(event) && is_listed(event) && filter.accepts(event));
         if viewer == AdminRole::Viewer {
-            events.iter_mut().for_each(hide_address);
+            for event in &mut events {
+                if let EventKind::Operation { did, .. } = &mut event.kind {
+                    did.hide_address();
+                }
+            }
         }
         events
-    }
-}
-
-fn hide_address(event: &mut Event) {
-    if let EventKind::Operation { did, .. } = &mut event.kind
-        && let Some((start, _address)) = did.split_once(MAILED_TO)
-    {
-        *did = format!("{start}{MAILED_TO}[hidden]");
     }
 }

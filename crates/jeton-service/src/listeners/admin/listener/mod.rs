@@ -15,7 +15,7 @@ use crate::listeners::admin::session::Sessions;
 use crate::peers::node_files::InvitationSecrets;
 use crate::service::Service;
 
-pub(super) use audit::{Changeable, MAILED_TO};
+pub(super) use audit::Changeable;
 pub(super) use authentication::{
     Exposed, LOGIN_PREFIX, TokenFault, client_address, is_logged_in, token_in_headers,
 };

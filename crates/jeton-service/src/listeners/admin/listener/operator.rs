@@ -7,7 +7,7 @@ use std::sync::Arc;
 use jeton_core::token::{AdminRole, KeyId, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken};
 use jeton_ledger::Ledger;
 
-use crate::activity::{AccessEvent, Activity, Event, EventKind};
+use crate::activity::{AccessEvent, Activity, Event, EventKind, OperatorAction};
 use crate::redeem::KeyStore;
 
 /// An admitted operator. Only `AdminListener::enter` creates one, after it has checked the admin
@@ -87,13 +87,13 @@ impl Operator {
     }
 
     /// Records an action of the operator.
-    pub(crate) fn did(&self, did: &str) {
+    pub(crate) fn did(&self, did: impl Into<OperatorAction>) {
+        let did = did.into();
         let Holder { name, role, .. } = &self.holder;
         // As a debug value, the name cannot be mistaken for other fields.
-        tracing::info!(target: "jeton::audit", operator = ?name.as_str(), %role, did);
+        tracing::info!(target: "jeton::audit", operator = ?name.as_str(), %role, did = did.to_string());
         let operator = name.clone();
         let role = *role;
-        let did = did.to_owned();
         let kind = EventKind::Operation { operator, role, user: self.user.clone(), did };
         let event = Event::new(self.ledger.now(), Some(self.client), kind);
         self.activity.record(Event { access: self.access.clone(), ..event });

@@ -114,7 +114,7 @@ impl EventRow {
             event_name: event_name(event.kind.name()),
             user: user
                 .map(|user| (link(ACTIVITY.path, &[("user", user.as_str())]), user.to_string())),
-            text: EventText::new(&event.kind, frame),
+            text: EventText::new(event, frame),
             left_out: event.left_out,
             client: event.client.map(|client| client.to_string()),
         }
@@ -124,7 +124,7 @@ impl EventRow {
 fn searched(event: &Event, frame: &Frame) -> SearchedRow {
     let names = [event.kind.user(), event.kind.operator()].into_iter().flatten();
     let mut texts: Vec<_> = names.map(|name| name.as_str().to_owned()).collect();
-    let EventText { sentence, detail, link } = EventText::new(&event.kind, frame);
+    let EventText { sentence, detail, link } = EventText::new(event, frame);
     texts.push(sentence);
     texts.extend(detail);
     texts.extend(event.client.map(|client| client.to_string()));

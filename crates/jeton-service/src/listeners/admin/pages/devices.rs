@@ -75,6 +75,8 @@ struct DevicesPage<'a> {
     /// The number of devices that match, with the unit.
     total: String,
     is_filtered: bool,
+    /// The IDs of the certificates without an owner that match, on all pages; `None` if all match.
+    matching_ids: Option<String>,
     /// The selection for which the reader can mail renewal links.
     renewals: Option<&'static str>,
     problems: Vec<ProblemRow>,
@@ -114,6 +116,10 @@ pub(super) async fn show(
         .filter(|device| listing.search.finds(|| searched(device, &frame)))
         .collect();
     let total = matching.len();
+    let matching_ids = (filter == ShownDevices::Unassigned && listing.is_narrowed()).then(|| {
+        let keys = matching.iter().filter_map(|device| device.older.key);
+        keys.map(|key| key.to_string()).collect::<Vec<_>>().join(" ")
+    });
     let shown = listing.arrange(&COLUMNS, matching);
     let row = |device: &Device| Some(DeviceRow::new(people.user(&device.user)?, device, &frame));
 
@@ -128,6 +134,7 @@ pub(super) async fn show(
         is_filtered: listing.is_narrowed() || filter != ShownDevices::Valid,
         renewals: if offers_renewals { filter.renewals() } else { None },
         problems: ProblemRow::pki_doubts(&people),
+        matching_ids,
         query: &query,
         listing,
         frame,

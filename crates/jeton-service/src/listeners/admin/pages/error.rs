@@ -101,9 +101,13 @@ impl ResponseError for PageError {
 
 /// Turns a phrase into a sentence.
 pub(super) fn sentence(phrase: &str) -> String {
+    let end = if phrase.ends_with('?') { "" } else { "." };
+    // The name of the program is always in lower case.
+    if phrase.starts_with("jeton") {
+        return format!("{phrase}{end}");
+    }
     let mut letters = phrase.chars();
     let first = letters.next().map(|first| first.to_uppercase().to_string());
-    let end = if phrase.ends_with('?') { "" } else { "." };
     first.unwrap_or_default() + letters.as_str() + end
 }
 

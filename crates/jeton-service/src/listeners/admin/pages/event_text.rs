@@ -1,25 +1,17 @@
 //! Events as sentences, such as "alice downloaded a profile".
 
 use jeton_core::text::counted;
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::{Nonce, UserName};
+use jeton_ledger::EmailOutcome;
 
 use super::frame::Frame;
-use crate::activity::{EventKind, Reason, TokenSeen};
+use crate::activity::{
+    AccessEvent, ActionKind, Event, EventKind, LinkAction, LinkStep, OperatorAction, Reason,
+    TokenSeen,
+};
 use crate::people::binding::COMMAND_LINE_USER;
-
-/// How a change begins in the audit log, whose wording is stable, and how the page says that.
-const REWORDED: [(&str, &str); 9] = [
-    ("blocked user ", "blocked "),
-    ("unblocked user ", "unblocked "),
-    ("revoked token ", "revoked the link "),
-    ("revoked batch ", "revoked the batch "),
-    ("revoked user ", "revoked every link of "),
-    ("revoked key ", "revoked the key "),
-    ("revoked download ", "revoked the device "),
-    ("set for ", "changed the settings of "),
-    ("cluster: ", "changed the cluster: "),
-];
 
 /// One event, worded for the Activity page.
 pub(super) struct EventText {
@@ -30,11 +22,13 @@ pub(super) struct EventText {
 }
 
 impl EventText {
-    pub(super) fn new(event: &EventKind, frame: &Frame) -> Self {
-        let token = event.token();
-        let user = event.user().map_or_else(|| "Someone".to_owned(), UserName::to_string);
-        let (sentence, detail) = match event {
-            EventKind::Operation { operator, did, .. } => return Self::of_change(operator, did),
+    pub(super) fn new(event: &Event, frame: &Frame) -> Self {
+        let token = event.kind.token();
+        let user = event.kind.user().map_or_else(|| "Someone".to_owned(), UserName::to_string);
+        let (sentence, detail) = match &event.kind {
+            EventKind::Operation { operator, did, .. } => {
+                operation(operator, did, event.access.as_deref())
+            }
             EventKind::Account { did, .. } => (format!("{user} {did}"), None),
             EventKind::Delivered { uses_left, device, .. } => {
                 let mut sentence = format!("{user} downloaded a profile");
@@ -56,40 +50,72 @@ impl EventText {
                 (format!("{user} could not download a profile"), Some(refused(*reason).to_owned()))
             }
         };
-        Self { sentence, detail, link: token.map(|token| token.id.nonce) }
-    }
-
-    /// Words a change. The audit log stores only the text `did`, also for the events of earlier
-    /// releases, so a text of unknown form is shown as it is.
-    fn of_change(operator: &UserName, did: &str) -> Self {
-        let (actor, detail) = if operator.as_str() == COMMAND_LINE_USER {
-            ("An administrator".to_owned(), Some("On the command line".to_owned()))
-        } else {
-            (operator.to_string(), None)
-        };
-        let (action, link) = match new_link(did) {
-            Some((action, id)) => (action, Some(id)),
-            None => (reworded(did), None),
-        };
-        Self { sentence: format!("{actor} {action}"), detail, link }
+        Self { sentence, detail, link: event.link() }
     }
 }
 
-/// Splits a change such as `minted autologin token ID for alice` into plain words and the ID.
-fn new_link(did: &str) -> Option<(String, Nonce)> {
-    let rest = did.strip_prefix("minted ").or_else(|| did.strip_prefix("recorded "))?;
-    let (kind, rest) = rest.split_once("token ")?;
-    let (id, recipient) = rest.split_once(' ')?;
-    Some((format!("created a new {kind}link {recipient}"), id.parse().ok()?))
-}
-
-fn reworded(did: &str) -> String {
-    for (logged, shown) in REWORDED {
-        if let Some(rest) = did.strip_prefix(logged) {
-            return format!("{shown}{rest}");
+/// Returns the sentence about the action of an `operator`, and its detail.
+fn operation(
+    operator: &UserName,
+    action: &OperatorAction,
+    access: Option<&AccessEvent>,
+) -> (String, Option<String>) {
+    let words = match &action.kind {
+        ActionKind::Link(link) => link_words(link),
+        ActionKind::Settings { user, changes } => {
+            format!("changed the settings of {user}: {changes}")
         }
+        ActionKind::Cluster(change) => format!("changed the cluster: {change}"),
+        ActionKind::Other(logged) => {
+            access.and_then(access_words).unwrap_or_else(|| logged.clone())
+        }
+    };
+    let perhaps = if action.is_uncertain { "perhaps " } else { "" };
+    if operator.as_str() == COMMAND_LINE_USER {
+        (format!("An administrator {perhaps}{words}"), Some("On the command line".to_owned()))
+    } else {
+        (format!("{operator} {perhaps}{words}"), None)
     }
-    did.to_owned()
+}
+
+fn link_words(link: &LinkAction) -> String {
+    use EmailOutcome::{Failed, Sent, Unknown};
+    let LinkAction { step, user, kind, email, .. } = link;
+    let kind = kind.map(|kind| format!("{kind} ")).unwrap_or_default();
+    let created = format!("created a new {kind}link for {user}");
+    let Some(email) = email else { return created };
+    let start = match (step, email.outcome) {
+        (LinkStep::Emailed, Sent) => format!("emailed a link for {user}"),
+        (LinkStep::Emailed, Unknown) => format!("may have emailed a link for {user}"),
+        (LinkStep::Emailed, Failed) => format!("failed to email a link for {user}"),
+        (LinkStep::Minted | LinkStep::Recorded, Sent) => format!("{created}, and emailed it"),
+        (LinkStep::Minted | LinkStep::Recorded, Unknown | Failed) => {
+            format!("{created}, to be emailed")
+        }
+    };
+    let to = email.to.as_ref().map(MailAddress::as_str).map(|to| format!(" to {to}"));
+    let problem = email.problem.as_ref().map(|problem| format!(": {problem}"));
+    format!("{start}{}{}", to.unwrap_or_default(), problem.unwrap_or_default())
+}
+
+/// Returns the words for a change of access, if the pages have other words than the audit log.
+fn access_words(access: &AccessEvent) -> Option<String> {
+    let (links, devices) = match access {
+        AccessEvent::Block { user } => return Some(format!("blocked {user}")),
+        AccessEvent::Unblock { user } => return Some(format!("unblocked {user}")),
+        AccessEvent::RevokeLink { devices, .. } => ("a link".to_owned(), devices),
+        AccessEvent::RevokeBatch { batch, devices } => (format!("the batch {batch}"), devices),
+        AccessEvent::RevokeUser { user, devices } => (format!("every link of {user}"), devices),
+        AccessEvent::RevokeKey { key_id, devices } => (format!("the key {key_id}"), devices),
+        AccessEvent::RevokeDevice { .. }
+        | AccessEvent::RevokeCertificate(_)
+        | AccessEvent::Owner(_)
+        | AccessEvent::LastDay { .. }
+        | AccessEvent::Autologin { .. }
+        | AccessEvent::Unbind { .. }
+        | AccessEvent::Credential { .. } => return None,
+    };
+    Some(format!("revoked {links}{}", if *devices { " and its devices" } else { "" }))
 }
 
 /// Describes the remaining uses of a link, and its kind of profile if that matters on this server.

@@ -28,6 +28,7 @@ mod resending;
 mod response;
 mod rows;
 mod search;
+mod shown_links;
 mod sign_in;
 mod tokens;
 mod user;

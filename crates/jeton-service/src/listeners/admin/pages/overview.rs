@@ -40,6 +40,8 @@ struct OverviewPage {
     sign_in: Option<SignInOverview>,
     /// How many older certificates need an owner.
     unassigned: usize,
+    /// For how many users the email with a link has failed.
+    not_emailed: usize,
     has_users: bool,
     totals: [LinkedTotal; 4],
     cards: [OverviewCard; 4],
@@ -112,6 +114,7 @@ pub(super) async fn show(
         more_problems,
         sign_in,
         unassigned: listener.service.access.unassigned_task(&people).await?,
+        not_emailed: ShownUsers::NotEmailed.select(&people).count(),
         has_users: people.users().next().is_some(),
         totals: totals(&people),
         cards,
@@ -168,7 +171,9 @@ fn invited(people: &People, frame: &Frame, service: &Service) -> OverviewCard {
     let state = service.ledger.copy().state;
     let entries = people.users().filter_map(|person| {
         let invitation = person.invitation()?;
-        let (line, at) = if person.may_have_revoked_invitation() {
+        let (line, at) = if person.unsent_link(people.now).is_some() {
+            ("The email has failed", None)
+        } else if person.may_have_revoked_invitation() {
             ("The link no longer works", None)
         } else if invitation.expired {
             ("The link has expired", Some(invitation.expires_at))
@@ -200,7 +205,7 @@ fn due(people: &People) -> OverviewCard {
     });
     OverviewCard {
         title: "Devices that expire soon",
-        if_empty: "No device expires within 30 days.",
+        if_empty: "No device is due for renewal.",
         address: ShownDevices::Due.address(),
         entries: entries.collect(),
     }

@@ -14,6 +14,7 @@ use super::remedies::{RemedyLink, remedy_link};
 use super::resending::Resending;
 use crate::api::owners;
 use crate::api::people::{DeviceSource, DeviceState, ProblemInfo};
+use crate::api::tokens::{EmailInfo, TokenInfo};
 use crate::api::users::{Invitation, ProfileReadiness, UserConnection};
 use crate::listeners::admin::AdminListener;
 use crate::people::connections::ServerTunnels;
@@ -49,6 +50,9 @@ pub(super) struct UserRow {
     pub(super) last_connection: LastConnection,
     pub(super) may_autologin: bool,
     pub(super) is_blocked: bool,
+    pub(super) has_access: bool,
+    /// The failed email of a link that the user still needs.
+    pub(super) failed_email: Option<EmailInfo>,
     /// Whether a new link would deliver a profile.
     pub(super) can_download: bool,
     pub(super) invitation: Option<Invitation>,
@@ -170,6 +174,10 @@ impl UserRow {
             last_connection: LastConnection::new(person.is_connected, person.last_seen, frame),
             may_autologin: person.may_autologin,
             is_blocked: person.is_blocked,
+            has_access: person.has_access(frame.now),
+            failed_email: person
+                .unsent_link(frame.now)
+                .and_then(|link| TokenInfo::from_link(link, frame.role).email),
             can_download: has_profile && person.has_access(frame.now),
             invitation: person.invitation(),
             may_have_revoked_invitation: person.may_have_revoked_invitation(),
@@ -186,7 +194,8 @@ impl UserRow {
 impl DeviceTitle {
     pub(super) fn new(device: &Device) -> Self {
         let name = safe_for_terminal(&device.name()).into_owned();
-        let label = Some(device.details.label.as_str()).filter(|label| !label.is_empty());
+        let label = device.shown_label();
+        let label = Some(label.as_str()).filter(|label| !label.is_empty());
         match label.or_else(|| device.details.platform().title()) {
             Some(title) => Self { title: title.to_owned(), name: Some(name) },
             None => Self { title: name, name: None },
@@ -245,6 +254,8 @@ fn user_badge(person: &Person, has_profile: bool, has_way_in: bool, now: UnixSec
         ("", "Past the last day")
     } else if !has_profile {
         ("soon", "No profile to deliver")
+    } else if person.is_invited() && person.unsent_link(now).is_some() {
+        ("soon", "Invitation not emailed")
     } else if person.may_have_revoked_invitation() {
         ("soon", "Invitation no longer works")
     } else if person.has_expired_invitation() {
@@ -296,7 +307,7 @@ impl DeviceRow {
             ),
             user: device.user.clone(),
             email: visible_email(person, frame),
-            label: device.details.label.as_str().to_owned(),
+            label: device.shown_label().to_string(),
             title: DeviceTitle::new(device),
             origin: subtitle(device, frame),
             badge: device_badge(device.state),
@@ -376,7 +387,7 @@ fn source_title(device: &Device, frame: &Frame) -> Option<&'static str> {
 
 fn subtitle(device: &Device, frame: &Frame) -> String {
     let name = DeviceTitle::new(device).name;
-    let has_label = !device.details.label.is_empty();
+    let has_label = !device.shown_label().is_empty();
     let parts = [
         name.as_deref(),
         source_title(device, frame),

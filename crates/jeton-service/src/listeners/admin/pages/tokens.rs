@@ -19,6 +19,7 @@ use super::query::{parse_optional, parse_query};
 use super::response::html;
 use super::rows::Badge;
 use super::search::SearchedRow;
+use super::shown_links::ShownLinks;
 use crate::api::tokens::{EmailInfo, TokenInfo};
 use crate::listeners::admin::AdminListener;
 use crate::texts::humanize::Titled as _;
@@ -61,6 +62,7 @@ struct TokensPage<'a> {
     frame: Frame,
     form: LinkForm,
     query: &'a TokensPageQuery,
+    shown: ShownLinks,
     listing: Listing,
     /// Set if only the links of one user are shown.
     user: Option<UserName>,
@@ -84,16 +86,18 @@ pub(super) async fn show(
 ) -> Result<HttpResponse, PageError> {
     let frame = Frame::enter(&request, &listener, TOKENS)?;
     let query: TokensPageQuery = parse_query(&request)?;
-    let filter = query.to_token_query()?;
+    let shown: ShownLinks = parse_optional(&query.state, "state", TOKENS)?.unwrap_or_default();
+    let filter = query.to_token_query(shown)?;
     let mut listing = Listing::new(&request, TOKENS, &COLUMNS)?
         .with_choice("profile_type", &query.profile_type)
         .with_choice("state", &query.state)
         .with_scope("user", &query.user)
         .with_scope("batch", &query.batch);
 
-    let is_found = |link: &ListedToken| listing.search.finds(|| searched(link));
+    let is_found = |link: &ListedToken| listing.search.finds(|| searched(link, &frame));
+    let is_shown = |link: &ListedToken| shown.contains(link) && is_found(link);
     let listed = TokenQuery { limit: LISTED_MAX, ..filter.clone() };
-    let TokenPage { tokens: found, next } = listener.service.tokens_where(listed, is_found).await;
+    let TokenPage { tokens: found, next } = listener.service.tokens_where(listed, is_shown).await;
     let in_other_state = if found.is_empty() {
         let every = TokenQuery { state: StateFilter::All, limit: 1, ..filter.clone() };
         listener.service.tokens_where(every, is_found).await.tokens
@@ -125,41 +129,33 @@ pub(super) async fn show(
         form: LinkForm::new(&listener),
         user: filter.user,
         query: &query,
+        shown,
         listing,
         frame,
     };
     Ok(html(StatusCode::OK, &page)?)
 }
 
-fn searched(link: &ListedToken) -> SearchedRow {
+fn placeholder(frame: &Frame) -> &'static str {
+    if frame.is_operator() { "Name, email, note or ID" } else { "Name, note or ID" }
+}
+
+fn searched(link: &ListedToken, frame: &Frame) -> SearchedRow {
     let record = &link.token.record;
     let nonce = record.token.nonce;
-    SearchedRow {
-        texts: vec![record.user.as_str().to_owned(), link.token.note.as_str().to_owned()],
-        ids: vec![nonce.to_string(), nonce.batch().to_string()],
-    }
+    let mut texts = vec![record.user.as_str().to_owned(), link.token.note.as_str().to_owned()];
+    texts.extend(link.email.iter().filter(|_| frame.is_operator()).map(|it| it.to.to_string()));
+    SearchedRow { texts, ids: vec![nonce.to_string(), nonce.batch().to_string()] }
 }
 
 impl TokensPageQuery {
-    fn to_token_query(&self) -> Result<TokenQuery, PageError> {
+    fn to_token_query(&self, shown: ShownLinks) -> Result<TokenQuery, PageError> {
         Ok(TokenQuery {
             user: parse_optional(&self.user, "user", TOKENS)?,
             kind: parse_optional(&self.profile_type, "profile type", TOKENS)?,
-            state: parse_optional(&self.state, "state", TOKENS)?.unwrap_or_default(),
+            state: shown.to_state_filter(),
             batch: parse_optional(&self.batch, "batch", TOKENS)?,
             ..TokenQuery::default()
-        })
-    }
-
-    fn states(&self) -> impl Iterator<Item = (&'static str, &'static str, bool)> {
-        let selected = if self.state.is_empty() { "live" } else { &self.state };
-        StateFilter::ALL.into_iter().map(move |filter| {
-            let name = match filter {
-                StateFilter::Live => "Live",
-                StateFilter::Only(state) => state.title(),
-                StateFilter::All => "All",
-            };
-            (filter.as_str(), name, filter.as_str() == selected)
         })
     }
 }
@@ -176,11 +172,8 @@ impl TokenInfo {
     }
 
     pub(super) fn badge(&self) -> Badge {
-        match self.hidden_refusal() {
-            None => Badge { class: self.state.as_str(), text: self.state.title() },
-            Some(LinkRefusal::Expired) => Badge { class: "", text: "Expired" },
-            Some(_) => Badge { class: "revoked", text: "Refused" },
-        }
+        let state = ShownLinks::of(self.state, self.refusal);
+        Badge { class: state.as_str(), text: state.name() }
     }
 
     /// Returns why the link is refused for now.

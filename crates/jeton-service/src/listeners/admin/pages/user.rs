@@ -4,7 +4,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
-use jeton_core::token::UserName;
+use jeton_core::token::{ProfileKind, UserName};
 use jeton_ledger::LastDayState;
 
 use super::error::PageError;
@@ -40,6 +40,10 @@ struct UserPage {
     connections: Vec<ConnectionRow>,
     devices: Vec<DeviceRow>,
     links: Vec<TokenInfo>,
+    /// The links that work again if the last day, which has passed, is moved or removed.
+    dormant_links: Vec<TokenInfo>,
+    /// Whether the permission for autologin makes a difference for this user.
+    shows_autologin: bool,
     /// The address of all devices of the user, if they do not fit on this page.
     more_devices: Option<String>,
     /// The same for links.
@@ -68,6 +72,9 @@ pub(super) async fn show(
     let all_in = |list: Section| link(list.path, &[("user", name.as_str()), ("state", "all")]);
     let tunnels = listener.service.people_sources.connections.tunnels(None);
     let settings = &person.settings;
+    let link_info = |link| TokenInfo::from_link(link, frame.role);
+    let has_autologin_link =
+        person.links.iter().any(|it| it.token.record.kind == ProfileKind::Autologin);
     let page = UserPage {
         row: rows.pop().ok_or(PageError::NotFound)?,
         problems: faults.chain(ProblemRow::pki_doubts(&people)).collect(),
@@ -84,12 +91,9 @@ pub(super) async fn show(
             .collect(),
         more_devices: (devices.len() > ROWS).then(|| all_in(DEVICES)),
         more_links: (person.links.len() > ROWS).then(|| all_in(TOKENS)),
-        links: person
-            .links
-            .iter()
-            .take(ROWS)
-            .map(|it| TokenInfo::from_link(it, frame.role))
-            .collect(),
+        links: person.links.iter().take(ROWS).map(link_info).collect(),
+        dormant_links: person.dormant_links(frame.now).into_iter().map(link_info).collect(),
+        shows_autologin: frame.has_passwords || person.may_autologin || has_autologin_link,
         activity: link(ACTIVITY.path, &[("user", name.as_str())]),
         form: LinkForm::new(&listener),
         listing: Listing::default(),

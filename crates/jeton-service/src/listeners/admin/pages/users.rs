@@ -49,6 +49,7 @@ pub(super) enum ShownUsers {
     All,
     Connected,
     Invited,
+    NotEmailed,
     Leaving,
     Left,
     Idle,
@@ -65,6 +66,8 @@ struct UsersPage {
     matching: String,
     filter: ShownUsers,
     is_filtered: bool,
+    /// For how many users the email with a link has failed.
+    not_emailed: usize,
     problems: Vec<ProblemRow>,
     form: LinkForm,
 }
@@ -95,6 +98,7 @@ pub(super) async fn show(
         matching,
         filter,
         is_filtered: listing.is_narrowed() || filter != ShownUsers::All,
+        not_emailed: ShownUsers::NotEmailed.select(&people).count(),
         problems: ProblemRow::pki_doubts(&people),
         form: LinkForm::new(&listener),
         listing,
@@ -104,15 +108,19 @@ pub(super) async fn show(
 }
 
 fn searched(person: &Person, frame: &Frame) -> SearchedRow {
-    let texts = vec![person.name.as_str().to_owned(), visible_email(person, frame)];
+    let mut texts = vec![person.name.as_str().to_owned(), visible_email(person, frame)];
+    // An address is stored only once an email to it has been sent.
+    let unsent = person.unsent_link(frame.now).filter(|_| frame.is_operator());
+    texts.extend(unsent.and_then(|link| Some(link.email.as_ref()?.to.to_string())));
     SearchedRow { texts, ids: Vec::new() }
 }
 
 impl ShownUsers {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 8] = [
         Self::All,
         Self::Connected,
         Self::Invited,
+        Self::NotEmailed,
         Self::Leaving,
         Self::Left,
         Self::Idle,
@@ -124,6 +132,7 @@ impl ShownUsers {
             Self::All => "all",
             Self::Connected => "connected",
             Self::Invited => "invited",
+            Self::NotEmailed => "not-emailed",
             Self::Leaving => "leaving",
             Self::Left => "left",
             Self::Idle => "idle",
@@ -136,6 +145,7 @@ impl ShownUsers {
             Self::All => "All",
             Self::Connected => "Connected",
             Self::Invited => "Invited",
+            Self::NotEmailed => "Email failed",
             Self::Leaving => "With a last day",
             Self::Left => "Past the last day",
             Self::Idle => "Not seen for 90 days",
@@ -153,6 +163,7 @@ impl ShownUsers {
             Self::All => true,
             Self::Connected => person.is_connected,
             Self::Invited => person.is_invited(),
+            Self::NotEmailed => person.unsent_link(people.now).is_some(),
             Self::Leaving => person.has_access(people.now) && person.until().is_some(),
             Self::Left => person.until().is_some_and(|until| until <= people.now),
             Self::Idle => people.is_idle(person, IDLE_S),

@@ -131,33 +131,72 @@ async fn a_removed_address_ends_only_its_own_links() {
 }
 
 #[tokio::test(flavor = "local")]
-async fn a_new_link_replaces_others_only_once_its_email_is_accepted() {
+async fn a_new_link_corrects_at_once_but_replaces_the_users_own_links_only_once_it_is_sent() {
     let world = mailing_world();
     let wrong = world.email("alice@typo").await;
+    let own = world.must("tokens", json!({ "user": "alice" })).await;
     let replace = |to| json!({ "user": "alice", "email": to, "replaces": true });
     let failed = world.must("tokens", replace("alice@gone")).await;
-    assert_eq!(world.refusal(&wrong).await, Value::Null);
+    assert_eq!(failed["stored_email"], "alice@gone");
+    assert_eq!(failed["earlier_links"][0]["id"], wrong["id"]);
+    assert_eq!(world.refusal(&wrong).await, "revoked");
+    assert_eq!(world.refusal(&own).await, Value::Null);
 
     let right = world.must("tokens", replace("alice@home")).await;
     assert_eq!(right["stored_email"], "alice@home");
+    let earlier = right["earlier_links"].as_array().unwrap();
+    assert!(earlier.iter().all(|link| link["mailed_to"].is_null()), "neither was sent: {right}");
     for (link, refusal) in
-        [(wrong, json!("revoked")), (failed, json!("revoked")), (right, json!(null))]
+        [(own, json!("revoked")), (failed, json!("revoked")), (right, json!(null))]
     {
         assert_eq!(world.refusal(&link).await, refusal);
     }
 }
 
 #[tokio::test(flavor = "local")]
-async fn a_record_corrects_an_address_only_with_an_email_that_was_sent() {
-    let world = mailing_world();
-    let wrong = world.email("alice@typo").await;
-    let token = world.must("tokens", json!({ "user": "alice" })).await["token"].clone();
-    for (outcome, is_revoked) in [("unknown", false), ("failed", false), ("sent", true)] {
+async fn a_record_corrects_an_address_whatever_has_become_of_its_email() {
+    for outcome in ["unknown", "failed", "sent"] {
+        let world = mailing_world();
+        let wrong = world.email("alice@typo").await;
+        let token = world.must("tokens", json!({ "user": "alice" })).await["token"].clone();
         let email = json!({ "token": token, "mailed_to": "alice@home", "outcome": outcome });
         world.must("records", json!({ "links": [email] })).await;
+        assert_eq!(world.refusal(&wrong).await, Value::Null, "{outcome}");
+
         let correction = json!({ "token": token, "corrects": ["alice@typo"] });
-        world.must("records", json!({ "links": [correction] })).await;
-        assert_eq!(world.refusal(&wrong).await == "revoked", is_revoked, "{outcome}");
+        let answer = world.must("records", json!({ "links": [correction] })).await;
+        assert_eq!(answer[0]["stored_email"], "alice@home", "{outcome}");
+        assert_eq!(world.refusal(&wrong).await, "revoked", "{outcome}");
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn settings_that_name_the_wrong_addresses_spare_the_others() {
+    let world = mailing_world();
+    let (wrong, other) = (world.email("alice@typo").await, world.email("alice@work").await);
+    let settings = json!({ "email": "alice@home", "corrects": ["alice@typo"] });
+    assert_eq!(world.must("users/alice/settings", settings).await["email"], "alice@home");
+    assert_eq!(world.refusal(&wrong).await, "revoked");
+    assert_eq!(world.refusal(&other).await, Value::Null);
+}
+
+#[tokio::test(flavor = "local")]
+async fn a_correction_labels_only_the_device_from_the_wrong_address_and_only_once() {
+    let world = mailing_world();
+    let mut devices = Vec::new();
+    for to in ["alice@typo", "alice@home"] {
+        let device = world.download_with(&world.email(to).await).await;
+        world.must("devices/labels", json!({ "name": device, "label": "phone" })).await;
+        devices.push(device);
+    }
+    for _ in 0..2 {
+        world.must("users/alice/settings", json!({ "email": "alice@home" })).await;
+    }
+
+    let (_, user) = world.get("/api/v1/users/alice", &admin(AdminRole::Viewer)).await;
+    let listed = user["devices"].as_array().unwrap();
+    for (name, label) in devices.iter().zip(["from a link to a wrong address: phone", "phone"]) {
+        assert_eq!(listed.iter().find(|it| it["name"] == *name).unwrap()["label"], label);
     }
 }
 

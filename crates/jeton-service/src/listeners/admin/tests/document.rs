@@ -14,7 +14,10 @@ use regex_lite::Regex;
 use serde_json::{Value, json};
 
 use super::{LOGIN, admin, minting_world};
-use crate::activity::{Event, EventKind, EventLine, Reason, TokenSeen};
+use crate::activity::{
+    EmailFacts, Event, EventKind, EventLine, LinkAction, LinkStep, OperatorAction, Reason,
+    TokenSeen,
+};
 use crate::listeners::admin::api::{DOCUMENT, ROUTES};
 
 fn document() -> Value {
@@ -88,7 +91,7 @@ fn request_bodies_allow_no_unknown_fields() {
             bodies += 1;
         }
     }
-    assert_eq!(bodies, 36);
+    assert_eq!(bodies, 37);
 }
 
 #[test]
@@ -99,7 +102,11 @@ fn events_have_exactly_the_documented_fields() {
         user: UserName::new("alice").unwrap(),
         kind: Some(ProfileKind::UserLocked),
     };
-    let (operator, did) = (token.user.clone(), "revoked user bob".to_owned());
+    let (to, problem) = ("alice@example.com".parse().ok(), Some("550".to_owned()));
+    let email = Some(EmailFacts { to, outcome: jeton_ledger::EmailOutcome::Failed, problem });
+    let (operator, user) = (token.user.clone(), token.user.clone());
+    let link = LinkAction { step: LinkStep::Emailed, id: token.id.nonce, user, kind: None, email };
+    let did = OperatorAction { is_uncertain: true, ..link.into() };
     let events = [
         EventKind::Viewed { token: None, found: Err(Reason::NoToken) },
         EventKind::Delivered {

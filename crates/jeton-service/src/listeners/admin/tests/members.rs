@@ -218,7 +218,7 @@ impl World {
             if let Some(event) = self.listener.service.activity.recent(1, |_| true).first()
                 && let EventKind::Operation { did, .. } = &event.kind
             {
-                return did.clone();
+                return did.to_string();
             }
             tokio::time::sleep(Duration::from_millis(5)).await;
         }

@@ -85,6 +85,7 @@ async fn a_token_that_would_give_no_profile_is_not_minted() {
         let (found, answer) = mint(&world, request.clone()).await;
         assert_eq!((found, &answer["error"]["code"]), (status, &json!(code)), "{request}");
         assert_eq!(answer["error"]["message"], message);
+        assert_eq!(answer["error"]["concerns_one_user"], true);
     }
     let key_id = key(KeyPurpose::Profile).verifying_key().id();
     world.ledger.revoke(Revocation::Key(key_id)).await.unwrap();
@@ -100,6 +101,7 @@ async fn a_token_that_would_give_no_profile_is_not_minted() {
     let (status, answer) = mint(&world, json!({ "user": "alice" })).await;
     assert_eq!(status, StatusCode::CONFLICT);
     assert_eq!(answer["error"]["code"], "untrusted_signing_key");
+    assert_eq!(answer["error"].get("concerns_one_user"), None);
     assert_eq!(all(&world).await["tokens"], json!([]));
 }
 

@@ -82,7 +82,7 @@ async fn viewers_see_changes_newest_first() {
     let event = |did: &str, allowed: bool| {
         json!({
             "at": "2026-09-21T14:13:20Z", "event": "operation", "client": "127.0.0.1",
-            "operator": "root", "role": "admin", "user": "alice", "did": did,
+            "operator": "root", "role": "admin", "user": "alice", "did": did, "action": "other",
             "access": { "action": "autologin", "user": "alice", "allowed": allowed },
         })
     };

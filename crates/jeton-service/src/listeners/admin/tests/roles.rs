@@ -46,6 +46,11 @@ async fn each_role_may_do_what_the_table_says() {
     let operator = [
         (Method::GET, "/api/v1/renewals", Value::Null),
         (Method::POST, "/api/v1/renewals/reminders", json!({ "device": "0A", "send": false })),
+        (
+            Method::POST,
+            "/api/v1/names",
+            json!({ "names": ["a"], "purpose": "end", "source": "cell" }),
+        ),
         (Method::POST, "/api/v1/verdicts", json!({ "users": ["mira"] })),
         (Method::POST, "/api/v1/records", json!({ "links": [{ "token": profile }] })),
         (Method::POST, "/api/v1/devices/labels", json!({ "name": "0A", "label": "phone" })),

@@ -58,6 +58,11 @@ impl OwnDevicesPage<'_> {
         self.language.message(id).markup("date", date).html()
     }
 
+    fn due(&self, device: &OwnDevice) -> String {
+        let relative = self.language.end(device.expires_at, self.now).relative;
+        self.language.message("device-due").part("relative", relative).plain()
+    }
+
     /// Says how many devices count for the limit, and what to do if there is no room for another.
     fn usage(&self) -> String {
         let (used, limit) = (self.view.devices_in_use() as u64, self.view.device_limit.into());

@@ -28,7 +28,11 @@ fn the_page_and_its_button_lead_to_the_same_download_for_two_minutes() {
         fixture.clock.set(NOW.plus(119));
         let page = server.ask("GET", &page_of(&token), &[BROWSER, &cookie]);
         assert_eq!((page.status, page.header("refresh")), (200, None));
-        assert!(page.body.contains(&format!("href=\"{file}\"")), "{}", page.body);
+        assert!(page.body.contains(&format!("href=\"{file}?again\"")), "{}", page.body);
+        assert!(page.body.contains("This offer ends in 1 second."), "{}", page.body);
+        assert_eq!(page.body.contains("Each import or download spends one use"), uses > 1);
+        let again = server.ask("GET", &format!("{file}?again"), &[BROWSER, &cookie]);
+        assert_eq!(again.body, server.get(&file).body);
         let pressed = server.ask("POST", &page_of(&token), &[BROWSER, &cookie]);
         assert_eq!(pressed.header("location"), file.strip_suffix("/profile.ovpn"));
         assert_eq!(server.ask("GET", &file, &[BROWSER, &cookie]).status, 200);
@@ -40,6 +44,54 @@ fn the_page_and_its_button_lead_to_the_same_download_for_two_minutes() {
         let late = server.ask("GET", &page_of(&token), &[BROWSER, &cookie]);
         assert_eq!((late.status, late.body.contains(&file)), (status_for_others, false));
     }
+}
+
+#[test]
+fn a_download_that_was_not_counted_is_neither_offered_nor_spent_as_a_repeat() {
+    for (uses, status) in [(1, 410), (3, 200)] {
+        let (fixture, server, token) = Fixture::with_token(uses);
+        let ((cut, cookie), (elsewhere, _)) = (begin(&server, &token), begin(&server, &token));
+        assert_eq!(server.get(&elsewhere).status, 200);
+
+        let page = server.ask("GET", &page_of(&token), &[BROWSER, &cookie]);
+        assert_eq!((page.status, page.body.contains(&cut)), (status, false));
+        let pressed = server.ask("POST", &page_of(&token), &[BROWSER, &cookie]);
+        assert_eq!(pressed.status, if uses == 1 { 410 } else { 303 });
+        let again = server.ask("GET", &format!("{cut}?again"), &[BROWSER, &cookie]);
+        assert_eq!(again.header("location"), Some(&*page_of(&token)));
+        assert_eq!(fixture.used(&token), 1);
+    }
+}
+
+#[test]
+fn a_late_repeat_leads_back_and_only_the_other_button_spends_a_use() {
+    let (fixture, server, token) = Fixture::with_token(3);
+    let (file, cookie) = begin(&server, &token);
+    assert_eq!(server.get(&file).status, 200);
+    let for_another = format!("{}?new", page_of(&token));
+    let page = server.ask("GET", &page_of(&token), &[BROWSER, &cookie]);
+    assert!(page.body.contains(&format!("action=\"{for_another}\"")), "{}", page.body);
+    let pressed = server.ask("POST", &for_another, &[BROWSER, &cookie]);
+    assert_eq!(server.get(pressed.header("location").unwrap()).status, 200);
+    assert_eq!(fixture.used(&token), 2);
+
+    fixture.clock.set(NOW.plus(120));
+    let late = server.ask("GET", &format!("{file}?again"), &[BROWSER, &cookie]);
+    assert_eq!((late.header("location"), fixture.used(&token)), (Some(&*page_of(&token)), 2));
+}
+
+#[test]
+fn only_the_page_of_a_link_that_was_used_speaks_of_its_file() {
+    let (fixture, server, used) = Fixture::with_token(1);
+    let unused = fixture.mint(1);
+    assert_eq!(server.get(&begin(&server, &used).0).status, 200);
+    let says = |token: &Token| {
+        let page = server.ask("GET", &page_of(token), &[BROWSER]).body;
+        ["If you did not download it", "it still works", ".ovpn"].map(|text| page.contains(text))
+    };
+    assert_eq!(says(&used), [true; 3]);
+    fixture.clock.set(NOW.plus(3_600));
+    assert_eq!((says(&used), says(&unused)), ([true; 3], [false; 3]));
 }
 
 #[test]

@@ -381,7 +381,7 @@ fn an_unavailable_ledger_offers_to_try_again() {
         ),
         (
             LedgerError::OutcomeUnknown(OutcomeUnknown::NoAnswer("disk".to_owned())),
-            "no further use of this link is counted",
+            "spends no further use. This offer ends in 120 seconds.",
         ),
     ] {
         let fixture = Fixture::new();

@@ -4,7 +4,7 @@ use jeton_core::profile::UseNumber;
 use serde_json::json;
 
 use super::*;
-use crate::activity::{Reason, TokenSeen};
+use crate::activity::{LinkAction, LinkStep, OperatorAction, Reason, TokenSeen};
 
 /// Returns the HTML that describes the newest event at `uri`.
 async fn newest(world: &World, uri: &str, cookie: &str) -> String {
@@ -31,6 +31,8 @@ async fn each_event_says_who_did_what() {
         user: None,
         did,
     };
+    let (step, kind) = (LinkStep::Recorded, None);
+    let recorded = LinkAction { step, id: id.nonce, user: user.clone(), kind, email: None };
     for (kind, expected) in [
         (
             delivered(Some(0), None),
@@ -51,12 +53,12 @@ async fn each_event_says_who_did_what() {
         ),
         (EventKind::Account { user, did: "signed in".to_owned() }, "alice signed in"),
         (
-            change("cli", format!("recorded token {} for alice", id.nonce)),
+            change("cli", recorded.into()),
             "An administrator created a new link for alice<small>On the command line",
         ),
         (
-            change("olga", "perhaps blocked user alice".to_owned()),
-            "olga perhaps blocked user alice",
+            change("olga", OperatorAction { is_uncertain: true, .."invited a node".into() }),
+            "olga perhaps invited a node",
         ),
     ] {
         let uri = format!("/activity?event={}", kind.name().as_str());
@@ -76,7 +78,7 @@ async fn changes_through_the_api_are_shown_in_the_words_of_the_pages() {
     assert!(shown.contains(&format!("link for alice<small>Link <code>{id}<")), "{shown}");
 
     for (path, body, expected) in [
-        ("revocations", json!({ "token": id }), " revoked the link "),
+        ("revocations", json!({ "token": id }), " revoked a link<small>Link <code>"),
         ("revocations", json!({ "batch": link["batch"] }), " revoked the batch "),
         ("revocations", json!({ "user": "alice" }), " revoked every link of alice"),
         ("users/alice/settings", json!({ "email": null }), " changed the settings of alice: "),

@@ -1,8 +1,9 @@
 //! Searching, sorting and turning the pages of the lists.
 
-use jeton_ledger::RegistryChange;
+use jeton_ledger::{EmailOutcome, EmailUpdate, RegistryChange};
 
 use super::*;
+use crate::activity::{EmailFacts, LinkAction, LinkStep};
 
 /// Returns a world in which each user has devices that expire after these days, and an event.
 async fn office() -> World {
@@ -79,9 +80,12 @@ async fn a_search_finds_a_mail_address_only_for_those_who_may_see_it() {
     let email = "secret@example.com".parse().ok();
     let change = RegistryChange::SetEmail { user: UserName::new("alice").unwrap(), email };
     world.ledger.register(vec![change]).await.unwrap();
-    let (operator, did) =
-        (UserName::new("root").unwrap(), "mailed to secret@example.com".to_owned());
-    let user = UserName::new("alice").ok();
+    let (operator, user) = (UserName::new("root").unwrap(), UserName::new("alice").unwrap());
+    let (to, problem) = ("secret@example.com".parse().ok(), Some("no secret@ here".to_owned()));
+    let email = Some(EmailFacts { to, outcome: EmailOutcome::Failed, problem });
+    let id = Nonce::new(Batch([7; 4]), [7; 12]);
+    let link = LinkAction { step: LinkStep::Emailed, id, user: user.clone(), kind: None, email };
+    let (user, did) = (Some(user), link.into());
     let kind = EventKind::Operation { operator, role: AdminRole::Admin, user, did };
     world.listener.service.activity.record(Event::new(UnixSeconds::new(NOW), None, kind));
 
@@ -91,6 +95,63 @@ async fn a_search_finds_a_mail_address_only_for_those_who_may_see_it() {
             let body = world.page(uri, &cookie).await.body;
             assert_eq!(users_in(&body).contains(&"alice"), role == AdminRole::Operator, "{uri}");
         }
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn a_failed_email_is_shown_and_found_by_its_address() {
+    let world = world();
+    for user in ["bob", "cleo"] {
+        world.record(user, "").await;
+    }
+    let links = world.ledger.tokens(&TokenQuery::default(), UnixSeconds::new(NOW)).tokens;
+    for (link, outcome) in links.iter().zip([EmailOutcome::Failed, EmailOutcome::Sent]) {
+        let to = format!("secret-{}@example.com", outcome.as_str()).parse().unwrap();
+        let (token, problem) = (link.token.record.token, Note::default());
+        let update = EmailUpdate { token, to, outcome, problem, language: None };
+        world.ledger.register(vec![RegistryChange::RecordEmail(update)]).await.unwrap();
+    }
+
+    for role in [AdminRole::Viewer, AdminRole::Operator] {
+        let cookie = world.signed_in(role).await;
+        for uri in ["/overview", "/users"] {
+            let body = world.page(uri, &cookie).await.body;
+            assert!(body.contains(r#"<a href="/users?state=not-emailed">1 user</a>"#), "{body}");
+        }
+        for list in ["/users", "/tokens"] {
+            let body = world.page(&format!("{list}?state=not-emailed"), &cookie).await.body;
+            assert_eq!(users_in(&body), ["bob"], "{list}");
+            assert!(body.contains("NOT emailed"), "{body}");
+            assert_eq!(body.contains("secret-failed@"), role == AdminRole::Operator, "{list}");
+            let body = world.page(&format!("{list}?q=secret-failed"), &cookie).await.body;
+            assert_eq!(users_in(&body) == ["bob"], role == AdminRole::Operator, "{list}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn each_state_of_links_selects_those_with_its_badge() {
+    let (world, cookie) = signed_in(AdminRole::Viewer).await;
+    let now = UnixSeconds::new(NOW);
+    for (number, user, kind, expires_at) in [
+        (1, "live", ProfileKind::UserLocked, now.plus(60)),
+        (2, "denied", ProfileKind::Autologin, now.plus(60)),
+        (3, "late", ProfileKind::UserLocked, now.plus(1)),
+    ] {
+        let token = TokenId { key_id: KeyId([1; 4]), nonce: Nonce([number; 16]) };
+        let (user, issued_at) = (UserName::new(user).unwrap(), now.minus(1));
+        let record = TokenRecord { token, kind, user, issued_at, expires_at, uses: UseLimit::ONCE };
+        world.ledger.record(record, Note::default()).await.unwrap();
+    }
+    world.clock.set(now.plus(1));
+    for (state, user, badge) in [
+        ("unused", "live", "Unused"),
+        ("refused", "denied", "Refused"),
+        ("expired", "late", "Expired"),
+    ] {
+        let body = world.page(&format!("/tokens?state={state}"), &cookie).await.body;
+        assert_eq!(users_in(&body), [user], "{state}");
+        assert!(body.contains(&format!(">{badge}</span>")), "{body}");
     }
 }
 

@@ -33,7 +33,7 @@ async fn hostile_names_and_notes_are_escaped() {
     world.record(hostile, hostile).await;
     let name = UserName::new(hostile).unwrap();
     world.ledger.permit(name.clone(), true).await.unwrap();
-    let did = hostile.to_owned();
+    let did = hostile.into();
     let kind = EventKind::Operation {
         user: Some(name.clone()),
         operator: name,

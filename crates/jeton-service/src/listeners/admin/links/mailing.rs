@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use actix_web::web;
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::{UnixSeconds, UserName};
+use jeton_core::token::UnixSeconds;
 use jeton_ledger::{EmailOutcome, EmailUpdate, Note};
 
+use crate::activity::LinkAction;
 use crate::api::renewals::RenewalReason;
 use crate::api::tokens::{MailFailure, MailReport};
 use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::listener::{AdminListener, MAILED_TO, Operator};
+use crate::listeners::admin::listener::{AdminListener, Operator};
 use crate::mail::{Destination, MailError, Mailer, RenewalNotice};
 use crate::mint::Minted;
 use crate::people::Device;
@@ -18,14 +19,14 @@ use crate::service::link_records::store_email;
 use crate::texts::share::Language;
 
 /// An address to mail a link to, at a node that can.
-pub(super) struct MailRequest {
+pub(in crate::listeners::admin) struct MailRequest {
     mailer: Arc<Mailer>,
     pub(super) to: MailAddress,
     language: Option<Language>,
 }
 
 impl MailRequest {
-    pub(super) fn new(
+    pub(in crate::listeners::admin) fn new(
         listener: &AdminListener,
         to: MailAddress,
         language: Option<Language>,
@@ -78,7 +79,7 @@ impl MailRequest {
             .as_ref()
             .map_or_else(|| (EmailOutcome::Sent, Note::default()), MailError::for_ledger);
         let ended = EmailUpdate { outcome, problem, ..begun };
-        operator.did(&outcome_words(&ended, user));
+        operator.did(LinkAction::emailed(&ended, user));
         if let Err(error) = store_email(ledger, ended).await {
             tracing::warn!(%id, %error, "outcome of an email not stored");
         }
@@ -86,7 +87,7 @@ impl MailRequest {
     }
 
     /// Asks the user of `device` to replace it at `page`. Tries once.
-    pub(super) async fn remind(
+    pub(in crate::listeners::admin) async fn remind(
         self,
         device: &Device,
         page: String,
@@ -108,18 +109,6 @@ impl MailRequest {
     }
 }
 
-/// Words the outcome of an email for the audit log. Viewers see only what precedes the address.
-pub(super) fn outcome_words(email: &EmailUpdate, user: &UserName) -> String {
-    let EmailUpdate { token, to, outcome, problem, .. } = email;
-    let verb = match outcome {
-        EmailOutcome::Sent => "had",
-        EmailOutcome::Unknown => "may have had",
-        EmailOutcome::Failed => "failed to have",
-    };
-    let problem = if problem.is_empty() { String::new() } else { format!(": {problem}") };
-    format!("{verb} the link {} for {user} {MAILED_TO}{to}{problem}", token.nonce)
-}
-
 fn report(to: MailAddress, error: Option<MailError>) -> MailReport {
     let failure = error.as_ref().map(|error| MailFailure {
         may_arrive: error.is_in_doubt,
@@ -138,7 +127,7 @@ fn notice(device: &Device) -> RenewalNotice {
         reason: reasons.find(|reason| device.needs_renewal(*reason)).unwrap_or_default(),
         expires_at: device.expires_at,
         device: device.name(),
-        label: device.details.label.clone(),
+        label: device.shown_label(),
         platform: device.details.platform().title().map(str::to_owned),
     }
 }

@@ -1,4 +1,4 @@
-//! The formats in which `jeton mint` shows links.
+//! The formats in which `mint` and `device renew` show links.
 
 use jeton_core::failure::Failure;
 use jeton_mint::Minted;
@@ -9,7 +9,7 @@ use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::table::Table;
 
 /// Formats a part of the links.
-pub(in crate::cli) fn formatted(
+pub(super) fn formatted(
     MintedPart { links, other_cells, .. }: &MintedPart,
     format: MintFormat,
     other_columns: &[String],

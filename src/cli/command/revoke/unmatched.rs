@@ -1,58 +1,13 @@
-//! Warnings of names that may be mistyped, from the node's answers. The change is made all the same.
-
-use std::collections::BTreeSet;
+//! The warning that a revocation matches nothing. It is recorded all the same.
 
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
 use jeton_service::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
-use jeton_service::api::users::UserInfo;
-use jeton_service::names::NameIndex;
-
-use super::AdminClient;
-
-/// A name that no user has, and the user whose name is closest to it.
-#[derive(Debug, Eq, PartialEq)]
-pub(crate) struct PossibleTypo {
-    pub(crate) typed: UserName,
-    pub(crate) meant: UserName,
-}
-
-/// Returns the unknown `names` that resemble a known one. An error of the service gives none, so that
-/// it keeps nobody from being blocked.
-pub(crate) fn possible_typos(node: &AdminClient, names: &[UserName]) -> Vec<PossibleTypo> {
-    let is_known = |name: &UserName| {
-        node.related_users(name).is_ok_and(|list| list.users.iter().any(|info| info.user == *name))
-    };
-    // The list of all users is slow to make, and the usual block needs none.
-    if matches!(names, [only] if is_known(only)) {
-        return Vec::new();
-    }
-    let users = node.users().map(|list| list.users).unwrap_or_default();
-    let mut seen: BTreeSet<_> = users.iter().map(|info| &info.user).collect();
-    let index = NameIndex::of_names(seen.iter().copied());
-    let mut typos = Vec::new();
-    for typed in names.iter().filter(|name| seen.insert(name)) {
-        if let Some(meant) = index.near(typed.as_str()).first() {
-            typos.push(PossibleTypo { typed: typed.clone(), meant: (*meant).clone() });
-        }
-    }
-    typos
-}
-
-/// Returns a warning if `user` may be the login of another known user.
-pub(crate) fn alike_warning(users: &[UserInfo], user: &UserName) -> Option<Problem> {
-    let index = NameIndex::of_names(users.iter().map(|known| &known.user));
-    let alike = index.namesakes(user.as_str()).next()?;
-    let cause = format!("{user} is not the user {alike}, who is unchanged");
-    Some(Problem::warning(cause).with_remedy(
-        "a shell reads the escapes in a name within $'...'; `jeton user list` lists the users",
-    ))
-}
 
 /// Returns a warning if the node has answered that a revocation matches nothing.
-pub(crate) fn unmatched_warning(target: &NewRevocation, info: &RevocationInfo) -> Option<Problem> {
+pub(super) fn unmatched_warning(target: &NewRevocation, info: &RevocationInfo) -> Option<Problem> {
     if info.matched != Some(false) {
         return None;
     }
@@ -82,7 +37,7 @@ pub(crate) fn unmatched_warning(target: &NewRevocation, info: &RevocationInfo) -
 }
 
 /// Returns what a revocation names; `name` writes a user.
-pub(crate) fn kind_and_id(
+pub(super) fn kind_and_id(
     target: &NewRevocation,
     name: fn(&UserName) -> String,
 ) -> (&'static str, String) {

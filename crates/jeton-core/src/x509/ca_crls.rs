@@ -1,0 +1,264 @@
+//! Chooses among the CRLs of one CA. No other code compares their dates for that. Pure.
+//!
+//! Source: OpenSSL 3.0, `get_crl_sk`, `get_crl_score` and `cert_crl` in `crypto/x509/x509_vfy.c`.
+
+use std::collections::BTreeSet;
+
+use x509_cert::der::Decode as _;
+use x509_cert::der::oid::db::rfc5280::{
+    ID_CE_AUTHORITY_KEY_IDENTIFIER, ID_CE_DELTA_CRL_INDICATOR, ID_CE_ISSUING_DISTRIBUTION_POINT,
+};
+use x509_cert::ext::pkix::IssuingDistributionPoint;
+
+use super::{Certificate, Crl, ObjectIdentifier, PkiSerial, name};
+use crate::token::UnixSeconds;
+
+/// The extensions of a CRL that OpenSSL accepts as critical.
+const UNDERSTOOD: [ObjectIdentifier; 3] =
+    [ID_CE_AUTHORITY_KEY_IDENTIFIER, ID_CE_DELTA_CRL_INDICATOR, ID_CE_ISSUING_DISTRIBUTION_POINT];
+
+/// The CRLs of one CA at one moment, in the order of their file.
+#[derive(Clone, Debug)]
+pub struct CaCrls<'a> {
+    in_file: Vec<&'a Crl>,
+    /// The CRLs that have left the file, and that a running server may still have.
+    replaced: Vec<&'a Crl>,
+    now: UnixSeconds,
+}
+
+impl<'a> CaCrls<'a> {
+    /// Takes `crls`, which must all be from one CA.
+    pub fn new(crls: impl IntoIterator<Item = &'a Crl>, now: UnixSeconds) -> Self {
+        Self { in_file: crls.into_iter().collect(), replaced: Vec::new(), now }
+    }
+
+    /// Takes those of `crls` that OpenSSL considers for a chain with the certificate `ca`.
+    pub fn naming(ca: &Certificate, crls: &'a [Crl], now: UnixSeconds) -> Self {
+        Self::new(crls.iter().filter(|crl| crl.names_issuer(ca)), now)
+    }
+
+    /// Takes those of `crls` that the key of `ca` has signed, under any of its certificates.
+    pub fn signed_by(ca: &Certificate, crls: &'a [Crl], now: UnixSeconds) -> Self {
+        Self::new(crls.iter().filter(|crl| crl.is_from_key_of(ca)), now)
+    }
+
+    /// Adds the CRLs of the same CA that a running server may have kept in memory.
+    #[must_use]
+    pub fn with_replaced(self, replaced: impl IntoIterator<Item = &'a Crl>) -> Self {
+        Self { replaced: replaced.into_iter().collect(), ..self }
+    }
+
+    /// Returns the CRL that OpenVPN uses after it has loaded the file: the latest valid CRL, or else
+    /// the latest. Of two with one date, it uses the first.
+    pub fn in_effect(&self) -> Option<&'a Crl> {
+        let usable = self.in_file.iter().copied().filter(|crl| !is_passed_over(crl));
+        usable.rev().max_by_key(|crl| (self.score(crl), crl.this_update()))
+    }
+
+    /// Returns the certificates that a server refuses, whichever of these CRLs it uses.
+    ///
+    /// Only a later date makes OpenSSL prefer a CRL for certain, and only for the certificates in
+    /// that CRL's scope. So a certificate counts if each CRL that may be used instead lists it, too.
+    pub fn certainly_revoked(&self) -> BTreeSet<PkiSerial> {
+        let Some(used) = self.in_effect() else { return BTreeSet::new() };
+        let mut revoked: BTreeSet<_> = used.revoked().collect();
+        for other in self.in_file.iter().chain(&self.replaced) {
+            if !std::ptr::eq(*other, used) && self.may_displace(other, used) {
+                let listed: BTreeSet<_> = other.revoked().collect();
+                revoked.retain(|serial| listed.contains(serial));
+            }
+        }
+        revoked
+    }
+
+    /// Returns the CRLs that may decide about some client: the CRL in effect, those that may be used
+    /// instead, and those that OpenSSL ignores although they are meant to replace it.
+    pub fn contenders(&self) -> impl Iterator<Item = &'a Crl> + use<'a, '_> {
+        let used = self.in_effect();
+        self.in_file.iter().copied().filter(move |crl| {
+            used.is_none_or(|used| {
+                std::ptr::eq(*crl, used)
+                    || self.may_displace(crl, used)
+                    || (is_passed_over(crl) && crl.this_update() >= used.this_update())
+            })
+        })
+    }
+
+    /// Returns the CRLs in the file that no later CRL supersedes. A CRL from a wrong clock
+    /// supersedes nothing before its date, so these are the latest CRL, its ties and future CRLs.
+    pub fn current(&self) -> impl Iterator<Item = &'a Crl> + use<'a, '_> {
+        let dates = self.in_file.iter().map(|crl| crl.this_update());
+        let latest = dates.filter(|date| *date <= self.now).max();
+        self.in_file.iter().copied().filter(move |crl| Some(crl.this_update()) >= latest)
+    }
+
+    /// Returns the certificates that any [current](Self::current) CRL revokes. A new CRL has to list
+    /// them all, or it undoes a revocation.
+    pub fn listed(&self) -> BTreeSet<PkiSerial> {
+        self.current().flat_map(Crl::revoked).collect()
+    }
+
+    /// Returns the CRL that the CA has signed last, even if it has expired. A CRL from the future
+    /// counts only if there is no other. Between equal dates, the number and then the order decide.
+    pub fn latest(&self) -> Option<&'a Crl> {
+        self.current()
+            .max_by_key(|crl| (crl.this_update() <= self.now, crl.this_update(), crl.number()))
+    }
+
+    /// Returns how well OpenSSL likes `crl`. It compares dates only between equal scores.
+    fn score(&self, crl: &Crl) -> (bool, bool) {
+        (crl.critical_extensions().all(|id| UNDERSTOOD.contains(&id)), self.is_valid(crl))
+    }
+
+    /// Returns `true` if `crl` is neither expired nor from the future.
+    pub fn is_valid(&self, crl: &Crl) -> bool {
+        crl.this_update() <= self.now && crl.next_update().is_none_or(|expiry| self.now < expiry)
+    }
+
+    /// Returns `true` if a server may admit a client by `other` although `used` is in effect. A
+    /// server that uses an invalid CRL admits nobody.
+    fn may_displace(&self, other: &Crl, used: &Crl) -> bool {
+        let covers_scope = scope(used).is_none() || scope(used) == scope(other);
+        let is_superseded = covers_scope && other.this_update() < used.this_update();
+        self.is_valid(other) && !is_passed_over(other) && !is_superseded
+    }
+}
+
+/// Returns the extension that limits `crl` to some certificates of its CA.
+fn scope(crl: &Crl) -> Option<&[u8]> {
+    crl.extension(ID_CE_ISSUING_DISTRIBUTION_POINT)
+}
+
+/// Returns `true` if OpenSSL ignores `crl`. OpenVPN then admits the certificates that it lists.
+fn is_passed_over(crl: &Crl) -> bool {
+    let Some(der) = scope(crl) else { return false };
+    let Ok(point) = IssuingDistributionPoint::from_der(der) else { return true };
+    let limits = [
+        point.only_contains_user_certs,
+        point.only_contains_ca_certs,
+        point.only_contains_attribute_certs,
+    ];
+    let is_contradictory = limits.into_iter().filter(|is_set| *is_set).count() > 1;
+    point.indirect_crl || point.only_some_reasons.is_some() || is_contradictory
+}
+
+impl Crl {
+    /// Returns the name and the value of each extension that may keep OpenSSL from applying the CRL to
+    /// all certificates of its CA. A distribution point does that even if it is not critical.
+    pub fn limiting_extensions(&self) -> impl Iterator<Item = (String, Vec<u8>)> {
+        let known = [ID_CE_AUTHORITY_KEY_IDENTIFIER, ID_CE_ISSUING_DISTRIBUTION_POINT];
+        let critical = self.critical_extensions().filter(move |id| !known.contains(id));
+        let point = scope(self).map(|der| ("issuingDistributionPoint".to_owned(), der.to_vec()));
+        point.into_iter().chain(critical.map(|id| (id.to_string(), Vec::new())))
+    }
+
+    /// Returns `true` if one CA has signed this CRL and `other`.
+    ///
+    /// Many CAs have the name `Easy-RSA CA`, so the key decides. It is that of the signer among the
+    /// `known` certificates, or else the key that the CRL names.
+    pub fn has_same_ca(&self, other: &Self, known: &[Certificate]) -> bool {
+        if !name::is_equivalent(self.issuer(), other.issuer()) {
+            return false;
+        }
+        match (self.signer_among(known), other.signer_among(known)) {
+            (Some(own), Some(other)) => own.has_same_key(other),
+            (None, None) => self.authority_key_id() == other.authority_key_id(),
+            (Some(_), None) | (None, Some(_)) => false,
+        }
+    }
+
+    /// Returns the first of `cas` that has the name of the CRL's issuer, and whose key has signed it.
+    pub fn signer_among<'a>(
+        &self,
+        cas: impl IntoIterator<Item = &'a Certificate>,
+    ) -> Option<&'a Certificate> {
+        cas.into_iter()
+            .find(|ca| name::is_equivalent(ca.subject(), self.issuer()) && self.is_from_key_of(ca))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use rcgen::{
+        CertificateParams, CertificateRevocationListParams, CrlDistributionPoint,
+        CrlIssuingDistributionPoint, Issuer, KeyIdMethod, RevocationReason, RevokedCertParams,
+        date_time_ymd,
+    };
+
+    use super::*;
+    use crate::x509::params::generate_key;
+
+    const NOW: UnixSeconds = UnixSeconds::new(100);
+
+    /// Returns a CRL that is valid between two seconds, and revokes `serials`.
+    fn params(from: u64, until: u64, serials: &[u64]) -> CertificateRevocationListParams {
+        let date = |seconds| date_time_ymd(1970, 1, 1) + Duration::from_secs(seconds);
+        let entry = |serial: &u64| RevokedCertParams {
+            serial_number: (*serial).into(),
+            revocation_time: date(0),
+            reason_code: None,
+            invalidity_date: None,
+        };
+        CertificateRevocationListParams {
+            this_update: date(from),
+            next_update: date(until),
+            crl_number: 1.into(),
+            issuing_distribution_point: None,
+            revoked_certs: serials.iter().map(entry).collect(),
+            key_identifier_method: KeyIdMethod::Sha256,
+        }
+    }
+
+    fn numbers(serials: impl IntoIterator<Item = PkiSerial>) -> Vec<u8> {
+        serials.into_iter().map(|serial| serial.as_bytes()[0]).collect()
+    }
+
+    #[test]
+    fn tells_the_crl_in_effect_from_what_is_certain_and_from_what_must_be_kept() {
+        let mut scoped = params(20, 999, &[1, 2]);
+        let distribution_point = CrlDistributionPoint { uris: vec!["http://ca.example".into()] };
+        scoped.issuing_distribution_point =
+            Some(CrlIssuingDistributionPoint { distribution_point, scope: None });
+        let mut with_removal = params(10, 999, &[1, 2]);
+        with_removal.revoked_certs[1].reason_code = Some(RevocationReason::RemoveFromCrl);
+
+        let cases: [(&str, Vec<_>, [&[u8]; 3]); 7] = [
+            ("no CRL", vec![], [&[], &[], &[]]),
+            ("a later CRL", vec![params(10, 999, &[1]), params(20, 999, &[2])], [&[2], &[2], &[2]]),
+            (
+                "a tie",
+                vec![params(10, 999, &[1, 2]), params(10, 999, &[2, 3])],
+                [&[1, 2], &[2], &[1, 2, 3]],
+            ),
+            (
+                "a future CRL",
+                vec![params(10, 999, &[1]), params(200, 999, &[2])],
+                [&[1], &[1], &[1, 2]],
+            ),
+            (
+                "the later has expired",
+                vec![params(10, 999, &[1]), params(20, 30, &[2])],
+                [&[1], &[1], &[2]],
+            ),
+            (
+                "the later has a scope",
+                vec![params(10, 999, &[1]), scoped],
+                [&[1, 2], &[1], &[1, 2]],
+            ),
+            ("an entry is a removal", vec![with_removal], [&[1], &[1], &[1]]),
+        ];
+        let issuer = Issuer::new(CertificateParams::default(), generate_key().unwrap());
+        for (case, all, expected) in cases {
+            let sign = |params: &CertificateRevocationListParams| {
+                Crl::from_der(params.signed_by(&issuer).unwrap().der()).unwrap()
+            };
+            let all: Vec<_> = all.iter().map(sign).collect();
+            let crls = CaCrls::new(&all, NOW);
+            let in_effect = numbers(crls.in_effect().into_iter().flat_map(Crl::revoked));
+            let found = [in_effect, numbers(crls.certainly_revoked()), numbers(crls.listed())];
+            assert_eq!(found, expected, "{case}");
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! Which certificates of a PKI the servers admit, whatever its index says.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::PkiSerial;
+
+use super::admission::{ServerAdmission, admission};
+use super::loading::LoadedServers;
+use super::pair::Calendar;
+use super::trust_reading::OwnCas;
+
+/// Returns the `servers` that do not refuse the certificate `serial`, which is from `pki` if that is
+/// known.
+pub fn servers_admitting<'a>(
+    servers: &'a [ServerAdmission],
+    serial: PkiSerial,
+    pki: Option<&Path>,
+) -> Vec<&'a ServerAdmission> {
+    let has_pki = |server: &ServerAdmission| pki.and_then(|dir| server.trust.pki(dir)).is_some();
+    // If no server is known to trust the PKI, any may.
+    let is_pki_known = servers.iter().any(has_pki);
+    servers
+        .iter()
+        .filter(|server| server.has_ca && !server.trust.refuses(serial, pki))
+        .filter(|server| !is_pki_known || has_pki(server) || server.trust.has_unlisted())
+        .collect()
+}
+
+/// What the servers do with a certificate of a PKI.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub enum Acceptance {
+    /// Nothing speaks against the state that the index has.
+    #[default]
+    AsIndexed,
+    /// The index has it as revoked, but a server admits it.
+    Admitted,
+    /// The index has it as valid, but every server refuses it.
+    Refused,
+}
+
+/// The answers of [`servers_admitting`] that differ from the indexes. Lists use them, so that they need
+/// not read the servers. An ordinary revocation does not change this value.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct PkiAcceptance(Vec<IndexDifferences>);
+
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+struct IndexDifferences {
+    dirs: Vec<PathBuf>,
+    admitted: BTreeSet<PkiSerial>,
+    refused: BTreeSet<PkiSerial>,
+}
+
+impl PkiAcceptance {
+    pub fn find(servers: &[ServerAdmission], now: UnixSeconds) -> Self {
+        // A server that has not loaded its `crl-verify` line may refuse nothing.
+        let have_crls = servers.iter().all(|server| !server.restart.may_lack("crl-verify"));
+        let with_ca = servers.iter().filter(|server| server.has_ca);
+        let mut all = Vec::new();
+        for ca in with_ca.flat_map(|server| &server.trust.cas) {
+            let Some(pki) = ca.pki() else { continue };
+            let unexpired = pki.unenforced.iter().filter(|row| now < row.not_after);
+            let is_refused = |serial: &PkiSerial| {
+                have_crls && servers_admitting(servers, *serial, Some(&pki.dir)).is_empty()
+            };
+            all.push(IndexDifferences {
+                dirs: pki.copies.iter().chain([&pki.dir]).cloned().collect(),
+                admitted: unexpired.filter_map(|row| PkiSerial::from_bytes(&row.serial)).collect(),
+                refused: ca.revoked.difference(&pki.enforced).copied().filter(is_refused).collect(),
+            });
+        }
+        all.retain(|pki| !pki.admitted.is_empty() || !pki.refused.is_empty());
+        Self(all)
+    }
+
+    /// Returns what the servers do with the certificate `serial` of the PKI in `dir`.
+    pub fn of(&self, dir: &Path, serial: PkiSerial) -> Acceptance {
+        for pki in self.0.iter().filter(|pki| pki.dirs.iter().any(|own| own == dir)) {
+            if pki.admitted.contains(&serial) {
+                return Acceptance::Admitted;
+            }
+            if pki.refused.contains(&serial) {
+                return Acceptance::Refused;
+            }
+        }
+        Acceptance::AsIndexed
+    }
+
+    /// Returns `true` if a server admits a certificate that an index has as revoked.
+    pub fn has_admitted(&self) -> bool {
+        self.0.iter().any(|pki| !pki.admitted.is_empty())
+    }
+
+    /// Drops what holds only if these are all the servers that there are.
+    #[must_use]
+    pub fn without_refusals(&self) -> Self {
+        let keep = |pki: &IndexDifferences| IndexDifferences {
+            dirs: pki.dirs.clone(),
+            admitted: pki.admitted.clone(),
+            refused: BTreeSet::new(),
+        };
+        Self(self.0.iter().map(keep).collect())
+    }
+}
+
+impl LoadedServers {
+    /// Returns what these servers, whose `admissions` are given, do with revoked certificates.
+    pub(super) fn acceptance(
+        &self,
+        admissions: &[ServerAdmission],
+        now: UnixSeconds,
+    ) -> PkiAcceptance {
+        let found = PkiAcceptance::find(admissions, now);
+        if self.are_all_known { found } else { found.without_refusals() }
+    }
+}
+
+/// Reads what the servers with the configuration `files` do with revoked certificates.
+pub fn read_acceptance(
+    files: &[PathBuf],
+    named_pkis: &[PathBuf],
+    publication: Option<&Path>,
+    now: UnixSeconds,
+) -> PkiAcceptance {
+    let loaded = LoadedServers::load(files, named_pkis, publication, &Calendar::at(now));
+    let own = OwnCas::default();
+    let servers: Vec<_> = loaded.inspections.iter().map(|it| admission(it, &own, now)).collect();
+    loaded.acceptance(&servers, now)
+}

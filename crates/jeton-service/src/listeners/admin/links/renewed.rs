@@ -1,0 +1,44 @@
+//! Finds the device that a link is to renew.
+
+use jeton_core::token::UserName;
+
+use crate::listeners::admin::listener::AdminListener;
+use crate::people::name_rules::RuleEffects;
+use crate::people::{Device, People, PeopleError, Person};
+
+/// Returns `true` if `person` replaces devices by signing in.
+pub(in crate::listeners::admin) fn signs_in(listener: &AdminListener, person: &Person) -> bool {
+    listener.service.sign_in.admits_users() && person.is_self_service()
+}
+
+/// Returns the device that a link for `user` is to renew. It must be a device of that user, and
+/// its successor must keep its rules.
+pub(in crate::listeners::admin) fn renewed_device<'a>(
+    listener: &AdminListener,
+    people: &'a People,
+    user: &UserName,
+    name: &str,
+) -> Result<&'a Device, PeopleError> {
+    let person = people.find_user(user)?;
+    if signs_in(listener, person) {
+        return Err(PeopleError::SelfService(user.clone()));
+    }
+    let devices = &person.devices;
+    let found = devices.iter().find(|device| device.name() == name);
+    let device = found.ok_or_else(|| PeopleError::NoDevice {
+        similar: devices.iter().map(Device::name).collect(),
+    })?;
+    match rule_effects(listener, people, device).obstacle {
+        Some(problem) => Err(PeopleError::NameRule(problem.to_string())),
+        None => Ok(device),
+    }
+}
+
+/// Returns what the VPN servers' rules mean for the renewal of `device`.
+pub(super) fn rule_effects(
+    listener: &AdminListener,
+    people: &People,
+    device: &Device,
+) -> RuleEffects {
+    RuleEffects::find(device, people, &listener.service.people_sources.settings.load().user_rules)
+}

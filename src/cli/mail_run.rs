@@ -1,0 +1,189 @@
+//! The progress and the report of a run of emails, for `mint` and `device renew`.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use indicatif::ProgressBar;
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::text::plain_text::safe_for_terminal;
+use jeton_core::text::{counted, shell};
+use jeton_core::token::UnixSeconds;
+use jeton_service::mail::Mailer;
+use jeton_service::mail::journal::Journal;
+use jeton_service::mail::recipients::{Posting, PostingState};
+use jeton_service::mail::run::{LinkKeeper, MailRun, RunEvent};
+use jeton_service::mint::Minter;
+use jeton_service::texts::humanize::local_time;
+
+use crate::cli::terminal::table::Table;
+use crate::cli::terminal::{output, progress};
+
+/// Without a terminal, progress is a line after this many mails, or after this time.
+const LINE_AFTER_MAILS: u64 = 100;
+const LINE_AFTER_TIME: Duration = Duration::from_secs(10);
+
+/// What a run says at its start if a journal or the records of renewals tell the next run who has
+/// got an email.
+pub(super) const HOW_TO_RESUME: &str =
+    "If this is interrupted, run the same command again to resume.";
+
+/// Runs with progress on stderr, after saying what to do `if_interrupted`. The outer error means
+/// that the run has not begun.
+pub(super) fn send(
+    mailer: &Mailer,
+    minter: &Minter,
+    journal: &mut Journal,
+    postings: &mut [Posting],
+    keeper: Option<&mut dyn LinkKeeper>,
+    if_interrupted: Option<&str>,
+) -> Result<Result<(), Failure>, Failure> {
+    let mut bar = ProgressBar::hidden();
+    let mut said_at = Instant::now();
+    let mut causes = BTreeSet::new();
+    let mut report = |event: RunEvent<'_>| match event {
+        RunEvent::Begun(count) if count > 1 => {
+            let mails = counted(count, "email");
+            let config = mailer.config();
+            let advice = if_interrupted.map(|advice| format!(" {advice}")).unwrap_or_default();
+            output::remark(&format!(
+                "Sending {mails} through {}, at most {} a minute.{advice}",
+                config.carrier, config.per_minute
+            ));
+            bar = progress::bar(count, "sending");
+        }
+        RunEvent::Begun(_) => {}
+        RunEvent::Retrying(error) => {
+            // Replies differ by their ids, so only the first with each remedy is shown.
+            if causes.insert(error.hint.clone()) {
+                let seconds = mailer.config().retry_time.as_secs();
+                let warning = format!("{}; trying again for up to {seconds} s", error.what);
+                bar.suspend(|| output::warn(warning));
+            }
+        }
+        RunEvent::Handled => {
+            bar.inc(1);
+            let is_due = bar.position().is_multiple_of(LINE_AFTER_MAILS)
+                || said_at.elapsed() >= LINE_AFTER_TIME;
+            if is_due
+                && bar.is_hidden()
+                && let Some(count) = bar.length()
+            {
+                output::remark(&format!("sending: {} of {count}", bar.position()));
+                said_at = Instant::now();
+            }
+        }
+    };
+
+    let run = MailRun::new(mailer, journal, &SystemClock, &mut report);
+    run.resume(postings, minter)?;
+    let result = run.send(postings, keeper);
+    bar.finish_and_clear();
+    Ok(result)
+}
+
+pub(super) fn report_failures(postings: &[Posting]) {
+    for posting in postings {
+        if let Some(error) = posting.error() {
+            let line = format!(
+                "not emailed: {} <{}>: {}",
+                posting.minted.claims.user, posting.to.address, error.what
+            );
+            output::remark(&safe_for_terminal(&line));
+        }
+    }
+}
+
+/// Sums up the run, and ends with what failed. Returns its result.
+pub(super) fn conclude(
+    postings: &[Posting],
+    journal: &Journal,
+    result: Result<(), Failure>,
+) -> Result<(), Failure> {
+    let sent = postings.iter().filter(|posting| posting.is_sent()).count();
+    let sent_now =
+        postings.iter().filter(|posting| matches!(posting.state, PostingState::Sent)).count();
+    let before = if sent > sent_now {
+        format!(", {} of them in an earlier run", sent - sent_now)
+    } else {
+        String::new()
+    };
+    output::remark(&format!("Emailed {sent} of {}{before}.", counted(postings.len(), "link")));
+
+    if let Some(remark) = dates_of_repeat(postings, SystemClock.now()) {
+        output::remark(&remark);
+    }
+
+    let batches: BTreeSet<_> =
+        postings.iter().filter_map(Posting::mailed).map(|(id, _)| id.batch()).collect();
+    for batch in batches {
+        output::remark(&format!(
+            "To revoke the links of batch {batch}: jeton revoke --batch {batch}"
+        ));
+    }
+    if sent > 0
+        && let Some(path) = journal.path()
+    {
+        let path = shell::path(path);
+        output::remark(&format!(
+            "These people are not emailed again. --without-device invites those who still need a \
+             link. To send everyone a new one, first: rm {path}"
+        ));
+    }
+
+    report_failures(postings);
+    let left = counted(postings.len() - sent, "link");
+    let failed = postings.iter().find_map(Posting::error).cloned().map(Failure::from);
+    match (result, failed) {
+        (Err(stop), _) => {
+            Err(Failure::say(format!("{left} not emailed: {}", stop.reason()), stop.hint()))
+        }
+        (Ok(()), Some(first)) => Err(Failure::say(format!("{left} not emailed"), first.hint())),
+        (Ok(()), None) => Ok(()),
+    }
+}
+
+/// Says when the emailed links stop working, if some are from an earlier run with other options.
+fn dates_of_repeat(postings: &[Posting], now: UnixSeconds) -> Option<String> {
+    postings.iter().find(|posting| posting.is_from_earlier_run())?;
+    let ends = postings.iter().filter(|posting| posting.is_sent()).filter_map(|posting| {
+        Some(posting.minted.access_until.into_iter().fold(posting.mailed()?.1, Ord::min))
+    });
+    let (first, last) = (ends.clone().min()?, ends.max()?);
+    let verb = if last <= now { "expired" } else { "expire" };
+    let [first, last] = [first, last].map(local_time::on_paper);
+    Some(if first == last {
+        format!("The emailed links {verb} on {last}.")
+    } else {
+        format!("The emailed links {verb} between {first} and {last}.")
+    })
+}
+
+/// Adds to the hint of a run's `failure` that a repeat continues the run.
+pub(super) fn resumable(failure: &Failure) -> Failure {
+    let hint = format!("{}. The same command then emails only the rest", failure.hint());
+    Failure::say(failure.reason(), hint)
+}
+
+pub(super) fn table(postings: &[Posting]) -> Table {
+    Table::from_items(
+        postings,
+        &[
+            ("user", |posting| posting.minted.claims.user.as_str().into()),
+            ("email", |posting| posting.to.address.as_str().into()),
+            ("state", |posting| state(posting).into()),
+            ("id", |posting| posting.mailed().map(|(id, _)| id.to_string()).into()),
+            ("expires_at", |posting| posting.mailed().map(|(_, at)| at.to_string()).into()),
+            ("problem", |posting| posting.error().map(|error| error.what.clone()).into()),
+        ],
+    )
+}
+
+const fn state(posting: &Posting) -> &'static str {
+    match posting.state {
+        PostingState::Unsent => "unsent",
+        PostingState::Sent => "sent",
+        PostingState::SentBefore { .. } => "sent_before",
+        PostingState::Failed(_) => "failed",
+    }
+}
