@@ -126,62 +126,54 @@ fn an_emailed_link_comes_with_a_remark_on_another_address() {
 }
 
 #[test]
-fn an_incomplete_renewal_of_all_names_everyone_whom_it_has_missed_and_promises_no_resumption() {
-    let server = MailingServer::new();
-    let without_address = ["pc1", "pc2", "pc3", "pc4", "pc5", "pc6"];
-    for user in without_address.into_iter().chain(["carla"]) {
-        server.add_device(user);
-    }
-    server.store_addresses(&["alice", "bob", "carla", "gus"]);
-    server.write("refuse-bob@example.com", BROKEN);
+fn a_repeated_renewal_emails_only_the_rest_as_its_hint_says() {
+    for selection in ["--from-pki", "--all"] {
+        let server = MailingServer::new();
+        let renew = format!("device renew {selection} --mail");
+        server.store_addresses(&["alice", "bob"]);
+        server.write("refuse-bob@example.com", NO_SUCH_USER);
+        let (_, notes) = server.run(&renew, 1);
+        assert!(notes.contains("again to resume") && notes.contains("only the rest"), "{notes}");
 
-    let (_, notes) = server.run("device renew --all --mail", 1);
-    let missed = format!("missed 8 users: bob, carla, {}\n", without_address.join(", "));
-    assert!(notes.contains(&missed), "{notes}");
-    assert!(notes.contains(" and 1 more\n") && notes.contains("does not renew gus."), "{notes}");
-    assert!(!notes.contains("may still need a link"), "alice has got hers: {notes}");
-    assert_eq!(notes.matches("jeton device renew --all --mail --user NAME").count(), 1, "{notes}");
-    for promise in ["same command", "start over", "renew without --mail"] {
-        assert!(!notes.contains(promise), "{promise}: {notes}");
-    }
-
-    let (_, notes) = server.run("device renew --all --mail --user carla", 0);
-    assert!(!notes.contains("missed"), "{notes}");
-    for user in ["alice", "carla"] {
-        let mail = server.read(&format!("mail-{user}@example.com")).replace("=\n", "");
-        assert_eq!(mail.matches("Subject: ").count(), 1, "{mail}");
-        assert!(mail.contains("being phased out") && !mail.contains("no longer fits"), "{mail}");
+        fs::remove_file(server.0.node().join("refuse-bob@example.com")).unwrap();
+        server.run(&renew, 0);
+        for user in ["alice", "bob"] {
+            let mail = server.read(&format!("mail-{user}@example.com"));
+            assert_eq!(mail.matches("Subject: ").count(), 1, "{selection}: {mail}");
+        }
     }
 }
 
 #[test]
-fn a_repeat_of_another_renewal_emails_only_the_rest_as_its_hint_says() {
+fn a_repeated_renewal_of_all_skips_the_profiles_that_it_has_brought_about() {
     let server = MailingServer::new();
-    server.store_addresses(&["alice", "bob"]);
-    server.write("refuse-bob@example.com", NO_SUCH_USER);
-    let (_, notes) = server.run("device renew --from-pki --mail", 1);
-    assert!(notes.contains("again to resume") && notes.contains("only the rest"), "{notes}");
-
-    fs::remove_file(server.0.node().join("refuse-bob@example.com")).unwrap();
-    server.run("device renew --from-pki --mail", 0);
-    for user in ["alice", "bob"] {
-        assert_eq!(
-            server.read(&format!("mail-{user}@example.com")).matches("Subject: ").count(),
-            1
-        );
+    let (links, _) = server.run("device renew --all --format url", 0);
+    for link in links.lines() {
+        assert_eq!(fetch(&server.0.node(), &link_in(link)).0, 200);
     }
+    server.add_device("carla");
+
+    let (plan, notes) = server.run("device renew --all --dry-run --format csv", 0);
+    assert!(plan.contains("carla.") && !plan.contains("alice."), "{plan}");
+    assert!(notes.contains("renewed in the last seven days: alice."), "{notes}");
+    server.store_addresses(&["alice"]);
+    server.run("device renew --all --user alice --mail", 0);
+    let mail = server.read("mail-alice@example.com").replace("=\n", "");
+    assert!(mail.contains("being phased out") && !mail.contains("no longer fits"), "{mail}");
 }
 
 #[test]
-fn a_renewal_of_all_does_not_take_an_email_that_may_have_arrived_for_a_missing_one() {
+fn a_repeated_renewal_names_an_email_that_may_not_have_arrived_and_sends_no_second_link() {
     let server = MailingServer::new();
     server.store_addresses(&["alice", "bob"]);
     server.write("refuse-alice@example.com", TRY_LATER);
-    server.write("refuse-bob@example.com", NO_SUCH_USER);
-    let (_, notes) = server.run("device renew --all --mail", 1);
-    assert!(notes.contains("missed 1 user: bob\n"), "{notes}");
-    assert!(notes.contains("may still need a link: alice"), "{notes}");
-    assert!(notes.contains("do not repeat --all") && !notes.contains("start over"), "{notes}");
+    server.run("device renew --all --mail", 1);
+    let (_, notes) = server.run("device renew --all --mail", 0);
+    assert!(
+        notes.contains("link for alice.") && notes.contains("may not have been sent"),
+        "{notes}"
+    );
+    assert!(notes.contains("renewal link still works: 2 devices"), "{notes}");
 }
 
 #[test]

@@ -10,7 +10,6 @@ await runScenario(async (browser, { link }) => {
   await page.getByRole('button', { name: 'Email renewal links' }).click();
   const send = page.getByRole('dialog').getByRole('button', { name: 'Send' });
   await send.waitFor();
-  assert.doesNotMatch(await page.getByRole('dialog').innerText(), /only once/);
   await send.click();
 
   const [advice, failed, untried] = (await (await outcome(page)).innerText()).split(/Not emailed:|Not tried/);

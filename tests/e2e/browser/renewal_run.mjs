@@ -24,7 +24,6 @@ await runScenario(async (browser, options) => {
     assert.ok(y >= 0 && y + height <= PHONE.height, `${await part.innerText()} is out of sight`);
   }
   const question = await dialog.innerText();
-  assert.match(question, /Do this only once/);
   assert.equal(question.match(/valid until/g).length, 1);
 
   await send.click();
@@ -32,7 +31,7 @@ await runScenario(async (browser, options) => {
   await auditState(page, options, 'renewal-result');
   const [advice, failed, perhaps, untried] = result.split(/Not emailed:|Perhaps emailed|Not tried/);
   const users = (text) => [...text.matchAll(/ to user(\d+)@/g)].map(([, number]) => Number(number));
-  assert.match(advice, /^Emailed 10 of 50 .*Do not repeat this.*Use Renew/s);
+  assert.match(advice, /^Emailed 10 of 50 .*choose Email renewal links again/s);
   assert.deepEqual([users(failed), users(perhaps)], [[3, 13], [5]]);
   assert.deepEqual(users(untried), Array.from({ length: 37 }, (_, index) => 14 + index));
   await close(dialog);

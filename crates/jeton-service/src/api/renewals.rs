@@ -132,6 +132,8 @@ pub enum RenewalObstacle {
     /// The new certificate would escape a rule for the old one's name, or the VPN server would refuse
     /// its name.
     NameRule,
+    /// With `all` and without `user`: the device came from a renewal link in the last seven days.
+    JustRenewed,
 }
 
 /// An email that asks a user to sign in and replace a device.

@@ -51,8 +51,8 @@ pub struct Device {
     pub(crate) outdated_by: Option<ProfileChange>,
     /// Whether the device expires soon or has just expired, and its user needs a successor.
     pub is_due: bool,
-    /// Whether the PKI issued the certificate for less than a year, as for a guest, and a successor
-    /// from jeton would have the full lifetime because the user has no last day.
+    /// Whether the PKI may have issued the certificate for less than a year, as for a guest, and a
+    /// successor from jeton would have the full lifetime because the user has no last day.
     pub(crate) is_temporary: bool,
     /// Whether a server lists the device under a name that fits no other.
     pub is_connected: bool,

@@ -10,7 +10,7 @@
 //! would turn a few weeks of access into years.
 
 use jeton_core::token::{IpNetwork, NewUserName, ProfileKind, UnixSeconds, UserName};
-use jeton_ledger::SAME_DOWNLOAD_S;
+use jeton_ledger::{DeviceId, SAME_DOWNLOAD_S};
 use jeton_openvpn::findings::some_of;
 
 use super::device::Device;
@@ -27,10 +27,14 @@ const IDLE_S: u64 = 90 * 86_400;
 /// The least time between two reminders about one device, in seconds.
 const REMINDER_INTERVAL_S: u64 = 7 * 86_400;
 
+/// For how many seconds a renewal of all devices takes a renewed one for its own result.
+const JUST_RENEWED_S: u64 = 7 * 86_400;
+
 /// Why a temporary certificate is not renewed, and the two ways to renew it anyway.
-pub(super) const WHY_TEMPORARY: &str = "a certificate that your PKI issued for less than a year is \
-    temporary access. To extend it, set a last day with `jeton user set NAME --until WHEN`; or, for \
-    the full lifetime, add `--user NAME --include-guests` to `jeton device renew`";
+pub(super) const WHY_TEMPORARY: &str = "a certificate that your PKI issued for less than a year, or \
+    whose lifetime is unknown, is temporary access. To extend it, set a last day with `jeton user set \
+    NAME --until WHEN`; or, for the full lifetime, add `--user NAME --include-guests` to `jeton device \
+    renew`";
 
 /// What a download would deliver now.
 #[derive(Clone, Copy, Debug)]
@@ -62,6 +66,8 @@ pub(crate) fn plan(
     let now = people.now;
     let is_asked = |person: &&Person| query.user.as_ref().is_none_or(|user| *user == person.name);
     let mut plan = RenewalPlan { warnings: people.doubts(), ..RenewalPlan::default() };
+    // Only this selection covers the devices that it brings about itself.
+    let is_for_everyone = query.reason == RenewalReason::All && query.user.is_none();
     let mut temporary = Vec::new();
     for person in people.users().filter(is_asked).filter(|person| person.has_access(now)) {
         let for_user = user_obstacle(people, person, query);
@@ -82,6 +88,9 @@ pub(crate) fn plan(
             let kind = device.renewal_kind();
             let mut next = None;
             let skipped = for_link.or(for_user).or_else(|| {
+                if is_for_everyone && is_just_renewed(people, person, device) {
+                    return Some(RenewalObstacle::JustRenewed);
+                }
                 if kind == ProfileKind::Autologin && !person.may_autologin && !signs_in {
                     return Some(RenewalObstacle::AutologinDenied);
                 }
@@ -177,11 +186,35 @@ impl Device {
     }
 }
 
-/// Returns `true` if `device` has replaced another device.
+/// Returns `true` if jeton has issued `device` to replace another device.
 fn is_successor(person: &Person, device: &Device) -> bool {
-    let Some(created_at) = device.created_at else { return false };
-    let mut replacements = person.devices.iter().filter_map(|other| other.details.replaced_at);
-    replacements.any(|at| at.get().abs_diff(created_at.get()) <= SAME_DOWNLOAD_S)
+    let (DeviceId::Jeton(id), Some(created_at)) = (device.id, device.created_at) else {
+        return false;
+    };
+    if let Some(link) = person.links.iter().find(|link| link.token.record.token == id.token) {
+        return link.renews.is_some();
+    }
+    // The link has expired, so only the time connects the two devices.
+    replacements(person).any(|at| at.get().abs_diff(created_at.get()) <= SAME_DOWNLOAD_S)
+}
+
+fn replacements(person: &Person) -> impl Iterator<Item = UnixSeconds> {
+    person.devices.iter().filter_map(|device| device.details.replaced_at)
+}
+
+/// Returns `true` if the profile of `device` came from a recent renewal link, and still fits.
+fn is_just_renewed(people: &People, person: &Person, device: &Device) -> bool {
+    let is_recent = |at: UnixSeconds| people.now < at.plus(JUST_RENEWED_S);
+    if device.outdated_by.is_some() || !device.is_working() {
+        return false;
+    }
+    if people.serves_any_user {
+        return device.created_at.is_some_and(is_recent) && is_successor(person, device);
+    }
+    // A certificate that jeton only passes on has no date, and its renewal may deliver it again.
+    let is_used = |link: &&UserLink| link.renews == Some(device.id) && link.token.used > 0;
+    let repeats = person.links.iter().filter(is_used).map(|link| link.token.record.issued_at);
+    device.is_from_jeton() && repeats.chain(replacements(person)).any(is_recent)
 }
 
 fn reminder_obstacle(device: &Device, now: UnixSeconds) -> Option<RenewalObstacle> {
@@ -232,7 +265,9 @@ fn profile_obstacle(
 
 #[cfg(test)]
 mod tests {
-    use RenewalObstacle::{Idle, LiveLink, NoLaterExpiry, NoProfile, NotIssuing, Reminded};
+    use RenewalObstacle::{
+        Idle, JustRenewed, LiveLink, NoLaterExpiry, NoProfile, NotIssuing, Reminded,
+    };
     use RenewalReason::{Due, Outdated, Pki};
     use jeton_ledger::{
         Command, DeviceRef, DownloadRule, ProfileChange, RegistryChange, RevocationCause,
@@ -323,6 +358,70 @@ mod tests {
             office.now = day(today);
             assert_eq!(obstacles(&office).len(), expected, "day {today}");
         }
+    }
+
+    fn skipped_by_all(office: &Office) -> Vec<Option<RenewalObstacle>> {
+        let plan = planned(office, RenewalReason::All, Some(LASTING));
+        plan.iter().map(|renewal| renewal.skipped).collect()
+    }
+
+    #[test]
+    fn a_renewal_of_all_skips_a_renewed_device_for_a_week_unless_it_needs_another_profile() {
+        let mut office = Office::new();
+        let old = DeviceRef::Jeton(office.issue("ann", 800));
+        office.now = day(1);
+        let link = office.link("ann", Some(old));
+        office.download(link, 902);
+        // A further device of the same minute is no successor.
+        office.issue("ann", 901);
+        assert_eq!(skipped_by_all(&office), [Some(JustRenewed), None]);
+
+        let (reason, user) = (RenewalReason::All, Some(user("ann")));
+        let named = RenewalQuery { reason, user, ..RenewalQuery::default() };
+        let plan = plan(&office.view(), &named, false, |_, _| Some(LASTING));
+        assert_eq!(plan.devices[0].skipped, None);
+
+        office.change = Some(ProfileChange::TlsKey);
+        assert_eq!(skipped_by_all(&office), [None, None]);
+        office.change = None;
+        office.refused_cas = RefusedCas::until(day(1));
+        assert!(skipped_by_all(&office).iter().all(Option::is_none));
+        office.refused_cas = RefusedCas::default();
+
+        for (today, expected) in [(7, Some(JustRenewed)), (8, None)] {
+            office.now = day(today);
+            assert_eq!(skipped_by_all(&office)[0], expected, "day {today}");
+        }
+    }
+
+    #[test]
+    fn a_renewal_of_all_skips_a_certificate_of_the_pki_that_a_renewal_has_just_delivered() {
+        for is_reissued in [false, true] {
+            let mut office = Office::new();
+            office.issues = false;
+            let old = office.pki("ann", 900, None);
+            office.deliver(&old, "ann");
+            assert_eq!(skipped_by_all(&office), [None]);
+
+            let link = office.link("ann", Some(DeviceRef::Pki(old.clone())));
+            let new = if is_reissued { office.pki("ann", 901, None) } else { old };
+            office.deliver_by(link, &new);
+            assert_eq!(skipped_by_all(&office), [Some(JustRenewed)], "{is_reissued}");
+            office.now = day(7);
+            assert_eq!(skipped_by_all(&office), [None], "{is_reissued}");
+        }
+    }
+
+    #[test]
+    fn a_certificate_without_its_file_is_a_guests_unless_it_has_a_year_left() {
+        let mut office = Office::new();
+        office.pki("guest", 300, None);
+        office.pki("staff", 400, None);
+        office.index.clients.iter_mut().for_each(|client| client.not_before = None);
+        let query = RenewalQuery { reason: Pki, ..RenewalQuery::default() };
+        let plan = plan(&office.view(), &query, false, |_, _| Some(LASTING));
+        assert_eq!(plan.guests, [user("guest")]);
+        assert!(plan.devices.iter().map(|one| one.user.as_str()).eq(["staff"]));
     }
 
     #[test]

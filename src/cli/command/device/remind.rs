@@ -15,19 +15,13 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
 use crate::client::AdminClient;
 
-/// Names the devices, and the page at which their users replace them. A long list is shortened unless
-/// it `is_complete`.
-pub(super) fn show(
-    planned: &[PlannedRenewal],
-    is_complete: bool,
-    config: &Config,
-) -> Result<(), Failure> {
+/// Names the devices, and the page at which their users replace them.
+pub(super) fn show(planned: &[PlannedRenewal], config: &Config) -> Result<(), Failure> {
     if !planned.is_empty() {
-        let devices: Vec<_> = planned.iter().map(|renewal| renewal.device.as_str()).collect();
         output::remark(&format!(
             "These devices get no link, because their users sign in to replace them: {}\n\
              With --mail, the users get this address: {}{ACCOUNT_PATH}",
-            if is_complete { devices.join(", ") } else { some_of(devices) },
+            some_of(planned.iter().map(|renewal| &renewal.device)),
             public_url(config)?,
         ));
     }

@@ -25,8 +25,7 @@ use jeton_service::texts::humanize::local_time;
 use jeton_service::texts::share::Language;
 use serde_json::json;
 
-use super::remind;
-use super::renew_report::{self, Repeat};
+use super::{remind, renew_report};
 use crate::cli::global::Global;
 use crate::cli::key_choice::KeyChoice;
 use crate::cli::terminal::format::MintFormat;
@@ -35,7 +34,6 @@ use crate::cli::terminal::table::Table;
 use crate::cli::{link_formats, mail_run, minting};
 use crate::client::AdminClient;
 use crate::client::recording::Recorder;
-use crate::client::renewal_tally::{Reached, RenewalTally};
 use crate::client::renewing::RenewalRecords;
 
 const EXAMPLES: &str = "\
@@ -108,7 +106,7 @@ struct RenewalSelection {
     from_pki: bool,
 
     /// Instead, renew each working device that is not replaced, as after a change of the profiles that
-    /// jeton cannot detect. A later run renews the new devices, too
+    /// jeton cannot detect. Without --user, it skips the devices renewed in the last seven days
     #[arg(long, conflicts_with_all = ["outdated", "from_pki"])]
     all: bool,
 
@@ -137,7 +135,7 @@ pub(super) fn run(
     // The lock comes before the plan, which then lacks the reminders that another run has mailed.
     let lock =
         (args.mail && !args.dry_run).then(|| ReminderLock::take(config.keys.signing.as_deref()));
-    let (mut plan, mut tally) = args.plan(&node)?;
+    let mut plan = args.plan(&node)?;
     if matches!(lock, Some(None)) && !plan.reminders.is_empty() {
         let count = counted(std::mem::take(&mut plan.reminders).len(), "device");
         output::remark(&format!("Skipped, because another run is sending reminders: {count}."));
@@ -150,14 +148,10 @@ pub(super) fn run(
     let recorder = Recorder::new(node, None);
     let mint = || mint(args, renewals, &recorder, passphrase, global);
 
-    let result = if args.mail && !args.dry_run && !(renewals.is_empty() && reminders.is_empty()) {
-        args.mail_all(&plan, mint, &recorder, config, &mut tally)
+    if args.mail && !args.dry_run && !(renewals.is_empty() && reminders.is_empty()) {
+        args.mail_all(&plan, mint, &recorder, config)
     } else {
-        args.show_all(&plan, mint, &recorder, config, &mut tally)
-    };
-    match args.repeat() {
-        Repeat::Resumes => result,
-        Repeat::StartsOver => renew_report::missed(&tally, args.mail, result),
+        args.show_all(&plan, mint, &recorder, config)
     }
 }
 
@@ -214,12 +208,8 @@ impl RenewalSelection {
 }
 
 impl RenewArgs {
-    const fn repeat(&self) -> Repeat {
-        if self.selection.all && !self.dry_run { Repeat::StartsOver } else { Repeat::Resumes }
-    }
-
-    /// Returns the devices that get a link or a reminder, and reports the others. The tally has both.
-    fn plan(&self, node: &AdminClient) -> Result<(RenewalPlan, RenewalTally), Failure> {
+    /// Returns the devices that get a link or a reminder, and reports the others.
+    fn plan(&self, node: &AdminClient) -> Result<RenewalPlan, Failure> {
         let query = self.selection.query();
         let user = node.typed_filter(query.user.as_ref())?;
         let mut plan = node.renewals(&RenewalQuery { user, ..query })?;
@@ -231,15 +221,14 @@ impl RenewArgs {
             }
         }
         plan.warnings.iter().for_each(output::warn);
-        renew_report::skipped(plan.devices.iter().chain(&plan.reminders), self.repeat());
+        renew_report::skipped(plan.devices.iter().chain(&plan.reminders));
         if self.mail {
-            renew_report::unmailed(&plan.devices, self.repeat());
+            renew_report::unmailed(&plan.devices);
         }
 
-        let tally = RenewalTally::new(&plan);
         plan.devices.retain(|renewal| renewal.skipped.is_none());
         plan.reminders.retain(|renewal| renewal.skipped.is_none());
-        Ok((plan, tally))
+        Ok(plan)
     }
 
     fn destination(&self, renewal: &PlannedRenewal) -> Option<Destination> {
@@ -270,10 +259,9 @@ impl RenewArgs {
         mint: impl FnOnce() -> Result<RenewalLinks, Failure>,
         recorder: &Recorder,
         config: &Config,
-        tally: &mut RenewalTally,
     ) -> Result<(), Failure> {
         let RenewalPlan { devices: renewals, reminders, .. } = plan;
-        remind::show(reminders, self.repeat() == Repeat::StartsOver, config)?;
+        remind::show(reminders, config)?;
         if renewals.is_empty() {
             output::remark("No device gets a renewal link now.");
         } else if self.dry_run {
@@ -283,7 +271,6 @@ impl RenewArgs {
         } else {
             self.show(renewals, mint()?, recorder)?;
         }
-        renewals.iter().chain(reminders).for_each(|renewal| tally.note(renewal, Reached::Yes));
         Ok(())
     }
 
@@ -338,20 +325,17 @@ impl RenewArgs {
         mint: impl FnOnce() -> Result<RenewalLinks, Failure>,
         recorder: &Recorder,
         config: &Config,
-        tally: &mut RenewalTally,
     ) -> Result<(), Failure> {
-        let (mut reminders, planned): (Vec<_>, Vec<_>) =
-            plan.reminders.iter().filter_map(|it| Some((self.reminder(it)?, it))).unzip();
-        let reminded = self.with_resumption(remind::mail(&mut reminders, recorder.node(), config));
-        for (_, planned) in reminders.iter().zip(planned).filter(|(it, _)| it.is_sent()) {
-            tally.note(planned, Reached::Yes);
-        }
+        let mut reminders: Vec<_> =
+            plan.reminders.iter().filter_map(|it| self.reminder(it)).collect();
+        let reminded = remind::mail(&mut reminders, recorder.node(), config)
+            .map_err(|failure| mail_run::resumable(&failure));
         let mut table = remind::table(&reminders);
         let mailed = if plan.devices.is_empty() {
             Ok(())
         } else {
             mint().and_then(|minted| {
-                self.mail_links(&plan.devices, minted, recorder, config, &mut table, tally)
+                self.mail_links(&plan.devices, minted, recorder, config, &mut table)
             })
         };
         if !table.is_empty() {
@@ -364,11 +348,10 @@ impl RenewArgs {
     fn mail_links(
         &self,
         renewals: &[PlannedRenewal],
-        RenewalLinks { links, batch, minter }: RenewalLinks,
+        RenewalLinks { links, minter, .. }: RenewalLinks,
         recorder: &Recorder,
         config: &Config,
         results: &mut Table,
-        tally: &mut RenewalTally,
     ) -> Result<(), Failure> {
         let mailer = config.mailer(minter.public_url())?;
         let mut records = RenewalRecords::new(recorder, &minter, &links, renewals);
@@ -377,18 +360,10 @@ impl RenewArgs {
             addressed.filter_map(|(link, it)| Some((link, self.destination(it)?))).unzip();
         let mut postings = recipients::postings(links, destinations);
         let mut journal = Journal::default();
-        let advice = self.if_interrupted(batch);
+        let advice = Some(mail_run::HOW_TO_RESUME);
         let keeper = Some(&mut records as &mut dyn LinkKeeper);
-        let sent =
-            mail_run::send(&mailer, &minter, &mut journal, &mut postings, keeper, Some(&advice))?;
+        let sent = mail_run::send(&mailer, &minter, &mut journal, &mut postings, keeper, advice)?;
 
-        for (posting, renewal) in postings.iter().zip(renewals) {
-            if posting.is_sent() || records.is_passed_over(&posting.minted) {
-                tally.note(renewal, Reached::Yes);
-            } else if posting.mailed().is_some() {
-                tally.note(renewal, Reached::Perhaps);
-            }
-        }
         let (postings, devices): (Vec<_>, Vec<_>) = (postings.into_iter().zip(renewals))
             .filter(|(posting, _)| !records.is_passed_over(&posting.minted))
             .map(|(posting, renewal)| (posting, vec![renewal.device.clone()]))
@@ -398,26 +373,8 @@ impl RenewArgs {
             output::warn(format!("an email is not recorded: {}", failure.reason()));
         }
         results.append(mail_run::table(&postings).with_others(&["device".to_owned()], &devices));
-        self.with_resumption(mail_run::conclude(&postings, &journal, sent))
-    }
-
-    /// Returns what to do if the run with `batch` is killed, and so cannot say whom it has missed.
-    fn if_interrupted(&self, batch: Batch) -> String {
-        match self.repeat() {
-            Repeat::Resumes => mail_run::HOW_TO_RESUME.to_owned(),
-            Repeat::StartsOver => format!(
-                "If this is interrupted, do not repeat it. `jeton list --state all --batch {batch}` \
-                 shows who has got a link, and --user renews the others."
-            ),
-        }
-    }
-
-    /// Adds to a failure that a repeat emails only the rest, if it does.
-    fn with_resumption(&self, result: Result<(), Failure>) -> Result<(), Failure> {
-        match self.repeat() {
-            Repeat::Resumes => result.map_err(|failure| mail_run::resumable(&failure)),
-            Repeat::StartsOver => result,
-        }
+        mail_run::conclude(&postings, &journal, sent)
+            .map_err(|failure| mail_run::resumable(&failure))
     }
 
     fn show_table(&self, table: &Table) -> Result<(), Failure> {

@@ -2,29 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_openvpn::findings::some_of;
 use jeton_service::api::renewals::{PlannedRenewal, RenewalObstacle};
 
 use crate::cli::terminal::output;
-use crate::client::renewal_tally::RenewalTally;
 
 /// The most links that each get a line, because they may not have been sent.
 const UNMAILED_MAX: usize = 5;
 
 /// The most rules of the VPN servers that each get a warning.
 const RULES_MAX: usize = 10;
-
-/// What the same command would do a second time.
-#[derive(Clone, Copy, Eq, PartialEq)]
-pub(super) enum Repeat {
-    /// It would renew only the devices that this run has missed.
-    Resumes,
-    /// It would also renew the successors of the devices that this run has renewed.
-    StartsOver,
-}
 
 /// Counts the devices that have got a link, or were revoked, since the plan was made.
 pub(super) fn overtaken(count: usize) {
@@ -35,17 +24,13 @@ pub(super) fn overtaken(count: usize) {
 }
 
 /// Names the links that were printed, or that a run left when it was killed while sending.
-pub(super) fn unmailed(renewals: &[PlannedRenewal], repeat: Repeat) {
+pub(super) fn unmailed(renewals: &[PlannedRenewal]) {
     let addressed = renewals.iter().filter(|renewal| renewal.email.is_some());
     let mut links = addressed.filter_map(|renewal| Some((renewal, renewal.unmailed_link?)));
-    for (PlannedRenewal { device, user, .. }, id) in links.by_ref().take(UNMAILED_MAX) {
-        let what = match repeat {
-            Repeat::Resumes => "again".to_owned(),
-            Repeat::StartsOver => format!("only for {user}"),
-        };
+    for (PlannedRenewal { device, .. }, id) in links.by_ref().take(UNMAILED_MAX) {
         output::remark(&format!(
             "The link for {device} may not have been sent. If no one has it, run `jeton revoke \
-             {id}`, and renew {what}."
+             {id}`, and renew again."
         ));
     }
     let more = links.count();
@@ -53,46 +38,6 @@ pub(super) fn unmailed(renewals: &[PlannedRenewal], repeat: Repeat) {
         let more = counted(more, "other link");
         output::remark(&format!("The same goes for {more}; `jeton list` shows the ids."));
     }
-}
-
-/// Names everyone whom a run with `--all` has missed, and returns its `result` with a hint that fits.
-pub(super) fn missed(
-    tally: &RenewalTally,
-    is_mailed: bool,
-    result: Result<(), Failure>,
-) -> Result<(), Failure> {
-    let missed = tally.missed();
-    if !missed.users.is_empty() {
-        let names: Vec<_> = missed.users.iter().map(ToString::to_string).collect();
-        let count = counted(names.len(), "user");
-        let cause = format!("this run has missed {count}: {}", names.join(", "));
-        let mail = if is_mailed { " --mail" } else { "" };
-        let repeat = if tally.has_reached_nobody() {
-            "nobody has got a link, so you can start over, or renew them one by one"
-        } else {
-            "do not repeat --all for everyone, because it would renew the new profiles too. Renew \
-             these users one by one"
-        };
-        output::report(
-            &Problem::warning(cause)
-                .with_remedy(format!("{repeat}: jeton device renew --all{mail} --user NAME")),
-        );
-    }
-    if !missed.devices.is_empty() {
-        let cause = format!("these devices may still need a link: {}", missed.devices.join(", "));
-        output::report(&Problem::warning(cause).with_remedy(
-            "choose Renew for each of them on the admin pages, because this command could also \
-             renew a new profile of the same user",
-        ));
-    }
-
-    result.map_err(|failure| {
-        if missed.is_empty() || tally.has_reached_nobody() {
-            return failure;
-        }
-        let hint = format!("{}. Then renew only those whom this run has missed", failure.hint());
-        Failure::say(failure.reason(), hint)
-    })
 }
 
 /// Names the first rules that keep devices from getting a link. Returns all other `renewals`.
@@ -117,7 +62,7 @@ fn explain_rules<'a>(
 }
 
 /// Names the devices that need a new profile but get no link, grouped by the cause.
-pub(super) fn skipped<'a>(renewals: impl Iterator<Item = &'a PlannedRenewal>, repeat: Repeat) {
+pub(super) fn skipped<'a>(renewals: impl Iterator<Item = &'a PlannedRenewal>) {
     let mut skipped = BTreeMap::<_, Vec<_>>::new();
     for renewal in explain_rules(renewals) {
         if let Some(obstacle) = renewal.skipped {
@@ -141,22 +86,21 @@ pub(super) fn skipped<'a>(renewals: impl Iterator<Item = &'a PlannedRenewal>, re
                 ));
                 continue;
             }
+            RenewalObstacle::JustRenewed => {
+                output::remark(&format!(
+                    "Skipped, because renewed in the last seven days: {}. To renew them again, add \
+                     --user NAME.",
+                    some_of(devices)
+                ));
+                continue;
+            }
             RenewalObstacle::Idle => (
                 "their users have not connected for 90 days, and may have left",
-                if repeat == Repeat::Resumes {
-                    "block the users who have left; for the others, add `--user NAME --include-idle`"
-                } else {
-                    "block the users who have left; for the others, add --include-idle to the \
-                     command below"
-                },
+                "block the users who have left; for the others, add `--user NAME --include-idle`",
             ),
             RenewalObstacle::NoAddress => (
                 "their users have no email address",
-                if repeat == Repeat::Resumes {
-                    "run `jeton user set NAME --email ADDRESS`, or renew without --mail"
-                } else {
-                    "run `jeton user set NAME --email ADDRESS`, or drop --mail from the command below"
-                },
+                "run `jeton user set NAME --email ADDRESS`, or renew without --mail",
             ),
             RenewalObstacle::AutologinDenied => (
                 "their users may no longer have autologin profiles",

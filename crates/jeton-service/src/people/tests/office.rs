@@ -158,6 +158,7 @@ impl Office {
         let certificate = PkiDevice { serial, user: user(name), not_after: day(expiry) };
         let mut client =
             PkiClient { revoked_at: revoked.map(day), ..PkiClient::new(certificate.clone()) };
+        client.not_before = Some(day(expiry.min(3_650)).minus(3_650 * 86_400));
         client.older.key = Some(CertificateKey { serial, digest: [0; 32] });
         self.index.clients.push(client);
         certificate

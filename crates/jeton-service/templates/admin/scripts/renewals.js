@@ -19,18 +19,14 @@ const SKIPPED = {
   no_address: "Skipped, because the user has no email address",
   name_rule: "Skipped, because of the VPN server's rules for the certificate's name",
   reminded: "Skipped, because the user was reminded less than a week ago",
+  just_renewed: "Skipped, because the device was renewed in the last seven days. Use Renew to renew it again",
 };
-
-const WHY_NO_REPEAT = "a repeat would also renew the profiles that users have just installed";
 
 /** Returns why a device gets no email, if there is a reason. */
 function obstacle({ skipped, email, unmailed_link: unmailedLink }) {
   if (email && unmailedLink) return "unmailed_link";
   return skipped ?? (email ? undefined : "no_address");
 }
-
-/** Returns `true` if a device is skipped because its user has got a link or a reminder before. */
-const hadItsTurn = ({ skipped }) => skipped === "live_link" || skipped === "reminded";
 
 const describeRule = ({ device, rule }) => [`${device}: ${rule.cause}.`, rule.remedy && asSentence(rule.remedy)].filter(Boolean).join(" ");
 
@@ -56,12 +52,9 @@ export async function mailRenewals(button) {
     return;
   }
 
-  // Only this selection also covers the devices that a renewal brings about.
-  const canResume = select !== "all";
   const mails = withUnit(count, reminders.length ? "renewal notice" : "renewal link");
   const sentences = [
     renewals.length && `Each link works once within ${withUnit(INVITATION_HOURS / 24, "day")}.`,
-    !canResume && `Do this only once, because ${WHY_NO_REPEAT}.`,
     count > perMinute && `jeton sends at most ${withUnit(perMinute, "email")} a minute.`,
     "Keep this page open until the emails are sent.",
   ];
@@ -88,7 +81,7 @@ export async function mailRenewals(button) {
     },
     report: (results) => {
       const sent = results.filter(({ state }) => state === "sent").length;
-      showOutcome(button, `Emailed ${sent} of ${mails}`, describeResults(results, skipped, canResume));
+      showOutcome(button, `Emailed ${sent} of ${mails}`, describeResults(results));
     },
   });
 }
@@ -107,30 +100,22 @@ function listRenewals(renewals) {
 }
 
 /** Returns paragraphs that say what to do next, and name everyone whom a run has missed. */
-function describeResults(results, skipped, canResume) {
+function describeResults(results) {
   const having = (...states) => results.filter(({ state }) => states.includes(state));
   const withProblem = (result) => `${describe(result)}: ${result.problem}`;
-  // If the run cannot be resumed, these need Renew just as the failed ones do.
-  const leftOut = canResume ? [] : skipped.filter((renewal) => !hadItsTurn(renewal));
   const hasFailures = having("failed", "untried").length > 0;
   const isStopped = having("stopped").length > 0;
-  const hasMissedSome = hasFailures || isStopped || leftOut.length > 0;
-  const hasReachedSome = having("sent", "perhaps", "needless").length > 0 || skipped.some(hadItsTurn);
   const when = isStopped && !hasFailures ? "To email the rest" : "Once you have fixed the cause";
-  const advice =
-    canResume || !hasReachedSome
-      ? `${when}, choose Email renewal links again. Nobody gets a second link.`
-      : `Do not repeat this, because ${WHY_NO_REPEAT}. Use Renew for each device that was missed.`;
+  const advice = `${when}, choose Email renewal links again. Nobody gets a second link.`;
   const hints = new Set(results.map(({ hint }) => hint).filter(Boolean));
   return [
-    ...(hasMissedSome ? [message("p", "", isStopped ? `The run was stopped. ${advice}` : advice)] : []),
+    ...(hasFailures || isStopped ? [message("p", "", isStopped ? `The run was stopped. ${advice}` : advice)] : []),
     ...listed("Not emailed", having("failed").map(withProblem), "problem", "\n\n"),
     ...listed("Perhaps emailed. If the email does not arrive, use Renew", having("perhaps").map(withProblem), "problem", "\n\n"),
     ...[...hints].map((hint) => message("p", "soft", `Hint: ${asSentence(hint)}`)),
     ...listed("Not tried, because these emails would probably have failed too", having("untried").map(describe), "problem", "\n"),
     ...listed("Not emailed, because the run was stopped", having("stopped").map(describe), "remark", "\n"),
     ...listed("Skipped, because renewed or revoked meanwhile", having("needless").map(({ device }) => device)),
-    ...listSkipped(leftOut),
   ];
 }
 
