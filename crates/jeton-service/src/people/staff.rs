@@ -208,6 +208,7 @@ fn mentions<'a>(
     list: &'a StaffList,
 ) -> HashMap<UserName, Mentions<'a>> {
     let mut all = HashMap::<_, Mentions<'_>>::new();
+    let accounts = accounts_by_mailbox(people);
     for (names, is_enabled) in [(&list.staff, true), (&list.disabled, false)] {
         for name in names {
             let listed = composed(name);
@@ -215,6 +216,11 @@ fn mentions<'a>(
             let mut related = known.with_login(name);
             // A former user must not make the letter case of a present user ambiguous.
             related.retain(|one| people.user(one.user).is_some_and(|person| !person.is_former));
+            if is_enabled && related.is_empty() {
+                let renamed = accounts.get(&in_any_case(name)).into_iter().flatten();
+                let relation = NameRelation::Address;
+                related.extend(renamed.map(|&user| RelatedUser { user, relation }));
+            }
             let is_shared = related.iter().filter(|one| fits(one.user)).count() > 1;
             for RelatedUser { user, relation } in related {
                 let mentions = all.entry(user.clone()).or_default();
@@ -242,6 +248,20 @@ fn mentions<'a>(
         }
     }
     all
+}
+
+/// Returns the users who sign in, by the part of their address before the `@`. A user keeps the name
+/// of the first sign-in, but the address follows the account. So that part is what a list of logins
+/// has for someone who was renamed at the provider.
+fn accounts_by_mailbox(people: &People) -> HashMap<String, Vec<&UserName>> {
+    let mut accounts = HashMap::<_, Vec<_>>::new();
+    for person in people.users().filter(|person| person.is_bound()) {
+        let address = person.settings.email.as_ref();
+        if let Some(Ok(mailbox)) = address.map(|address| UserName::new(address.parts().0)) {
+            accounts.entry(in_any_case(&mailbox)).or_default().push(&person.name);
+        }
+    }
+    accounts
 }
 
 impl Listings {

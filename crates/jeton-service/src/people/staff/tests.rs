@@ -56,6 +56,34 @@ fn blocks_missing_and_disabled_users_and_spares_each_doubt() {
 }
 
 #[test]
+fn finds_a_user_who_was_renamed_at_the_provider_by_the_address_of_the_last_sign_in() {
+    let mut office = Office::new();
+    for name in ["ann", "bob", "mira.holt", "paul.roth"] {
+        office.issue(name, 100);
+    }
+    office.bind("mira.holt");
+    for (name, address) in [("mira.holt", "mira.berg@a.test"), ("paul.roth", "paul.lind@a.test")] {
+        let email = Some(address.parse().unwrap());
+        office.register(RegistryChange::SetEmail { user: user(name), email });
+    }
+    let fates_by = |office: &Office, staff: &str, disabled| {
+        fates(&plan(&office.view(), &list(&format!("ann bob {staff}"), disabled, "")))
+    };
+    for (staff, disabled, expected) in [
+        ("paul.roth Mira.Berg", "", "mira.holt:OtherName"),
+        ("paul.roth mira.berg@a.test", "", "mira.holt:OtherName"),
+        ("paul.roth", "mira.berg", "mira.holt:Block"),
+        // An administrator has chosen this address, so it says nothing about a login.
+        ("mira.holt paul.lind", "", "paul.roth:Block"),
+    ] {
+        assert_eq!(fates_by(&office, staff, disabled), expected, "{staff} {disabled}");
+    }
+
+    office.issue("mira.berg", 100);
+    assert_eq!(fates_by(&office, "paul.roth mira.berg", ""), "mira.holt:Block");
+}
+
+#[test]
 fn spares_a_missing_user_only_until_the_last_day() {
     let mut office = Office::new();
     for name in ["ann", "cleo", "cyril"] {
