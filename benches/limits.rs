@@ -127,6 +127,7 @@ async fn redemptions_per_second(redeemer: &Redeemer, token: &Token) -> f64 {
             intent,
             public_key: None,
             platform: Platform::Unknown,
+            is_import: false,
         };
         black_box(redeemer.redeem(attempt).await.unwrap().profile.text());
     }

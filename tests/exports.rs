@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::support::process::{Running, fetch, free_port, jeton, link_in, text};
+use crate::support::process::{Running, fetch, fetch_as, free_port, jeton, link_in, text};
 
 /// A machine that delivers the exports of alice and bob, and has no VPN server.
 struct Appliance {
@@ -117,7 +117,30 @@ fn a_lost_device_stays_open_until_its_user_has_another_certificate() {
 }
 
 #[test]
-fn a_router_that_counts_from_01_again_ends_the_alarm_but_a_second_loss_stays_open() {
+fn an_earlier_link_never_delivers_the_key_of_a_later_user_of_its_name() {
+    let mut machine = Appliance::new();
+    let import = "setup --yes --no-acme --dir . --profiles ../exports";
+    let [first, other] = ["alice", "bob"]
+        .map(|user| link_in(&machine.must(&format!("mint --user {user} --offline"))));
+    fs::remove_file(machine.path("node/profiles/alice.ovpn")).unwrap();
+    machine.export("alice", "exports/alice.ovpn");
+    let said = machine.must(import);
+    assert!(said.contains("revoke any earlier links of alice,"), "{said}");
+    assert_eq!([first, other].map(|link| fetch(&machine.path("node"), &link).0), [410, 200]);
+    machine.download("alice");
+
+    // Without the service, only a name that shows no earlier user gets its profile.
+    machine.service = None;
+    machine.export("carol", "exports/carol.ovpn");
+    machine.must(import);
+    fs::remove_file(machine.path("node/profiles/alice.ovpn")).unwrap();
+    let (has_succeeded, said) = machine.run(import);
+    assert!(!has_succeeded && said.contains("earlier links of alice, but does not run"), "{said}");
+    assert!(!machine.path("node/profiles/alice.ovpn").exists());
+}
+
+#[test]
+fn a_router_that_counts_from_01_again_has_an_alarm_for_each_loss_until_its_replacement() {
     let machine = Appliance::new();
     let import = |year| {
         let mut params = rcgen::CertificateParams::default();
@@ -139,7 +162,12 @@ fn a_router_that_counts_from_01_again_ends_the_alarm_but_a_second_loss_stays_ope
     import(2091);
     assert_eq!(alarms(), [false, false]);
     let (has_succeeded, said) = machine.run("device revoke alice.pki-01");
-    assert!(!has_succeeded && said.contains("cannot record a second certificate"), "{said}");
+    assert!(!has_succeeded && said.contains("the same serial number (01)"), "{said}");
+    assert_eq!(alarms(), [true, true]);
+    assert_eq!(machine.json("device list --user alice --all").as_array().unwrap().len(), 1);
+
+    import(2092);
+    assert_eq!(alarms(), [false, false]);
 }
 
 #[test]
@@ -159,7 +187,7 @@ fn a_last_day_ends_the_links_but_not_the_profile() {
 }
 
 #[test]
-fn a_qr_code_comes_with_a_warning_if_the_app_cannot_import_the_export() {
+fn an_export_that_the_app_would_reject_gets_a_warning_and_costs_the_app_no_use() {
     let machine = Appliance::new();
     let export = fs::read_to_string(machine.path("exports/bob.ovpn")).unwrap();
     fs::write(machine.path("node/profiles/bob.ovpn"), format!("ca ca.crt\n{export}")).unwrap();
@@ -167,6 +195,18 @@ fn a_qr_code_comes_with_a_warning_if_the_app_cannot_import_the_export() {
     assert_eq!(said.matches("cannot import the profile of").count(), 1, "{said}");
     assert!(said.contains("cannot import the profile of bob"), "{said}");
     assert!(!machine.must("mint --user bob").contains("cannot import"));
+
+    for (user, is_rejected) in [("alice", false), ("bob", true)] {
+        let said = machine.must(&format!("sacli --user {user} AddProfileToken"));
+        assert_eq!(said.contains("cannot import the profile"), is_rejected, "{said}");
+        let (node, link) = (machine.path("node"), link_in(&said));
+        let (status, text) = fetch_as("OpenVPN Connect/3.7", &node, &link);
+        assert_eq!(
+            (status, text.contains("share link")),
+            (if is_rejected { 406 } else { 200 }, is_rejected)
+        );
+        assert_eq!(fetch(&node, &link).0, if is_rejected { 200 } else { 410 }, "{user}");
+    }
 }
 
 #[test]

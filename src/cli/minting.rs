@@ -8,7 +8,8 @@ use std::time::Duration;
 use clap::ValueHint;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::profile::Passwords;
+use jeton_core::problem::Problem;
+use jeton_core::profile::{Clients, Passwords};
 use jeton_core::text::counted;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Batch, CLOCK_ALLOWANCE, KeyPurpose, UnixSeconds, UseLimit};
@@ -18,7 +19,7 @@ use jeton_mint::link_text;
 use jeton_service::mint::permission::Permissions;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::{Minter, users_file};
-use jeton_service::node::config::{Config, ProfilesConfig};
+use jeton_service::node::config::{Config, ProfilesConfig, source};
 use jeton_service::tables::orders_csv::Orders;
 
 use crate::cli::global::Global;
@@ -92,6 +93,23 @@ pub(crate) fn wait_for_ledger(config: &Config) {
             counted(seconds, "second")
         ));
         thread::sleep(Duration::from_secs(seconds));
+    }
+}
+
+/// Warns of each import link or QR code that is useless, because OpenVPN Connect cannot use the
+/// profile. A profile that this process cannot read is not checked.
+pub(crate) fn warn_of_imports(orders: &Orders<'_>, config: &Config, now: UnixSeconds) {
+    let Some(Ok(source)) = config.profiles.as_ref().map(source::open) else { return };
+    for order in orders.rows().flatten().map(|row| row.order) {
+        let profile = source.load(order.user.name(), order.kind, now);
+        if profile.is_ok_and(|profile| !profile.working_clients().contain(Clients::CONNECT)) {
+            let cause = format!(
+                "OpenVPN Connect cannot import the profile of {}, or cannot connect with it",
+                order.user
+            );
+            let remedy = "send the share link instead, whose page offers the file";
+            output::report(&Problem::warning(cause).with_remedy(remedy));
+        }
     }
 }
 

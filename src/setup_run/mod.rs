@@ -9,6 +9,7 @@
 //! server   sets up jeton and the VPN servers, and checks them; `questions` come first
 //! ```
 
+mod export_links;
 mod owners;
 mod questions;
 mod trust;
@@ -18,9 +19,8 @@ use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::UserName;
 use jeton_core::token::url::PublicUrl;
-use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::State;
 
 pub(crate) use self::trust::trust;
 pub(crate) use self::undo::{undo, warn_before_removal};
@@ -30,7 +30,6 @@ use crate::host::key_trust::is_joined;
 use crate::host::plan::{RunPlan, StepOffer};
 use crate::host::restart::RestartAnswer;
 use crate::init::staging;
-use crate::recovery::reading::read_ledger;
 use crate::setup::{ExportPlan, ExportRequest, PlanChoice, SetupPlan, SetupRequest, Surroundings};
 
 /// What the administrator has asked for.
@@ -96,7 +95,7 @@ impl<'a> SetupRun<'a> {
             Some(questions::ask_about_new_node(&mut request, self.public_url, dialog)?)
         };
         let plan = SetupPlan::new(surroundings, &request, url.as_ref(), &|it| answer(it, dialog))?;
-        self.set_up_server(plan, dialog)
+        self.set_up_server(plan, exports.as_ref(), dialog)
     }
 
     /// Reads the exports at `source`. Replaces a user's certificate only if someone agrees.
@@ -109,8 +108,7 @@ impl<'a> SetupRun<'a> {
         let is_in_use = |user: &UserName| {
             // Without a configuration, there is no ledger either.
             let Some(config) = &config else { return Ok(false) };
-            let ledger = read_ledger(config, self.request.passphrase)?;
-            Ok(has_device_or_link(ledger.state(), user, now))
+            export_links::is_in_use(config, self.request.passphrase, user)
         };
         let request = ExportRequest {
             source,
@@ -128,6 +126,7 @@ impl<'a> SetupRun<'a> {
     fn set_up_server(
         &self,
         mut plan: SetupPlan<'_>,
+        exports: Option<&ExportPlan>,
         dialog: &mut Dialog<'_>,
     ) -> Result<(), Failure> {
         let mut steps = plan.run_plan();
@@ -143,6 +142,9 @@ impl<'a> SetupRun<'a> {
         let main = MainQuestion::go_ahead(plan.is_recommended());
         let questions = ConsentQuestions { before: Vec::new(), main, after: restart };
         if let Some(consent) = dialog.agree(&steps, questions)? {
+            if let (Some(exports), Some(config)) = (exports, self.request.existing()?) {
+                export_links::revoke_earlier(exports, &config, self.request.passphrase)?;
+            }
             plan.carry_out(&consent, dialog)?;
         }
         if !dialog.is_dry_run()
@@ -153,14 +155,6 @@ impl<'a> SetupRun<'a> {
         dialog.record_no_changes(|| plan.obstacles());
         Ok(())
     }
-}
-
-/// Returns `true` if `user` has downloaded an export that has not expired, or has a link that works.
-fn has_device_or_link(state: &State, user: &UserName, now: UnixSeconds) -> bool {
-    let mut certificates = state.registry().pki_devices().map(|record| &record.certificate);
-    let mut links = state.links().filter(|it| it.record.user == *user);
-    certificates.any(|certificate| certificate.user == *user && now < certificate.not_after)
-        || links.any(|link| state.answer(&link, now).refusal.is_none())
 }
 
 /// Adds the `restart` of the VPN servers to `plan` if an option `is_given` for it. Otherwise returns

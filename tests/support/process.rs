@@ -100,6 +100,11 @@ impl Drop for Running {
 
 /// Fetches `url`, trusting only the certificate of the node in `dir`; returns the status and the body.
 pub(crate) fn fetch(dir: &Path, url: &str) -> (u16, String) {
+    fetch_as("test", dir, url)
+}
+
+/// Does the same as a client with the name `agent`.
+pub(crate) fn fetch_as(agent: &str, dir: &Path, url: &str) -> (u16, String) {
     let certificate = Certificate::from_pem(&fs::read(dir.join("tls/cert.pem")).unwrap()).unwrap();
     let tls = TlsConfig::builder()
         .unversioned_rustls_crypto_provider(Arc::new(aws_lc_rs::default_provider()))
@@ -108,6 +113,7 @@ pub(crate) fn fetch(dir: &Path, url: &str) -> (u16, String) {
         .timeout_global(Some(TIMEOUT))
         .http_status_as_error(false)
         .proxy(None)
+        .user_agent(agent)
         .tls_config(tls.build());
     let mut response = client.build().new_agent().get(url).call().unwrap();
     (response.status().as_u16(), response.body_mut().read_to_string().unwrap())

@@ -82,6 +82,8 @@ pub struct Attempt<'a> {
     pub public_key: Option<&'a ClientPublicKey>,
     /// What the client claims to run on.
     pub platform: Platform,
+    /// Whether the client is a VPN app, which imports the profile and keeps no file if that fails.
+    pub is_import: bool,
 }
 
 impl Attempt<'_> {
@@ -288,6 +290,9 @@ impl Redeemer {
         let rendered = profiles.load(user, kind, now, since)?;
         self.profiles.check_owner(&profiles, &rendered, user)?;
         check_stops(&self.profiles.stops.load(), user, kind)?;
+        if attempt.is_import && rendered.profile.has_rejected_option() {
+            return Err(Refusal::NotImportable);
+        }
 
         let key_dates = if rendered.profile.has_download_keys() {
             Some(self.key_dates(token, now)?)
@@ -473,6 +478,7 @@ mod tests {
                     intent,
                     public_key: None,
                     platform: Platform::Unknown,
+                    is_import: false,
                 })
                 .await
         }

@@ -52,6 +52,8 @@ pub(crate) struct ExportPlan {
     /// The match of each of the `copies`.
     matches: Vec<ExportMatch>,
     has_chosen_user: bool,
+    /// Whether an earlier run has imported exports, for which there may be links.
+    is_repeated: bool,
     /// The user who loses a copy, because `--user` gives its key to another user.
     former_holder: Option<UserName>,
     unchanged: Vec<UserExport>,
@@ -78,7 +80,8 @@ impl ExportPlan {
         let root = store::choose_root(source, layout, config)?;
         let listing = reading::list(source, &real(&root))?;
         let ignored = listing.others.iter().map(|path| label(path, source)).collect();
-        let mut plan = Self { root, ignored, has_chosen_user: user.is_some(), ..Self::default() };
+        let (has_chosen_user, is_repeated) = (user.is_some(), config.is_some() && root.exists());
+        let mut plan = Self { root, ignored, has_chosen_user, is_repeated, ..Self::default() };
 
         let mut exports = Vec::new();
         for path in &listing.files {
@@ -135,8 +138,8 @@ impl ExportPlan {
             }
             ExportMatch::OtherCertificate => {
                 let risk = format!(
-                    "{user} already has a profile, and the certificate is not the same. Unused links \
-                     of {user} would deliver the new file"
+                    "{user} already has a profile, and the certificate is not the same. Replacing it \
+                     revokes the unused links of {user}"
                 );
                 let question = format!("Is it for the same person? Replace the profile of {user}?");
                 if confirm(&format!("{label}: {risk}."), &question)? {
@@ -176,6 +179,19 @@ impl ExportPlan {
             };
             Failure::say("there is no profile to copy, so nothing was changed", hint)
         })
+    }
+
+    /// Returns the users who get a key for which their earlier links were not meant. A new user is
+    /// among them, because a former user of that name and an unrecorded link may have left no trace.
+    pub(crate) fn users_with_new_keys(&self) -> impl Iterator<Item = &UserName> {
+        let copies = self.copies.iter().zip(&self.matches).filter(|_| self.is_repeated);
+        copies.filter(|(_, found)| **found != ExportMatch::Updated).map(|(export, _)| &export.user)
+    }
+
+    /// Returns `true` if `user` has, or has had, a copy with another key.
+    pub(crate) fn has_other_copy(&self, user: &UserName) -> bool {
+        let file = store::file(&self.root, user);
+        file.exists() || store::replaced(&file).exists()
     }
 
     /// Says which files are left out, and which clients cannot use the others.
@@ -278,6 +294,12 @@ impl ExportPlan {
             let lines = indented(self.copies.iter().zip(&self.matches).map(describe));
             let (count, root) = (counted(self.copies.len(), "profile"), self.root.display());
             changes.step(ChangeKind::CopyExports, format!("copy {count} to {root}:{lines}"));
+            if self.users_with_new_keys().next().is_some() {
+                let users = some_of(self.users_with_new_keys().map(UserName::as_str));
+                let text =
+                    format!("revoke any earlier links of {users}, which would deliver the new key");
+                changes.step(ChangeKind::RevokeEarlierLinks, text);
+            }
             if let Some(holder) = &self.former_holder {
                 let text = format!("take that key away from {holder}, who has no device or link");
                 changes.step(ChangeKind::MoveExport, text);
@@ -329,9 +351,7 @@ fn describe((export, found): (&UserExport, &ExportMatch)) -> String {
     let host = file.host().unwrap_or_default();
     let mut line = format!("{user} gets {label}, which connects to {host}");
     if *found == ExportMatch::OtherCertificate {
-        line += &format!(
-            "; it replaces another certificate, and unused links of {user} will deliver it"
-        );
+        line += "; it replaces another certificate";
     } else if *found == ExportMatch::Updated {
         line += "; it replaces the earlier file";
     }

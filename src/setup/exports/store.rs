@@ -61,6 +61,11 @@ pub(super) fn file(root: &Path, user: &UserName) -> PathBuf {
     root.join(format!("{}.ovpn", user.as_str()))
 }
 
+/// Returns where the copy `file` stays once it is replaced or withdrawn.
+pub(super) fn replaced(file: &Path) -> PathBuf {
+    durable::with_suffix(file, ".old")
+}
+
 /// Writes the copy of `export`, and the record of the administrator's choice of its user.
 pub(super) fn write(root: &Path, export: &UserExport) -> Result<(), Failure> {
     let path = file(root, &export.user);
@@ -81,8 +86,7 @@ pub(super) fn withdraw(root: &Path, user: &UserName) -> Result<(), Failure> {
     if assignment.exists() {
         fs::remove_file(&assignment).map_err(Failure::cannot("remove", &assignment, WRITE_HINT))?;
     }
-    durable::rename(&path, &durable::with_suffix(&path, ".old"))
-        .map_err(Failure::cannot("rename", &path, WRITE_HINT))
+    durable::rename(&path, &replaced(&path)).map_err(Failure::cannot("rename", &path, WRITE_HINT))
 }
 
 /// Reads the copies in `root`, which need not exist. It includes those that have expired.

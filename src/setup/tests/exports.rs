@@ -201,7 +201,7 @@ fn never_guesses_between_two_files_in_one_run_or_across_runs() {
         .map(|name| filled(PFSENSE, &certificate(name, &key), &key.serialize_pem()));
     let (plain, moved) = (export(SYNOLOGY, ""), ann.replace("127.0.0.1", "192.0.2.1"));
     let (same_key, same_user) = ("contains the same certificate", "is also for the user");
-    let asks = "Unused links of ann would deliver";
+    let asks = "Replacing it revokes the unused links of ann";
     // The last column says whether the second file replaces the first, after "no" and after "yes".
     for (first, (name, second), together, later, replaces) in [
         (&ann, ("eve", &moved), same_key, "replaces the earlier file", [true, true]),
@@ -223,7 +223,7 @@ fn never_guesses_between_two_files_in_one_run_or_across_runs() {
         assert_has(&run.import("in/2", false).unwrap(), later);
         assert!(run.delivers("ann", if replaces[0] { second } else { first }), "{later}");
         let said = run.import("in/2", true).unwrap();
-        assert_eq!(said.contains("unused links of ann will deliver it"), later == asks);
+        assert_eq!(said.contains("revoke any earlier links of ann"), later == asks);
         assert!(run.delivers("ann", if replaces[1] { second } else { first }), "{later}");
         assert!(["eve", "Ann"].iter().all(|user| run.deliver(user, UserLocked).is_err()));
     }

@@ -69,6 +69,8 @@ reasons! {
     NoProfile = "no-profile",
     /// The link holds no well-formed token.
     NoToken = "no-token",
+    /// A VPN app asked for an export that it would reject.
+    NotImportable = "not-importable",
     /// A use was spent, but its certificate was not signed.
     NotIssued = "not-issued",
     /// The key of a repeated download is gone, but the link has uses left.

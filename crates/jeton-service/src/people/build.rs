@@ -16,7 +16,7 @@ use super::device::{DAY_S, Device};
 use super::evidence::{Evidence, ViewScope};
 use super::person::{Person, UserLink};
 use super::view::People;
-use super::{invitation, old_root, sightings};
+use super::{invitation, old_root, sightings, stand_in};
 
 /// A certificate of the PKI that was issued for fewer seconds is temporary access. Install scripts
 /// and easy-rsa default to at least 825 days.
@@ -196,7 +196,10 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
             devices.push(Device { is_unindexed: true, revoked_at, ..device });
         }
     }
-    for record in evidence.pki_records().filter(|record| !is_only_a_sighting(record)) {
+    let is_device = |record: &&PkiRecord| {
+        !is_only_a_sighting(record) && !stand_in::is_one(record.certificate.serial)
+    };
+    for record in evidence.pki_records().filter(is_device) {
         if !known.contains(&(record.certificate.serial, &record.certificate.user)) {
             devices.push(pki_device(&record.certificate, OlderDetails::default(), evidence.state));
         }
@@ -216,7 +219,8 @@ fn is_only_a_sighting(record: &PkiRecord) -> bool {
 /// Returns the value of [`Device::is_temporary`].
 fn is_temporary(client: &PkiClient, evidence: &Evidence<'_>) -> bool {
     let PkiDevice { user, not_after, .. } = &client.certificate;
-    let is_short = client.not_before.is_some_and(|start| *not_after < start.plus(YEAR_S));
+    // Without the certificate's file, only the time that is left proves a long lifetime.
+    let is_short = *not_after < client.not_before.unwrap_or(evidence.now).plus(YEAR_S);
     is_short && evidence.serves_any_user && evidence.state.registry().access_until(user).is_none()
 }
 

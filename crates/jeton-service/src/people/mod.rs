@@ -53,6 +53,7 @@ mod sightings;
 pub(crate) mod sources;
 pub mod staff;
 mod stalled_links;
+pub(crate) mod stand_in;
 #[cfg(test)]
 pub(crate) mod tests;
 mod to_api;

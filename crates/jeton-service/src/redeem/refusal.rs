@@ -56,6 +56,9 @@ pub enum Refusal {
     /// finding.
     #[error("no profile can connect: {0}")]
     CannotConnect(String),
+    /// A VPN app asks for an export with a line that the usual apps reject; nothing was spent.
+    #[error("the app would reject the profile")]
+    NotImportable,
     /// The client has its own key, and the profile's certificate is not issued for each download.
     #[error("jeton signs no certificate requests")]
     NotSigned,
@@ -112,6 +115,7 @@ impl Refusal {
             Self::NoProfile(_) => Reason::NoProfile,
             Self::ProfileUnreadable(_) => Reason::ProfileUnreadable,
             Self::CannotConnect(_) => Reason::CannotConnect,
+            Self::NotImportable => Reason::NotImportable,
             Self::NotSigned => Reason::NotSigned,
             Self::NoIssuer(_) => Reason::NoIssuer,
             Self::ClientGone => Reason::ClientGone,

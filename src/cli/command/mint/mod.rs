@@ -226,7 +226,7 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
         (None, None) => args.print(parts, &orders, batch, recorder, global).map(|()| None)?,
     };
     if let Some(config) = args.own_config(global).filter(|_| args.qr) {
-        refused::warn_of_codes(&orders, config, now);
+        minting::warn_of_imports(&orders, config, now);
     }
     // A repeated run keeps its earlier links, and has stated their dates.
     let dates = dates.filter(|_| !is_repeat && args.save.is_none() && !args.is_brief());

@@ -1,16 +1,14 @@
-//! Warns if the VPN server or the app would refuse the profiles of new links.
+//! Warns if the VPN server would refuse the profiles of new links.
 
 use std::path::PathBuf;
 
 use jeton_core::problem::Problem;
-use jeton_core::profile::Clients;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds};
 use jeton_openvpn::findings::{Examination, FindingName, Sampling, Stops};
 use jeton_openvpn::server::VpnServer;
-use jeton_service::node::config::{Config, ProfilesConfig, source};
+use jeton_service::node::config::{Config, ProfilesConfig};
 use jeton_service::node::vpn_watch::examine;
-use jeton_service::tables::orders_csv::Orders;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
@@ -73,22 +71,4 @@ fn warn_of_stop(profile: &str, cause: &Problem) {
         "{profile} would not connect, so the link delivers nothing and keeps its uses until you fix \
          this: {cause}"
     )));
-}
-
-/// Warns of each QR code that would waste a use, because OpenVPN Connect cannot use the profile. A
-/// profile that this process cannot read is not checked.
-pub(super) fn warn_of_codes(orders: &Orders<'_>, config: &Config, now: UnixSeconds) {
-    let Some(Ok(source)) = config.profiles.as_ref().map(source::open) else { return };
-    for order in orders.rows().flatten().map(|row| row.order) {
-        let profile = source.load(order.user.name(), order.kind, now);
-        if profile.is_ok_and(|profile| !profile.working_clients().contain(Clients::CONNECT)) {
-            let cause = format!(
-                "OpenVPN Connect cannot import the profile of {}, or cannot connect with it, so \
-                 scanning its code would waste a use",
-                order.user
-            );
-            let remedy = "send the share link instead, whose page offers the file";
-            output::report(&Problem::warning(cause).with_remedy(remedy));
-        }
-    }
 }

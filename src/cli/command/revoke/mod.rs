@@ -4,10 +4,9 @@ mod still_connecting;
 mod unmatched;
 
 use std::thread;
-use std::time::Duration;
 
 use jeton_core::failure::Failure;
-use jeton_core::os::clock::{Clock, SystemClock};
+use jeton_core::os::clock::SystemClock;
 use jeton_core::profile::DownloadName;
 use jeton_core::text::shell;
 use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
@@ -29,6 +28,7 @@ use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
 use crate::client::link_verifier::LinkVerifier;
+use crate::client::revoked_second::wait_out;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -52,10 +52,6 @@ certificate or tls-crypt-v2 key. Otherwise, revoke the user's certificate in you
 Exit codes: 0 the revocation is recorded, and with --downloads the devices are out, or jeton
 lists what it could not check; 1 it is not recorded, a device can still connect, or --user is
 similar to the name of a user who keeps access.";
-
-/// The longest wait for the end of the second until which a user's links are revoked, in seconds.
-/// The node's clock sets that second. If it is further ahead, a remark says so.
-const WAIT_MAX_S: u64 = 2;
 
 /// The most characters of a text that may be a mistyped id and is safe to show. Every token is
 /// longer.
@@ -138,8 +134,13 @@ fn revoke(args: &RevokeArgs, node: &AdminClient, config: &Config) -> Result<(), 
         if format == ChangeFormat::Text && !downloads {
             output::show(&describe(target))?;
         }
-        if let Some(issued_until) = info.issued_until {
-            wait_out(issued_until, &SystemClock, thread::sleep);
+        if let Some(until) = info.issued_until
+            && !wait_out(until, &SystemClock, thread::sleep)
+        {
+            output::remark(&format!(
+                "The service's clock is ahead of this machine's: links minted before {until} are \
+                 refused as well. Synchronize the clocks."
+            ));
         }
         done.push((target, info));
         Ok::<_, Failure>(())
@@ -330,20 +331,6 @@ fn for_programs<'a>(target: &NewRevocation, info: &'a RevocationInfo) -> impl Se
     RevokedLine { revoked, id, issued_until, matched, did_you_mean, downloads, unendable }
 }
 
-/// Waits until the second `until` is over, so that links minted after this command are not revoked.
-fn wait_out(until: UnixSeconds, clock: &impl Clock, mut sleep: impl FnMut(Duration)) {
-    if clock.now().plus(WAIT_MAX_S) <= until {
-        output::remark(&format!(
-            "The service's clock is ahead of this machine's: links minted before {until} are \
-             refused as well. Synchronize the clocks."
-        ));
-        return;
-    }
-    while clock.now() <= until {
-        sleep(Duration::from_millis(20));
-    }
-}
-
 fn own_key(id: KeyId) -> Failure {
     Failure::say(
         format!("this command signs in with the key {id} itself"),
@@ -356,7 +343,6 @@ mod tests {
     use std::path::Path;
 
     use jeton_core::keyring::write_new;
-    use jeton_core::os::clock::ManualClock;
     use jeton_core::token::{KeyPurpose, SigningKey};
 
     use super::*;
@@ -396,26 +382,6 @@ mod tests {
                 .to_string()
                 .contains("not the id of a")
         );
-    }
-
-    #[test]
-    fn waits_until_the_second_is_over() {
-        let clock = ManualClock::at(UnixSeconds::new(100));
-        let mut slept = 0;
-        wait_out(UnixSeconds::new(100), &clock, |_| {
-            slept += 1;
-            if slept == 3 {
-                clock.set(UnixSeconds::new(101));
-            }
-        });
-        assert_eq!((slept, clock.now()), (3, UnixSeconds::new(101)));
-    }
-
-    #[test]
-    fn does_not_wait_for_a_clock_that_is_far_ahead() {
-        let clock = ManualClock::at(UnixSeconds::new(100));
-        wait_out(UnixSeconds::new(102), &clock, |_| panic!("it slept"));
-        wait_out(UnixSeconds::new(99), &clock, |_| panic!("it slept"));
     }
 
     #[test]

@@ -65,6 +65,9 @@ pub(super) fn run(
     };
     output::secret().show(&written(&minted.links))?;
     output::remark(&share_advice(&minted, io::stderr().is_terminal()));
+    if let Ok(config) = global.loaded() {
+        minting::warn_of_imports(&orders, config, SystemClock.now());
+    }
     orders.remarks.iter().chain(&remark).for_each(|remark| output::remark(remark));
     if let Some(problem) = node.and_then(|node| notice::urgent_problem(&node.client)) {
         notice::mention(&problem);

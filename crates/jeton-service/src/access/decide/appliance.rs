@@ -6,13 +6,14 @@ use std::collections::BTreeSet;
 
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
-use jeton_ledger::PkiSerial;
+use jeton_ledger::{PkiDevice, PkiSerial, State};
 
 use super::doubt::Doubt;
 use super::facts::{AccessFacts, HeldCertificate, HeldProfile, Holdings};
 use super::files::FileEvidence;
 use super::reasons::Reasons;
 use crate::api::ways_in::{WayIn, WayInKind};
+use crate::people::stand_in;
 
 impl AccessFacts {
     /// Says what to revoke for a blocked user, until an administrator confirms that it is done. A
@@ -75,35 +76,40 @@ impl AccessFacts {
     }
 }
 
-impl FileEvidence<'_> {
-    /// Returns the way in by the present export of `user`, if revoking the device `revoked` may have
-    /// meant that export although the ledger cannot record it.
-    ///
-    /// The ledger keeps one certificate under each serial number, so it cannot tell a second loss from
-    /// a repeat of the first. `jeton status` therefore omits this way, which would never end.
-    pub(super) fn unrecorded_export_way(
+impl HeldProfile {
+    /// Returns the stand-in for this export of `user`, if revoking the device `revoked` may mean the
+    /// export although another certificate has its place in the ledger. A second loss looks like a
+    /// repeat of the first, so it counts as lost.
+    pub(in crate::access) fn unlisted_loss(
         &self,
         user: &UserName,
         revoked: PkiSerial,
-    ) -> Option<WayIn> {
-        let profile = self.profiles.get(user).filter(|_| self.facts.has_appliance)?;
-        let &HeldProfile::Certificate { serial, .. } = profile else { return None };
-        let recorded = &self.state.registry().pki_device(serial)?.certificate;
+        state: &State,
+    ) -> Option<PkiDevice> {
+        let Self::Certificate { serial, not_after, fingerprint } = self else { return None };
+        let recorded = &state.registry().pki_device(*serial)?.certificate;
         // If another user has the record, the export is not listed, so any device may stand for it.
-        let may_be_meant = serial == revoked || recorded.user != *user;
-        if !may_be_meant || profile.has_certificate(serial, recorded.not_after) {
+        let may_be_meant = *serial == revoked || recorded.user != *user;
+        if !may_be_meant || self.has_certificate(*serial, recorded.not_after) {
             return None;
         }
+        let serial = stand_in::of(fingerprint)?;
+        Some(PkiDevice { serial, user: user.clone(), not_after: *not_after })
+    }
+}
+
+impl FileEvidence<'_> {
+    /// Returns the way in by the present export of `user`, if it is recorded as lost under its stand-in.
+    pub(super) fn unlisted_export_way(&self, user: &UserName) -> Option<WayIn> {
+        let profile = self.profiles.get(user).filter(|_| self.facts.has_appliance)?;
+        let HeldProfile::Certificate { serial, fingerprint, .. } = profile else { return None };
+        self.state.registry().pki_device(stand_in::of(fingerprint)?)?.revocation?;
 
         let cause = format!(
             "the present export of {user} has the same serial number ({serial}) as another \
-             certificate, and jeton cannot record a second certificate under one number"
+             certificate, so jeton takes it for lost, too"
         );
-        let remedy = format!(
-            "if only an earlier export was lost, make sure that your VPN server refuses it. If the \
-             present one is lost, `jeton status` will not remind you: revoke it at the server, {}",
-            self.facts.replace_export(user)
-        );
+        let remedy = format!("revoke it at your VPN server, {}", self.facts.replace_export(user));
         Some(WayIn::new(WayInKind::Profile, cause, remedy))
     }
 }

@@ -126,8 +126,8 @@ impl Case {
         let mut reasons = files.device_reasons(user, id);
         reasons.doubts.extend(files.older_profile_doubts(user, &[id]));
 
-        if let DeviceId::Pki(serial) = id {
-            reasons.open_ways.extend(files.unrecorded_export_way(user, serial));
+        if let DeviceId::Pki(_) = id {
+            reasons.open_ways.extend(files.unlisted_export_way(user));
             files.facts.pki_doubts().for_each(|doubt| reasons.add_doubt(doubt));
             reasons.pki_certificate = files.facts.has_valid_certificate(&files.holdings(user));
             let reasons = files.own_part(reasons);

@@ -8,7 +8,9 @@ use std::time::{Duration, Instant};
 use jeton_core::profile::ProfileError;
 use jeton_core::token::{ProfileKind, UserName};
 use jeton_core::x509::Certificate;
-use jeton_ledger::{NodeId, PkiDevice, PkiSerial, RevocationPosition, StateFilter, TokenQuery};
+use jeton_ledger::{
+    DeviceRef, NodeId, PkiDevice, PkiSerial, RevocationPosition, StateFilter, TokenQuery,
+};
 use tokio::task::{spawn_blocking, yield_now};
 
 use crate::access::decide::doubt::Limitation;
@@ -118,6 +120,25 @@ impl Access {
             users
         };
         Ok(spawn_blocking(search).await?)
+    }
+
+    /// Returns the stand-in for the export that revoking `device` may mean, if no device lists that.
+    pub(crate) async fn unlisted_loss(
+        &self,
+        device: &DeviceRef,
+    ) -> Result<Option<DeviceRef>, ServiceError> {
+        let (DeviceRef::Pki(revoked), true) = (device.clone(), self.has_appliance()) else {
+            return Ok(None);
+        };
+        let (state, store) = (self.state(), Arc::clone(&self.profiles));
+        let search = move || {
+            read_profile(&store, &revoked.user)?.unlisted_loss(
+                &revoked.user,
+                revoked.serial,
+                &state,
+            )
+        };
+        Ok(spawn_blocking(search).await?.map(DeviceRef::Pki))
     }
 
     /// Reads what the servers admit, and the profiles of `users`. The nodes in `covered` speak for

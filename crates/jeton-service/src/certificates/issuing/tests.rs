@@ -117,7 +117,14 @@ fn claims(number: u8, uses: u32) -> Claims {
 async fn redeem(node: &Redeemer, token: &str, id: RequestId) -> Result<Delivery, Refusal> {
     let client = IpAddr::V4(Ipv4Addr::LOCALHOST);
     let intent = Intent::Spend(id);
-    let attempt = Attempt { token, client, intent, public_key: None, platform: Platform::Unknown };
+    let attempt = Attempt {
+        token,
+        client,
+        intent,
+        public_key: None,
+        platform: Platform::Unknown,
+        is_import: false,
+    };
     node.redeem(attempt).await.map_err(|refused| refused.refusal)
 }
 
@@ -196,6 +203,7 @@ async fn without_an_issuer_nothing_is_spent() {
                 intent,
                 public_key,
                 platform: Platform::Unknown,
+                is_import: false,
             };
             let refusal = node.redeem(attempt).await.unwrap_err().refusal;
             assert!(matches!(refusal, Refusal::NoIssuer(_)), "{refusal}");
@@ -240,6 +248,7 @@ async fn a_client_with_its_own_key_gets_no_other() {
             intent,
             public_key: Some(&public_key),
             platform: Platform::Unknown,
+            is_import: false,
         };
         let delivery = world.nodes[1].redeem(attempt).await.unwrap();
         let profile = delivery.profile.text();

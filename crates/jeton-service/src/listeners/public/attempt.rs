@@ -7,6 +7,7 @@ use std::sync::Arc;
 use actix_web::HttpRequest;
 use jeton_ledger::RequestId;
 
+use super::agent::UserAgent;
 use super::intent;
 use super::listener::{PublicListener, WorkerListener};
 use super::platform::client_platform;
@@ -48,7 +49,9 @@ pub(super) async fn redeem_for_key<'a>(
                 let id = key.hash().0.first_chunk().copied().unwrap_or_default();
                 context.intent = Intent::Spend(RequestId(id));
             }
-            listener.redeem(token, client, presence, key, client_platform(request), context).await
+            let claimed =
+                (client_platform(request), UserAgent::from_request(request).is_vpn_client());
+            listener.redeem(token, client, presence, key, claimed, context).await
         }
         Err(denial) => {
             listener.log.refused(&denial, context, listener.now());

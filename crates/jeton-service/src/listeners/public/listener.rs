@@ -235,7 +235,7 @@ impl PublicListener {
         client: IpAddr,
         presence: Arc<Presence>,
         public_key: Option<ClientPublicKey>,
-        platform: Platform,
+        (platform, is_import): (Platform, bool),
         context: RequestContext,
     ) -> Result<Delivery, Denial> {
         let listener = Arc::clone(self);
@@ -243,7 +243,8 @@ impl PublicListener {
         let task = run_to_end(async move {
             let intent = context.intent;
             let public_key = public_key.as_ref();
-            let attempt = Attempt { token: &token, client, intent, public_key, platform };
+            let attempt =
+                Attempt { token: &token, client, intent, public_key, platform, is_import };
             let decision =
                 listener.redeemer.redeem_for(attempt, &presence).await.map_err(Denial::Redemption);
             match &decision {

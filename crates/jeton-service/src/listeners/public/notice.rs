@@ -158,7 +158,9 @@ fn refusal_notice(refusal: &Refusal, language: Language, now: UnixSeconds) -> No
         Refusal::BeforeLedger => notice("invalid", "before-ledger-text"),
         Refusal::AutologinDenied => notice("not-permitted", "not-permitted-text").unspent(),
         Refusal::NoProfile(_) => notice("no-profile", "no-profile-text").unspent(),
-        Refusal::NotSigned => notice("bad-request", "bad-request-text").unspent(),
+        Refusal::NotImportable | Refusal::NotSigned => {
+            notice("bad-request", "bad-request-text").unspent()
+        }
         Refusal::UsedUp => notice("used-up", "used-up-text"),
         Refusal::NotRepeatable { uses_left } => {
             let left = language.message("mail-fact").part("label", language.text("uses-left"));

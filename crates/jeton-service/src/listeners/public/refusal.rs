@@ -252,6 +252,11 @@ fn redemption_row(refusal: &Refusal) -> RefusalRow {
             row(StatusCode::SERVICE_UNAVAILABLE, text, Severity::Error, reason)
                 .retry_after(CLOCK_RETRY_S)
         }
+        Refusal::NotImportable => {
+            let text = "this app cannot import the profile; ask your administrator for the share \
+                        link, and open that in a browser, nothing was used up";
+            row(StatusCode::NOT_ACCEPTABLE, text, Severity::Warn, reason)
+        }
         Refusal::NotSigned => {
             let text = "this server signs no certificate requests; nothing was used up";
             row(StatusCode::BAD_REQUEST, text, Severity::Info, reason)
@@ -330,6 +335,7 @@ mod tests {
             (Refusal::NoProfile(no_profile), 404, "profile not available, ask your administrator"),
             (Refusal::ProfileUnreadable(unreadable), 503, "nothing was used up"),
             (Refusal::CannotConnect(String::new()), 503, "nothing was used up"),
+            (Refusal::NotImportable, 406, "share link"),
             (Refusal::NotSigned, 400, "signs no certificate requests"),
             (Refusal::KeyMissing("01020304".parse().unwrap()), 503, "nothing was used up"),
             (Refusal::NoIssuer(IssuingError::NoIssuer), 503, "nothing was used up"),

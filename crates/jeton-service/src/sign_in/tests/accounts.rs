@@ -35,8 +35,14 @@ impl World {
     }
 
     async fn redeem(&self, token: &str, intent: Intent) -> Result<Delivery, Refusal> {
-        let attempt =
-            Attempt { token, client: CLIENT, intent, public_key: None, platform: Platform::Ios };
+        let attempt = Attempt {
+            token,
+            client: CLIENT,
+            intent,
+            public_key: None,
+            platform: Platform::Ios,
+            is_import: false,
+        };
         self.redeemer.redeem(attempt).await.map_err(|refused| refused.refusal)
     }
 

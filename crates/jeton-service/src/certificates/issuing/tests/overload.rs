@@ -21,6 +21,7 @@ fn start(world: &World, number: usize, uses: u32, presence: Arc<Presence>) -> Do
             intent: Intent::Spend(request(number)),
             public_key: None,
             platform: Platform::Unknown,
+            is_import: false,
         };
         node.redeem_for(attempt, &presence).await.map_err(|refused| refused.refusal)
     })

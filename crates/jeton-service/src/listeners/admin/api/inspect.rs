@@ -38,6 +38,7 @@ pub(super) async fn inspect(
         intent: Intent::Look,
         public_key: None,
         platform: Platform::Unknown,
+        is_import: false,
     };
     let forecast = match listener.service.redeemer.redeem(attempt).await {
         Ok(delivery) => Forecast {

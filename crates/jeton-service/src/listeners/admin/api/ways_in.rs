@@ -5,7 +5,7 @@ use std::time::Duration;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_core::token::{AdminRole, UserName};
-use jeton_ledger::DeviceRef;
+use jeton_ledger::{DeviceRef, LedgerError};
 use tokio::time::Instant;
 
 use super::body::RequestBody;
@@ -136,8 +136,13 @@ pub(super) async fn revoke_device(
 
     let since = listener.service.coordinator.next_position();
     let operator = operator.changing(AccessEvent::revoking(&revoked));
-    let revoke =
-        |node: Changeable| async move { access::revoke_device(&*node.ledger, revoked).await };
+    let unlisted = listener.service.access.unlisted_loss(&revoked).await?;
+    let revoke = |node: Changeable| async move {
+        for device in [revoked].into_iter().chain(unlisted) {
+            access::revoke_device(&*node.ledger, device).await?;
+        }
+        Ok::<_, LedgerError>(())
+    };
     let what = if listener.service.access.has_appliance() {
         format!("marked the device {} as lost", device.name())
     } else {

@@ -182,6 +182,7 @@ async fn look(listener: &AdminListener, minted: &Minted) -> Result<Delivery, Ref
         intent: Intent::Look,
         public_key: None,
         platform: Platform::Unknown,
+        is_import: false,
     };
     listener.service.redeemer.redeem(attempt).await.map_err(|refused| refused.refusal)
 }
@@ -210,6 +211,7 @@ fn unusable(refusal: Refusal) -> AdminError {
         | Refusal::DeviceLimit
         | Refusal::ClientGone
         | Refusal::CannotConnect(_)
+        | Refusal::NotImportable
         | Refusal::NotSigned
         | Refusal::NoIssuer(_)
         | Refusal::NotIssued(_)

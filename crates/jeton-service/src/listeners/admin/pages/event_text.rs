@@ -164,6 +164,7 @@ const fn refused(reason: Reason) -> &'static str {
         Reason::CrossSite => "The request came from another website",
         Reason::CertificateRequest => "The certificate request was not valid",
         Reason::CannotConnect => "The profile would not connect: see Overview",
+        Reason::NotImportable => "The app would have rejected the profile: send the share link",
         Reason::NotSigned => "jeton is not set up to sign certificate requests",
         Reason::KeyMissing => "This node does not trust the link's key yet",
         Reason::NoIssuer => "The CA was not available: see the log",
