@@ -77,11 +77,7 @@ impl ServerConflict {
         let Some(unit) = &self.unit else {
             return format!("stop the server of {} for good", self.file.display());
         };
-        let commands: Vec<_> = disabling(unit)
-            .iter()
-            .map(|words| format!("systemctl {} {}", words.join(" "), shell::word(unit)))
-            .collect();
-        format!("run `{}`", commands.join(" && "))
+        format!("run `{}`", disabling_line(unit))
     }
 
     /// Returns the step that disables the server; `None` if it has no unit.
@@ -132,6 +128,12 @@ pub(super) fn disabling(unit: &str) -> Vec<&'static [&'static str]> {
         commands.push(&["mask"]);
     }
     commands
+}
+
+/// Returns those commands as one line for a shell.
+pub(super) fn disabling_line(unit: &str) -> String {
+    let command = |words: &&[&str]| format!("systemctl {} {}", words.join(" "), shell::word(unit));
+    disabling(unit).iter().map(command).collect::<Vec<_>>().join(" && ")
 }
 
 /// Says how many users are connected to a server.

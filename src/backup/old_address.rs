@@ -83,6 +83,21 @@ pub(super) fn lines_task(
         .then(|| PlanStep::new(TaskKind::CorrectOldAddress, text).about(file.display()))
 }
 
+/// Returns `true` if this machine takes `host` for itself without asking DNS, so that jeton cannot see
+/// whether the name still leads users to the old machine.
+pub(super) fn is_answered_here(host: &str, surroundings: &dyn Surroundings) -> bool {
+    match LeadsHere::decide(host, &surroundings.resolve(host), |it| surroundings.is_own(it)) {
+        // nss-myhostname and systemd-resolved answer for the machine's own name with the addresses
+        // of its interfaces, wherever DNS leads.
+        LeadsHere::Yes => {
+            !is_loopback_host(host)
+                && (surroundings.hostname().matches(host) || surroundings.is_in_hosts_file(host))
+        }
+        LeadsHere::CannotTell => true,
+        LeadsHere::No => false,
+    }
+}
+
 /// Returns the task to point the `host` name of the profiles at this machine, unless it leads here. The
 /// `old` machine had these addresses, and perhaps others.
 pub(super) fn host_task(
@@ -93,12 +108,9 @@ pub(super) fn host_task(
     let resolved = surroundings.resolve(host);
     let elsewhere = match LeadsHere::decide(host, &resolved, |address| surroundings.is_own(address))
     {
-        // nss-myhostname and systemd-resolved answer for the machine's own name with the addresses
-        // of its interfaces, wherever DNS leads.
-        LeadsHere::Yes if surroundings.hostname().matches(host) && !is_loopback_host(host) => None,
-        LeadsHere::Yes => return None,
+        LeadsHere::Yes if !is_answered_here(host, surroundings) => return None,
+        LeadsHere::Yes | LeadsHere::CannotTell => None,
         LeadsHere::No => resolved.first(),
-        LeadsHere::CannotTell => None,
     };
     let is_behind_nat =
         url_at(host, 443, "").is_some_and(|url| surroundings.address_behind_nat(&url).is_some());

@@ -31,11 +31,12 @@ use super::old_address;
 use super::owners::IdTable;
 use super::placing::HostFiles;
 use super::preview::RestorePreview;
-use super::{services, summary};
+use super::{former_server, services, summary};
 use crate::cluster::automatic::check_no_other_ledger;
 use crate::dialog::{Consent, RunResult};
 use crate::host::layout::Layout;
 use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, TaskKind};
+use crate::host::wording;
 use crate::recovery::damaged_ledger;
 use crate::recovery::restore::{self, Restored};
 use crate::recovery::unprivileged::{as_controller_of, first_foreign};
@@ -203,16 +204,27 @@ impl RestorePlan {
     /// Returns the tasks for whatever still leads to the old machine.
     pub(super) fn tasks_of_move(&self, surroundings: &dyn Surroundings) -> Vec<PlanStep> {
         let mut tasks = self.impact.outdated_lines.clone();
-        // Further hosts may belong to standby servers.
-        if let Some(first) = self.impact.addresses.first()
-            && first.host.parse::<IpAddr>().is_err()
-            && !self.archive.manifest.servers.is_empty()
-        {
-            let task =
-                old_address::host_task(&first.host, &self.impact.lost_addresses, surroundings);
+        if let Some(host) = self.host_name() {
+            let task = old_address::host_task(host, &self.impact.lost_addresses, surroundings);
             tasks.extend(task.map(|task| task.fixing(ProblemName::ServerNotManaged)));
         }
         tasks
+    }
+
+    /// Returns the name by which profiles reach the restored servers, unless they have an address.
+    fn host_name(&self) -> Option<&str> {
+        // Further hosts may belong to standby servers.
+        let host = &self.impact.addresses.first()?.host;
+        let is_of_server = !self.archive.manifest.servers.is_empty();
+        (is_of_server && host.parse::<IpAddr>().is_err()).then_some(host)
+    }
+
+    /// Returns that name, if it may lead users to a former machine that jeton cannot see.
+    pub(super) fn unseen_host(&self, surroundings: &dyn Surroundings) -> Option<&str> {
+        // A machine that has a ledger is the one to repair, or has been through this before.
+        let is_new_machine = !self.archive.manifest.ledger.exists();
+        self.host_name()
+            .filter(|host| is_new_machine && old_address::is_answered_here(host, surroundings))
     }
 
     pub(super) fn starts_servers(&self) -> bool {
@@ -237,9 +249,8 @@ impl RestorePlan {
 
         let invited = summary::invited(&self.state, self.archive.manifest.made_at);
         if !invited.is_empty() {
-            let names: Vec<_> = invited.iter().map(UserName::as_str).collect();
-            let text =
-                format!("These users had an unused link, and need a new one: {}", names.join(", "));
+            let names = wording::indented(invited.iter().map(UserName::as_str));
+            let text = format!("These users had an unused link, and need a new one:{names}");
             steps.push(PlanStep::new(TaskKind::InviteAgain, text).due(Due::Later));
         }
 
@@ -253,6 +264,7 @@ impl RestorePlan {
             text += "\nThen run `jeton ledger acknowledge-loss`.";
         }
         steps.push(PlanStep::new(TaskKind::RepeatLaterChanges, text).due(Due::Later));
+        steps.extend(former_server::task(self.config_file()));
         if !self.impact.counterparts.is_empty() {
             let text = "Add and revoke users only with jeton, because your install script may manage \
                         another server.";
@@ -279,12 +291,19 @@ impl RestorePlan {
     }
 
     /// Restores the files and the ledger. Returns no ledger if an earlier run has restored it.
-    pub(super) fn carry_out(&mut self) -> Result<(Config, Option<Restored>), Failure> {
+    /// `is_former_stopped` is the answer about an [unseen host](Self::unseen_host), if there is one.
+    pub(super) fn carry_out(
+        &mut self,
+        is_former_stopped: Option<bool>,
+    ) -> Result<(Config, Option<Restored>), Failure> {
         let manifest = &self.archive.manifest;
         if services::are_managed(&manifest.config) {
             services::stop()?;
         }
         self.changes.carry_out(&self.host, &self.kept)?;
+        if let Some(is_stopped) = is_former_stopped {
+            former_server::record(&manifest.config, is_stopped)?;
+        }
         let config = Config::load(Some(&manifest.config))?;
         let mut restored = None;
         if let Some(copy) = self.ledger.take() {

@@ -13,7 +13,7 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 
 use super::plan::{RestoreOptions, RestorePlan};
-use super::services;
+use super::{former_server, services};
 use crate::dialog::{Consent, ConsentQuestions, Dialog, MainQuestion};
 use crate::host::layout::Layout;
 use crate::host::plan::{PlanStep, TaskKind};
@@ -89,8 +89,10 @@ fn carry_out(
     surroundings: &dyn Surroundings,
     dialog: &mut Dialog<'_>,
 ) -> Result<(), Failure> {
+    let ask = |host| former_server::is_confirmed_stopped(host, dialog);
+    let is_former_stopped = plan.unseen_host(surroundings).map(ask).transpose()?;
     plan.disable_conflicts(consent, &mut dialog.result)?;
-    let (config, restored) = plan.carry_out()?;
+    let (config, restored) = plan.carry_out(is_former_stopped)?;
     dialog.result.extend(plan.summary(&config));
     // The administrator may have changed the DNS record while the question was waiting.
     dialog.result.extend(plan.tasks_of_move(surroundings));

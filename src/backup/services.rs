@@ -34,6 +34,16 @@ pub(super) fn disable_server(unit: &str) -> Result<(), Failure> {
     conflict::disabling(unit).into_iter().try_for_each(|words| systemd::run(words, &[unit]))
 }
 
+/// Returns the commands that stop the VPN servers for good, if jeton is disabled as for a move.
+pub(crate) fn commands_to_finish_move(config: &Config) -> Vec<String> {
+    if !config.file.as_deref().is_some_and(are_managed) || systemd::is_enabled("jeton") {
+        return Vec::new();
+    }
+    let servers = config.openvpn.config.iter().flat_map(|file| VpnServer::read(file));
+    let units = servers.filter_map(|server| systemd::unit_for(&server));
+    units.map(|unit| conflict::disabling_line(&unit)).collect()
+}
+
 /// Restarts those of jeton's services that are enabled. Returns `false` if there are none.
 pub(crate) fn restart(config: &Config) -> Result<bool, Failure> {
     if !config.file.as_deref().is_some_and(are_managed) || !systemd::is_enabled("jeton") {

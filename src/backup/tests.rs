@@ -62,7 +62,7 @@ fn restores_the_targets_of_links_and_never_widens_a_mode() {
         machine.remove(name);
     }
 
-    plan(&machine).unwrap().carry_out().unwrap();
+    plan(&machine).unwrap().carry_out(None).unwrap();
     assert_eq!(machine.read("vpn/pki/index.txt"), index);
     assert!(machine.path("opt").is_symlink() && !machine.path("src/unrelated").exists());
     let modes = ["saved", "vpn/shared.key", "opt/check.sh"].map(|name| machine.mode(name));
@@ -75,10 +75,10 @@ fn continues_an_unfinished_restore_but_replaces_no_other_working_ledger() {
     back_up(&machine);
     assert_has(plan(&machine).err().unwrap().reason(), "working ledger");
     fs::rename(machine.path("node/ledger"), machine.path("node/ledger.new")).unwrap();
-    assert!(plan(&machine).unwrap().carry_out().unwrap().1.is_some());
+    assert!(plan(&machine).unwrap().carry_out(None).unwrap().1.is_some());
 
     let mut repeated = plan(&machine).unwrap();
-    assert!(repeated.carry_out().unwrap().1.is_none());
+    assert!(repeated.carry_out(None).unwrap().1.is_none());
     repeated.finish().unwrap();
     assert_has(plan(&machine).err().unwrap().reason(), "working ledger");
 }
@@ -90,7 +90,7 @@ fn keeps_the_files_of_the_ca_that_it_replaces() {
     machine.remove("node");
     let names = ["vpn/pki/index.txt", "vpn/pki/ca.crt", "vpn/pki/issued/new.crt"];
     let paths = names.map(|name| machine.write(name, "new"));
-    plan(&machine).unwrap().carry_out().unwrap();
+    plan(&machine).unwrap().carry_out(None).unwrap();
 
     let kept =
         machine.path("node").read_dir().unwrap().map(|one| one.unwrap().path()).min().unwrap();
@@ -359,7 +359,7 @@ fn restores_the_settings_of_certbot_but_keeps_a_certificate_that_it_renews_here(
     for expected in ["saved", "newer"] {
         machine.remove("node");
         assert!(!warnings(&machine).contains("certbot"));
-        plan(&machine).unwrap().carry_out().unwrap();
+        plan(&machine).unwrap().carry_out(None).unwrap();
         assert_eq!(names.map(|name| machine.read(name)), [expected, expected, "saved"]);
         machine.write(key, "newer");
         machine.write(renewal, "newer");
@@ -429,7 +429,7 @@ fn restores_version_1() {
         files.extend(above.map(|dir| (dir.to_owned(), directory.clone())));
     });
     let mut plan = plan(&machine).unwrap();
-    let (config, _) = plan.carry_out().unwrap();
+    let (config, _) = plan.carry_out(None).unwrap();
     assert_has(plan.summary(&config)[0].text(), "2027-01-01T10:39:37Z");
     assert_has(&machine.read("srv/jeton/audit.jsonl"), "mira");
     assert!(machine.path("srv/jeton/profiles").is_dir() && config.ledger.dir.is_dir());

@@ -8,6 +8,7 @@ use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
+use crate::backup::services::commands_to_finish_move;
 use crate::backup::{MachineBackup, destination};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
@@ -56,6 +57,9 @@ pub(crate) fn run(args: &MachineBackupArgs, global: &Global) -> Result<(), Failu
     }
     if backup.omitted.is_empty() {
         backup.note_success();
+        for command in commands_to_finish_move(global.loaded()?) {
+            output::remark(&format!("If this is for a move, now stop the VPN server: {command}"));
+        }
         return Ok(());
     }
     for (path, reason) in &backup.omitted {

@@ -74,7 +74,7 @@ macro_rules! change_kinds {
 
 change_kinds! {
     Keys: CreateNode, ChooseCertificates, CreateCa, AddMintingKey, ChangeSetting;
-    Template: WriteTemplate, CopyTlsKey, CopyExports, MoveExport;
+    Template: WriteTemplate, CopyTlsKey, CopyExports, MoveExport, RevokeEarlierLinks;
     Secrets: ShareSecrets, GrantAccess;
     Denials: RestrictAccess;
     Links: ServeLinks, MoveListener, OrderCertificate, StopAcme, ReplaceCertificate,
@@ -126,6 +126,7 @@ pub(crate) enum TaskKind {
     CheckVpnHost,
     CheckNatRules,
     PointHostHere,
+    ConfirmFormerServer,
     MoveAddressHere,
     CorrectOldAddress,
 

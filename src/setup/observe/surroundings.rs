@@ -46,6 +46,8 @@ pub(crate) trait Surroundings {
 
     fn hostname(&self) -> Hostname;
 
+    fn is_in_hosts_file(&self, host: &str) -> bool;
+
     /// Returns the address that this machine has instead of `old`; `None` if it has `old`.
     fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr>;
 
@@ -106,6 +108,10 @@ impl Surroundings for RealSurroundings {
 
     fn hostname(&self) -> Hostname {
         Hostname::of_this_machine()
+    }
+
+    fn is_in_hosts_file(&self, host: &str) -> bool {
+        !jeton_openvpn::probe::in_hosts_file(host).is_empty()
     }
 
     fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr> {

@@ -50,6 +50,8 @@ pub(crate) struct ModelMachine {
     /// The public address, which belongs to the router if there is one.
     pub(crate) address: IpAddr,
     pub(crate) hostname: &'static str,
+    /// The `names` that `/etc/hosts` has.
+    pub(crate) hosts_file: Vec<&'static str>,
     /// The DNS records.
     pub(crate) names: BTreeMap<&'static str, IpAddr>,
     pub(crate) has_apparmor_tools: bool,
@@ -73,6 +75,7 @@ impl ModelMachine {
             router: None,
             address: [203, 0, 113, 7].into(),
             hostname: "debian",
+            hosts_file: Vec::new(),
             names: BTreeMap::new(),
             has_apparmor_tools: false,
             has_apparmor_profile: false,
@@ -250,6 +253,10 @@ impl Surroundings for ModelMachine {
 
     fn hostname(&self) -> Hostname {
         Hostname::new(self.hostname)
+    }
+
+    fn is_in_hosts_file(&self, host: &str) -> bool {
+        self.hosts_file.contains(&host)
     }
 
     fn address_instead_of(&self, old: IpAddr) -> Option<IpAddr> {

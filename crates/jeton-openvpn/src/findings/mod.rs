@@ -113,7 +113,7 @@ pub use inspection::ServerInspection;
 pub use missing_rows::MissingRows;
 pub use next_roots::roots_lacking;
 pub use pair::{new_crl_remedy, some_of};
-pub use published::{PublishedPkis, Publisher, published_path};
+pub use published::{PublishedPkis, Publisher, former_server_mark, published_path};
 pub use revocation::{RevocationMethod, check_revocation};
 pub use running::record_process;
 pub use server_names::ServerNames;

@@ -105,6 +105,12 @@ pub fn published_path(config: &Path) -> PathBuf {
     config.with_extension("openvpn.json")
 }
 
+/// Returns the file beside `config` whose existence says that a former machine's VPN server may still
+/// run. `jeton restore` writes it, and the administrator deletes it.
+pub fn former_server_mark(config: &Path) -> PathBuf {
+    config.with_file_name("former-server")
+}
+
 /// Returns `true` if `config` is the configuration of the packaged service.
 fn is_packaged(config: &Path) -> bool {
     let Ok(packaged) = fs::canonicalize(SERVICE_CONFIG) else { return false };

@@ -1,5 +1,6 @@
-//! This machine's host name, which its resolver may answer for without asking DNS.
+//! The names for which this machine's resolver may answer without asking DNS.
 
+use std::net::IpAddr;
 use std::path::Path;
 
 use jeton_core::os::input;
@@ -30,6 +31,20 @@ fn first_label(name: &str) -> &str {
     name.split_once('.').map_or(name, |(label, _)| label)
 }
 
+/// Returns the addresses that `/etc/hosts` has for `host`.
+pub fn in_hosts_file(host: &str) -> Vec<IpAddr> {
+    let hosts = input::text(Path::new("/etc/hosts"), input::LIST_MAX).unwrap_or_default();
+    listed(&hosts, host).collect()
+}
+
+fn listed(hosts: &str, host: &str) -> impl Iterator<Item = IpAddr> {
+    hosts.lines().filter_map(move |line| {
+        let mut words = line.split('#').next()?.split_whitespace();
+        let address = words.next()?.parse().ok()?;
+        words.any(|name| name.eq_ignore_ascii_case(host)).then_some(address)
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -45,5 +60,12 @@ mod tests {
         ] {
             assert_eq!(Hostname::new(hostname).matches("vpn.example.com"), expected, "{hostname}");
         }
+    }
+
+    #[test]
+    fn reads_aliases_but_no_comments_of_a_hosts_file() {
+        let hosts = "#10.0.0.1 a.test\n10.0.0.2 b # a.test\n10.0.0.3\tb A.test\n::1 a.test\n";
+        let found: Vec<_> = listed(hosts, "a.test").map(|ip| ip.to_string()).collect();
+        assert_eq!(found, ["10.0.0.3", "::1"]);
     }
 }

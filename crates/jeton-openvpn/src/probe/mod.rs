@@ -21,7 +21,7 @@ pub mod trial;
 pub use configuration::Probe;
 pub use control_failure::{ControlFailure, FailureStage};
 pub use handshake::Handshake;
-pub use hostname::Hostname;
+pub use hostname::{Hostname, in_hosts_file};
 pub use leads_here::{LeadsHere, is_loopback_host};
 pub use outcome::{ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
 pub use remotes::RemoteAddress;

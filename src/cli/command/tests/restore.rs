@@ -126,6 +126,34 @@ fn lists_what_still_leads_to_the_old_machine() {
 }
 
 #[test]
+fn marks_a_former_server_that_it_cannot_see_unless_that_is_confirmed_to_be_stopped() {
+    const NEW: &str = "198.51.100.9";
+    for (record, hostname, is_in_hosts_file, answers, expected) in [
+        (NEW, "debian", false, None, false),
+        (ADDRESS, HOST, false, None, false),
+        (NEW, HOST, false, None, true),
+        (NEW, "debian", true, None, true),
+        ("127.0.1.1", "debian", true, None, true),
+        (NEW, HOST, false, Some(&["y"][..]), true),
+        (NEW, HOST, false, Some(&["y", "y"]), false),
+    ] {
+        let mut model = installed(&format!("--vpn-host {HOST}"));
+        move_to(&mut model, NEW);
+        model.names.insert(HOST, record.parse().unwrap());
+        (model.hostname, model.hosts_file) =
+            (hostname, Vec::from_iter(is_in_hosts_file.then_some(HOST)));
+        let run = match answers {
+            Some(answers) => restore(&model, "--final", terminal(answers)),
+            None => restore(&model, &format!("{YES} --final"), pipe()),
+        };
+        let run = run.succeeded();
+        let is_marked = model.machine.path("node/former-server").exists();
+        let has_task = run.step(ConfirmFormerServer).is_some();
+        assert_eq!([is_marked, has_task], [expected; 2], "{}", run.screen);
+    }
+}
+
+#[test]
 fn names_the_users_whose_unused_links_it_ends() {
     let mut model = RunningService::prepare("");
     let service = RunningService::start(&model);
@@ -140,5 +168,5 @@ fn names_the_users_whose_unused_links_it_ends() {
     drop(service);
     move_to(&mut model, ADDRESS);
     let run = restore(&model, YES, pipe()).succeeded();
-    assert!(run.step(InviteAgain).unwrap().text().ends_with(": noor"), "{}", run.screen);
+    assert!(run.step(InviteAgain).unwrap().text().ends_with(":\n    noor"), "{}", run.screen);
 }

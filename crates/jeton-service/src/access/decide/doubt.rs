@@ -170,6 +170,10 @@ pub(crate) enum Doubt {
     ServerElsewhere {
         server: String,
     },
+    /// The `mark` of a move says that nobody has confirmed the end of the former machine's server.
+    FormerServer {
+        mark: PathBuf,
+    },
     UnnamedServer {
         label: String,
     },
@@ -351,6 +355,7 @@ impl Doubt {
             | Self::IndexOutdated { .. }
             | Self::ServerTooOld { .. }
             | Self::ServerElsewhere { .. }
+            | Self::FormerServer { .. }
             | Self::UnnamedServer { .. }
             | Self::TwinServer { .. }
             | Self::NotRestarted { .. }
@@ -411,6 +416,7 @@ impl Doubt {
             | Self::Appliance
             | Self::ServerUnreadable(_)
             | Self::ServerTooOld { .. }
+            | Self::FormerServer { .. }
             | Self::TwinServer { .. }
             | Self::NotRestarted { .. }
             | Self::OldRootLoaded { .. }

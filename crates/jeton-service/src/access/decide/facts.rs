@@ -13,7 +13,7 @@ use super::doubt::{CommandLines, Doubt, Limitation};
 use crate::api::servers::node_beside;
 use crate::api::ways_in::PkiObstacle;
 use crate::enforce::coordinator::ServerRun;
-use crate::people::{OlderPlace, People};
+use crate::people::{OlderPlace, People, stand_in};
 
 /// All that decides about the ways in, and is the same for every user.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +24,8 @@ pub(crate) struct AccessFacts {
     pub(crate) unnamed: Vec<UnnamedServer>,
     /// The servers and PKIs that jeton cannot see.
     pub(crate) blind_spots: Vec<Doubt>,
+    /// The file which says that the VPN server of a former machine may still run.
+    pub(crate) former_server_mark: Option<PathBuf>,
     /// Whether jeton has read the index of a PKI, and failed to read none.
     pub(crate) knows_pki: bool,
     /// Whether a PKI has certificates that are older than the present certificate of its root.
@@ -221,6 +223,7 @@ impl HeldProfile {
     /// Returns `true` if the profile contains the certificate with this serial number and expiry. The
     /// number alone does not tell, because a router that renews its certificates counts from 01 again.
     pub(crate) fn has_certificate(&self, wanted: PkiSerial, expiry: UnixSeconds) -> bool {
-        matches!(self, Self::Certificate { serial, not_after, .. } if (*serial, *not_after) == (wanted, expiry))
+        let Self::Certificate { serial, not_after, fingerprint } = self else { return false };
+        *not_after == expiry && (*serial == wanted || stand_in::of(fingerprint) == Some(wanted))
     }
 }

@@ -105,7 +105,8 @@ impl AccessFacts {
                 Doubt::UnnamedServer { label }
             }
         });
-        unnamed.chain(self.servers.iter().filter_map(|server| {
+        let former = self.former_server_mark.clone().map(|mark| Doubt::FormerServer { mark });
+        unnamed.chain(former).chain(self.servers.iter().filter_map(|server| {
             Some(Doubt::ServerTooOld {
                 server: server.name.clone(),
                 problem: server.too_old.clone()?,

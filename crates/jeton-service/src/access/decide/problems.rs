@@ -176,6 +176,7 @@ fn is_newer_than_block(person: &Person, way: &WayIn) -> bool {
 
 fn revoked_device_problems(person: &Person, files: &FileEvidence<'_>) -> Vec<Problem> {
     let ways = person.revoked_devices().flat_map(|it| files.device_ways(&person.name, it.id));
+    let ways = ways.chain(files.unlisted_export_way(&person.name));
     let mut ways =
         files.own_part(Reasons { open_ways: ways.collect(), ..Reasons::default() }).open_ways;
     ways.dedup();
@@ -312,6 +313,7 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::IndexOutdated { .. }
         | Doubt::PkiNotListed { .. }
         | Doubt::ServerElsewhere { .. }
+        | Doubt::FormerServer { .. }
         | Doubt::SessionTokens { .. }
         | Doubt::UnknownFingerprints { .. }
         | Doubt::OtherCa { .. }

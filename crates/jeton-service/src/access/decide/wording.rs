@@ -67,6 +67,11 @@ impl Doubt {
                 "{server} is on another machine, where jeton sees neither the PKI's CRL nor how \
                  clients log in; check there that no other certificate or password of the user works"
             ),
+            Self::FormerServer { mark } => format!(
+                "jeton was restored on this machine, and cannot see whether the former machine's VPN \
+                 server still runs; stop that server, and then confirm it with `rm -f {}`",
+                shell::path(mark)
+            ),
             Self::TwinServer { label } => format!(
                 "jeton closes no tunnel at {label}, because another process runs the same file; \
                  give each a file of its own, and pass both to `jeton setup --openvpn`"

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{PkiSerial, State};
-use jeton_openvpn::findings::{Admissions, published_path, read_admission};
+use jeton_openvpn::findings::{Admissions, former_server_mark, published_path, read_admission};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -130,6 +130,10 @@ impl Machine {
             servers: read.servers,
             unnamed: read.unnamed,
             blind_spots: read.blind_spots.into_iter().map(Doubt::ServerUnreadable).collect(),
+            former_server_mark: config_file
+                .as_deref()
+                .map(former_server_mark)
+                .filter(|it| it.exists()),
             ca_since: read.ca_since,
             ca: read.ca,
             revoking: self.revoking(),

@@ -316,6 +316,7 @@ fn doubts_what_it_cannot_see_at_a_server() {
             "unreadable",
             false,
         ),
+        (|facts| facts.former_server_mark = Some("/etc/mark".into()), "rm -f /etc/mark", false),
         (|facts| facts.servers[1].trust.add_unlisted("X"), "trusts the CA X", true),
         (|facts| facts.knows_pki = false, "in the PKI of b", true),
     ] {

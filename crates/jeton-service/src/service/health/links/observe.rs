@@ -1,6 +1,6 @@
 //! Requests the public URL at each of its addresses.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::Path;
 
 use jeton_core::os::address::is_own;
@@ -8,7 +8,7 @@ use jeton_core::os::input;
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::x509::Certificate;
-use jeton_openvpn::probe::routes;
+use jeton_openvpn::probe::{in_hosts_file, routes};
 
 use super::decide::{AddressResult, UrlAnswer};
 use crate::net::tls::{self, CertificateFault};
@@ -63,8 +63,7 @@ fn certificate_fault(visit: &Visit, host: &str, now: UnixSeconds) -> Option<Cert
 /// configuration causes no traffic.
 pub(super) fn resolve(host: &str, port: u16) -> Vec<SocketAddr> {
     let mut addresses = if is_reserved(host) {
-        let hosts = input::text(Path::new("/etc/hosts"), input::LIST_MAX).unwrap_or_default();
-        listed(&hosts, host).map(|ip| SocketAddr::new(ip, port)).collect()
+        in_hosts_file(host).into_iter().map(|ip| SocketAddr::new(ip, port)).collect()
     } else {
         routes::resolve(host, port)
     };
@@ -85,15 +84,6 @@ fn is_reserved(host: &str) -> bool {
     rests.any(|rest| rest.is_empty() || rest.ends_with('.'))
 }
 
-/// Returns the addresses of `host` in the text of a hosts file.
-fn listed(hosts: &str, host: &str) -> impl Iterator<Item = IpAddr> {
-    hosts.lines().filter_map(move |line| {
-        let mut words = line.split('#').next()?.split_whitespace();
-        let address = words.next()?.parse().ok()?;
-        words.any(|name| name.eq_ignore_ascii_case(host)).then_some(address)
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -106,12 +96,5 @@ mod tests {
         for host in ["myexample.com", "example.com.au", "contest", "localhost", "192.0.2.1"] {
             assert!(!is_reserved(host), "{host}");
         }
-    }
-
-    #[test]
-    fn reads_aliases_but_no_comments_of_a_hosts_file() {
-        let hosts = "#10.0.0.1 a.test\n10.0.0.2 b # a.test\n10.0.0.3\tb A.test\n::1 a.test\n";
-        let found: Vec<_> = listed(hosts, "a.test").map(|ip| ip.to_string()).collect();
-        assert_eq!(found, ["10.0.0.3", "::1"]);
     }
 }
