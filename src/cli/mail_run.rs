@@ -12,8 +12,7 @@ use jeton_core::token::UnixSeconds;
 use jeton_service::mail::Mailer;
 use jeton_service::mail::journal::Journal;
 use jeton_service::mail::recipients::{Posting, PostingState};
-use jeton_service::mail::run::{LinkKeeper, MailRun, RunEvent};
-use jeton_service::mint::Minter;
+use jeton_service::mail::run::RunEvent;
 use jeton_service::texts::humanize::local_time;
 
 use crate::cli::terminal::table::Table;
@@ -28,20 +27,16 @@ const LINE_AFTER_TIME: Duration = Duration::from_secs(10);
 pub(super) const HOW_TO_RESUME: &str =
     "If this is interrupted, run the same command again to resume.";
 
-/// Runs with progress on stderr, after saying what to do `if_interrupted`. The outer error means
-/// that the run has not begun.
-pub(super) fn send(
-    mailer: &Mailer,
-    minter: &Minter,
-    journal: &mut Journal,
-    postings: &mut [Posting],
-    keeper: Option<&mut dyn LinkKeeper>,
-    if_interrupted: Option<&str>,
-) -> Result<Result<(), Failure>, Failure> {
+/// Returns a function that shows the progress of a run on stderr, after saying what to do
+/// `if_interrupted`. Dropping it removes the progress bar.
+pub(super) fn progress<'a>(
+    mailer: &'a Mailer,
+    if_interrupted: Option<&'a str>,
+) -> impl FnMut(RunEvent<'_>) + 'a {
     let mut bar = ProgressBar::hidden();
     let mut said_at = Instant::now();
     let mut causes = BTreeSet::new();
-    let mut report = |event: RunEvent<'_>| match event {
+    move |event| match event {
         RunEvent::Begun(count) if count > 1 => {
             let mails = counted(count, "email");
             let config = mailer.config();
@@ -73,13 +68,7 @@ pub(super) fn send(
                 said_at = Instant::now();
             }
         }
-    };
-
-    let run = MailRun::new(mailer, journal, &SystemClock, &mut report);
-    run.resume(postings, minter)?;
-    let result = run.send(postings, keeper);
-    bar.finish_and_clear();
-    Ok(result)
+    }
 }
 
 pub(super) fn report_failures(postings: &[Posting]) {

@@ -30,7 +30,6 @@ mod people;
 pub(crate) mod public;
 pub(crate) mod query;
 pub(crate) mod recording;
-pub(crate) mod renewing;
 pub(crate) mod revoked_second;
 pub(crate) mod saving;
 mod sign_in;

@@ -1,14 +1,20 @@
-//! The work of `jeton mint --mail`, apart from the sending, which is in the service crate's `mail`.
-//! Nothing here prints.
+//! The work of `jeton mint --mail` and `jeton device renew`: what they mint, record and send, in which
+//! order. The emails themselves are in the service crate's `mail`, and nothing here prints.
 //!
 //! ```text
-//! destinations  where the email of each order goes
-//! known_links   what the service has recorded about the users of a run
-//! plan          which addresses a run corrects, and which links it sends or names
-//! records       carries out the corrections, and records each email
+//! destinations     where the email of each order goes
+//! known_links      what the service has recorded about the users of a run
+//! plan             which addresses a run corrects, and which links it sends or names
+//! records          carries out the corrections, and records each email
+//! run              sends the emails
+//! renewals         mints renewal links, and hands them out or emails them
+//! renewal_records  records each of those first, and revokes one that reaches no one
 //! ```
 
 pub(crate) mod destinations;
 pub(crate) mod known_links;
 pub(crate) mod plan;
 pub(crate) mod records;
+mod renewal_records;
+pub(crate) mod renewals;
+pub(crate) mod run;

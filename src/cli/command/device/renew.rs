@@ -4,9 +4,8 @@ use std::io::{self, IsTerminal as _};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::os::random;
 use jeton_core::text::counted;
-use jeton_core::token::{Batch, Lifetime, NewUserName, UnixSeconds, UseLimit, UserName};
+use jeton_core::token::{UnixSeconds, UserName};
 use jeton_mint::link_args;
 use jeton_mint::link_text;
 use jeton_service::api::renewals::{
@@ -14,11 +13,10 @@ use jeton_service::api::renewals::{
 };
 use jeton_service::mail::journal::Journal;
 use jeton_service::mail::reminders::{Reminder, ReminderLock};
-use jeton_service::mail::run::LinkKeeper;
-use jeton_service::mail::{Destination, RenewalNotice, recipients};
+use jeton_service::mail::{Destination, RenewalNotice};
 use jeton_service::mint::expiry::Expiry;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
-use jeton_service::mint::{Minted, Minter, Order};
+use jeton_service::mint::{Minted, Minter};
 use jeton_service::node::config::Config;
 use jeton_service::tables::MintedPart;
 use jeton_service::texts::humanize::local_time;
@@ -34,7 +32,7 @@ use crate::cli::terminal::table::Table;
 use crate::cli::{link_formats, mail_run, minting};
 use crate::client::AdminClient;
 use crate::client::recording::Recorder;
-use crate::client::renewing::RenewalRecords;
+use crate::mailing::renewals::{MailedRenewals, RenewalLinks};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -146,42 +144,17 @@ pub(super) fn run(
         output::remark(&remark);
     }
     let recorder = Recorder::new(node, None);
-    let mint = || mint(args, renewals, &recorder, passphrase, global);
+    let minter = || {
+        let minter = minting::open_minter(args.key.as_ref(), None, passphrase, global)?;
+        minting::wait_for_ledger(config);
+        Ok(minter)
+    };
 
     if args.mail && !args.dry_run && !(renewals.is_empty() && reminders.is_empty()) {
-        args.mail_all(&plan, mint, &recorder, config)
+        args.mail_all(&plan, minter, &recorder, config)
     } else {
-        args.show_all(&plan, mint, &recorder, config)
+        args.show_all(&plan, minter, &recorder, config)
     }
-}
-
-/// A link for each renewal, in the same order.
-struct RenewalLinks {
-    links: Vec<Minted>,
-    batch: Batch,
-    minter: Minter,
-}
-
-fn mint(
-    args: &RenewArgs,
-    renewals: &[PlannedRenewal],
-    recorder: &Recorder,
-    passphrase: &PassphraseArgs,
-    global: &Global,
-) -> Result<RenewalLinks, Failure> {
-    let minter = minting::open_minter(args.key.as_ref(), None, passphrase, global)?;
-    minting::wait_for_ledger(global.loaded()?);
-    let now = SystemClock.now();
-    let lifetime = link_args::lifetime(&args.expires, now)?;
-    let orders = renewals.iter().map(|renewal| order(renewal, lifetime));
-    let orders = orders.collect::<Result<Vec<_>, _>>()?;
-    let batch = Batch(random::bytes()?);
-    let mut links = minter.mint(&orders, batch, now, random::fill)?;
-    for (link, renewal) in links.iter_mut().zip(renewals) {
-        link.access_until = renewal.access_until;
-    }
-    check_that_one_works(&links, recorder)?;
-    Ok(RenewalLinks { links, batch, minter })
 }
 
 impl RenewalSelection {
@@ -256,7 +229,7 @@ impl RenewArgs {
     fn show_all(
         &self,
         plan: &RenewalPlan,
-        mint: impl FnOnce() -> Result<RenewalLinks, Failure>,
+        minter: impl FnOnce() -> Result<Minter, Failure>,
         recorder: &Recorder,
         config: &Config,
     ) -> Result<(), Failure> {
@@ -269,52 +242,52 @@ impl RenewArgs {
             let links = counted(renewals.len(), "link");
             output::remark(&format!("Nothing was minted. There would be {links}."));
         } else {
-            self.show(renewals, mint()?, recorder)?;
+            self.show(renewals, &minter()?, recorder)?;
         }
         Ok(())
     }
 
-    /// Records the links, and then shows them. If either fails, it revokes them.
+    fn mint<'a>(
+        &self,
+        renewals: &'a [PlannedRenewal],
+        minter: &'a Minter,
+        recorder: &'a Recorder,
+    ) -> Result<RenewalLinks<'a>, Failure> {
+        let now = SystemClock.now();
+        RenewalLinks::mint(
+            renewals,
+            minter,
+            recorder,
+            link_args::lifetime(&self.expires, now)?,
+            now,
+        )
+    }
+
     fn show(
         &self,
         renewals: &[PlannedRenewal],
-        RenewalLinks { links, batch, minter }: RenewalLinks,
+        minter: &Minter,
         recorder: &Recorder,
     ) -> Result<(), Failure> {
-        let mut records = RenewalRecords::new(recorder, &minter, &links, renewals);
-        records.record(&links).map_err(|failure| records.withdraw_batch(batch, &failure))?;
-
-        let mut part = MintedPart::default();
-        let mut brief = String::new();
-        for (link, renewal) in links.into_iter().zip(renewals) {
-            if !records.is_passed_over(&link) {
-                let email = renewal.email.as_ref().map(ToString::to_string).unwrap_or_default();
-                let (device, label) = (renewal.device.as_str(), renewal.label.as_str());
-                let renews = Some((device, label));
-                brief += &link_text::brief(&link, renews);
-                part.other_cells.push(vec![device.to_owned(), label.to_owned(), email]);
-                part.links.push(link);
-            }
-        }
-        renew_report::overtaken(renewals.len() - part.links.len());
-        if part.links.is_empty() {
-            return Ok(());
-        }
-
-        let columns = ["device", "label", "email"].map(str::to_owned);
         let is_brief = self.format.is_none() && io::stdout().is_terminal();
         let format = self.format.unwrap_or(MintFormat::Csv);
-        let text = if is_brief {
-            Ok(brief)
-        } else {
-            link_formats::formatted(&part, format, &columns, true)
-        };
-        text.and_then(|text| output::secret().show_all(&text))
-            .map_err(|failure| records.withdraw_batch(batch, &failure))?;
-        if !is_brief && format != MintFormat::Share {
-            minting::remind_of_share_link();
+        let links = self.mint(renewals, minter, recorder)?;
+        let batch = links.batch;
+        let count = links.hand_out(|links| {
+            let count = links.len();
+            renew_report::overtaken(renewals.len() - count);
+            if count > 0 {
+                output::secret().show_all(&links_text(links, (!is_brief).then_some(format))?)?;
+            }
+            Ok(count)
+        })?;
+
+        if count > 0 {
+            if !is_brief && format != MintFormat::Share {
+                minting::remind_of_share_link();
+            }
+            output::remark(&minting::batch_remark(count, batch));
         }
-        output::remark(&minting::batch_remark(part.links.len(), batch));
         Ok(())
     }
 
@@ -322,7 +295,7 @@ impl RenewArgs {
     fn mail_all(
         &self,
         plan: &RenewalPlan,
-        mint: impl FnOnce() -> Result<RenewalLinks, Failure>,
+        minter: impl FnOnce() -> Result<Minter, Failure>,
         recorder: &Recorder,
         config: &Config,
     ) -> Result<(), Failure> {
@@ -334,9 +307,8 @@ impl RenewArgs {
         let mailed = if plan.devices.is_empty() {
             Ok(())
         } else {
-            mint().and_then(|minted| {
-                self.mail_links(&plan.devices, minted, recorder, config, &mut table)
-            })
+            minter()
+                .and_then(|it| self.mail_links(&plan.devices, &it, recorder, config, &mut table))
         };
         if !table.is_empty() {
             self.show_table(&table)?;
@@ -344,37 +316,29 @@ impl RenewArgs {
         mailed.and(reminded)
     }
 
-    /// Mails the links, each once it is recorded.
+    /// Mails the links, and adds a row for each to `results`.
     fn mail_links(
         &self,
         renewals: &[PlannedRenewal],
-        RenewalLinks { links, minter, .. }: RenewalLinks,
+        minter: &Minter,
         recorder: &Recorder,
         config: &Config,
         results: &mut Table,
     ) -> Result<(), Failure> {
+        let links = self.mint(renewals, minter, recorder)?;
         let mailer = config.mailer(minter.public_url())?;
-        let mut records = RenewalRecords::new(recorder, &minter, &links, renewals);
-        let addressed = links.into_iter().zip(renewals);
-        let (links, destinations) =
-            addressed.filter_map(|(link, it)| Some((link, self.destination(it)?))).unzip();
-        let mut postings = recipients::postings(links, destinations);
-        let mut journal = Journal::default();
-        let advice = Some(mail_run::HOW_TO_RESUME);
-        let keeper = Some(&mut records as &mut dyn LinkKeeper);
-        let sent = mail_run::send(&mailer, &minter, &mut journal, &mut postings, keeper, advice)?;
+        let progress = mail_run::progress(&mailer, Some(mail_run::HOW_TO_RESUME));
+        let MailedRenewals { postings, devices, sent, unconfirmed } =
+            links.mail(&mailer, |renewal| self.destination(renewal), progress)?;
 
-        let (postings, devices): (Vec<_>, Vec<_>) = (postings.into_iter().zip(renewals))
-            .filter(|(posting, _)| !records.is_passed_over(&posting.minted))
-            .map(|(posting, renewal)| (posting, vec![renewal.device.clone()]))
-            .unzip();
         renew_report::overtaken(renewals.len() - postings.len());
-        if let Some(failure) = &records.unconfirmed {
+        if let Some(failure) = unconfirmed {
             output::warn(format!("an email is not recorded: {}", failure.reason()));
         }
+        let devices: Vec<_> = devices.into_iter().map(|device| vec![device]).collect();
         results.append(mail_run::table(&postings).with_others(&["device".to_owned()], &devices));
-        mail_run::conclude(&postings, &journal, sent)
-            .map_err(|failure| mail_run::resumable(&failure))
+        mail_run::conclude(&postings, &Journal::default(), sent)
+            .map_err(|it| mail_run::resumable(&it))
     }
 
     fn show_table(&self, table: &Table) -> Result<(), Failure> {
@@ -386,28 +350,25 @@ impl RenewArgs {
     }
 }
 
-fn order(renewal: &PlannedRenewal, lifetime: Lifetime) -> Result<Order, Failure> {
-    Ok(Order {
-        user: NewUserName::try_from(renewal.user.clone()).map_err(|error| Failure::bug(&error))?,
-        kind: renewal.profile_type,
-        lifetime,
-        uses: UseLimit::ONCE,
-        network: renewal.network,
-    })
-}
-
-/// Fails if the node would refuse all links, as it does for an untrusted key or a broken VPN
-/// server. One user's fault must not keep the other users from their links.
-fn check_that_one_works(links: &[Minted], recorder: &Recorder) -> Result<(), Failure> {
-    let mut cause = String::new();
-    for link in links {
-        let Some(reason) = recorder.inspect(link)?.reason else { return Ok(()) };
-        cause = reason;
+/// Returns `links` in `format`, or without one as a person reads them on a terminal.
+fn links_text(
+    links: Vec<(Minted, &PlannedRenewal)>,
+    format: Option<MintFormat>,
+) -> Result<String, Failure> {
+    let Some(format) = format else {
+        let brief = |(link, it): &(Minted, &PlannedRenewal)| {
+            link_text::brief(link, Some((&it.device, it.label.as_str())))
+        };
+        return Ok(links.iter().map(brief).collect());
+    };
+    let mut part = MintedPart::default();
+    for (link, renewal) in links {
+        let email = renewal.email.as_ref().map(ToString::to_string).unwrap_or_default();
+        let label = renewal.label.as_str().to_owned();
+        part.other_cells.push(vec![renewal.device.clone(), label, email]);
+        part.links.push(link);
     }
-    Err(Failure::say(
-        format!("jeton would refuse the renewal links: {cause}"),
-        "`jeton status` lists the problems; no link was shown or sent",
-    ))
+    link_formats::formatted(&part, format, &["device", "label", "email"].map(str::to_owned), true)
 }
 
 fn plan_table(renewals: &[PlannedRenewal]) -> Table {

@@ -10,7 +10,6 @@ use jeton_core::token::{Batch, UnixSeconds, UserName};
 use jeton_service::mail::Destination;
 use jeton_service::mail::journal::Journal;
 use jeton_service::mail::recipients::{self, Posting};
-use jeton_service::mail::run::LinkKeeper;
 use jeton_service::mint::Minter;
 use jeton_service::node::config::Config;
 use jeton_service::tables::orders_csv::Orders;
@@ -27,7 +26,7 @@ use crate::cli::terminal::{output, question};
 use crate::mailing::destinations;
 use crate::mailing::known_links::KnownLinks;
 use crate::mailing::plan::{EmailRow, MailedTable, MailingPlan};
-use crate::mailing::records::EmailRecords;
+use crate::mailing::run::{LinkMailing, MailedLinks};
 
 #[derive(Args)]
 pub(super) struct MailingArgs {
@@ -189,26 +188,17 @@ impl Mailing {
             all.append(part?);
         }
 
-        let mut postings = recipients::postings(std::mem::take(&mut all.links), destinations);
-        for posting in &mut postings {
-            let user = &posting.minted.claims.user;
-            let outdated = || Some(mail_report::outdated(user, plan.outdated.get(user)?));
-            if let Some(cause) = blocked.cause(user).or_else(outdated) {
-                posting.withhold(&cause);
-            }
-        }
-
         let is_table = journal.is_some();
         let mut journal = journal.unwrap_or_default();
-        let advice = is_table.then_some(HOW_TO_RESUME);
-        let notes = postings.iter().zip(&all.recipients);
-        let notes = notes.filter_map(|(it, row)| Some((it.addressee.clone(), row.note.clone()?)));
-        let mut records = service.map(|it| {
-            EmailRecords::new(&it.recorder, it.is_required, minter, &plan, notes.collect())
-        });
-        let keeper = records.as_mut().map(|records| records as &mut dyn LinkKeeper);
-        let sent = mail_run::send(&mailer, minter, &mut journal, &mut postings, keeper, advice)?;
-        let recorded = records.as_mut().map_or(Ok(()), |records| records.complete(&postings));
+        let withheld = |user: &UserName| {
+            let outdated = || Some(mail_report::outdated(user, plan.outdated.get(user)?));
+            blocked.cause(user).or_else(outdated)
+        };
+        let recorder = service.map(|it| (&it.recorder, it.is_required));
+        let mailing = LinkMailing { mailer: &mailer, minter, plan: &plan, service: recorder };
+        let progress = mail_run::progress(&mailer, is_table.then_some(HOW_TO_RESUME));
+        let MailedLinks { postings, records, sent, recorded } =
+            mailing.send((&mut all, destinations), withheld, &mut journal, progress)?;
 
         // The rows come first, so that they do not push the failures off the screen.
         let shown = match show_links {

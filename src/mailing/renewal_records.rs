@@ -16,22 +16,22 @@ use jeton_service::mail::recipients::Posting;
 use jeton_service::mail::run::LinkKeeper;
 use jeton_service::mint::{Links, Minted, Minter};
 
-use super::recording::Recorder;
+use crate::client::recording::Recorder;
 
 /// The renewal links of one run.
-pub(crate) struct RenewalRecords<'a> {
+pub(super) struct RenewalRecords<'a> {
     recorder: &'a Recorder,
     minter: &'a Minter,
     /// The device that each link renews.
     devices: HashMap<Nonce, &'a str>,
     passed_over: HashSet<Nonce>,
     /// Why the service does not know what has become of an email.
-    pub(crate) unconfirmed: Option<Failure>,
+    pub(super) unconfirmed: Option<Failure>,
 }
 
 impl<'a> RenewalRecords<'a> {
     /// `links` has a link for each of `renewals`, in the same order.
-    pub(crate) fn new(
+    pub(super) fn new(
         recorder: &'a Recorder,
         minter: &'a Minter,
         links: &[Minted],
@@ -43,7 +43,7 @@ impl<'a> RenewalRecords<'a> {
     }
 
     /// Records those of `links` whose devices still need a link.
-    pub(crate) fn record(&mut self, links: &[Minted]) -> Result<(), Failure> {
+    pub(super) fn record(&mut self, links: &[Minted]) -> Result<(), Failure> {
         let record = |link: &Minted| LinkRecord {
             renews: self.devices.get(&link.claims.nonce).map(|device| (*device).to_owned()),
             exclusive: true,
@@ -60,12 +60,12 @@ impl<'a> RenewalRecords<'a> {
     }
 
     /// Returns `true` if the service has found that the device of `link` no longer needs it.
-    pub(crate) fn is_passed_over(&self, link: &Minted) -> bool {
+    pub(super) fn is_passed_over(&self, link: &Minted) -> bool {
         self.passed_over.contains(&link.claims.nonce)
     }
 
     /// Revokes `batch`, whose links were not all shown. Returns `cause`, with what is left to do.
-    pub(crate) fn withdraw_batch(&self, batch: Batch, cause: &Failure) -> Failure {
+    pub(super) fn withdraw_batch(&self, batch: Batch, cause: &Failure) -> Failure {
         let state = match self.recorder.node().revoke(&NewRevocation::batch(batch)) {
             Ok(_) => "The links of this run are revoked: run the command again".to_owned(),
             Err(_) => format!("Run `jeton revoke --batch {batch}`, and then this command again"),
