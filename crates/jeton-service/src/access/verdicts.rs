@@ -1,27 +1,29 @@
-//! Gathers the evidence for verdicts in the order in which it comes true: the servers' confirmation,
-//! their files, and then their tunnels. In a cluster, it adds what the other members find.
+//! Settles revocations, and returns their verdicts. It acts between the queries of `gather/cases.rs`,
+//! in the order in which the evidence comes true: the servers' confirmation, their files, and then
+//! their tunnels. In a cluster, it adds what the other members find.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jeton_core::token::UserName;
-use jeton_ledger::{NodeId, RevocationPosition, WatchTopic};
+use jeton_ledger::{RevocationPosition, WatchTopic};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::decide::cases::{AccessEvidence, Case, Judged, complete_all};
+use super::decide::cases::{Case, Judged};
 use super::decide::doubt::CommandLines;
-use super::decide::files::{FileEvidence, OtherNames};
+use super::decide::files::FileEvidence;
 use super::decide::node_verdict::NodeVerdict;
 use super::decide::survey::TunnelSurvey;
 use super::decide::verdict::decide;
+use super::gather::cases::Inquiry;
 use super::state::Access;
 use crate::api::servers::{ServerConfirmation, WAIT_MAX_S};
 use crate::api::verdict::{AccessVerdict, VerdictList};
-use crate::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
+use crate::api::ways_in::{UserAccess, Verdict};
 use crate::error::ServiceError;
 use crate::peers::calls::NodeTopic;
-use crate::people::{People, ViewOf, ViewScope};
+use crate::people::connections::ServerTunnels;
+use crate::people::{ViewOf, ViewScope};
 use crate::wake;
 
 /// How long a request waits for what is about to close, unless it says otherwise.
@@ -37,26 +39,6 @@ const LATE_ANSWER: Duration = Duration::from_secs(8);
 
 /// How long a node that is asked waits for the revocations that the question is about.
 const APPLIED_WITHIN: Duration = Duration::from_secs(2);
-
-/// A request for verdicts.
-struct Inquiry<'a> {
-    judged: &'a [Judged],
-    /// The position from which closed tunnels count.
-    since: Option<u64>,
-    deadline: Instant,
-    /// Whether the servers are asked for their tunnels.
-    may_look: bool,
-    /// The nodes that speak for their own servers.
-    covered: BTreeSet<NodeId>,
-}
-
-impl<'a> Inquiry<'a> {
-    /// Returns a request that looks at no tunnel if `deadline` has passed.
-    fn new(judged: &'a [Judged], since: Option<u64>, deadline: Instant) -> Self {
-        let may_look = Instant::now() < deadline;
-        Self { judged, since, deadline, may_look, covered: BTreeSet::new() }
-    }
-}
 
 /// Asks a node for the verdicts by its own machine.
 #[derive(Deserialize, Serialize)]
@@ -111,7 +93,7 @@ impl Access {
         since: Option<u64>,
         deadline: Instant,
     ) -> Result<VerdictList, ServiceError> {
-        let judgment = self.judge(judged, since, deadline).await?;
+        let judgment = self.settle(judged, since, deadline).await?;
         let verdicts = judgment.verdicts();
         let Judgment { mut confirmation, is_settled, .. } = judgment;
         // A fresh list of tunnels outweighs what a server remarked at the revocation.
@@ -121,8 +103,8 @@ impl Access {
         Ok(VerdictList { verdicts, confirmation, is_settled })
     }
 
-    /// Returns what all nodes find.
-    pub(super) async fn judge(
+    /// Has all nodes finish what is left of revoking `judged`, and returns what they then find.
+    pub(super) async fn settle(
         &self,
         judged: &[Judged],
         since: Option<u64>,
@@ -139,7 +121,7 @@ impl Access {
         let within = if inquiry.may_look { wait + LATE_ANSWER } else { QUICK_ANSWER };
         let heard = self.ask_members::<NodeVerdicts>(NodeTopic::Access, &question, within).await;
         let mut judgment =
-            self.judge_here(&Inquiry { covered: heard.covered(), ..inquiry }).await?;
+            self.settle_here(&Inquiry { covered: heard.covered(), ..inquiry }).await?;
 
         let failures: Vec<_> =
             heard.failures.iter().map(|(node, error)| (node.address.as_str(), *error)).collect();
@@ -154,16 +136,17 @@ impl Access {
         Ok(judgment)
     }
 
-    /// Judges by this machine alone, and asks no server for its tunnels.
-    pub(super) async fn judge_without_waiting(
+    /// Does the same on this machine alone, and asks no server for its tunnels.
+    pub(super) async fn settle_without_waiting(
         &self,
         judged: &[Judged],
     ) -> Result<(), ServiceError> {
-        self.judge_here(&Inquiry::new(judged, None, Instant::now())).await.map(drop)
+        self.settle_here(&Inquiry::new(judged, None, Instant::now())).await.map(drop)
     }
 
-    /// Returns what this node finds, once waiting would not change that, or soon after the deadline.
-    async fn judge_here(&self, inquiry: &Inquiry<'_>) -> Result<Judgment, ServiceError> {
+    /// Waits for the revocations, records the finished ones, and closes tunnels. Returns what this
+    /// node finds once waiting would not change that, or soon after the deadline.
+    async fn settle_here(&self, inquiry: &Inquiry<'_>) -> Result<Judgment, ServiceError> {
         let holders = self.holders(inquiry.judged);
         // A server that only follows jeton's files has the revocation by then, too.
         self.confirmation(inquiry).await;
@@ -186,7 +169,15 @@ impl Access {
             // An unblock may follow this verdict at once, and must find the revocations final.
             self.record_finished_revocations(&people).await;
             let confirmation = self.confirmation(inquiry).await;
-            self.complete_cases(&mut cases, &files, &confirmation, inquiry).await;
+            let (lists, swept) =
+                self.close_remaining_tunnels(&cases, &files, &confirmation, inquiry).await;
+
+            let confirmed = (confirmation.clone(), Some(self.range(inquiry).0));
+            let servers = self.server_evidence(&files, confirmed, lists, &inquiry.covered);
+            let owners = self.tunnel_owners(&people, &servers.lists).await;
+            let survey = TunnelSurvey::new(&owners, &servers.lists);
+            self.note_lost_devices(&survey);
+            self.complete_cases(&mut cases, &files, &servers, &survey, swept);
             let is_recovering = cases.iter().any(Case::awaits_lost_device);
             if is_recovering && Instant::now() < inquiry.deadline {
                 wake::changed(&mut self.ledger.watch(WatchTopic::Access), wake::POLL).await;
@@ -205,98 +196,21 @@ impl Access {
         }
     }
 
-    /// Returns the users who are judged, or whose single devices or links are.
-    fn holders(&self, judged: &[Judged]) -> Vec<UserName> {
-        let state = self.state();
-        judged.iter().filter_map(|one| one.holder(&state)).collect()
-    }
-
-    /// Returns the view of the `holders`, and a way in if the profiles of the judged users cannot be
-    /// read.
-    async fn people_to_judge(
+    /// Closes the tunnels of `cases` that are left, if the inquiry allows that. Returns the servers'
+    /// lists, and how many tunnels were closed.
+    async fn close_remaining_tunnels(
         &self,
-        judged: &[Judged],
-        holders: &[UserName],
-    ) -> Result<(People, Option<WayIn>), ServiceError> {
-        let people = if judged.iter().any(|one| one.user().is_some()) {
-            self.view_near(holders, ViewOf::judged(holders)).await
-        } else {
-            self.view(ViewScope::Devices, ViewOf::users(holders)).await
-        };
-        match people {
-            Err(ServiceError::Profiles(error)) => {
-                let cause = format!("jeton cannot check the user's other profiles: {error}");
-                let way = WayIn::new(WayInKind::Profile, cause, "run `jeton config check`");
-                Ok((self.view(ViewScope::Devices, ViewOf::All).await?, Some(way)))
-            }
-            result => Ok((result?, None)),
-        }
-    }
-
-    /// Returns what the ledger and the files say about each of `judged`.
-    async fn open_cases(
-        &self,
-        judged: &[Judged],
-        files: &FileEvidence<'_>,
-        unreadable: Option<&WayIn>,
-    ) -> Vec<Case> {
-        let names = OtherNames::new(files.people, judged.len());
-        let mut cases = Vec::new();
-        for one in judged {
-            let mut case = Case::new(one, files, &names);
-            if let Some(revocation) = one.revocation()
-                && let Some(way) = self.unlisted_way(&revocation).await
-            {
-                case.reasons.open_ways.insert(0, way.clone());
-                case.reasons.possible_loss = Some(way);
-            }
-            if one.user().is_some() {
-                case.reasons.open_ways.extend(unreadable.cloned());
-            }
-            cases.push(case);
-        }
-        cases
-    }
-
-    /// Returns the first and the last position of the revocations that the servers have to confirm.
-    fn range(&self, inquiry: &Inquiry<'_>) -> (RevocationPosition, RevocationPosition) {
-        let last = self.state().access().last_real_position();
-        (inquiry.since.map_or(last, RevocationPosition), last)
-    }
-
-    async fn confirmation(&self, inquiry: &Inquiry<'_>) -> ServerConfirmation {
-        if !self.profiles.has_download_keys() {
-            return ServerConfirmation::default();
-        }
-        let wait = inquiry.deadline.saturating_duration_since(Instant::now());
-        self.coordinator.confirmation_within(Some(self.range(inquiry)), wait).await
-    }
-
-    /// Closes the tunnels that are left, and adds to `cases` what the running servers then show.
-    async fn complete_cases(
-        &self,
-        cases: &mut [Case],
+        cases: &[Case],
         files: &FileEvidence<'_>,
         confirmation: &ServerConfirmation,
         inquiry: &Inquiry<'_>,
-    ) {
+    ) -> (Vec<ServerTunnels>, usize) {
         let has_remark = confirmation.all().any(|server| server.tunnels_left.is_some());
-        let needs_lists = cases.iter().any(|case| case.needs_lists(has_remark));
-        let (lists, swept) = if inquiry.may_look && needs_lists {
-            let sweeps: Vec<_> = cases.iter().flat_map(Case::sweeps).cloned().collect();
-            let until = inquiry.deadline.max(Instant::now() + TUNNELS_WITHIN);
-            self.disconnect(files, &sweeps, until).await
-        } else {
-            (self.lists_since(std::time::Instant::now(), files), 0)
-        };
-
-        let confirmed = (confirmation.clone(), Some(self.range(inquiry).0));
-        let servers = &self.server_evidence(files, confirmed, lists, &inquiry.covered);
-        let owners = self.tunnel_owners(files.people, &servers.lists).await;
-        let survey = &TunnelSurvey::new(&owners, &servers.lists);
-        self.note_lost_devices(survey);
-        let (intrusions, lost) = (&self.intrusions.lock(), &self.lost_devices.lock());
-        complete_all(cases, &AccessEvidence { files, servers, survey, intrusions, lost }, swept);
+        if !inquiry.may_look || !cases.iter().any(|case| case.needs_lists(has_remark)) {
+            return (self.lists_since(std::time::Instant::now(), files), 0);
+        }
+        let sweeps: Vec<_> = cases.iter().flat_map(Case::sweeps).cloned().collect();
+        self.disconnect(files, &sweeps, inquiry.deadline.max(Instant::now() + TUNNELS_WITHIN)).await
     }
 
     /// Returns how `users` can connect besides their devices from jeton, once no way in is about to
@@ -309,7 +223,7 @@ impl Access {
         let judged: Vec<_> = users.iter().cloned().map(Judged::User).collect();
         loop {
             let Judgment { cases, commands, .. } =
-                self.judge(&judged, None, Instant::now()).await?;
+                self.settle(&judged, None, Instant::now()).await?;
             let all: Vec<_> = cases.into_iter().filter_map(|it| it.other_ways(&commands)).collect();
             let is_closing = all.iter().flat_map(|access| &access.open_ways).any(|way| way.closing);
             if !is_closing || Instant::now() >= deadline {
@@ -338,7 +252,8 @@ impl Access {
             return None;
         }
         let judged = [Judged::Device(user.clone(), device.id)];
-        let Ok(Judgment { cases, commands, .. }) = self.judge(&judged, None, deadline).await else {
+        let Ok(Judgment { cases, commands, .. }) = self.settle(&judged, None, deadline).await
+        else {
             return Some(OwnDeviceVerdict::UNCHECKED);
         };
         cases.first().map(|case| OwnDeviceVerdict {
@@ -356,7 +271,7 @@ impl Access {
             return Ok(users);
         }
         let judged: Vec<_> = users.into_iter().map(Judged::User).collect();
-        let cases = self.judge(&judged, None, Instant::now() + TUNNELS_WITHIN).await?.cases;
+        let cases = self.settle(&judged, None, Instant::now() + TUNNELS_WITHIN).await?.cases;
         let (state, now) = (self.state(), self.ledger.now());
         Ok(cases.iter().filter_map(|case| case.unfinished_user(&state, now)).cloned().collect())
     }
@@ -379,7 +294,7 @@ impl Access {
         // A verdict waits for root only once the ledger has the request.
         self.request_pki_revocations().await?;
         let Judgment { cases, is_settled, commands, .. } =
-            self.judge_here(&Inquiry { covered: self.member_ids(), ..inquiry }).await?;
+            self.settle_here(&Inquiry { covered: self.member_ids(), ..inquiry }).await?;
         let verdicts = cases.into_iter().map(|case| NodeVerdict::new(case, &commands)).collect();
         Ok(Some(NodeVerdicts { verdicts, is_settled }))
     }

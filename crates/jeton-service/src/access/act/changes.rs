@@ -114,7 +114,7 @@ impl Access {
         let position = self.recorded_position();
         let users: Vec<_> = blocks.iter().map(|info| Judged::User(info.user.clone())).collect();
         let since = blocks.first().and_then(|info| info.since);
-        let judgment = self.judge(&users, since, deadline).await?;
+        let judgment = self.settle(&users, since, deadline).await?;
 
         let judged = judgment.cases.iter().zip(judgment.verdicts());
         for (info, (case, judged)) in blocks.iter_mut().zip(judged) {

@@ -121,7 +121,7 @@ impl Access {
         if is_waiting && is_due(&mut watch.judged_at, judge_every) {
             let waiting: Vec<_> = users.into_iter().map(Judged::User).collect();
             // A verdict notes the blocks that are in effect. After an error, the next round does.
-            let _ = self.judge_without_waiting(&waiting).await;
+            let _ = self.settle_without_waiting(&waiting).await;
         }
 
         let version = Some((connections.version(), self.state().access().position()));
