@@ -1,5 +1,8 @@
 //! Adds jeton's lines to the configuration of a VPN server, without making the server fail.
 //!
+//! Every edit of a file of the administrator's server belongs here, including its CAs. Reading and
+//! judging those files is in `jeton-openvpn`, and installing a CRL in the service crate's `enforce`.
+//!
 //! ```text
 //! server_plan   the changes to one VPN server, from the `node_needs`
 //! additions     the lines that a server is missing; `named_file` creates the files that they name
@@ -33,7 +36,7 @@ pub(crate) mod named_file;
 pub(crate) mod node_needs;
 pub(crate) mod own_lines;
 pub(crate) mod pool_move;
-mod rollback;
+pub(crate) mod rollback;
 pub(crate) mod server_file;
 pub(crate) mod server_plan;
 pub(crate) mod task_limit;

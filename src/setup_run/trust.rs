@@ -15,6 +15,7 @@ use crate::host::systemd::{self, ServerStart};
 use crate::host::wording;
 use crate::server_edit::ca_bundle::BundleChange;
 use crate::server_edit::ca_trust::{CaFileEdit, TrustPlan};
+use crate::server_edit::rollback::restart_all;
 use crate::server_edit::server_file::ServerFile;
 
 /// Carries out `plan`. With `restarts`, it restarts the `servers` that need it without asking.
@@ -143,34 +144,6 @@ fn put_back(done: &[(&CaFileEdit, ServerFile, PathBuf)]) -> Result<(), Failure> 
     done.iter().try_for_each(|(edit, after, _)| after.put_back(&edit.before))
 }
 
-/// Restarts the `units`, and returns those that do not report that they accept clients. If one does
-/// not start, this calls `restore`, and restarts it and each unit that has loaded the new files.
-fn restart_all<'a>(
-    units: &[&'a str],
-    mut restart: impl FnMut(&str) -> ServerStart,
-    restore: Option<impl FnOnce() -> Result<(), Failure>>,
-) -> Result<Vec<&'a str>, Failure> {
-    let mut silent = Vec::new();
-    for (position, &unit) in units.iter().enumerate() {
-        match restart(unit) {
-            ServerStart::Serving => {}
-            ServerStart::Silent => silent.push(unit),
-            ServerStart::Down => {
-                let mut cause = format!("{unit} did not start");
-                if let Some(restore) = restore {
-                    restore()?;
-                    let tried = units.iter().take(position + 1).rev();
-                    let states: Vec<_> =
-                        tried.map(|unit| format!("{unit} {}", restart(unit).again())).collect();
-                    cause = format!("{cause}. The old files are restored: {}", states.join("; "));
-                }
-                return Err(Failure::say(cause, systemd::see_log(unit)));
-            }
-        }
-    }
-    Ok(silent)
-}
-
 fn describe(edit: &CaFileEdit) -> String {
     let mut gains = Vec::new();
     for (ca, change) in &edit.changes {
@@ -178,40 +151,4 @@ fn describe(edit: &CaFileEdit) -> String {
         gains.push(format!("the {renewed}CA {ca}"));
     }
     format!("{} now has {}", edit.before.path().display(), wording::listed(&gains))
-}
-
-#[cfg(test)]
-mod tests {
-    use std::cell::RefCell;
-
-    use super::*;
-
-    /// Restarts the units `a`, `b` and `c`, of which `b` first ends in `state`. Returns what was done.
-    fn steps_if_second_is(state: ServerStart) -> (String, Result<Vec<&'static str>, Failure>) {
-        let steps = RefCell::new(Vec::new());
-        let restart = |unit: &str| {
-            steps.borrow_mut().push(unit.to_owned());
-            if steps.borrow().len() == 2 { state } else { ServerStart::Serving }
-        };
-        let restore = || {
-            steps.borrow_mut().push("restore".to_owned());
-            Ok(())
-        };
-        let result = restart_all(&["a", "b", "c"], restart, Some(restore));
-        (steps.take().join(" "), result)
-    }
-
-    #[test]
-    fn after_a_failed_start_no_server_keeps_the_new_files_loaded() {
-        let (steps, result) = steps_if_second_is(ServerStart::Down);
-        assert_eq!(steps, "a b restore b a");
-        let cause = "b did not start. The old files are restored: b runs again; a runs again";
-        assert_eq!(result.unwrap_err().reason(), cause);
-    }
-
-    #[test]
-    fn a_silent_server_keeps_the_new_files() {
-        let (steps, result) = steps_if_second_is(ServerStart::Silent);
-        assert_eq!((steps.as_str(), result.unwrap()), ("a b c", vec!["b"]));
-    }
 }
