@@ -15,6 +15,8 @@ from links import ROOT, files
 from reference import HELP
 
 SCRIPT = re.compile(r"(?ms)^ *```(?:sh|bash|shell)\n(.*?)^ *```$")
+# A gap, a sentence, or more plain words after an option of jeton than its value and one operand.
+EXPLANATION = re.compile(r"\s\s|\t|^[A-Z][a-z]+ |^jeton [^|;&]* --[a-z-]+ [^-\s]\S*( [a-z]+){3}\b")
 CLAP_SECTION = re.compile(r"(?m)^(?:Usage:.*|Commands:|Arguments:|.*:(?=\n +-))\n(?: .*\n|\n)*")
 
 
@@ -26,6 +28,8 @@ def problem(command: str) -> str | None:
     'put `#` before the explanation'
     >>> problem("                 on the server")
     'put `#` before the explanation'
+    >>> problem("jeton user set carol --until never removes the last day")
+    'put `#` before the explanation'
     >>> problem("With curl:")
     'put `#` before the explanation'
     >>> problem("jeton init --issue ...")
@@ -36,7 +40,7 @@ def problem(command: str) -> str | None:
     line = on_one_line(command)
     if not line:
         return None
-    if command.startswith(" " * 12) or re.search(r"\s\s|\t|^[A-Z][a-z]+ ", masked(line)):
+    if command.startswith(" " * 12) or EXPLANATION.search(masked(line)):
         return "put `#` before the explanation"
     if "..." in masked(line).split():
         return "write out the arguments that `...` stands for"
