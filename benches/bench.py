@@ -265,13 +265,16 @@ def overload(report, contenders):
         for name, program in BUILDS.items():
             with ExitStack() as stack:
                 bottleneck = start(contenders, stack, program, limit)
-                capacity = bottleneck.capacity(clients, seconds // 3)
                 for factor in factors:
-                    bursts = [bottleneck.burst(capacity, factor, seconds) for _ in range(min(ROUNDS, 3))]
+                    # The speed of a shared machine drifts, so each burst has a capacity of its own.
+                    capacities, bursts = [], []
+                    for _ in range(min(ROUNDS, 3)):
+                        capacities.append(bottleneck.capacity(clients, seconds // 3))
+                        bursts.append(bottleneck.burst(capacities[-1], factor, seconds))
                     recoveries = [burst.recovery() for burst in bursts]
                     wasted, links = sum(one.burned() for one in bursts), sum(len(one.visits) for one in bursts)
-                    rows.append([f"{name}, {place}" if BESIDE else place, f"{number(capacity)}/s", f"{factor} times"])
-                    rows[-1] += [spread([100 * one.rate() / capacity for one in bursts], "%"), f"{wasted:,} of {links:,}"]
+                    rows.append([f"{name}, {place}" if BESIDE else place, spread(capacities, "/s"), f"{factor} times"])
+                    rows[-1] += [spread([100 * one.rate() / rate for one, rate in zip(bursts, capacities)], "%"), f"{wasted:,} of {links:,}"]
                     rows[-1].append(f"over {CALM_S} s" if None in recoveries else f"{max(recoveries):.1f} s")
                     print(*rows[-1], sep="; ", flush=True)
     report.table("overload", ["", "capacity", "load", "delivered / capacity", "links wasted", "slowest recovery"], rows)

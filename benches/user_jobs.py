@@ -188,7 +188,7 @@ class Job:
 
     @property
     def ratio_max(self) -> int:
-        return 2 if self.is_about_one else 12
+        return 2 if self.is_about_one else 11
 
     def applies_to(self, company: Company) -> bool:
         return company.source in self.sources
@@ -380,7 +380,7 @@ JOBS = {
         lambda it: show_page(it, "/downloads?state=unassigned"),
         sources=WITH_PKI,
     ),
-    "assign one": Job("one assignment, by the API", assign_one, sources=WITH_PKI),
+    "assign one": Job("one assignment, by the API", assign_one, True, WITH_PKI),
     "assign": Job(
         "`device assign --csv`",
         lambda it: assign_all(it, it.names),

@@ -1,5 +1,5 @@
 """`make bench-users`: how the processor time of each job grows from 2,000 to 20,000 users. Fails if
-a job about one user takes more than twice as long, or a job about all users more than twelve times
+a job about one user takes more than twice as long, or a job about all users more than eleven times
 the time or the memory, or if the service then keeps more than 1.5 times the memory that it needs
 after a restart. It only prints its table.
 

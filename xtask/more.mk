@@ -234,7 +234,7 @@ bench-revocation: fastest ## the time until a revocation is confirmed, compared 
 bench-failover: fastest ## the time without counted links after the leader fails, compared with a single node's restart
 	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/failover.py
 
-bench-users: fastest ## compare jobs for 2,000 and 20,000 users; fails above twice the time for one user, or twelve times for all
+bench-users: fastest ## compare jobs for 2,000 and 20,000 users; fails above twice the time for one user, or eleven times for all
 	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/users.py
 
 bench-minter: ## the size of jeton-mint, and its time for a link compared with minisign and openssl (needs both, and hyperfine)
