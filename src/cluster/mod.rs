@@ -1,6 +1,9 @@
 //! From one machine to several: `jeton cluster invite --address`, `jeton setup --join`, and `jeton
 //! setup` on a member.
 //!
+//! Whatever a command does to make this machine a member belongs here. What the running members tell
+//! each other is in the service crate's `peers`.
+//!
 //! ```text
 //! inviting          opens the cluster listener, and reads the secrets of an invitation
 //! sequence          the stages of `jeton setup` on a node

@@ -1,7 +1,8 @@
 //! How `setup`, `setup --join`, `setup --undo` and `restore` talk to the administrator.
 //!
 //! Each of them observes the machine, makes a [`RunPlan`], gets consent, and applies the plan. A run
-//! may have several such stages, which all add to one result.
+//! may have several such stages, which all add to one result. The form of plans and results belongs
+//! here, and the text of a step beside the code that plans it.
 //!
 //! ```text
 //! consent     shows a plan, and asks: `Dialog::agree`

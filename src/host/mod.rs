@@ -2,7 +2,7 @@
 //!
 //! [`layout`] and [`package`] locate the files, [`settings_file`] edits `jeton.toml`, and
 //! [`key_trust`] the trusted keys. [`systemd`], [`firewall`] and [`network`] talk to the system.
-//! [`plan`] and [`wording`] describe a change before it is made.
+//! [`plan`] and [`wording`] describe a change before it is made. Nothing here decides what to change.
 
 pub(crate) mod config_block;
 pub(crate) mod firewall;

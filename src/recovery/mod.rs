@@ -3,7 +3,7 @@
 //! [`ledger`] creates an empty ledger, [`restore`] creates one from an older copy, and
 //! [`damaged_ledger`] replaces one that does not open. [`takeover`] and [`audit_replay`] recover the
 //! revocations that the copy is missing. [`reading`] copies a ledger that works, and [`moved`] checks
-//! one that has come from another disk.
+//! one that has come from another disk. Restoring any other file of a machine belongs in `backup`.
 
 pub(crate) mod audit_replay;
 pub(crate) mod damaged_ledger;

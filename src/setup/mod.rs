@@ -3,6 +3,9 @@
 //! Every run observes the machine, decides what it should look like, shows the difference, and applies
 //! it. A first run is the case in which nothing exists yet, and the next run finishes an interrupted one.
 //!
+//! A rule about what a machine should look like belongs here. Finding a VPN server and creating a first
+//! node are in `init`, editing a server's files is in `server_edit`, and asking is in `setup_run`.
+//!
 //! ```text
 //! observe  reads the `request`, the files, the ports and the other surroundings
 //! decide   chooses the route of the links, and what to offer. It is a pure function

@@ -1,4 +1,7 @@
-//! One run of `jeton setup`, which `jeton restore` also ends with.
+//! One run of `jeton setup`, which `jeton restore` also ends with, and of `jeton ca trust`.
+//!
+//! The order of a run's stages and its questions belong here. What a stage changes is planned in
+//! `setup` and `cluster`, and how a plan is shown is in `dialog`.
 //!
 //! A run has up to three stages. Each makes a plan, gets consent from the one [`Dialog`], and adds
 //! to its result:

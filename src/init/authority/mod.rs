@@ -1,4 +1,7 @@
 //! Creates and renews the CA that gives each device a certificate.
+//!
+//! Whatever writes the files of jeton's CA belongs here. The certificates themselves are built in the
+//! service crate's `certificates/ca`, and `setup/ca` decides when a CA is replaced.
 
 #[cfg(test)]
 mod file_tests;

@@ -1,4 +1,6 @@
 //! `jeton ca`: creates, renews and shows the CA that issues a certificate for each device.
+//!
+//! The work is in `init/authority`, and that of `ca trust` in `server_edit/ca_trust.rs`.
 
 mod install;
 mod new;
