@@ -358,6 +358,7 @@ mod tests {
         for (name, expiry) in [("guest", 40), ("reissued", 900), ("new", 40)] {
             own.pki(name, expiry, None);
         }
+        own.index.clients.iter_mut().for_each(|client| client.not_before = None);
 
         let merged = merge(&[own.index], vec![root.index]);
         let starts: Vec<_> = merged[0].clients.iter().map(|client| client.not_before).collect();

@@ -215,7 +215,7 @@ fn a_named_host_at_which_nobody_answers_is_applied_and_then_doubted() {
 }
 
 #[test]
-fn copies_exports_and_replaces_a_certificate_only_after_a_yes() {
+fn copies_exports_and_replaces_no_certificate_without_a_yes_or_without_the_service() {
     let model = ModelMachine::new();
     let [dir, exports] = ["node", "in"].map(|name| model.machine.path(name));
     let line = format!(
@@ -223,12 +223,9 @@ fn copies_exports_and_replaces_a_certificate_only_after_a_yes() {
         dir.display(),
         exports.display()
     );
-    for (options, console, is_copied) in [
-        ("--yes", pipe(), true),
-        ("--yes", pipe(), false),
-        ("", terminal(&[]), false),
-        ("", terminal(&["y"]), true),
-    ] {
+    for (options, console, is_copied) in
+        [("--yes", pipe(), true), ("--yes", pipe(), false), ("", terminal(&[]), false)]
+    {
         let text = crate::setup::tests::exports::lasting_export("ann");
         model.machine.write("in/ann.ovpn", &text);
         let run = run_setup(&model, &format!("{line} {options}"), console);
@@ -244,4 +241,8 @@ fn copies_exports_and_replaces_a_certificate_only_after_a_yes() {
             (is_copied, is_copied)
         );
     }
+
+    let run = changing_nothing(&model, || run_setup(&model, &line, terminal(&["y"])));
+    assert!(run.changes().contains(&RevokeEarlierLinks), "{}", run.screen);
+    assert_eq!(run.failure.unwrap().hint(), crate::client::START_HINT);
 }

@@ -8,7 +8,7 @@ use jeton_openvpn::pki::RenewedRoot;
 
 use super::{Office, day, user};
 use crate::api::renewals::RenewalObstacle::{
-    AutologinDenied, Idle, LiveLink, NoLaterExpiry, NoProfile, Reminded,
+    AutologinDenied, Idle, JustRenewed, LiveLink, NoLaterExpiry, NoProfile, Reminded,
 };
 use crate::api::renewals::RenewalReason::{All, Due, Outdated, Pki};
 use crate::api::renewals::{RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason};
@@ -203,7 +203,7 @@ fn all_renews_each_working_device_however_new_unless_it_is_replaced_or_has_a_lin
     assert_eq!(skipped(&office, All), [Some(LiveLink), None]);
     // The successor takes the place of the replaced device.
     office.download(link, 9_000);
-    assert_eq!(skipped(&office, All), [None, None]);
+    assert_eq!(skipped(&office, All), [Some(JustRenewed), None]);
 }
 
 #[test]
@@ -246,8 +246,8 @@ fn renews_a_short_certificate_only_after_a_decision() {
         ),
         // The administrator chooses the lifetime of a successor from the PKI.
         (|office, _| office.issues = false, Some(9_000)),
-        // The published index may lack the start.
-        (|office, _| office.index.clients[0].not_before = None, Some(9_000)),
+        // A lost file decides nothing.
+        (|office, _| office.index.clients[0].not_before = None, None),
     ];
     for (number, (decide, valid_until)) in decisions.into_iter().enumerate() {
         let (mut office, mut query) = (Office::new(), RenewalQuery::default());

@@ -37,7 +37,7 @@ fn add_profile(scene: &mut Scene) {
 /// Returns a profile whose certificate expires on the day `expiry`.
 fn profile_with(serial: &str, expiry: u64) -> HeldProfile {
     let serial = serial.parse().unwrap();
-    HeldProfile::Certificate { serial, not_after: day(expiry), fingerprint: String::new() }
+    HeldProfile::Certificate { serial, not_after: day(expiry), fingerprint: "AB".repeat(32) }
 }
 
 fn refuse(scene: &mut Scene) {
@@ -255,7 +255,7 @@ fn a_revoked_device_at_an_appliance_is_open_until_its_user_has_another_certifica
 }
 
 #[test]
-fn an_export_that_reuses_a_serial_number_ends_the_alarm_but_is_never_called_closed() {
+fn an_export_that_reuses_a_serial_number_ends_the_alarm_until_a_revocation_may_mean_it() {
     // The ledger has 0A and 0B of noor, and 0C of olga. Each expires on the day 100.
     for (today, revoked, export, verdict) in [
         (1, "0A", "0A", Open),
@@ -276,13 +276,20 @@ fn an_export_that_reuses_a_serial_number_ends_the_alarm_but_is_never_called_clos
         scene.profiles.insert(user("noor"), profile_with(export, 200));
         scene.profiles.insert(user("olga"), profile_with("0D", 200));
 
-        let judged =
-            scene.verdict(Judged::Device(user("noor"), DeviceId::Pki(revoked.parse().unwrap())));
-        assert_eq!(judged.verdict, verdict, "{today} {revoked} {export}");
-        assert!(
-            judged.open_ways.iter().all(|way| way.cause.contains("cannot record")),
-            "{judged:?}"
-        );
         assert_eq!(scene.problems(), []);
+
+        let (noor, serial) = (user("noor"), revoked.parse().unwrap());
+        if let Some(lost) = scene.profiles[&noor].unlisted_loss(&noor, serial, &scene.office.state)
+        {
+            scene.request(lost, RevocationCause::Device);
+        }
+        let judged = scene.verdict(Judged::Device(noor, DeviceId::Pki(serial)));
+        assert_eq!(judged.verdict, verdict, "{today} {revoked} {export}");
+        assert!(judged.open_ways.iter().all(|way| way.cause.contains("same serial")), "{judged:?}");
+        assert_eq!(
+            scene.problems().len(),
+            usize::from(verdict == Open),
+            "{today} {revoked} {export}"
+        );
     }
 }
