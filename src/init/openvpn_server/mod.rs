@@ -176,7 +176,7 @@ impl FoundServer {
         if self.issues && self.crl.is_none() {
             return Some(
                 "The server has no `crl-verify FILE`, so a revoked device can still connect:\n\
-                 see \"Add a CRL file\" in the manual."
+                 see \"Install a CRL\" in the manual."
                     .to_owned(),
             );
         }
