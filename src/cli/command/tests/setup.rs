@@ -216,7 +216,7 @@ fn a_named_host_at_which_nobody_answers_is_applied_and_then_doubted() {
 
 #[test]
 fn copies_exports_and_replaces_no_certificate_without_a_yes_or_without_the_service() {
-    let model = ModelMachine::new();
+    let model = vpn_host(false);
     let [dir, exports] = ["node", "in"].map(|name| model.machine.path(name));
     let line = format!(
         "--no-acme --public-url https://links.test --dir {} --profiles {}",

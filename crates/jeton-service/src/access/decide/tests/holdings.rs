@@ -36,8 +36,9 @@ fn add_profile(scene: &mut Scene) {
 
 /// Returns a profile whose certificate expires on the day `expiry`.
 fn profile_with(serial: &str, expiry: u64) -> HeldProfile {
+    let fingerprint = serial.repeat(32);
     let serial = serial.parse().unwrap();
-    HeldProfile::Certificate { serial, not_after: day(expiry), fingerprint: "AB".repeat(32) }
+    HeldProfile::Certificate { serial, not_after: day(expiry), fingerprint }
 }
 
 fn refuse(scene: &mut Scene) {
