@@ -303,9 +303,10 @@ impl Issuing {
         Ok(self.ledger.change_access(AccessChange::Barrier).await?)
     }
 
-    /// Wipes the keys of downloads that no client may repeat any more. Returns `true` if keys are left.
+    /// Wipes the keys of downloads that no client may repeat any more, and drops their certificates.
+    /// Returns `true` if any are left.
     pub fn forget(&self) -> bool {
-        self.keys.drop_expired() > 0
+        self.keys.drop_expired() + self.signed.drop_expired() > 0
     }
 
     /// Answers another member of the ledger. The token in its question is verified with `keys`.
