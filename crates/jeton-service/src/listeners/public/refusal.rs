@@ -198,6 +198,7 @@ impl Denial {
 }
 
 /// Returns the row of a refused redemption, in the order of the checks.
+#[expect(clippy::too_many_lines, reason = "it is a table with one row for each refusal")]
 fn redemption_row(refusal: &Refusal) -> RefusalRow {
     let reason = refusal.reason();
     match refusal {
