@@ -1,6 +1,5 @@
 """The admin API conforms to its OpenAPI document for any input."""
 
-import json
 import os
 import random
 import re
@@ -62,9 +61,6 @@ class OpenApi(Case):
                         self.assertIn("401", operation["responses"])
                     if method != "get":
                         self.assertIn("403", operation["responses"])
-        # Where the source says `kind`, the API says `type`, as in `profile_type`.
-        schemas = document["components"]["schemas"]
-        self.assertEqual([name for name, schema in schemas.items() if '"kind"' in json.dumps(schema)], [])
 
     def test_schemathesis_finds_no_violation(self):
         seed = int(os.environ.get("SEED") or random.randrange(1 << 32))

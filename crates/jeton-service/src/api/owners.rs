@@ -78,6 +78,7 @@ pub struct AssignedDevices {
 /// An effect of an assignment that may not be intended.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 pub struct OwnerQuestion {
+    #[serde(rename = "question_type")]
     pub kind: OwnerQuestionKind,
     /// The owner, as the request has the name.
     pub user: UserName,

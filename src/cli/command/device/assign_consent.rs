@@ -194,8 +194,7 @@ mod tests {
 
     #[test]
     fn a_terminal_offers_the_near_user_and_a_script_needs_yes() {
-        let near =
-            json!([{ "kind": "near_user", "user": "mira.hotl", "meant": "mira.holt", "text": "" }]);
+        let near = json!([{ "question_type": "near_user", "user": "mira.hotl", "meant": "mira.holt", "text": "" }]);
         let none = json!([]);
         let dry_run = |owner: &str| plan(&[], if owner == "mira.hotl" { &near } else { &none });
         for (yes, answers, expected) in [
@@ -212,8 +211,7 @@ mod tests {
 
     #[test]
     fn choosing_a_near_user_who_is_blocked_asks_again() {
-        let near =
-            json!([{ "kind": "near_user", "user": "mira.hotl", "meant": "gone", "text": "" }]);
+        let near = json!([{ "question_type": "near_user", "user": "mira.hotl", "meant": "gone", "text": "" }]);
         let dry_run = |owner: &str| match owner {
             "gone" => plan(&[("client1", "0A")], &json!([])),
             _ => plan(&[], &near),

@@ -166,6 +166,14 @@ async fn the_node_accepts_the_names_and_notes_that_the_document_allows() {
     assert!(allows("UserName", "\u{202e}"), "what exists can be revoked");
 }
 
+/// Where the source says `kind`, the API says `type`, as in `profile_type`.
+#[test]
+fn no_schema_has_a_field_named_kind() {
+    for (name, schema) in document()["components"]["schemas"].as_object().unwrap() {
+        assert!(!schema.to_string().contains(r#""kind""#), "{name}");
+    }
+}
+
 /// `make snapshots` updates it.
 #[test]
 fn the_copy_in_docs_is_current() {
