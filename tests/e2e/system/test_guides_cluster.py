@@ -309,6 +309,8 @@ class ThreeMachines(Case):
         first_id = self.wait_for_voters(self.first, 3)
         self.assertNotIn("single-", self.first.run("jeton status").stdout)
         self.follow("Use a new signing key")
+        # Nobody is out while an older certificate has no owner.
+        self.first.must("jeton device assign --as-named --yes")
 
         self.start_haproxy()
         once, self.many = self.mint("mira", 1), self.mint("load", 100000)
