@@ -89,7 +89,7 @@ impl Runner {
         let surveying = Box::pin(service.keep_surveying());
         let counting = service.count_expiring_users();
         let backing_up = with(service.backups.get(), async |to| service.keep_backing_up(to).await);
-        let wiping = self.wipe_secrets();
+        let wiping = self.drop_expired();
         let watching_certificate = with(certificate.clone(), async |served| served.watch().await);
         let acme = self.acme.as_ref().filter(|_| !config.cluster.is_ephemeral);
         let ordering = with(acme, async |acme| Box::pin(acme.keep()).await);
@@ -172,9 +172,11 @@ impl Runner {
         }
     }
 
-    async fn wipe_secrets(&self) {
+    /// Wipes expired secrets, and frees expired cache entries, also while the node is idle.
+    async fn drop_expired(&self) {
         let mut revocations = self.service.ledger.watch(WatchTopic::Access);
         loop {
+            self.service.redeemer.keys.tidy_cache();
             let has_keys = self.service.redeemer.issuing.forget();
             let has_invitations = self.link.as_ref().is_some_and(|link| link.forget_invitations());
             if has_keys || has_invitations {

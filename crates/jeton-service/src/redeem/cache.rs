@@ -7,7 +7,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use jeton_core::keyring::Keyring;
 use jeton_core::profile::{Fingerprint, Profile, ProfileError, ProfileSource};
@@ -39,6 +39,10 @@ impl Default for CacheSizes {
     }
 }
 
+/// How long a verified token is kept. Most are needed for a few minutes and never again, and a batch
+/// of them would otherwise hold its memory until the next start.
+const VERIFIED_FOR: Duration = Duration::from_secs(300);
+
 /// A cache of verified tokens. The key is the SHA-256 of the text, so that no token stays in memory
 /// longer than its request.
 #[derive(Debug)]
@@ -67,8 +71,8 @@ struct Verified {
 impl VerifiedTokens {
     pub(crate) fn new(sizes: CacheSizes) -> Self {
         Self {
-            live: DigestCache::new(sizes.verified_tokens),
-            dead: DigestCache::new(sizes.dead_tokens),
+            live: DigestCache::with_lifetime(sizes.verified_tokens, VERIFIED_FOR),
+            dead: DigestCache::with_lifetime(sizes.dead_tokens, VERIFIED_FOR),
             hits: AtomicU64::new(0),
             misses: AtomicU64::new(0),
         }
@@ -96,6 +100,12 @@ impl VerifiedTokens {
             self.live.insert(hash, Arc::new(verified));
         }
         Ok(token)
+    }
+
+    /// Frees the tokens that are no longer kept.
+    pub(crate) fn drop_expired(&self) {
+        self.live.drop_expired();
+        self.dead.drop_expired();
     }
 
     /// Returns the lookups since the start.

@@ -64,6 +64,11 @@ impl KeyStore {
         self.tokens.verify(text, &self.keyring.load(), |_| true)
     }
 
+    /// Frees the expired entries in the cache of verified tokens, which an idle node would keep.
+    pub(crate) fn tidy_cache(&self) {
+        self.tokens.drop_expired();
+    }
+
     /// Returns the lookups in the cache of verified tokens, since the start.
     #[must_use]
     pub fn cache_lookups(&self) -> Lookups {
