@@ -70,7 +70,8 @@ pub(crate) fn replay(config: &Config, copy: &mut LedgerCopy, now: UnixSeconds) -
 
     let replay = AuditReplay { errors, ..apply(copy, events, now) };
     if !replay.blocked.is_empty() {
-        let indexes = with_owners(&PkiReader::default().read(&config.pki_places()), copy.state());
+        let indexes =
+            with_owners(PkiReader::default().read(&config.pki_places()).to_vec(), copy.state());
         for client in indexes.iter().flat_map(|index| &index.clients) {
             if client.revoked_at.is_none() && replay.blocked.contains(&client.certificate.user) {
                 copy.revoke_in_pki(&client.certificate, RevocationCause::Block);

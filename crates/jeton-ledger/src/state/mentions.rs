@@ -8,7 +8,7 @@ use jeton_core::token::{TokenId, UserName};
 
 use super::State;
 use super::seen_parts::SeenParts;
-use crate::{PkiDevice, PkiSerial};
+use crate::PkiSerial;
 
 /// What the state has beside the name of a user.
 #[derive(Clone, Copy, Debug)]
@@ -47,13 +47,6 @@ impl State {
     /// Passes to `note` the links that `seen` lacks, each with the name of its user.
     pub fn unseen_links(&self, seen: &mut SeenParts, mut note: impl FnMut(&str, TokenId)) {
         self.tokens.unseen(seen).for_each(|link| note(link.user(), link.id()));
-    }
-
-    /// Returns the older certificates that jeton has delivered and that `seen` lacks, each under the
-    /// name of its recipient.
-    pub fn unseen_deliveries(&self, seen: &mut SeenParts) -> impl Iterator<Item = &PkiDevice> {
-        let records = self.registry().pki.unseen(seen).map(|(_, record)| record);
-        records.filter(|record| record.details.origin.is_some()).map(|record| &record.certificate)
     }
 
     /// Returns `true` if a user or a device may have changed since the last call with `seen`, which

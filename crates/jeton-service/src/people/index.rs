@@ -1,8 +1,9 @@
 //! Finds the users whom a question is about, without a look at all users. Pure.
 //!
-//! The index holds no fact of the view. It says only where to look, and the view is then built from
-//! the sources. So an entry that is out of date does no harm. None can be missing either: before each
-//! question, [`UserIndex::follow`] adds each part of the sources that it has not seen.
+//! Apart from the list of older certificates, the index holds no fact of the view. It says only where
+//! to look, and the view is then built from the sources. So an entry that is out of date does no harm.
+//! None can be missing either: before each question, [`UserIndex::follow`] adds each part of the
+//! sources that it has not seen.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::mem;
@@ -16,7 +17,7 @@ use jeton_openvpn::pki::{PkiByUser, PkiIndex};
 
 use super::device::DAY_S;
 use super::evidence::{ClientNames, SelectedUsers, ViewOf, ViewScope};
-use super::older::OlderCertificates;
+use super::older::{OlderCertificates, with_owners};
 use crate::names::{NameCandidates, NamesByWords, TypoIndex, TypoRule, cleaned};
 
 const FIRST_TOKEN: TokenId = TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) };
@@ -27,6 +28,7 @@ pub(super) struct IndexedSources<'a> {
     pub(super) now: UnixSeconds,
     pub(super) scope: ViewScope,
     pub(super) state: &'a State,
+    /// Each certificate is under its own name.
     pub(super) pkis: &'a Arc<[PkiIndex]>,
     pub(super) clients: &'a Arc<ClientNames>,
 }
@@ -44,6 +46,8 @@ pub(super) struct UserIndex {
     links: BTreeSet<(usize, TokenId)>,
     pkis_by_user: Vec<PkiByUser>,
     older: Arc<OlderCertificates>,
+    /// The positions in `older` of the certificates with an owner, by the numbers of their owners.
+    owned: BTreeSet<(usize, usize)>,
     listed: HashSet<String>,
     logins: NameCandidates<String>,
 
@@ -77,7 +81,7 @@ struct FiledUser {
 }
 
 impl UserIndex {
-    /// Adds what is new in `sources`.
+    /// Adds what is new in `sources`, whose state must not be earlier than that of the last call.
     pub(super) fn follow(&mut self, sources: IndexedSources<'_>) {
         let IndexedSources { now, scope, state, pkis, clients } = sources;
         let day = now.get() / DAY_S;
@@ -85,21 +89,20 @@ impl UserIndex {
             *self = Self { day, ..Self::default() };
         }
 
-        state.unseen_mentions(&mut self.seen_state, |user, mention| self.users.note(user, mention));
+        let mut recorded = Vec::new();
+        state.unseen_mentions(&mut self.seen_state, |user, mention| {
+            if let Mention::Certificate(serial) = mention {
+                recorded.push(serial);
+            }
+            self.users.note(user, mention);
+        });
         if scope == ViewScope::Everything {
             state.unseen_links(&mut self.seen_state, |user, link| {
                 self.links.insert((self.users.add(user), link));
             });
         }
 
-        if !Arc::ptr_eq(&self.seen_pkis, pkis) {
-            for (certificate, _) in pkis.iter().flat_map(PkiIndex::certificates) {
-                self.users.add_in_pki(&certificate.user);
-            }
-            self.older = Arc::new(OlderCertificates::new(pkis));
-            self.pkis_by_user = pkis.iter().cloned().map(PkiByUser::new).collect();
-            self.seen_pkis = Arc::clone(pkis);
-        }
+        self.follow_pkis(pkis, state, &recorded);
         if !self.users.new_in_pki.is_empty() {
             Arc::make_mut(&mut self.users.in_pki).extend(&mem::take(&mut self.users.new_in_pki));
         }
@@ -113,6 +116,34 @@ impl UserIndex {
                 }
             }
             self.seen_clients = Arc::clone(clients);
+        }
+    }
+
+    /// Follows the older certificates and their owners. The records of the `recorded` ones are new.
+    fn follow_pkis(&mut self, pkis: &Arc<[PkiIndex]>, state: &State, recorded: &[PkiSerial]) {
+        let are_new = !Arc::ptr_eq(&self.seen_pkis, pkis);
+        if are_new {
+            self.older = Arc::new(OlderCertificates::new(pkis));
+            self.owned.clear();
+            self.pkis_by_user = pkis.iter().cloned().map(PkiByUser::new).collect();
+            self.seen_pkis = Arc::clone(pkis);
+        }
+
+        // An assignment may also be gone, which only a look at each certificate shows.
+        let positions: Vec<_> = if state.owners().has_changed(&mut self.seen_state) || are_new {
+            (0..self.older.all().len()).collect()
+        } else {
+            recorded.iter().flat_map(|serial| self.older.positions(*serial)).collect()
+        };
+        for position in positions {
+            if let Some(changed) = self.older.follow_owner(position, state) {
+                let user = &changed.certificate.user;
+                self.owned.insert((self.users.add(user.as_str()), position));
+                self.users.add_in_pki(user);
+            }
+        }
+        if are_new {
+            self.older.all().iter().for_each(|one| self.users.add_in_pki(&one.certificate.user));
         }
     }
 
@@ -164,8 +195,22 @@ impl UserIndex {
                 selected.links.extend(own.map(|(_, link)| *link));
             }
         }
-        let pkis = self.pkis_by_user.iter().map(|pki| pki.narrowed_to(&selected.users)).collect();
+        let pkis = self.pkis_of(&selected.users, sources.state);
         Some((selected, pkis))
+    }
+
+    /// Returns the PKIs with only the certificates that are listed under `users`.
+    fn pkis_of(&self, users: &BTreeSet<UserName>, state: &State) -> Vec<PkiIndex> {
+        let mut own_names = users.clone();
+        for filed in users.iter().filter_map(|user| self.users.entries.get(user.as_str())) {
+            let owned = self.owned.range((filed.number, 0)..(filed.number + 1, 0));
+            let certificates = owned.filter_map(|(_, position)| self.older.all().get(*position));
+            own_names.extend(certificates.map(|one| one.own_name().clone()));
+        }
+        let named = self.pkis_by_user.iter().map(|pki| pki.narrowed_to(&own_names)).collect();
+        // Some certificates with these names may have other owners.
+        let owned = with_owners(named, state).into_iter();
+        owned.map(|pki| PkiByUser::new(pki).narrowed_to(users)).collect()
     }
 
     /// Returns the names that a view is about, and adds the users whom it covers `besides` theirs.

@@ -3,82 +3,64 @@
 //! [`with_owners`] puts the name of each owner in the place of the certificate's own. Everything that
 //! is built from the indexes afterwards, from lists to blocks, therefore follows the owner.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::mem;
 use std::path::Path;
 use std::sync::Arc;
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{DeviceId, PkiDevice, PkiSerial, SeenParts, State};
+use jeton_ledger::{DeviceId, PkiDevice, PkiSerial, State};
 use jeton_openvpn::pki::{OlderDetails, PkiClient, PkiIndex};
 
 use crate::names::NamesByWords;
 
 /// Returns `pkis` with each certificate under the name of its owner, if it has one.
-pub fn with_owners(pkis: &[PkiIndex], state: &State) -> Arc<[PkiIndex]> {
-    let mut pkis = pkis.to_vec();
+pub fn with_owners(mut pkis: Vec<PkiIndex>, state: &State) -> Vec<PkiIndex> {
     for pki in &mut pkis {
         let allows_sharing = pki.allows_sharing;
-        for (certificate, older) in pki.certificates_mut() {
-            let assigned = match &older.key {
-                Some(key) => state.owners().get(key),
-                None => state.owners().of_any_ca(certificate.serial, certificate.not_after).next(),
-            };
-            if let Some(owner) = assigned.or_else(|| recipient(certificate, allows_sharing, state))
-            {
-                older.own_name = Some(mem::replace(&mut certificate.user, owner.clone()));
-            }
+        for (certificate, details) in pki.certificates_mut() {
+            let owner = owner(certificate, details, allows_sharing, state);
+            set_owner(certificate, details, owner);
         }
     }
-    pkis.into()
+    pkis
 }
 
 /// Returns how many certificates in `pkis` are valid at `now`, and have no owner.
 pub fn count_unassigned(pkis: &[PkiIndex], state: &State, now: UnixSeconds) -> usize {
-    let owned = with_owners(pkis, state);
+    let owned = with_owners(pkis.to_vec(), state);
     let all = owned.iter().flat_map(certificates_of);
     all.filter(|one| one.is_valid(now) && !one.details.has_owner()).count()
 }
 
-/// Returns the user who owns `certificate` because jeton has delivered it.
-fn recipient<'a>(
+/// Returns the user to whom `certificate` is assigned, or else to whom jeton has delivered it.
+fn owner<'a>(
     certificate: &PkiDevice,
+    details: &OlderDetails,
     allows_sharing: bool,
     state: &'a State,
 ) -> Option<&'a UserName> {
-    let record = state.registry().pki_device(certificate.serial)?;
-    let delivered = &record.certificate;
-    // The expiry tells two PKIs apart. That of a file without a row is a second later.
-    let is_same = delivered.not_after.get().abs_diff(certificate.not_after.get()) <= 1;
-    // The ledger knows only the first recipient, whose block must not lock out all others.
-    let may_be_shared = allows_sharing && delivered.user != certificate.user;
-    (record.details.origin.is_some() && is_same && !may_be_shared).then_some(&delivered.user)
+    let assigned = match &details.key {
+        Some(key) => state.owners().get(key),
+        None => state.owners().of_any_ca(certificate.serial, certificate.not_after).next(),
+    };
+    assigned.or_else(|| {
+        let record = state.registry().pki_device(certificate.serial)?;
+        let delivered = &record.certificate;
+        // The expiry tells two PKIs apart. That of a file without a row is a second later.
+        let is_same = delivered.not_after.get().abs_diff(certificate.not_after.get()) <= 1;
+        // The ledger knows only the first recipient, whose block must not lock out all others.
+        let may_be_shared = allows_sharing && delivered.user != *details.name(&certificate.user);
+        (record.details.origin.is_some() && is_same && !may_be_shared).then_some(&delivered.user)
+    })
 }
 
-/// Keeps the result of [`with_owners`] until an index or an owner changes.
-#[derive(Debug, Default)]
-pub(super) struct OwnedPkis {
-    from: Arc<[PkiIndex]>,
-    owned: Arc<[PkiIndex]>,
-    seen: SeenParts,
-    /// Most changes to the ledger's records, such as a label or a second download, change no owner.
-    delivered: HashMap<PkiSerial, PkiDevice>,
-}
-
-impl OwnedPkis {
-    /// Returns the same `Arc` while nothing has changed.
-    pub(super) fn get(&mut self, pkis: Arc<[PkiIndex]>, state: &State) -> Arc<[PkiIndex]> {
-        let mut has_changed = state.owners().has_changed(&mut self.seen);
-        for certificate in state.unseen_deliveries(&mut self.seen) {
-            let known = self.delivered.insert(certificate.serial, certificate.clone());
-            has_changed |= known.as_ref() != Some(certificate);
-        }
-        if has_changed || !Arc::ptr_eq(&pkis, &self.from) {
-            self.owned = with_owners(&pkis, state);
-            self.from = pkis;
-        }
-        Arc::clone(&self.owned)
+/// Lists a certificate under the name of its `owner`, or else under its own.
+fn set_owner(certificate: &mut PkiDevice, details: &mut OlderDetails, owner: Option<&UserName>) {
+    if let Some(own_name) = details.own_name.take() {
+        certificate.user = own_name;
     }
+    details.own_name = owner.map(|owner| mem::replace(&mut certificate.user, owner.clone()));
 }
 
 /// Where jeton has found an older certificate.
@@ -100,6 +82,10 @@ pub(crate) struct OlderCertificate {
     pub(crate) place: OlderPlace,
     /// When its PKI revoked it; for a file without a row, the start of the epoch.
     pub(crate) revoked_at: Option<UnixSeconds>,
+    /// Whether another one has its serial number, as in a copy of its PKI.
+    pub(crate) may_have_copy: bool,
+    /// [`PkiIndex::allows_sharing`] of its PKI.
+    allows_sharing: bool,
 }
 
 impl OlderCertificate {
@@ -133,12 +119,12 @@ pub(super) fn device_name(serial: PkiSerial, user: &UserName, details: &OlderDet
 }
 
 /// All older certificates, whichever users a view covers.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct OlderCertificates {
     /// Sorted by their own names.
     all: Vec<OlderCertificate>,
     /// The positions in `all` of those without an owner.
-    unassigned: Vec<usize>,
+    unassigned: BTreeSet<usize>,
     by_serial: HashMap<PkiSerial, Vec<usize>>,
     by_odd_name: HashMap<String, Vec<usize>>,
     by_alias: HashMap<UserName, Vec<usize>>,
@@ -146,7 +132,7 @@ pub(crate) struct OlderCertificates {
 }
 
 impl OlderCertificates {
-    /// Collects the certificates of `pkis`, which come from [`with_owners`].
+    /// Collects the certificates of `pkis`. [`Self::follow_owner`] adds their owners.
     pub(super) fn new(pkis: &[PkiIndex]) -> Self {
         let mut all: Vec<_> = pkis.iter().flat_map(certificates_of).collect();
         all.sort_by(|left, right| left.own_name().cmp(right.own_name()));
@@ -154,7 +140,7 @@ impl OlderCertificates {
         let mut found = Self::default();
         for (position, one) in all.iter().enumerate() {
             if !one.details.has_owner() {
-                found.unassigned.push(position);
+                found.unassigned.insert(position);
             }
             found.by_serial.entry(one.certificate.serial).or_default().push(position);
             for name in one.details.odd_name.iter().chain(&one.details.tunnel_name) {
@@ -164,8 +150,41 @@ impl OlderCertificates {
                 found.by_alias.entry(alias).or_default().push(position);
             }
         }
+        for one in &mut all {
+            one.may_have_copy = found.positions(one.certificate.serial).count() > 1;
+        }
         found.aliases.extend(found.by_alias.keys());
         Self { all, ..found }
+    }
+
+    /// Gives the certificate at `position` in [`Self::all`] the owner that it has in `state`, and
+    /// returns it if that is a change. Copies the list only then, and only if a view still has it.
+    pub(super) fn follow_owner<'a>(
+        self: &'a mut Arc<Self>,
+        position: usize,
+        state: &State,
+    ) -> Option<&'a OlderCertificate> {
+        let OlderCertificate { certificate, details, allows_sharing, .. } =
+            self.all.get(position)?;
+        let owner = owner(certificate, details, *allows_sharing, state);
+        if owner == details.has_owner().then_some(&certificate.user) {
+            return None;
+        }
+
+        let Self { all, unassigned, .. } = Arc::make_mut(self);
+        if owner.is_some() {
+            unassigned.remove(&position);
+        } else {
+            unassigned.insert(position);
+        }
+        let one = all.get_mut(position)?;
+        set_owner(&mut one.certificate, &mut one.details, owner);
+        Some(one)
+    }
+
+    /// Returns the positions in [`Self::all`] of those with this serial number.
+    pub(super) fn positions(&self, serial: PkiSerial) -> impl Iterator<Item = usize> {
+        self.by_serial.get(&serial).into_iter().flatten().copied()
     }
 
     pub(crate) fn all(&self) -> &[OlderCertificate] {
@@ -174,7 +193,7 @@ impl OlderCertificates {
 
     /// Returns those without an owner, in any state.
     pub(crate) fn unassigned(&self) -> impl Iterator<Item = &OlderCertificate> {
-        self.at(Some(&self.unassigned))
+        self.unassigned.iter().filter_map(|position| self.all.get(*position))
     }
 
     /// Returns those with `name` as their common name, tunnel name or own listed name, whoever owns them.
@@ -210,6 +229,8 @@ fn certificates_of(pki: &PkiIndex) -> impl Iterator<Item = OlderCertificate> {
         details: client.older.clone(),
         place,
         revoked_at: client.revoked_at,
+        may_have_copy: false,
+        allows_sharing: pki.allows_sharing,
     };
     let dir = Arc::<Path>::from(pki.dir.as_path());
     let rows = pki.clients.iter().map(move |row| listed(row, OlderPlace::Row(Arc::clone(&dir))));
@@ -219,6 +240,8 @@ fn certificates_of(pki: &PkiIndex) -> impl Iterator<Item = OlderCertificate> {
         details: file.older.clone(),
         place: OlderPlace::File,
         revoked_at: file.was_revoked().then(UnixSeconds::default),
+        may_have_copy: false,
+        allows_sharing: pki.allows_sharing,
     });
     rows.chain(entries).chain(files)
 }

@@ -19,8 +19,8 @@ use parking_lot::Mutex;
 
 use super::connections::ConnectionTable;
 use super::evidence::SelectedUsers;
-use super::index::{IndexedSources, UserIndex, ViewSelection};
-use super::older::{OlderCertificates, OwnedPkis};
+use super::index::{IndexedSources, UserIndex};
+use super::older::with_owners;
 use crate::activity::Activity;
 use crate::api::servers::node_beside;
 use crate::people::{ClientNames, Evidence, People, ViewOf, ViewScope};
@@ -52,7 +52,6 @@ struct PkiReaders {
     published: PublishedPkis,
     merged: Arc<[PkiIndex]>,
     merged_from: [Arc<[PkiIndex]>; 2],
-    owned: OwnedPkis,
 }
 
 /// The sources as [`PeopleSources::has_changed`] last saw them. The default has seen none.
@@ -129,7 +128,10 @@ impl PeopleSources {
     /// Only [`ViewScope::Everything`] looks into the source of profiles, and so can fail.
     pub(crate) fn view(&self, scope: ViewScope, of: &ViewOf) -> Result<People, ProfileError> {
         let settings = self.settings.load_full();
-        let (pkis, state) = self.owned_pkis(&settings);
+        let pkis = self.pkis(&settings);
+        let mut index = self.index.lock();
+        // Under the lock, so that the index never goes back to an earlier state.
+        let state = self.ledger.copy().state;
         let sources = IndexedSources {
             pkis: &pkis,
             now: self.ledger.now(),
@@ -137,11 +139,17 @@ impl PeopleSources {
             state: &state,
             clients: &self.connections.names(),
         };
-        let (selected, older) = self.select(of, sources)?;
-        let (selection, pkis) = match &selected {
-            Some((selection, pkis)) => (Some(selection), pkis.as_slice()),
-            None => (None, &**sources.pkis),
+        // A view of all updates the index, too, so that the next question about one user has little to add.
+        self.update(&mut index, sources)?;
+        let selected = index.select(of, sources);
+        let (names_in_pki, older) = (index.names_in_pki(), index.older());
+        drop(index);
+
+        let (selection, pkis) = match selected {
+            Some((selection, pkis)) => (Some(selection), pkis),
+            None => (None, with_owners(pkis.to_vec(), &state)),
         };
+        let selection = selection.as_ref();
         let profile_users = match scope {
             ViewScope::Everything => self.profile_users(selection)?,
             ViewScope::Devices => Vec::new(),
@@ -167,8 +175,8 @@ impl PeopleSources {
             scope,
             selection,
             state: sources.state,
-            pkis,
-            names_in_pki: self.index.lock().names_in_pki(),
+            pkis: &pkis,
+            names_in_pki,
             older,
             clients: sources.clients,
             profile_users: &profile_users,
@@ -216,21 +224,19 @@ impl PeopleSources {
         state.servers().keys().all(|name| node_beside(name.as_str()) == own)
     }
 
-    /// Returns the users whom a view covers, with their part of the PKIs; `None` for all users. A view
-    /// of all updates the index, too, so that the next question about one user has little to add.
-    fn select(
+    /// Adds to `index` what is new in `sources`, and among the profiles.
+    fn update(
         &self,
-        of: &ViewOf,
+        index: &mut UserIndex,
         sources: IndexedSources<'_>,
-    ) -> Result<(Option<ViewSelection>, Arc<OlderCertificates>), ProfileError> {
-        let mut index = self.index.lock();
+    ) -> Result<(), ProfileError> {
         index.follow(sources);
         if sources.scope == ViewScope::Everything {
             let seen = &mut index.seen_profiles;
             let users = self.profiles.with_source(|source| source.possible_users(seen))?;
             index.add_users(&users);
         }
-        Ok((index.select(of, sources), index.older()))
+        Ok(())
     }
 
     fn profile_users(&self, some: Option<&SelectedUsers>) -> Result<Vec<UserName>, ProfileError> {
@@ -274,15 +280,6 @@ impl PeopleSources {
         let published = settings.published.as_deref();
         let now = self.ledger.now();
         ServerNames::read(&settings.pki_places.servers, published, &self.pkis(&settings), now)
-    }
-
-    /// Returns the PKIs with the owners of their certificates, and the state that has these owners.
-    fn owned_pkis(&self, settings: &PeopleSettings) -> (Arc<[PkiIndex]>, State) {
-        let pkis = self.pkis(settings);
-        // Under the lock, so that `owned` never goes back to an earlier state.
-        let mut readers = self.pki_readers.lock();
-        let state = self.ledger.copy().state;
-        (readers.owned.get(pkis, &state), state)
     }
 
     /// Returns the same `Arc` while the PKIs are unchanged.

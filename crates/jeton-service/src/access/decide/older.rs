@@ -31,7 +31,9 @@ impl AccessFacts {
     pub(crate) fn unassigned<'a>(&self, people: &'a People) -> Vec<&'a OlderCertificate> {
         let mut seen = HashSet::new();
         let working = people.older.unassigned().filter(|one| self.accepts(one, people.now));
-        working.filter(|one| one.details.key.is_none_or(|key| seen.insert(key))).collect()
+        let mut is_first =
+            |one: &OlderCertificate| one.details.key.is_none_or(|it| seen.insert(it));
+        working.filter(|one| !one.may_have_copy || is_first(one)).collect()
     }
 
     /// Returns those of [`Self::unassigned`] that `people` covers, as devices.

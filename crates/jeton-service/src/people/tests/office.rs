@@ -43,6 +43,8 @@ pub(crate) struct Office {
     pub(crate) refused_cas: RefusedCas,
     pub(crate) acceptance: PkiAcceptance,
     user_index: UserIndex,
+    /// As in the service, the index gets the same `Arc` while the PKIs are unchanged.
+    last_pkis: Arc<[PkiIndex]>,
     last_id: u128,
 }
 
@@ -61,6 +63,7 @@ impl Office {
             refused_cas: RefusedCas::default(),
             acceptance: PkiAcceptance::default(),
             user_index: UserIndex::default(),
+            last_pkis: Arc::default(),
             last_id: 0,
         };
         office.apply(Command::Upgrade(StateVersion::NEWEST));
@@ -219,12 +222,15 @@ impl Office {
     }
 
     pub(crate) fn view_with(&self, pkis: &[PkiIndex]) -> People {
-        self.build(ViewScope::Everything, None, &with_owners(pkis, &self.state))
+        self.build(ViewScope::Everything, None, &with_owners(pkis.to_vec(), &self.state))
     }
 
     /// Returns a view as the service builds it, with an index that lasts as long as the office.
     pub(crate) fn view_of(&mut self, scope: ViewScope, of: &ViewOf) -> People {
-        let pkis = with_owners(&self.pkis(), &self.state);
+        if *self.last_pkis != self.pkis() {
+            self.last_pkis = self.pkis().into();
+        }
+        let pkis = Arc::clone(&self.last_pkis);
         let clients = Arc::new(self.clients.clone());
         let sources = IndexedSources {
             now: self.now,
@@ -239,7 +245,7 @@ impl Office {
                 older: self.user_index.older(),
                 ..self.build(scope, Some(&selection), &pkis)
             },
-            None => self.build(scope, None, &pkis),
+            None => self.build(scope, None, &with_owners(pkis.to_vec(), &self.state)),
         }
     }
 

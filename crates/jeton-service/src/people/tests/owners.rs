@@ -13,7 +13,6 @@ use super::{Office, day, user};
 use crate::api::owners::{NewOwner, OwnerQuestion, OwnerQuestionKind};
 use crate::api::people::NotAsNamed;
 use crate::people::assignment::{not_as_named, not_invited, plan, stopped_links, view_for};
-use crate::people::older::OwnedPkis;
 use crate::people::owner_questions::questions;
 use crate::people::{Device, People, ViewOf, ViewScope, count_unassigned};
 
@@ -144,21 +143,37 @@ fn a_download_makes_an_owner_unless_several_people_may_have_the_certificate() {
 }
 
 #[test]
-fn the_owners_are_applied_again_only_if_one_has_changed() {
+fn a_view_of_one_user_follows_each_change_of_an_owner() {
     let mut office = Office::new();
     let certificate = office.pki("client1", 100, None);
-    let (pkis, mut owned) = (Arc::from([office.index.clone()]), OwnedPkis::default());
-    let mut last = owned.get(Arc::clone(&pkis), &office.state);
-    let steps: [(Step, bool); 4] = [
-        (|office, _| drop(office.link("anna", None)), false),
-        (|office, it| office.deliver(it, "client1"), true),
-        (|office, it| office.deliver(it, "client1"), false),
-        (|office, it| office.assign(it, "anna"), true),
+    let view = |office: &mut Office, name: &str| {
+        office.view_of(ViewScope::Devices, &ViewOf::users([&user(name)]))
+    };
+    let mut last = view(&mut office, "client1");
+    // Each step, with the owner after it, and whether that is a change.
+    let steps: [(Step, Option<&str>, bool); 6] = [
+        (|office, _| drop(office.link("anna", None)), None, false),
+        (|office, it| office.deliver(it, "client1"), Some("client1"), true),
+        (|office, it| office.deliver(it, "client1"), Some("client1"), false),
+        (|office, it| office.assign(it, "anna"), Some("anna"), true),
+        (|office, it| office.assign(it, "bert"), Some("bert"), true),
+        (|office, _| office.state = Office::new().state, None, true),
     ];
-    for (step, has_changed) in steps {
+    for (step, owner, is_change) in steps {
+        let before = last.older.all()[0].certificate.clone();
         step(&mut office, &certificate);
-        let next = owned.get(Arc::clone(&pkis), &office.state);
-        assert_eq!(!Arc::ptr_eq(&last, &next), has_changed);
+        let listed = owner.unwrap_or("client1");
+        for name in ["client1", "anna", "bert"] {
+            let devices =
+                view(&mut office, name).user(&user(name)).map_or(0, |it| it.devices.len());
+            assert_eq!(devices, usize::from(name == listed), "{name} with the owner {owner:?}");
+        }
+
+        let next = view(&mut office, listed);
+        assert_eq!(next.older.all()[0].certificate.user, user(listed));
+        assert_eq!(next.older.unassigned().count(), usize::from(owner.is_none()));
+        assert_eq!(!Arc::ptr_eq(&last.older, &next.older), is_change, "{owner:?}");
+        assert_eq!(last.older.all()[0].certificate, before, "an earlier view stays as it was");
         last = next;
     }
 }

@@ -1,6 +1,6 @@
 //! `POST /api/v1/devices/owners`: assigns the certificates from before jeton to their owners.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Payload};
@@ -46,7 +46,7 @@ pub(super) async fn assign(
     let people = service.people_of(ViewScope::Everything, of).await?;
     let state = service.ledger.copy().state;
     let planned = assignment::plan(&people, &new.assignments)?;
-    let keys: HashSet<_> = planned.iter().map(|one| Some(one.change.key)).collect();
+    let keys: BTreeSet<_> = planned.iter().map(|one| Some(one.change.key)).collect();
     let before = service.access.unassigned_certificates(&people).await?;
     let unassigned = before.iter().filter(|one| !keys.contains(&one.details.key)).count();
     let links: Vec<_> =
