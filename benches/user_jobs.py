@@ -399,14 +399,15 @@ JOBS = {
     "list": Job("`list`", lambda it: it.jeton("list"), sources=ISSUING),
     "links page": Job("*Links*", lambda it: show_page(it, "/tokens"), sources=ISSUING),
     "activity page": Job("*Activity*", lambda it: show_page(it, "/activity"), sources=ISSUING),
-    "block": Job("`user block`", block_one, sources=ISSUING, prepare=Company.wait_until_idle),
-    "verdict": Job("one verdict, by the API", ask_for_verdict, sources=ISSUING),
+    "block": Job("`user block`", block_one, True, ISSUING, prepare=Company.wait_until_idle),
+    "verdict": Job("one verdict, by the API", ask_for_verdict, True, ISSUING),
+    # Its cost also follows the number of blocks that no server has confirmed, which the next job adds.
+    "first link": Job("`mint` for a new name", mint_first_link, True, ISSUING),
     "blocks": Job(
         "`user sync` blocks a tenth",
         block_a_tenth,
         sources=ISSUING,
         prepare=Company.wait_until_idle,
     ),
-    "first link": Job("`mint` for a new name", mint_first_link, sources=ISSUING),
     "start": Start("start, with the check for a rollback", show_user),
 }
