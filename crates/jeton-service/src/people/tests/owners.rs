@@ -144,6 +144,10 @@ fn a_download_makes_an_owner_unless_several_people_may_have_the_certificate() {
 
 #[test]
 fn a_view_of_one_user_follows_each_change_of_an_owner() {
+    fn of_anna(certificate: &PkiDevice) -> PkiDevice {
+        PkiDevice { user: user("anna"), ..certificate.clone() }
+    }
+
     let mut office = Office::new();
     let certificate = office.pki("client1", 100, None);
     let view = |office: &mut Office, name: &str| {
@@ -156,7 +160,7 @@ fn a_view_of_one_user_follows_each_change_of_an_owner() {
         (|office, it| office.deliver(it, "client1"), Some("client1"), true),
         (|office, it| office.deliver(it, "client1"), Some("client1"), false),
         (|office, it| office.assign(it, "anna"), Some("anna"), true),
-        (|office, it| office.assign(it, "bert"), Some("bert"), true),
+        (|office, it| office.assign(&of_anna(it), "bert"), Some("bert"), true),
         (|office, _| office.state = Office::new().state, None, true),
     ];
     for (step, owner, is_change) in steps {
