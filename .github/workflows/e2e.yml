@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 180
     container:
       # The tests install Debian's packages. Ubuntu has Chromium only as a snap.
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # In CI, a test that skips fails. Without root, a few would skip, because they trace the
       # service or open a tunnel. Root also gives each file a network of its own.
       options: --privileged --init
@@ -27,7 +27,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
       - uses: Swatinem/rust-cache@v2
       - run: tests/e2e/install.sh e2e
