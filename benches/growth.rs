@@ -99,7 +99,7 @@ fn print_lengths() {
     let entry = Entry { timestamp: now, commands: commands.collect() };
     state.apply(&entry);
     state.apply(&Entry { timestamp: now.plus(60), commands: Vec::new() });
-    let logged = postcard::to_stdvec(&entry).unwrap();
+    let logged = postcard::to_vec(&entry).unwrap();
     for (name, bytes) in
         [("bytes in the log", logged), ("bytes in a snapshot", snapshot::encode(&state))]
     {
@@ -150,7 +150,7 @@ async fn grow(ledger: &Arc<RaftLedger>, links: u64) {
                 (Arc::clone(ledger), Arc::clone(&slowest), Arc::clone(&left));
             tokio::spawn(async move {
                 while left
-                    .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1))
+                    .try_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1))
                     .is_ok()
                 {
                     let started = Instant::now();

@@ -5,7 +5,6 @@
     clippy::disallowed_methods,
     reason = "the tests read their own files, which need no limit"
 )]
-#![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
 mod architecture;
 #[cfg(feature = "server")]

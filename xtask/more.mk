@@ -8,24 +8,16 @@ dist: ## build the static binary, its bill of materials and checksums (needs car
 reproduce: ## build a release in two directories, and check that the files are the same
 	packaging/reproduce.sh $(TARGET)
 
-release-deps: ## install the oldest Rust, the tools for ARM packages, and cargo-about
+release-deps: ## install the tools for ARM packages, Rust's libraries for other systems, and cargo-about
 	tests/e2e/install.sh release
 
-# Another compiler needs a directory of its own.
-WITH_OLDEST_RUST = PATH=$(CURDIR)/tests/e2e/.tools/oldest-rust/bin:$(CURDIR)/tests/e2e/.tools/zig/bin:$$PATH \
-    CARGO_TARGET_DIR=target/oldest
-
-test-arm: ## build the ARM package with the oldest Rust, and use it under emulation (root)
+test-arm: ## build the ARM package, and use it under emulation (root)
 	$(NEEDS) release
 	$(NEEDS) system
 	$(BUILD_TESTED)
 	rm -f target/dist/jeton_*_arm64.deb
-	$(WITH_OLDEST_RUST) $(MAKE) deb ARCH=arm64
+	PATH=$(CURDIR)/tests/e2e/.tools/zig/bin:$$PATH $(MAKE) deb ARCH=arm64
 	tests/e2e/run.sh arm
-
-check-oldest-rust: ## check that everything compiles with the rust-version of Cargo.toml
-	$(NEEDS) release
-	$(WITH_OLDEST_RUST) $(CARGO) check --locked --all-targets
 
 clean: ## remove build output
 	$(CARGO) clean
@@ -182,8 +174,12 @@ check-features: ## check that `make test P=CRATE` reuses the dependencies of `ma
 	    { echo "P=$$crate would rebuild the above: enable their other features in benches/Cargo.toml"; exit 1; }; \
 	done
 
+PORTABLE_CHECK = $(CARGO) check --locked --target=x86_64-pc-windows-msvc --target=aarch64-apple-darwin
+
 check-portable: ## check that the library without features and jeton-mint compile for Windows and macOS
-	xtask/portable.sh
+	$(NEEDS) release
+	$(PORTABLE_CHECK) -p jeton --lib --no-default-features
+	$(PORTABLE_CHECK) -p jeton-mint --all-targets
 
 doc: ## build the documentation; warnings are errors
 	RUSTDOCFLAGS='-D warnings -A rustdoc::private_intra_doc_links' \

@@ -25,11 +25,10 @@ jobs:
     timeout-minutes: 60
     env:
       # Pinned, because each new clippy finds new warnings in unchanged code.
-      RUSTUP_TOOLCHAIN: 1.95.0
+      RUSTUP_TOOLCHAIN: 1.100.1
     steps:
       - uses: actions/checkout@v6
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
-      - run: rustup target add x86_64-pc-windows-msvc aarch64-apple-darwin
       - uses: Swatinem/rust-cache@v2
       - uses: mamba-org/setup-micromamba@v3
       - run: tests/e2e/install.sh lint

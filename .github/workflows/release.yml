@@ -12,7 +12,7 @@ defaults:
     shell: bash
 env:
   # Update it together with the Dockerfile, and with the linker in packaging/requirements.txt.
-  RUSTUP_TOOLCHAIN: 1.95.0
+  RUSTUP_TOOLCHAIN: 1.100.1
 jobs:
   advisories:
     uses: ./.github/workflows/advisories.yml

@@ -9,7 +9,7 @@
 # The image that provides jeton: the one that is compiled here, or that of a release.
 ARG JETON_IMAGE=compiled
 
-FROM rust:1.95-slim-trixie AS build
+FROM rust:1.100-slim-trixie AS build
 # hadolint ignore=DL3008
 RUN apt-get update && \
     apt-get install -y --no-install-recommends musl-tools && \

@@ -14,7 +14,7 @@ use super::socket_transport::{SocketConnector, SocketResolver};
 
 /// The timeouts for a connection and for a whole response.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Where the admin API of a node is.
 #[derive(Clone, Debug, Eq, PartialEq)]

@@ -13,7 +13,7 @@ use crate::client::AdminClient;
 const PREFIX_LEN_MIN: usize = 4;
 
 /// How long to wait for learners, how long without saying so, and how often to look.
-const CATCHING_UP: Duration = Duration::from_secs(60);
+const CATCHING_UP: Duration = Duration::from_mins(1);
 const QUIET_WAIT: Duration = Duration::from_secs(1);
 const POLL: Duration = Duration::from_millis(250);
 

@@ -81,7 +81,7 @@ const TOKEN_LIFETIME: u32 = 60;
 const RESPONSE_LEN_MAX: u64 = 2 << 30;
 
 /// How long a backup may take: the longest response at 5 Mbit/s.
-const BACKUP_TIMEOUT: Duration = Duration::from_secs(3_600);
+const BACKUP_TIMEOUT: Duration = Duration::from_hours(1);
 
 /// How long a command waits for the first answer of a service that it does not need.
 pub(crate) const FIRST_ANSWER_TIME: Duration = Duration::from_secs(1);
@@ -342,7 +342,7 @@ impl AdminClient {
     fn bearer(&self, role: AdminRole) -> Result<Zeroizing<String>, ClientError> {
         let key = match &self.credential {
             Credential::Key(key) => key,
-            Credential::Token(token) => return Ok(Zeroizing::new(format!("Bearer {}", &**token))),
+            Credential::Token(token) => return Ok(Zeroizing::new(format!("Bearer {}", **token))),
         };
         #[expect(clippy::expect_used, reason = "the constant is a name")]
         let user = login_name::get()

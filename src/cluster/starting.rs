@@ -34,7 +34,7 @@ pub(super) const UNFINISHED: &str = "unfinished-join";
 
 /// How long a node may take to catch up before the command says that it waits, and after that.
 const QUIET_WAIT: Duration = Duration::from_secs(3);
-const CATCHING_UP: Duration = Duration::from_secs(60);
+const CATCHING_UP: Duration = Duration::from_mins(1);
 
 /// The steps from the files of a node to a node that delivers profiles.
 pub(crate) struct NodeStart<'a> {

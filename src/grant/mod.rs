@@ -44,7 +44,7 @@ use self::secrets::ServerSecrets;
 use crate::host::package;
 
 /// After what time all files are looked at again although no watched path has changed.
-const REFRESH: Duration = Duration::from_secs(60);
+const REFRESH: Duration = Duration::from_mins(1);
 
 /// How long to go by events alone, for each watched path. A large PKI has thousands.
 const RECHECK_PER_PATH: Duration = Duration::from_millis(10);

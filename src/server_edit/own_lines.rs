@@ -98,8 +98,7 @@ pub(crate) fn has_copied_socket(line: &str, server: &VpnServer) -> bool {
         return false;
     };
     let name = Path::new(socket.value()).file_name().unwrap_or_default().to_string_lossy();
-    let Some(instance) = name.strip_prefix("jeton-").and_then(|rest| rest.strip_suffix(".sock"))
-    else {
+    let Some(instance) = name.strip_circumfix("jeton-", ".sock") else {
         return false;
     };
     // After a mere renaming of the file, the socket works, and a new one would only cost a restart.

@@ -4,12 +4,13 @@
 #   install.sh [--check] [GROUP...]      by default, all groups but bench and release
 #
 #   python   the packages of requirements.txt: linters, mdbook, schemathesis
-#   lint     those, cargo-deny, actionlint, and the standard libraries for Windows and macOS
+#   lint     those, cargo-deny and actionlint
 #   e2e      for make test-e2e, with the packages of browser/package-lock.json
 #   system   for make test-system, with two Debian systems that only root can make
 #   long     for make test-long
 #   bench    the servers that the benchmarks compare jeton with
-#   release  the oldest Rust, a cross linker and an emulator for ARM, cargo-about, Kubernetes and podman
+#   release  a cross linker and an emulator for ARM, cargo-about, Kubernetes, podman, and Rust's standard
+#            libraries for ARM, Windows and macOS
 #
 # Debian's packages are installed with apt-get, and all else into directories beside this file.
 set -euo pipefail
@@ -101,7 +102,7 @@ install_venv() {
 
 has_playwright() { cmp -s browser/package-lock.json browser/node_modules/installed-from; }
 install_playwright() {
-    [ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || give_up 'node 20' 'install a newer nodejs'
+    [ "$(node -p 'parseInt(process.versions.node)')" -ge 26 ] || give_up 'Node.js 26' 'install it from https://nodejs.org'
     (cd browser && npm ci --loglevel=error)
     cp browser/package-lock.json browser/node_modules/installed-from
 }
@@ -143,8 +144,14 @@ install_pebble() {
     rm -rf "$apt"
 }
 
-has_targets() { ../../xtask/portable.sh --ready; }
-install_targets() { ../../xtask/portable.sh --install; }
+rust_targets=(aarch64-unknown-linux-gnu x86_64-pc-windows-msvc aarch64-apple-darwin)
+has_targets() {
+    local target
+    for target in "${rust_targets[@]}"; do
+        [ -d "$(rustc --print target-libdir --target "$target")" ] || return 1
+    done
+}
+install_targets() { rustup target add "${rust_targets[@]}"; }
 
 has_traefik() { [ -x .tools/traefik/bin/traefik ]; }
 install_traefik() {
@@ -172,14 +179,6 @@ install_lemonldap() { unpack lemonldap liblemonldap-ng-{common,handler,portal}-p
 # Only unpacked: installing the package would start banning this machine's SSH clients.
 has_fail2ban() { [ -e .tools/fail2ban/made ]; }
 install_fail2ban() { unpack fail2ban fail2ban; }
-
-oldest_rust=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' ../../Cargo.toml)
-has_oldest_rust() { [[ $(.tools/oldest-rust/bin/rustc --version 2>/dev/null) == "rustc $oldest_rust."* ]]; }
-install_oldest_rust() {
-    command -v micromamba >/dev/null || give_up micromamba 'install it, for Rust from conda-forge'
-    micromamba create -q -y -p "$PWD/.tools/oldest-rust" -c conda-forge \
-        "rust=$oldest_rust.0" "rust-std-aarch64-unknown-linux-gnu=$oldest_rust.0"
-}
 
 has_zig() { cmp -s ../../packaging/requirements.txt .tools/zig/installed-from; }
 install_zig() {
@@ -236,18 +235,17 @@ fi
 if wants lint; then
     provide deny cargo-deny
     provide actionlint actionlint
-    provide targets 'the standard libraries for Windows and macOS'
 fi
 if wants e2e; then
     provide traefik traefik
     provide importer "NetworkManager's importer of profiles"
 fi
 if wants release; then
-    provide oldest_rust "Rust $oldest_rust"
     provide zig 'the packages of packaging/requirements.txt'
     provide about cargo-about
     provide kubernetes "Kubernetes' API server, etcd, kubectl and helm"
     if [ "$(id -u)" = 0 ]; then provide podman 'a Debian system with podman'; fi
+    provide targets "Rust's standard libraries for ARM, Windows and macOS"
 fi
 if wants system && [ "$(id -u)" = 0 ]; then
     provide systems 'two Debian systems for the tests of clients and packages'

@@ -21,10 +21,10 @@ pub(crate) const LAG_MAX: u64 = 100;
 const STABLE_AFTER: Duration = Duration::from_secs(10);
 
 /// How long a voter may be silent before it is replaced. A reboot takes less.
-const VOTER_SILENCE_MAX: Duration = Duration::from_secs(300);
+const VOTER_SILENCE_MAX: Duration = Duration::from_mins(5);
 
 /// How long an ephemeral member may be silent before it is removed.
-const EPHEMERAL_SILENCE_MAX: Duration = Duration::from_secs(60);
+const EPHEMERAL_SILENCE_MAX: Duration = Duration::from_mins(1);
 
 /// How much more recently a successor must have answered than the member whose address it has. Two
 /// running members can be listed at one address for a moment if one of them is moving.

@@ -57,8 +57,8 @@ mod tests {
             (u64::MAX, "ffffffffffffffff"),
         ] {
             let (id, json) = (NodeId(number), format!("\"{digits}\""));
-            let bytes = postcard::to_stdvec(&number).unwrap();
-            assert_eq!(postcard::to_stdvec(&id).unwrap(), bytes, "{digits}");
+            let bytes = postcard::to_vec(&number).unwrap();
+            assert_eq!(postcard::to_vec(&id).unwrap(), bytes, "{digits}");
             assert_eq!(postcard::from_bytes::<NodeId>(&bytes).unwrap(), id);
             assert_eq!(serde_json::to_string(&id).unwrap(), json);
             assert_eq!(serde_json::from_str::<NodeId>(&json).unwrap(), id);

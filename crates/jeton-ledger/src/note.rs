@@ -132,7 +132,7 @@ mod tests {
         let note = Note("left \u{200f}right".into());
         let commands = vec![Command::Record { record, note: note.clone() }];
         let entry = Entry { timestamp: UnixSeconds::new(11), commands };
-        let bytes = postcard::to_stdvec(&entry).unwrap();
+        let bytes = postcard::to_vec(&entry).unwrap();
         let entry: Entry = postcard::from_bytes(&bytes).unwrap();
         let mut state = State::new(UnixSeconds::new(1));
         state.apply(&entry);
@@ -143,9 +143,9 @@ mod tests {
     #[test]
     fn the_binary_form_is_that_of_a_string_and_has_a_bounded_length() {
         let text = "x".repeat(200);
-        let bytes = postcard::to_stdvec(&Note::new(text.as_str()).unwrap()).unwrap();
-        assert_eq!(bytes, postcard::to_stdvec(&text).unwrap());
-        let bytes = postcard::to_stdvec(&"x".repeat(201)).unwrap();
+        let bytes = postcard::to_vec(&Note::new(text.as_str()).unwrap()).unwrap();
+        assert_eq!(bytes, postcard::to_vec(&text).unwrap());
+        let bytes = postcard::to_vec(&"x".repeat(201)).unwrap();
         assert!(postcard::from_bytes::<Note>(&bytes).is_err());
     }
 }

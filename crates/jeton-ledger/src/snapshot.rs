@@ -22,6 +22,7 @@
 //! has a checksum and the end holds the number of tokens, so a damaged or truncated snapshot is
 //! refused as a whole.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 
 use jeton_core::text::format_version::NewerFormat;
@@ -215,7 +216,7 @@ pub fn state_hash(state: &State) -> [u8; 32] {
 
 fn section(tag: u8, value: &impl Serialize) -> Vec<u8> {
     #[expect(clippy::expect_used, reason = "writing to a growing vector cannot fail")]
-    let mut bytes = postcard::to_stdvec(value).expect("states always encode");
+    let mut bytes = postcard::to_vec(value).expect("states always encode");
     bytes.splice(..0, head_of(tag, &bytes));
     bytes
 }
@@ -225,10 +226,9 @@ fn section(tag: u8, value: &impl Serialize) -> Vec<u8> {
 /// first.
 fn write_long_section(tag: u8, value: &impl Serialize, sink: &mut dyn FnMut(&[u8])) {
     let encode = |sink: &mut dyn FnMut(&[u8])| {
-        let mut to = postcard::Serializer { output: Pages { page: Vec::new(), sink } };
-        let written = value.serialize(&mut to);
+        let written = postcard::serialize_with_flavor(value, Pages { page: Vec::new(), sink });
         #[expect(clippy::expect_used, reason = "the sink cannot fail")]
-        written.and_then(|()| to.output.finalize()).expect("states always encode")
+        written.expect("states always encode")
     };
     let (mut length, mut body) = (0, crc32fast::Hasher::new());
     let last = encode(&mut |page| {
@@ -249,25 +249,33 @@ struct Pages<'a> {
     sink: &'a mut dyn FnMut(&[u8]),
 }
 
-impl Flavor for Pages<'_> {
-    type Output = Vec<u8>;
-
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
-        self.page.push(byte);
-        Ok(())
-    }
-
-    /// Each entry of a long list has a varint, which postcard passes here.
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
+impl Pages<'_> {
+    /// Returns the page to write to, after passing on a full one.
+    fn page(&mut self) -> &mut Vec<u8> {
         if self.page.len() >= PAGE_LEN.get() {
             (self.sink)(&self.page);
             self.page.clear();
         }
-        self.page.extend_from_slice(bytes);
+        &mut self.page
+    }
+}
+
+impl Flavor for Pages<'_> {
+    type Output = Vec<u8>;
+    type PushError = Infallible;
+    type FinalizeError = Infallible;
+
+    fn try_push(&mut self, byte: u8) -> Result<(), Infallible> {
+        self.page().push(byte);
         Ok(())
     }
 
-    fn finalize(self) -> postcard::Result<Vec<u8>> {
+    fn try_extend(&mut self, bytes: &[u8]) -> Result<(), Infallible> {
+        self.page().extend_from_slice(bytes);
+        Ok(())
+    }
+
+    fn finalize(self) -> Result<Vec<u8>, Infallible> {
         Ok(self.page)
     }
 }
@@ -368,10 +376,7 @@ impl<'a> Reader<'a> {
 
     fn section<T: DeserializeOwned>(&mut self, expected: u8) -> Result<T, SnapshotError> {
         let undecodable = self.damaged("it does not decode");
-        match postcard::take_from_bytes(&self.body(expected)?) {
-            Ok((value, [])) => Ok(value),
-            Ok(_) | Err(_) => Err(undecodable),
-        }
+        postcard::from_bytes_exact(&self.body(expected)?).map_err(|_| undecodable)
     }
 
     /// Reads the next section.
@@ -398,5 +403,23 @@ impl<'a> Reader<'a> {
 
     const fn damaged(&self, what: &'static str) -> SnapshotError {
         SnapshotError::Damaged { offset: self.offset, what }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// postcard writes numbers byte by byte, and texts as a whole.
+    #[test]
+    fn a_long_section_is_written_in_pages() {
+        fn check(value: &impl Serialize) {
+            let mut parts = Vec::new();
+            write_long_section(TAG_PARTS, value, &mut |part| parts.push(part.to_vec()));
+            assert_eq!(parts.concat(), section(TAG_PARTS, value));
+            assert!(parts.iter().all(|part| part.len() < 2 * PAGE_LEN.get()));
+        }
+        check(&vec![u64::MAX; PAGE_LEN.get()]);
+        check(&vec!["some text"; PAGE_LEN.get()]);
     }
 }

@@ -974,7 +974,7 @@ fn an_entry_and_a_snapshot_of_state_version_4_keep_their_bytes() {
     state.apply(&entry);
     let [stored_entry, stored_state] = ["entry", "snapshot"]
         .map(|name| std::fs::read(format!("../../tests/data/state-version-4.{name}")).unwrap());
-    assert_eq!(postcard::to_stdvec(&entry).unwrap(), stored_entry);
+    assert_eq!(postcard::to_vec(&entry).unwrap(), stored_entry);
     assert_eq!(postcard::from_bytes(&stored_entry), Ok(entry));
     assert_eq!(bytes(&state), stored_state);
     let read = snapshot::decode(&stored_state).unwrap();

@@ -114,6 +114,15 @@ mod tests {
     }
 
     #[test]
+    fn drops_only_the_values_that_have_expired() {
+        for (lifetime, left) in [(Duration::ZERO, 0), (Duration::from_hours(1), 2_000)] {
+            let cache = DigestCache::with_lifetime(10_000, lifetime);
+            (0..2_000).for_each(|number| cache.insert(KeyDigest::from_key(number), Arc::new(())));
+            assert_eq!(cache.drop_expired(), left);
+        }
+    }
+
+    #[test]
     fn callers_that_miss_at_the_same_time_get_one_value() {
         let (cache, missed) = (DigestCache::new(10), Barrier::new(2));
         let get = |value: u8| {

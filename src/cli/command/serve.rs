@@ -22,7 +22,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// How long `--wait` leaves the ledger of a removed node to `jeton cluster join`. It then tries that
 /// ledger again, in case a member that lagged behind has refused it by mistake.
-const REMOVAL_BELIEVED: Duration = Duration::from_secs(120);
+const REMOVAL_BELIEVED: Duration = Duration::from_mins(2);
 
 const EXAMPLES: &str = "\
 Examples:

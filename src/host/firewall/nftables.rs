@@ -118,7 +118,7 @@ fn opens_all_ports_to_others(rule: &str, uplink: Option<&str>) -> bool {
     let value = |key: &str| rule.split_once(key)?.1.split(' ').next();
     let interface = value(" iifname ").or_else(|| value(" iif "));
     // A name without quotes is a set or an index.
-    let interface = interface.and_then(|name| name.strip_prefix('"')?.strip_suffix('"'));
+    let interface = interface.and_then(|name| name.strip_circumfix('"', '"'));
     rule.ends_with(" accept ")
         && value(" dport ").is_none_or(ports::are_all)
         && (value(" saddr ").is_some_and(is_one_address)

@@ -20,7 +20,7 @@ use crate::init::staging::write_if_missing;
 pub(crate) const DOWNLOAD_NODE: &str = "download-node.toml";
 
 /// How long the nodes may take to become ready, and how often they are asked.
-const READY_WITHIN: Duration = Duration::from_secs(60);
+const READY_WITHIN: Duration = Duration::from_mins(1);
 const ASKED_EVERY: Duration = Duration::from_millis(50);
 
 const SEE_THE_LOG: &str = "run the demo again with --log-level info";

@@ -14,7 +14,7 @@ const HOST_LEN_MAX: usize = 253;
 
 /// Returns `text` as the host of a `remote` line, or else what is wrong with it.
 pub(crate) fn parse_vpn_host(text: &str) -> Result<String, &'static str> {
-    let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
+    let bare = text.strip_circumfix('[', ']').unwrap_or(text);
     let host = match bare.parse::<IpAddr>() {
         Ok(ip) => (!ip.is_unspecified() && !ip.is_multicast()).then(|| ip.to_string()),
         Err(_) => is_host_name(text).then(|| text.to_ascii_lowercase()),

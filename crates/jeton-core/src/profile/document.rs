@@ -224,13 +224,13 @@ fn before<'a>(whole: &'a str, tail: &str) -> &'a str {
 
 /// Returns the name in a line that consists of an opening tag.
 fn block_name(line: &str) -> Option<&str> {
-    let name = line.trim_matches(is_space).strip_prefix('<')?.strip_suffix('>')?;
+    let name = line.trim_matches(is_space).strip_circumfix('<', '>')?;
     let plain = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-';
     (!name.is_empty() && name.bytes().all(plain)).then_some(name)
 }
 
 fn is_closing(line: &str, name: &str) -> bool {
-    line.strip_prefix("</").and_then(|rest| rest.strip_suffix('>')) == Some(name)
+    line.strip_circumfix("</", '>') == Some(name)
 }
 
 fn item_kind<'a>(line: &'a str, meta: &mut Option<(&'a str, usize)>, at: usize) -> ItemKind<'a> {

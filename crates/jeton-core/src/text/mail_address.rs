@@ -91,7 +91,7 @@ fn split_pasted(text: &str) -> Option<(&str, &str)> {
 /// Returns `text` without padding and quotes, and without the scheme and the query of a link.
 fn bare(text: &str) -> &str {
     let text = text.trim_matches(is_padding);
-    let unquoted = ['"', '\''].into_iter().find_map(|it| text.strip_prefix(it)?.strip_suffix(it));
+    let unquoted = ['"', '\''].into_iter().find_map(|it| text.strip_circumfix(it, it));
     let text = unquoted.unwrap_or(text);
     match text.split_once(':') {
         Some((scheme, link)) if scheme.eq_ignore_ascii_case("mailto") => {

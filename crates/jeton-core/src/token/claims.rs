@@ -71,7 +71,8 @@ impl Claims {
     pub(super) fn encode(&self) -> Vec<u8> {
         // A growing vector takes all bytes, and postcard can encode the type of every claim.
         #[expect(clippy::expect_used, reason = "cannot fail, see above")]
-        postcard::to_extend(self, Vec::with_capacity(LEN_USUAL)).expect("claims always encode")
+        postcard::serialize_with_flavor(self, Vec::with_capacity(LEN_USUAL))
+            .expect("claims always encode")
     }
 
     /// Decodes claims. Accepts only the bytes that [`Claims::encode`] returns for them.

@@ -79,7 +79,7 @@ mod tests {
         let json = format!("\"{text}\"");
         assert_eq!(serde_json::to_string(word).unwrap(), json);
         assert_eq!(serde_json::from_str::<T>(&json).unwrap(), *word);
-        assert_eq!(postcard::to_stdvec(word).unwrap(), bytes, "{text}");
+        assert_eq!(postcard::to_vec(word).unwrap(), bytes, "{text}");
         assert_eq!(postcard::from_bytes::<T>(bytes).unwrap(), *word);
     }
 

@@ -63,8 +63,7 @@ pub fn damage(data: &[u8]) {
     }
     written.resize(LEN, 0);
     let mut bytes = written.clone();
-    for change in data.chunks_exact(4) {
-        let &[low, high, len, value] = change else { continue };
+    for &[low, high, len, value] in data.as_chunks().0 {
         let at = usize::from(u16::from_le_bytes([low, high])) % LEN;
         bytes.iter_mut().skip(at).take(usize::from(len)).for_each(|byte| *byte = value);
     }

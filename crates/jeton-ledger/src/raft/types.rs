@@ -1,5 +1,6 @@
 //! The types that openraft is configured with.
 
+use std::convert::Infallible;
 use std::fmt;
 
 use openraft::errors::{ClientWriteError, RaftError};
@@ -32,6 +33,9 @@ pub(crate) type RaftMetrics = openraft::RaftMetrics<TypeConfig>;
 pub(crate) type MetricsWatch = openraft::alias::WatchReceiverOf<TypeConfig, RaftMetrics>;
 /// Why an entry was not written.
 pub(crate) type WriteError = RaftError<TypeConfig, ClientWriteError<TypeConfig>>;
+
+/// Why postcard cannot encode a value into a vector.
+pub(crate) type EncodingError = postcard::SerializerError<Infallible, Infallible>;
 
 /// A node in the membership of the cluster.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]

@@ -414,8 +414,8 @@ mod tests {
     fn has_the_bytes_of_a_btree_map() {
         let model: BTreeMap<u16, u64> = (0..5_000).map(|key| (key * 7, u64::from(key))).collect();
         let map: SharedMap<u16, u64> = model.clone().into_iter().collect();
-        let bytes = postcard::to_stdvec(&map).unwrap();
-        assert_eq!(bytes, postcard::to_stdvec(&model).unwrap());
+        let bytes = postcard::to_vec(&map).unwrap();
+        assert_eq!(bytes, postcard::to_vec(&model).unwrap());
         assert_ne!(map, SharedMap::default());
         assert_eq!(postcard::from_bytes(&bytes), Ok(map));
     }

@@ -140,9 +140,9 @@ mod tests {
                 (Outcome::Granted { used: 1 + number % 3 }, u64::from(number % 2));
             verdicts.insert(random_request(number), outcome, UnixSeconds::new(bucket * BUCKET));
             model.entry(bucket).or_default().insert(random_request(number), outcome);
-            let bytes = postcard::to_stdvec(&model).unwrap();
+            let bytes = postcard::to_vec(&model).unwrap();
             for verdicts in [&verdicts, &postcard::from_bytes(&bytes).unwrap()] {
-                assert_eq!(postcard::to_stdvec(verdicts).unwrap(), bytes);
+                assert_eq!(postcard::to_vec(verdicts).unwrap(), bytes);
                 for request in (0..200).map(random_request) {
                     let expected = model.values().find_map(|bucket| bucket.get(&request));
                     assert_eq!(verdicts.get(&request), expected.copied());

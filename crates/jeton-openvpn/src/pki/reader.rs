@@ -25,12 +25,12 @@ use super::{OlderDetails, PkiClient, PkiIndex, find_all, find_by_ca, fingerprint
 use crate::server::VpnServer;
 
 /// After what time the PKIs are searched again although no file seems to have changed.
-const REFRESH: Duration = Duration::from_secs(60);
+const REFRESH: Duration = Duration::from_mins(1);
 
 /// How long a PKI that seems unchanged goes unread, for each of its certificates and at most. Only a
 /// read notices a certificate file that was overwritten in place, without a change of the index.
 const UNREAD_PER_CERTIFICATE: Duration = Duration::from_millis(500);
-const UNREAD_MAX: Duration = Duration::from_secs(3_600);
+const UNREAD_MAX: Duration = Duration::from_hours(1);
 
 /// Where to look for PKIs.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]

@@ -217,7 +217,7 @@ impl AuditWriter {
         if self.lines.len() + line.len() >= WRITE_LEN_MAX {
             self.write();
         }
-        self.lines.extend(line.bytes().chain([b'\n']));
+        self.lines.extend(line.bytes().chain(*b"\n"));
         self.last_at = event.at;
     }
 

@@ -22,7 +22,7 @@ use crate::net::rate_limit::{RateLimiter, Subnet};
 const CLIENT_BURST: NonZeroU32 = NonZeroU32::MIN.saturating_add(99);
 
 /// How often one more event of one client is written after that.
-const CLIENT_INTERVAL: Duration = Duration::from_secs(60);
+const CLIENT_INTERVAL: Duration = Duration::from_mins(1);
 
 /// How many events all clients together can cause for one topic at once: more than a company with
 /// one link for all its staff.

@@ -60,7 +60,7 @@ impl ServerProgress {
         };
         let (position, rest) = rest.split_once('\n')?;
         let position = position.strip_prefix("cut ")?.parse().ok()?;
-        let lines = rest.strip_prefix("lines ")?.strip_suffix('\n')?;
+        let lines = rest.strip_circumfix("lines ", '\n')?;
         Some(Self {
             disconnected_until: RevocationPosition(position),
             lines: lines.to_owned(),

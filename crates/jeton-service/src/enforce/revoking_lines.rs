@@ -17,7 +17,7 @@ use jeton_openvpn::server::{Restart, ServerFault, ServerFaultKind, VpnServer};
 use super::server_identity;
 
 /// How often to ask a server without a visible process whether it has restarted.
-const ASK_EVERY: Duration = Duration::from_secs(60);
+const ASK_EVERY: Duration = Duration::from_mins(1);
 
 /// The last time that a server was found to lack its lines. OpenVPN logs each visit to its socket,
 /// so the server is asked again only for a reason.

@@ -20,7 +20,7 @@ use crate::api::enforcement::{DesiredState, RevokedBy};
 use crate::api::probe::ServerIdentity;
 
 /// How long a verdict holds while no file, process or desired state changes.
-const VERDICT_LIFETIME: Duration = Duration::from_secs(60);
+const VERDICT_LIFETIME: Duration = Duration::from_mins(1);
 
 /// The configuration of one server.
 #[derive(Debug)]

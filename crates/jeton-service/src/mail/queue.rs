@@ -14,7 +14,7 @@ pub(super) const EQUAL_REFUSALS_MAX: usize = 5;
 
 /// The limits of a wait after a temporary failure. A mail waits as long as it has been failing.
 const WAIT_MIN: Duration = Duration::from_millis(100);
-const WAIT_MAX: Duration = Duration::from_secs(60);
+const WAIT_MAX: Duration = Duration::from_mins(1);
 
 /// The mails of a run that are neither sent nor given up.
 pub(super) struct MailQueue {

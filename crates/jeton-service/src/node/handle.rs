@@ -16,7 +16,7 @@ use crate::service::Service;
 const CHECKED_EVERY: Duration = Duration::from_secs(1);
 
 /// How long a node goes without a leader before it turns to its peers again.
-const LEADERLESS_MAX: Duration = Duration::from_secs(60);
+const LEADERLESS_MAX: Duration = Duration::from_mins(1);
 
 /// How long to wait before asking again if a voter has sent its digests, but not its files.
 const FETCHED_AGAIN: Duration = Duration::from_secs(2);

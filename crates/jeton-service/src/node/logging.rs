@@ -97,7 +97,7 @@ fn is_word(text: &str) -> bool {
 
 /// Returns `true` if `text` is one string in quotes, as `Debug` writes it.
 fn is_quoted(text: &str) -> bool {
-    let inner = text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+    let inner = text.strip_circumfix('"', '"');
     let mut is_escaped = false;
     let is_inside = |c: char| {
         let is_end = c == '"' && !is_escaped;

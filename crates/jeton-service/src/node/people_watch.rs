@@ -22,7 +22,7 @@ use crate::wake::{self, FileEvents};
 
 /// The bounds of the pause between two looks.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(600);
+const PAUSE_MAX: Duration = Duration::from_mins(10);
 
 /// Within these bounds, a pause is this many times as long as a look, because downloads come first.
 const PAUSE_FACTOR: u32 = 100;

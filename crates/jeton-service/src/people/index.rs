@@ -46,7 +46,7 @@ pub(super) struct UserIndex {
     links: BTreeSet<(usize, TokenId)>,
     pkis_by_user: Vec<PkiByUser>,
     older: Arc<OlderCertificates>,
-    /// The positions in `older` of the certificates with an owner, by the numbers of their owners.
+    /// The positions in `older` of the certificates that a user owns or has owned, by the user's number.
     owned: BTreeSet<(usize, usize)>,
     listed: HashSet<String>,
     logins: NameCandidates<String>,

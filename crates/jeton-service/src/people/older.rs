@@ -205,7 +205,7 @@ impl OlderCertificates {
 
     /// Returns those with this serial number, which each PKI may have given out.
     pub(crate) fn with_serial(&self, serial: PkiSerial) -> impl Iterator<Item = &OlderCertificate> {
-        self.at(self.by_serial.get(&serial))
+        self.positions(serial).filter_map(|position| self.all.get(position))
     }
 
     /// Returns those whose file name, or whose common name that is no user name, contains the words

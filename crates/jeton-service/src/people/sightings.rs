@@ -73,7 +73,7 @@ pub(super) fn add(
     let clients = evidence.clients;
     let is_connected =
         |name: &str| clients.connected.as_ref().is_some_and(|all| all.contains(name));
-    let own_name = Some(person.name.as_str()).filter(|_| has_own_name(person, evidence));
+    let own_name = has_own_name(person, evidence).then_some(person.name.as_str());
     let logins = || other_logins.iter().copied().chain(own_name);
     let listed_at = logins().filter_map(|login| clients.last_listed.get(login).copied()).max();
     person.connected_as = logins().filter(|it| is_connected(it)).map(str::to_owned).collect();

@@ -41,7 +41,7 @@ impl Default for CacheSizes {
 
 /// How long a verified token is kept. Most are needed for a few minutes and never again, and a batch
 /// of them would otherwise hold its memory until the next start.
-const VERIFIED_FOR: Duration = Duration::from_secs(300);
+const VERIFIED_FOR: Duration = Duration::from_mins(5);
 
 /// A cache of verified tokens. The key is the SHA-256 of the text, so that no token stays in memory
 /// longer than its request.
@@ -283,7 +283,7 @@ mod tests {
             profiles.load(&alice, ProfileKind::UserLocked, now, since).unwrap();
             loads.load(Ordering::SeqCst)
         };
-        const HOUR: Duration = Duration::from_secs(3_600);
+        const HOUR: Duration = Duration::from_hours(1);
         assert_eq!([loads_after(HOUR), loads_after(Duration::ZERO)], [1, 1]);
         std::fs::write(file.path(), "changed").unwrap();
         assert_eq!([loads_after(HOUR), loads_after(Duration::ZERO), loads_after(HOUR)], [1, 2, 2]);

@@ -173,7 +173,7 @@ mod tests {
     #[test]
     fn the_stored_digests_do_not_change() {
         let basis = basis(&format!("remote vpn.example\n{}", key("tls-crypt", "00aa")));
-        let stored = postcard::to_stdvec(&basis).unwrap();
+        let stored = postcard::to_vec(&basis).unwrap();
         assert_eq!(jeton_core::text::hex::lower(&stored), "01379d3430019c67b33200");
     }
 }

@@ -12,7 +12,7 @@ use super::Service;
 use crate::wake::{self, SLOW_RECHECK};
 
 /// The minimum time between two updates of a day's backup.
-const PAUSE: Duration = Duration::from_secs(60 * 60);
+const PAUSE: Duration = Duration::from_hours(1);
 
 impl Service {
     /// Returns the addresses of the other persistent members, which a backup records.

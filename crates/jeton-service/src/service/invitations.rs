@@ -8,7 +8,7 @@ use super::{Service, ServiceError};
 use crate::people::invitation::has_unnoted_links;
 
 /// The ledger keeps an expired link for at least a day, so an hourly pass misses none.
-const PASS_EVERY: Duration = Duration::from_secs(3_600);
+const PASS_EVERY: Duration = Duration::from_hours(1);
 
 /// The pause before the first pass. It doubles after each failure, up to [`PASS_EVERY`].
 const FIRST_PAUSE: Duration = Duration::from_secs(1);

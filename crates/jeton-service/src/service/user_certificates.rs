@@ -13,7 +13,7 @@ use super::lists::SOON_S;
 use crate::redeem::ProfileStore;
 
 /// How long to wait between two counts.
-const PERIOD: Duration = Duration::from_secs(3_600);
+const PERIOD: Duration = Duration::from_hours(1);
 
 /// How many times as long as reading a profile took to wait before the next one, because downloads
 /// come first.

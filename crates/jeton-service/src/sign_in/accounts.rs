@@ -35,7 +35,7 @@ const USER_BURST: NonZeroU32 = NonZeroU32::new(300).unwrap();
 
 /// How often a user can make one more request after that, and one more change.
 const REQUEST_INTERVAL: Duration = Duration::from_millis(500);
-const CHANGE_INTERVAL: Duration = Duration::from_secs(300);
+const CHANGE_INTERVAL: Duration = Duration::from_mins(5);
 
 /// How many users these limits tell apart.
 const USERS_LIMITED: usize = 10_000;

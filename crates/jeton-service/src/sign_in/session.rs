@@ -2,6 +2,8 @@
 //!
 //! The signature has a context of its own, so a session is never a link, and a link never a session.
 
+use std::convert::Infallible;
+
 use actix_web::cookie::Cookie;
 use actix_web::http::header::HeaderMap;
 use aws_lc_rs::constant_time::verify_slices_are_equal;
@@ -12,6 +14,7 @@ use jeton_core::token::{
     session_message,
 };
 use jeton_ledger::{AccountHash, State};
+use postcard::SerializerError;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -39,8 +42,11 @@ pub(super) struct UserSession {
 }
 
 impl UserSession {
-    pub(super) fn sign(&self, minter: &Minter) -> postcard::Result<SessionText> {
-        let mut bytes = postcard::to_stdvec(self)?;
+    pub(super) fn sign(
+        &self,
+        minter: &Minter,
+    ) -> Result<SessionText, SerializerError<Infallible, Infallible>> {
+        let mut bytes = postcard::to_vec(self)?;
         bytes.extend(minter.sign_session(&bytes));
         Ok(SessionText(BASE64_URL_SAFE_NO_PAD.encode(bytes).into()))
     }

@@ -16,7 +16,7 @@ use super::refusal::{NameObstacle, SignInRefusal};
 use crate::api::sign_in::{SignInTest, SignInTestResult};
 
 /// How long a test waits for its sign-in, and shows the result.
-const LIFETIME: Duration = Duration::from_secs(60 * 60);
+const LIFETIME: Duration = Duration::from_hours(1);
 
 /// The claims that are about the token or the provider's session, and not about the account.
 const HIDDEN_CLAIMS: [&str; 9] =

@@ -189,7 +189,7 @@ impl<'a> Iterator for People<'a> {
 /// or `="007"`. A pasted `Name <ADDRESS>` stands for the address, and a `,` or `;` at the end is left
 /// over from a list.
 pub(super) fn user_name(cell: &str) -> &str {
-    let formula = cell.strip_prefix("=\"").and_then(|text| text.strip_suffix('"'));
+    let formula = cell.strip_circumfix("=\"", '"');
     let name = formula.filter(|text| !text.contains('"'));
     cleaned(name.unwrap_or_else(|| without_apostrophe(cell)))
 }

@@ -39,7 +39,7 @@ pub const RECHECK: Duration = Duration::from_secs(5);
 pub const HELPER_RECHECK: Duration = Duration::from_secs(15);
 
 /// The same for all other tasks.
-pub const SLOW_RECHECK: Duration = Duration::from_secs(60);
+pub const SLOW_RECHECK: Duration = Duration::from_mins(1);
 
 /// How often a task looks while events cannot tell it, or while it waits for a failure to pass.
 pub const POLL: Duration = Duration::from_millis(200);

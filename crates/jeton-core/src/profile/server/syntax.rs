@@ -187,7 +187,7 @@ fn parse_option<'a>(
     }
 
     if let [word] = words.as_slice()
-        && let Some(tag) = word.strip_prefix('<').and_then(|rest| rest.strip_suffix('>'))
+        && let Some(tag) = word.strip_circumfix('<', '>')
     {
         let body =
             block(tag, following).ok_or_else(|| refused("begins a block that has no end tag"))?;

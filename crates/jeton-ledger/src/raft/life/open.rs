@@ -38,7 +38,7 @@ use crate::{Command, State, StateVersion, snapshot};
 pub const JOINED: &str = "joined";
 
 /// How long applying the log may take at a start.
-const RECOVERY_MAX: Duration = Duration::from_secs(300);
+const RECOVERY_MAX: Duration = Duration::from_mins(5);
 
 /// How many bytes of log make a snapshot due. If a follower lacks the last entry of a new leader,
 /// the leader finds their last shared entry by binary search, one request at a time. With a shorter

@@ -19,6 +19,7 @@ use super::raft_messages::{
 };
 use super::snapshot_transfer::{SnapshotPiece, SnapshotProgress};
 use crate::raft::store::{Acknowledged, History, PeerRecord, ReplicaHash};
+use crate::raft::types::EncodingError;
 use crate::{
     Command, LedgerError, MemberStatus, MemberTraits, MembershipError, NodeId, Outcome,
     OutcomeUnknown, StateVersion, Unavailable, UnknownStateVersion,
@@ -246,10 +247,8 @@ pub(crate) fn encode(
     format: u16,
     head: &Envelope,
     body: &impl Serialize,
-) -> Result<Vec<u8>, postcard::Error> {
-    let mut bytes = format.to_le_bytes().to_vec();
-    bytes = postcard::to_extend(head, bytes)?;
-    postcard::to_extend(body, bytes)
+) -> Result<Vec<u8>, EncodingError> {
+    postcard::serialize_with_flavor(&(head, body), format.to_le_bytes().to_vec())
 }
 
 /// Decodes the format and the header of a message in one of the formats `spoken`; the rest is the
@@ -273,10 +272,7 @@ pub(crate) fn decode_head<'a>(
 
 /// Decodes a body, with nothing left over.
 pub(crate) fn decode_body<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, PeerRefusal> {
-    match postcard::take_from_bytes(bytes) {
-        Ok((body, [])) => Ok(body),
-        Ok(_) | Err(_) => Err(PeerRefusal::Format),
-    }
+    postcard::from_bytes_exact(bytes).map_err(|_| PeerRefusal::Format)
 }
 
 #[cfg(test)]

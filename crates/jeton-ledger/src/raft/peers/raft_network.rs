@@ -226,8 +226,7 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
 
 /// Returns how many bytes `entries` have in a message.
 fn encoded_len(entries: &[RaftEntry]) -> usize {
-    let counter = postcard::ser_flavors::Size::default();
-    postcard::serialize_with_flavor(entries, counter).unwrap_or(usize::MAX)
+    postcard::serialized_size(entries).unwrap_or(usize::MAX)
 }
 
 fn unexpected(answer: Response) -> RPCError<TypeConfig> {

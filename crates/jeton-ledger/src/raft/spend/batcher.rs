@@ -274,8 +274,7 @@ fn split_by_length(batch: Vec<PendingCommand>, len_max: usize) -> Vec<Vec<Pendin
     let mut part = Vec::with_capacity(batch.len());
     let mut part_len = 0;
     for pending in batch {
-        let counter = postcard::ser_flavors::Size::default();
-        let len = postcard::serialize_with_flavor(&pending.command, counter).unwrap_or(usize::MAX);
+        let len = postcard::serialized_size(&pending.command).unwrap_or(usize::MAX);
         if len > len_max {
             pending.answer(Err(LedgerError::Overloaded));
             continue;

@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 
 use super::error::OpenError;
 use crate::log::Disk;
+use crate::raft::types::EncodingError;
 
 /// Rejects the file `name` if its format is newer than that of `first_line`. Other faults are left to
 /// its reader.
@@ -28,11 +29,8 @@ pub(super) fn check_format(
 /// # Errors
 ///
 /// Any of postcard.
-pub(crate) fn encode(
-    first_line: &[u8],
-    value: &impl Serialize,
-) -> Result<Vec<u8>, postcard::Error> {
-    let body = postcard::to_stdvec(value)?;
+pub(crate) fn encode(first_line: &[u8], value: &impl Serialize) -> Result<Vec<u8>, EncodingError> {
+    let body = postcard::to_vec(value)?;
     let crc = crc32fast::hash(&body).to_le_bytes();
     Ok([first_line, &crc, &body].concat())
 }

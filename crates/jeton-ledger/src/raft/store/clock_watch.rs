@@ -30,7 +30,7 @@ const FIRST_LINE: &[u8] = b"jeton clock 1\n";
 
 /// A clock that was not set for so long is believed, whatever contradicts it. NTP corrects a wrong
 /// clock within minutes after a boot.
-const BELIEVED_AFTER: Duration = Duration::from_secs(60 * 60);
+const BELIEVED_AFTER: Duration = Duration::from_hours(1);
 
 /// A step ahead by up to so many seconds is no fault: the uptime of a virtual machine stands still
 /// while it is paused. The time is then a range, as after a boot. Time zones differ by more.

@@ -36,6 +36,7 @@ use super::checksummed;
 use super::error::OpenError;
 use crate::NodeId;
 use crate::log::Disk;
+use crate::raft::types::EncodingError;
 
 const FILE: &str = "runs";
 const UNFINISHED: &str = "runs.tmp";
@@ -355,7 +356,7 @@ impl IncarnationFile {
         verdict
     }
 
-    fn encode(&self) -> Result<Vec<u8>, postcard::Error> {
+    fn encode(&self) -> Result<Vec<u8>, EncodingError> {
         checksummed::encode(FIRST_LINE, self)
     }
 

@@ -278,7 +278,7 @@ fn last_log_id(state: &log::LogState) -> io::Result<Option<LogId>> {
 }
 
 fn encode(value: &impl Serialize) -> io::Result<Arc<[u8]>> {
-    postcard::to_stdvec(value).map(Arc::from).map_err(io::Error::other)
+    postcard::to_vec(value).map(Arc::from).map_err(io::Error::other)
 }
 
 /// Decodes a value from the log.

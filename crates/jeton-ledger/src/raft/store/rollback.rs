@@ -68,7 +68,7 @@ impl RollbackGuard {
         let path = dir.join(FILE);
         path.symlink_metadata().ok()?;
         let time = input::regular(&path, input::KEY_MAX).ok().and_then(|bytes| {
-            str::from_utf8(&bytes).ok()?.strip_prefix(FIRST_LINE)?.strip_suffix('\n')?.parse().ok()
+            str::from_utf8(&bytes).ok()?.strip_circumfix(FIRST_LINE, '\n')?.parse().ok()
         });
         Some(UnixSeconds::new(time.unwrap_or_default()))
     }

@@ -276,7 +276,7 @@ fn names(disk: &dyn Disk) -> io::Result<Vec<String>> {
 
 /// Writes a snapshot without holding all of it in memory. Returns its length.
 fn write(file: &dyn DiskFile, meta: &SnapshotMeta, state: State) -> io::Result<u64> {
-    let meta = postcard::to_stdvec(meta).map_err(io::Error::other)?;
+    let meta = postcard::to_vec(meta).map_err(io::Error::other)?;
     let length = (meta.len() as u64).to_le_bytes();
     let crc = crc32fast::hash(&meta).to_le_bytes();
     let mut buffer = Vec::with_capacity(WRITE_LEN);
@@ -360,7 +360,7 @@ mod tests {
 
     #[test]
     fn refuses_metadata_with_a_wrong_length_without_reading_the_whole_file() {
-        let meta = postcard::to_stdvec(&SnapshotMeta::default()).unwrap();
+        let meta = postcard::to_vec(&SnapshotMeta::default()).unwrap();
         let crc = crc32fast::hash(&meta).to_le_bytes();
         let file = |length: usize| [MAGIC, &(length as u64).to_le_bytes(), &crc, &meta].concat();
         assert!(read(&*file(meta.len()), |_| ()).unwrap().is_some());

@@ -41,7 +41,7 @@ pub(crate) struct CommandDigest(u64);
 impl CommandDigest {
     /// Returns the first 8 bytes of its SHA-256.
     pub(crate) fn of(command: &Command) -> Self {
-        let hash = Sha256::digest(postcard::to_stdvec(command).unwrap_or_default());
+        let hash = Sha256::digest(postcard::to_vec(command).unwrap_or_default());
         Self(hash.first_chunk().copied().map_or(0, u64::from_be_bytes))
     }
 }

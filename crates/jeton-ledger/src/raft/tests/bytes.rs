@@ -22,8 +22,8 @@ use crate::{Command, Entry};
 fn assert_bytes<T: DeserializeOwned + Serialize>(table: &[(T, &str)]) {
     let mut found = Vec::new();
     for (value, _) in table {
-        let bytes = postcard::to_stdvec(value).unwrap();
-        assert_eq!(postcard::to_stdvec(&decode_body::<T>(&bytes).unwrap()).unwrap(), bytes);
+        let bytes = postcard::to_vec(value).unwrap();
+        assert_eq!(postcard::to_vec(&decode_body::<T>(&bytes).unwrap()).unwrap(), bytes);
         found.push(hex::lower(&bytes));
     }
     assert_eq!(found, Vec::from_iter(table.iter().map(|(_, expected)| *expected)));

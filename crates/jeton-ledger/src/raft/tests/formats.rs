@@ -124,7 +124,7 @@ async fn a_log_with_an_unknown_command_is_refused_and_nothing_is_changed() {
         entry.log_id.index += 1;
         let commands = vec![Command::Upgrade(StateVersion::FIRST)];
         entry.payload = EntryPayload::Normal(Entry { commands, ..Entry::default() });
-        let mut bytes = postcard::to_stdvec(&entry).unwrap();
+        let mut bytes = postcard::to_vec(&entry).unwrap();
         assert_eq!(bytes.split_off(bytes.len() - 2), [4, 1]);
         bytes.extend([tag, 1]);
         log.append(&[Record::Entry { index: entry.log_id.index, bytes: bytes.into() }]).unwrap();

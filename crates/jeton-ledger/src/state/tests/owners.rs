@@ -135,7 +135,7 @@ fn commands_and_snapshots_of_version_7_keep_their_bytes() {
 
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/data/state-version-7");
     if std::env::var("SNAPSHOTS").is_ok_and(|value| value == "overwrite") {
-        fs::write(path.with_extension("entry"), postcard::to_stdvec(&entry).unwrap()).unwrap();
+        fs::write(path.with_extension("entry"), postcard::to_vec(&entry).unwrap()).unwrap();
         fs::write(path.with_extension("snapshot"), snapshot::encode(&state)).unwrap();
     }
     let [stored_entry, stored] =

@@ -398,7 +398,8 @@ fn pack(key: &Key, TokenUse { record, used, note }: &TokenUse) -> Vec<u8> {
 
 #[expect(clippy::expect_used, reason = "writing to a growing vector cannot fail")]
 fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(value, Vec::with_capacity(RECORD_LEN_USUAL)).expect("tokens always encode")
+    postcard::serialize_with_flavor(value, Vec::with_capacity(RECORD_LEN_USUAL))
+        .expect("tokens always encode")
 }
 
 /// Returns the key of a record if [`PackedToken::unpack`] accepts it. Allocates nothing.

@@ -197,7 +197,7 @@ fn differences(server: &VpnServer, log: &str) -> Vec<String> {
         let start = format!("{name} = ");
         let value = log.lines().find_map(|line| line.trim_start().strip_prefix(&start));
         let value = value.unwrap_or_else(|| panic!("no {name} in {log}"));
-        let bare = value.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
+        let bare = value.strip_circumfix('\'', '\'');
         Some(bare.unwrap_or(value).to_owned()).filter(|value| value != "[UNDEF]")
     };
     let mut found = Vec::new();

@@ -31,7 +31,7 @@ use crate::redeem::ProfileStore;
 use crate::wake;
 
 /// How often to look whether a repeated probe of the other addresses is due.
-const REMOTES_RECHECK: Duration = Duration::from_secs(600);
+const REMOTES_RECHECK: Duration = Duration::from_mins(10);
 
 impl Access {
     /// Builds a view of users on a thread that may block.

@@ -33,7 +33,7 @@ use crate::net::listener;
 use crate::net::tls::TLS_ALPN_PROTOCOL;
 
 /// How long a challenge is answered after its last offer. The node that orders may have stopped.
-const ANSWERED_FOR: Duration = Duration::from_secs(180);
+const ANSWERED_FOR: Duration = Duration::from_mins(3);
 
 /// How long a connection for HTTP-01 may last, and how many there may be.
 const CONNECTION_TIME: Duration = Duration::from_secs(5);

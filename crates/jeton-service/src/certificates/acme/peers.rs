@@ -49,7 +49,7 @@ const FORMAT: u8 = 1;
 
 impl News {
     pub(super) fn encode(&self) -> Zeroizing<Vec<u8>> {
-        Zeroizing::new(postcard::to_stdvec(&(FORMAT, self)).unwrap_or_default())
+        Zeroizing::new(postcard::to_vec(&(FORMAT, self)).unwrap_or_default())
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {

@@ -20,7 +20,7 @@ use crate::certificates::ca::RevocationList;
 
 /// After what time a CRL is made anew although no device was revoked. Expired certificates then
 /// leave it, and its date passes that of any CRL from the future that a server still has in memory.
-pub(super) const RENEWED: Duration = Duration::from_secs(60);
+pub(super) const RENEWED: Duration = Duration::from_mins(1);
 
 /// The same for a writer that hands its CRLs back: it notices such a CRL itself, and has it adopted.
 /// Each renewal writes to the disk. This stays below the 600 seconds between two dates from which a

@@ -371,9 +371,9 @@ async fn spends_no_use_while_the_issuer_does_not_trust_the_key_of_the_link() {
 #[test]
 fn a_question_keeps_its_bytes() {
     let (token, request_id) = (Zeroizing::new("text".to_owned()), request(2));
-    let expected = postcard::to_stdvec(&(2_u8, "text", request_id, Some(7_u32), None::<u8>));
+    let expected = postcard::to_vec(&(2_u8, "text", request_id, Some(7_u32), None::<u8>));
     let question = IssuingQuestion::Repeat { token, request_id, number: Some(7), authority: None };
-    assert_eq!(postcard::to_stdvec(&question), expected);
+    assert_eq!(postcard::to_vec(&question), expected);
 }
 
 #[tokio::test(flavor = "local")]

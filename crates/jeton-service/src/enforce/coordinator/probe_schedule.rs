@@ -8,17 +8,17 @@ use jeton_openvpn::probe::{FailureStage, ProbeOutcome};
 use crate::api::probe::{ProbeStatus, ServerIdentity};
 
 /// How often a server is probed although nothing has changed.
-const REPEAT_EVERY: Duration = Duration::from_secs(24 * 60 * 60);
+const REPEAT_EVERY: Duration = Duration::from_hours(24);
 
 /// The pause after the first probe that confirms nothing. It doubles with each further one.
 const RETRY_FIRST: Duration = Duration::from_secs(5);
 
 /// The longest of these pauses.
-const RETRY_MAX: Duration = Duration::from_secs(60 * 60);
+const RETRY_MAX: Duration = Duration::from_hours(1);
 
 /// The longest pause while the server fails the control, which `jeton status` reports. A check of
 /// names refuses the control for good, so it gets the usual pauses.
-const RETRY_FAILED_CONTROL_MAX: Duration = Duration::from_secs(2 * 60);
+const RETRY_FAILED_CONTROL_MAX: Duration = Duration::from_mins(2);
 
 /// After how long a probe without a result counts as lost.
 const LOST_AFTER: Duration = Duration::from_secs(20);
@@ -27,7 +27,7 @@ const LOST_AFTER: Duration = Duration::from_secs(20);
 const RUNNING_MAX: usize = 2;
 
 /// How long a server over UDP counts a handshake toward `max-clients`: the default `hand-window`.
-const SLOT_HELD: Duration = Duration::from_secs(60);
+const SLOT_HELD: Duration = Duration::from_mins(1);
 
 /// One probe is allowed in that time for this many of `max-clients`. A probe is two handshakes, so
 /// probes take at most a quarter of the slots.

@@ -10,8 +10,8 @@ use crate::api::probe::RemoteStatus;
 
 /// How often the addresses are probed although nothing has changed, and how often while a server
 /// accepts revoked devices.
-const REPEAT_EVERY: Duration = Duration::from_secs(24 * 60 * 60);
-const REPEAT_ACCEPTED_EVERY: Duration = Duration::from_secs(60 * 60);
+const REPEAT_EVERY: Duration = Duration::from_hours(24);
+const REPEAT_ACCEPTED_EVERY: Duration = Duration::from_hours(1);
 
 /// After how long a probe without a result counts as lost.
 const LOST_AFTER: Duration = Duration::from_secs(30);

@@ -11,7 +11,7 @@ use jeton_ledger::ServerName;
 
 /// How long the log may go without an entry while servers report. After a power cut, the time of the
 /// last entry is all that contradicts a clock which has fallen back.
-const UNWRITTEN_MAX: Duration = Duration::from_secs(600);
+const UNWRITTEN_MAX: Duration = Duration::from_mins(10);
 
 #[derive(Debug, Default)]
 pub(super) struct RepeatedReports {

@@ -14,7 +14,7 @@ use crate::api::enforcement::WorkQuery;
 use crate::wake;
 
 /// The longest time for which a long poll is held.
-const WAIT_MAX: Duration = Duration::from_secs(60);
+const WAIT_MAX: Duration = Duration::from_mins(1);
 
 /// The version of the work, and those who wait for the next one.
 #[derive(Debug)]

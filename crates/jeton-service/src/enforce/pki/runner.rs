@@ -18,7 +18,7 @@ use crate::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
 use crate::wake::{POLL, RECHECK, Waiter};
 
 /// How often to check that all requests are still carried out, and how often after an obstacle.
-const RECHECK_EVERY: Duration = Duration::from_secs(60);
+const RECHECK_EVERY: Duration = Duration::from_mins(1);
 const RETRY_EVERY: Duration = Duration::from_secs(5);
 
 /// What the thread works with. The paths come from root's configuration, never from the node.

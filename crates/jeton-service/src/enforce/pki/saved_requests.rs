@@ -9,7 +9,6 @@ use jeton_core::os::{durable, input};
 use jeton_core::text::format_version::NewerFormat;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::PkiSerial;
-use rustix::fs::{FlockOperation, flock};
 
 const DIRECTORY: &str = "jeton-revocations";
 
@@ -38,7 +37,7 @@ impl PkiRecords {
         let dir = pki.join(DIRECTORY);
         durable::create_dirs(&dir, 0o700)?;
         let lock = File::open(&dir)?;
-        flock(&lock, FlockOperation::LockExclusive)?;
+        lock.lock()?;
         Ok(Self { dir, _lock: lock })
     }
 

@@ -36,7 +36,7 @@ const PER_TOKEN_MAX: usize = 8;
 const OPENING_WINDOW: u64 = 60;
 
 /// How long a session may be idle.
-const IDLE_MAX: Duration = Duration::from_secs(12 * 60 * 60);
+const IDLE_MAX: Duration = Duration::from_hours(12);
 
 /// Why no session was opened.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]

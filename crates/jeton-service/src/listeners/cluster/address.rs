@@ -51,7 +51,7 @@ impl FromStr for NodeAddress {
         let (host, port) = text.rsplit_once(':').ok_or(AddressError)?;
         let digits = !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit());
         let is_port = digits && port.parse::<u16>().is_ok_and(|port| port != 0);
-        let bracketed = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+        let bracketed = host.strip_circumfix('[', ']');
         let is_host = match (bracketed, host.parse::<Ipv4Addr>()) {
             (Some(address), _) => {
                 address.parse::<Ipv6Addr>().is_ok_and(|it| can_be_node(it.into()))

@@ -23,7 +23,7 @@ const RATE: Rate = Rate {
 const RATE_CELLS: NonZeroUsize = NonZeroUsize::MIN.saturating_add(65_535);
 
 /// How long a subnet is privileged after a node has connected from it.
-const NODE_RECENT: Duration = Duration::from_secs(600);
+const NODE_RECENT: Duration = Duration::from_mins(10);
 
 /// What is known of the subnets that connect. Time is an argument: the duration since any fixed
 /// instant.

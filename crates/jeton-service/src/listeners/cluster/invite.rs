@@ -86,7 +86,7 @@ pub enum JoinLineError {
 
 impl Invites {
     /// How long an invitation is valid.
-    pub const LIFETIME: Duration = Duration::from_secs(15 * 60);
+    pub const LIFETIME: Duration = Duration::from_mins(15);
 
     /// Opens an invitation for `secret`.
     ///

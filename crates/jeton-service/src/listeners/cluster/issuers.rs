@@ -91,7 +91,7 @@ impl Issuers {
         let failed = |error: &dyn fmt::Display| IssuingError::Peer(error.to_string());
         let has_list = matches!(question, IssuingQuestion::Crl | IssuingQuestion::TakeBack { .. });
         let within = if has_list { CRL_WITHIN } else { within };
-        let question = postcard::to_stdvec(question).map_err(|error| failed(&error))?;
+        let question = postcard::to_vec(question).map_err(|error| failed(&error))?;
         let answer = self.network.ask(to, ISSUING_PATH, question, within).await;
         let answer = Zeroizing::new(answer.map_err(|error| failed(&error))?);
         postcard::from_bytes(&answer).map_err(|error| failed(&error))

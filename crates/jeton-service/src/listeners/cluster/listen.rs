@@ -54,7 +54,7 @@ const UNAUTHENTICATED_TIME: Duration = Duration::from_secs(45);
 const HEAD_LEN_MAX: usize = 8 * 1024;
 
 /// How long a node's connection may be idle. Callers close it earlier.
-const KEEP_ALIVE: Duration = Duration::from_secs(60);
+const KEEP_ALIVE: Duration = Duration::from_mins(1);
 
 /// How many connections all nodes together may have: a hundred nodes with some each.
 const NODE_CONNECTIONS_MAX: usize = 2_048;

@@ -52,7 +52,7 @@ const QUESTION_LEN_MAX: usize = 16 * 1024;
 
 /// How long a node may take to send the body of a message. The longest entry, 1 MiB, takes 33 s on
 /// the slowest line that nodes support.
-const MESSAGE_TIME: Duration = Duration::from_secs(60);
+const MESSAGE_TIME: Duration = Duration::from_mins(1);
 
 /// How long a new node may take to send its request to join.
 const JOIN_REQUEST_TIME: Duration = Duration::from_secs(5);
@@ -188,7 +188,7 @@ impl ClusterListener {
         }
         let question = postcard::from_bytes(&question).map_err(|_| StatusCode::BAD_REQUEST)?;
         let answer = self.issuing.ask(None, question).await.unwrap_or_else(Into::into);
-        let answer = postcard::to_stdvec(&answer).map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
+        let answer = postcard::to_vec(&answer).map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
         Ok(Response::new(whole(answer)))
     }
 

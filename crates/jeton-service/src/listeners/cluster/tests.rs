@@ -279,7 +279,7 @@ async fn the_ledger_gets_the_authenticated_sender_of_a_message() {
 async fn a_list_of_revoked_certificates_may_be_longer_than_a_message() {
     let node = TestNode::new();
     node.members.add_learner(NodeId(2), own_address().to_string()).await.unwrap();
-    let question = postcard::to_stdvec(&IssuingQuestion::Crl).unwrap();
+    let question = postcard::to_vec(&IssuingQuestion::Crl).unwrap();
     let answer =
         network(&node.authority, 2).ask(&node.to(1), ISSUING_PATH, question, PATIENCE).await;
     assert!(answer.unwrap().len() > MESSAGE_LEN_MAX);

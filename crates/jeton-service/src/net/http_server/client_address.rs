@@ -126,7 +126,7 @@ impl TrustedProxies {
 fn address(hop: &[u8]) -> Option<IpAddr> {
     let text = std::str::from_utf8(hop).ok()?.trim_matches([' ', '\t']);
     let host = |text: &str| {
-        let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
+        let bare = text.strip_circumfix('[', ']').unwrap_or(text);
         match bare.split_once('%') {
             Some((address, _zone)) => address.parse().ok().map(IpAddr::V6),
             None => bare.parse().ok(),

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 /// proxies have a separate budget of the same size.
 const LINES_MAX: u64 = 10;
 
-const PERIOD: Duration = Duration::from_secs(60);
+const PERIOD: Duration = Duration::from_mins(1);
 
 /// Why a request is not served.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]

@@ -39,7 +39,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(250);
 /// The bounds of the pause before a comparison that no change has caused. Some causes of findings,
 /// such as the permissions of a directory, change the version of no file.
 const REFRESH_MIN: Duration = Duration::from_secs(10);
-const REFRESH_MAX: Duration = Duration::from_secs(60);
+const REFRESH_MAX: Duration = Duration::from_mins(1);
 
 /// Within these bounds, that pause is this many times as long as the last comparison took.
 const REFRESH_FACTOR: u32 = 500;

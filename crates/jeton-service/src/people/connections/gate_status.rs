@@ -20,7 +20,7 @@ const PAUSE: Duration = Duration::from_secs(5);
 /// How often to save when devices were last connected, besides when the node stops. After a
 /// crash, the status file has those that are still connected, so at most this much is lost for
 /// others.
-const SAVE: Duration = Duration::from_secs(600);
+const SAVE: Duration = Duration::from_mins(10);
 
 /// Notes in `activity` which devices the `connections` list. Never returns.
 pub(crate) async fn watch(

@@ -30,7 +30,7 @@ use crate::wake::{self, HELPER_RECHECK, Waiter};
 const RETRY_AFTER: Duration = Duration::from_secs(2);
 
 /// How often to ask the management socket, and to read the server's configuration again.
-const ASK_EVERY: Duration = Duration::from_secs(60);
+const ASK_EVERY: Duration = Duration::from_mins(1);
 
 /// How often to look for the process of a server that is not seen running.
 const SEARCH_EVERY: Duration = Duration::from_secs(5);

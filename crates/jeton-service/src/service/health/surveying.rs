@@ -23,7 +23,7 @@ use crate::wake;
 
 /// The bounds of the pause between two surveys in the background.
 const PAUSE_MIN: Duration = Duration::from_secs(5);
-const PAUSE_MAX: Duration = Duration::from_secs(600);
+const PAUSE_MAX: Duration = Duration::from_mins(10);
 
 /// Within these bounds, a pause is this many times as long as a survey, because downloads come first.
 const PAUSE_FACTOR: u32 = 200;

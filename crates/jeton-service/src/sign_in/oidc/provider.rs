@@ -31,7 +31,7 @@ use crate::sign_in::attempt::{AttemptProofs, SignInAttempt, SignInTarget};
 use crate::sign_in::settings::SignInSettings;
 
 /// How long the provider's configuration and keys are used. A withdrawn key counts for this long.
-const KEPT: Duration = Duration::from_secs(300);
+const KEPT: Duration = Duration::from_mins(5);
 
 /// How long a failure to fetch them is kept, and how old they may be in a check.
 const KEPT_BRIEFLY: Duration = Duration::from_secs(2);

@@ -186,7 +186,7 @@ fn fill_digits(section: &[FormatItem], digits: &str) -> Option<String> {
 fn has_only_separators(section: &[FormatItem]) -> bool {
     let codes = section.iter().filter(|item| matches!(item, FormatItem::Code(_))).count();
     let separators = section
-        .windows(2)
+        .array_windows()
         .filter(|pair| matches!(pair, [FormatItem::Code('.' | ','), FormatItem::Digit { .. }]));
     codes > 0 && separators.count() == codes
 }

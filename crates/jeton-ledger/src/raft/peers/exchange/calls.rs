@@ -14,6 +14,7 @@ use crate::raft::peers::message::{
 use crate::raft::peers::transport::{PeerAddress, TransportError, transfer_time};
 use crate::raft::runtime::{Instant, timeout};
 use crate::raft::store::Verdict;
+use crate::raft::types::EncodingError;
 
 /// How often a request is sent at most: the first answer may demand another format, and two more may
 /// be introductions.
@@ -36,7 +37,7 @@ pub(crate) enum NotDone {
     #[error("this node cannot write its file `runs`: {0}")]
     Disk(io::Error),
     #[error("the message cannot be encoded: {0}")]
-    Encoding(postcard::Error),
+    Encoding(EncodingError),
     #[error("{0}")]
     NotDelivered(TransportError),
     #[error("{0}")]

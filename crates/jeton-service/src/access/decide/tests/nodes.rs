@@ -63,7 +63,7 @@ fn a_node_without_a_server_has_the_verdict_of_the_node_with_one() {
         assert!(far.doubts.iter().zip(&direct.doubts).all(|(far, near)| far.ends_with(near)));
 
         // What both nodes find counts once, but each has closed its own connections.
-        let both = combined(case.clone(), answer);
+        let both = combined(case, answer);
         assert_eq!(AccessVerdict { summary: direct.summary.clone(), ..both }, direct, "row {row}");
     }
 }

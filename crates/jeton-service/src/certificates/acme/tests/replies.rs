@@ -119,9 +119,9 @@ fn only_auto_has_a_fallback() {
 fn news_of_a_challenge_keeps_its_bytes() {
     for (is_fallback, bytes) in [(false, b"\x01\x01p"), (true, b"\x03\x01p")] {
         let response = ChallengeResponse { key_authorization: "p".to_owned(), is_fallback };
-        assert_eq!(postcard::to_stdvec(&ChallengeNews::begun(&response)).unwrap(), bytes);
+        assert_eq!(postcard::to_vec(&ChallengeNews::begun(&response)).unwrap(), bytes);
         let news: ChallengeNews = postcard::from_bytes(bytes).unwrap();
         assert_eq!(news.response(), Some(response));
     }
-    assert_eq!(postcard::to_stdvec(&ChallengeNews::Ended).unwrap(), [2]);
+    assert_eq!(postcard::to_vec(&ChallengeNews::Ended).unwrap(), [2]);
 }

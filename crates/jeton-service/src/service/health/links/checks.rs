@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::api::links::LinkHealth;
 
-pub(super) const CHECKED_EVERY: Duration = Duration::from_secs(3_600);
+pub(super) const CHECKED_EVERY: Duration = Duration::from_hours(1);
 
 /// The pause while a check fails. After a boot, a proxy may simply start later than jeton.
 pub(super) const RETRIED_EVERY: Duration = Duration::from_secs(30);
