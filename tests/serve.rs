@@ -1,6 +1,6 @@
 //! `jeton serve` as a process: how it starts, reloads and stops, and how it fails.
 
-use std::fs::{self, Permissions};
+use std::fs::{self, File, Permissions};
 use std::io::{BufRead as _, BufReader};
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
@@ -26,6 +26,42 @@ pub(crate) fn init() -> (TempDir, u16) {
     let admin = format!("127.0.0.1:{}", free_port());
     fs::write(&file, config.replace("127.0.0.1:8444", &admin)).unwrap();
     (dir, port)
+}
+
+/// Starts a node while the ledger is locked for reading. Returns the lock, the node and its log.
+fn start_beside_a_reader(dir: &Path) -> (File, Running, impl Iterator<Item = String>) {
+    let reader = File::open(dir.join("ledger/log/lock")).unwrap();
+    reader.lock_shared().unwrap();
+    let mut node = Running::start(jeton(dir, &["serve"]));
+    let mut log = BufReader::new(node.0.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(log.any(|line| line.contains("waiting for a command")));
+    (reader, node, log)
+}
+
+#[test]
+fn a_waiting_start_does_not_open_another_ledger() {
+    let ((dir, _), (other, _)) = (init(), init());
+    let (_reader, _node, mut log) = start_beside_a_reader(dir.path());
+    let identity = |dir: &TempDir| dir.path().join("ledger/identity.toml");
+    fs::rename(identity(&other), identity(&dir)).unwrap();
+    assert!(log.any(|line| line.contains("the ledger was replaced")));
+}
+
+#[test]
+fn a_start_waits_for_a_command_that_reads_the_ledger_but_not_for_another_node() {
+    let (dir, _) = init();
+    let dir = dir.path();
+    let (reader, _node, mut log) = start_beside_a_reader(dir);
+    drop(reader);
+    assert!(log.any(|line| line.contains("ledger ready")));
+
+    let mut second = jeton(dir, &["serve"]);
+    for setting in ["JETON_PUBLIC_LISTEN", "JETON_ADMIN_LISTEN"] {
+        second.env(setting, format!("127.0.0.1:{}", free_port()));
+    }
+    let (code, said) = Running::start(second).wait();
+    assert_eq!(code, Some(1));
+    assert!(said.contains("in use by another process") && !said.contains("waiting"), "{said}");
 }
 
 #[cfg(target_env = "gnu")]

@@ -47,7 +47,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jeton_core::failure::Failure;
-use jeton_core::os::clock::SystemClock;
 use jeton_core::os::disk_fault::DiskFault;
 use jeton_core::token::KeyPurpose;
 use jeton_core::token::url::PublicUrl;
@@ -161,7 +160,7 @@ impl Node {
         let cluster = config.cluster.listener.as_ref();
         let cluster =
             cluster.map(|socket| opening::bind("cluster.listen", socket.listen)).transpose()?;
-        let ledger = open_ledger(&config, link.as_deref()).await?;
+        let ledger = open_ledger(&config, identity, link.as_deref()).await?;
         let acme = certificate::acme(&config, link.as_ref().map(|link| link.acme_nodes(&ledger)))?;
         let certificate = acme.as_deref().map(Acme::served).or(certificate);
         let socket = has_operators.then_some(&config.admin.socket);
@@ -439,11 +438,11 @@ impl Runner {
 /// Opens the ledger, and checks that its members fit the cluster `link`.
 async fn open_ledger(
     config: &Config,
+    identity: Identity,
     link: Option<&ClusterLink>,
 ) -> Result<Arc<RaftLedger>, Failure> {
     let options = cluster_link::options(&config.cluster, link);
-    let opened = RaftLedger::open(&config.ledger.dir, Arc::new(SystemClock), options).await;
-    let ledger = Arc::new(opened.map_err(|error| opening::explain_ledger(&error))?);
+    let ledger = Arc::new(opening::ledger(&config.ledger.dir, identity, options).await?);
     if config.cluster.is_ephemeral {
         ledger.mark_ephemeral();
     }

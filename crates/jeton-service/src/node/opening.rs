@@ -7,6 +7,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use jeton_core::failure::{Failure, NEWER};
 use jeton_core::keyring::{Keyring, KeyringError, SigningKeys};
@@ -18,11 +19,13 @@ use jeton_core::profile::ProfileSource;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::KeyPurpose;
 use jeton_core::token::url::PublicUrl;
-use jeton_ledger::log::{LogError, SegmentLen};
+use jeton_ledger::log::{FileDisk, LogError, SegmentLen};
 use jeton_ledger::raft::{
-    DailyBackups, IdentityError, OpenError, RollbackGuard, SnapshotFileError,
+    DailyBackups, Identity, IdentityError, OpenError, Options, RaftLedger, RollbackGuard,
+    SnapshotFileError,
 };
 use jeton_ledger::snapshot::SnapshotError;
+use tokio::time::{Instant, sleep};
 
 use super::audit_target;
 use crate::activity::Activity;
@@ -32,6 +35,43 @@ use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::net::listener;
 use crate::net::tls::{CertificateStore, ReloadingCertificate};
 use crate::node::config::{Config, ProfilesConfig, Public, source};
+
+/// How long a start waits for commands that read the ledger. No event tells when they are done.
+const READERS_WAIT_MAX: Duration = Duration::from_secs(30);
+const READERS_RECHECK: Duration = Duration::from_millis(100);
+
+/// Opens the ledger with this `identity` in `dir`. While no node answers, commands such as `status` read
+/// the ledger themselves, which must not make a start fail. Another node is an error at once.
+pub(super) async fn ledger(
+    dir: &Path,
+    identity: Identity,
+    options: Options,
+) -> Result<RaftLedger, Failure> {
+    let has_only_readers = || FileDisk::new(dir.join("log")).try_lock_shared().unwrap_or(false);
+    let mut deadline = None;
+    loop {
+        let error = match RaftLedger::open(dir, Arc::new(SystemClock), options.clone()).await {
+            Ok(ledger) => return Ok(ledger),
+            Err(error) => error,
+        };
+        let is_late = deadline.is_some_and(|deadline| deadline <= Instant::now());
+        if is_late || !(error.is_locked() && has_only_readers()) {
+            return Err(explain_ledger(&error));
+        }
+        deadline.get_or_insert_with(|| {
+            tracing::info!("waiting for a command that is reading the ledger");
+            Instant::now() + READERS_WAIT_MAX
+        });
+        sleep(READERS_RECHECK).await;
+        // The command was a restore, so all that this start has read may be out of date.
+        if Identity::read(dir).ok() != Some(identity) {
+            return Err(Failure::say(
+                "the ledger was replaced during the start",
+                "start jeton again",
+            ));
+        }
+    }
+}
 
 /// Reads the trusted keys. At least one for profiles is required, except on an ephemeral node, which
 /// must be able to drop its last key when the voters do.
