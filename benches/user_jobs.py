@@ -401,7 +401,7 @@ JOBS = {
     "activity page": Job("*Activity*", lambda it: show_page(it, "/activity"), sources=ISSUING),
     "block": Job("`user block`", block_one, True, ISSUING, prepare=Company.wait_until_idle),
     "verdict": Job("one verdict, by the API", ask_for_verdict, True, ISSUING),
-    # Its cost also follows the number of blocks that no server has confirmed, which the next job adds.
+    # This precedes the blocks of the next job, because `mint` fetches all blocks.
     "first link": Job("`mint` for a new name", mint_first_link, True, ISSUING),
     "blocks": Job(
         "`user sync` blocks a tenth",

@@ -28,6 +28,17 @@ pub(super) enum CertificateStatus {
     Revoked,
 }
 
+impl CertificateStatus {
+    /// Returns the first field of a line with this status.
+    pub(super) const fn field(self) -> &'static str {
+        match self {
+            Self::Valid => "V",
+            Self::Expired => "E",
+            Self::Revoked => "R",
+        }
+    }
+}
+
 /// The status of all certificates of an authority.
 #[derive(Debug, Default)]
 pub(super) struct Index {
@@ -68,6 +79,10 @@ impl Index {
     /// list it.
     pub(super) fn status(&self, serial: &Serial) -> Option<CertificateStatus> {
         self.by_serial.get(serial).copied()
+    }
+
+    pub(super) fn serials(&self) -> impl Iterator<Item = &Serial> {
+        self.by_serial.keys()
     }
 
     /// Returns `true` if any certificate of this user was revoked.
@@ -121,7 +136,7 @@ impl<'a> IndexRow<'a> {
     /// Returns `true` if the certificate is marked as revoked.
     #[must_use]
     pub fn is_revoked(&self) -> bool {
-        self.status == "R"
+        self.status == CertificateStatus::Revoked.field()
     }
 }
 
@@ -140,12 +155,9 @@ pub(super) struct IndexEntry<'a> {
 impl<'a> IndexEntry<'a> {
     pub(super) fn parse(line: &'a str) -> Option<Self> {
         let IndexRow { status, expiry, revocation, serial, file, subject } = IndexRow::split(line)?;
-        let status = match status {
-            "E" => CertificateStatus::Expired,
-            "R" => CertificateStatus::Revoked,
-            "V" => CertificateStatus::Valid,
-            _ => return None,
-        };
+        let statuses =
+            [CertificateStatus::Valid, CertificateStatus::Expired, CertificateStatus::Revoked];
+        let status = statuses.into_iter().find(|one| one.field() == status)?;
         let revoked_at = revocation.split(',').next().unwrap_or("");
         let times_are_valid = is_time(expiry)
             && match status {

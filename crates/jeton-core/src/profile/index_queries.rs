@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::index::{CertificateStatus, Index, IndexEntry, IndexFault};
 use crate::token::UnixSeconds;
+use crate::x509::PkiSerial;
 
 /// A certificate that the index lists as revoked.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
@@ -56,6 +57,13 @@ pub fn indexed_certificates(text: &str) -> Result<Vec<IndexedCertificate>, Index
     Ok(certificates.collect())
 }
 
+/// Returns the serial numbers of [`indexed_certificates`], without reading their names and dates.
+#[doc(hidden)]
+pub fn indexed_serials(text: &str) -> Result<BTreeSet<PkiSerial>, IndexFault> {
+    let index = Index::parse(text)?;
+    Ok(index.serials().filter_map(|serial| PkiSerial::from_bytes(&serial.to_bytes())).collect())
+}
+
 /// Returns the names in the index `text` that have a revoked certificate and no valid certificate.
 #[doc(hidden)]
 pub fn revoked_users(text: &str) -> BTreeSet<String> {
@@ -81,7 +89,7 @@ pub fn revoked_certificates(text: &str) -> Vec<RevokedEntry> {
 }
 
 fn entries(text: &str, status: CertificateStatus) -> impl Iterator<Item = IndexEntry<'_>> {
-    text.lines().filter_map(IndexEntry::parse).filter(move |entry| entry.status == status)
+    text.lines().filter(move |line| line.starts_with(status.field())).filter_map(IndexEntry::parse)
 }
 
 /// Returns the common name without the escapes of OpenSSL's `X509_NAME_oneline`.

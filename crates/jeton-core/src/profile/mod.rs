@@ -110,7 +110,8 @@ pub use index::IndexRow;
 pub use index_editor::{IndexEditor, IndexRevocation};
 #[doc(hidden)]
 pub use index_queries::{
-    IndexedCertificate, RevokedEntry, indexed_certificates, revoked_certificates, revoked_users,
+    IndexedCertificate, RevokedEntry, indexed_certificates, indexed_serials, revoked_certificates,
+    revoked_users,
 };
 pub use issued::IssuedProfiles;
 pub use key_metadata::KeyMetadata;

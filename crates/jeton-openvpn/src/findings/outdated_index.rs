@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::os::file_version::FileMemo;
 use jeton_core::os::input;
-use jeton_core::profile::{PkiLayout, indexed_certificates};
+use jeton_core::profile::{PkiLayout, indexed_serials};
 use jeton_core::x509::{Certificate, Crl, PkiSerial};
 
 /// Returns the entries of a CA's `crls`, and the serial number of the server's certificate if that CA
@@ -32,9 +32,7 @@ fn remove_known(serials: &mut BTreeSet<PkiSerial>, pki: &Path) {
     let index = PkiLayout::new(pki).index();
     let read = || {
         let bytes = input::regular_or_linked(&index, input::INDEX_MAX).ok()?;
-        let rows =
-            indexed_certificates(&String::from_utf8_lossy(&bytes).replace("\r\n", "\n")).ok()?;
-        Some(rows.iter().filter_map(|row| PkiSerial::from_bytes(&row.serial)).collect())
+        indexed_serials(&String::from_utf8_lossy(&bytes).replace("\r\n", "\n")).ok()
     };
     let listed = LAST.get(&index, read);
     serials.retain(|serial| {
