@@ -1,5 +1,6 @@
 //! A certificate of the installer's PKI, and its serial number. Pure.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
@@ -13,7 +14,7 @@ use crate::token::{UnixSeconds, UserName};
 const LEN_MAX: usize = 20;
 
 /// The serial number of a certificate. Leading zeros do not count.
-#[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub struct PkiSerial([u8; LEN_MAX]);
 
 /// The error for text that is not a [`PkiSerial`].
@@ -75,6 +76,24 @@ const fn without_leading_zeros(mut bytes: &[u8]) -> &[u8] {
         bytes = rest;
     }
     bytes
+}
+
+/// The order of the numbers. A derived order would call `memcmp` at each step of a search in a CRL.
+impl Ord for PkiSerial {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        let number = |Self([a, b, c, d, low @ ..]): &Self| {
+            (u32::from_be_bytes([*a, *b, *c, *d]), u128::from_be_bytes(*low))
+        };
+        number(self).cmp(&number(other))
+    }
+}
+
+impl PartialOrd for PkiSerial {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 /// Writes the number as OpenSSL's `index.txt` has it.
@@ -139,6 +158,20 @@ mod tests {
             (&format!("00{longest}"), &longest),
         ] {
             assert_eq!(text.parse::<PkiSerial>().unwrap().to_string(), printed);
+        }
+    }
+
+    /// Stored tables are sorted in this order.
+    #[test]
+    fn serials_have_the_order_of_their_bytes() {
+        let with_byte =
+            |at: usize, byte| PkiSerial(std::array::from_fn(|i| if i == at { byte } else { 0 }));
+        let all: Vec<_> =
+            (0..LEN_MAX).flat_map(|at| [1, 0xff].map(|byte| with_byte(at, byte))).collect();
+        for left in &all {
+            for right in &all {
+                assert_eq!(left.cmp(right), left.0.cmp(&right.0), "{left} {right}");
+            }
         }
     }
 

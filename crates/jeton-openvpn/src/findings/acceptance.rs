@@ -17,15 +17,15 @@ pub fn servers_admitting<'a>(
     servers: &'a [ServerAdmission],
     serial: PkiSerial,
     pki: Option<&Path>,
-) -> Vec<&'a ServerAdmission> {
-    let has_pki = |server: &ServerAdmission| pki.and_then(|dir| server.trust.pki(dir)).is_some();
+) -> impl Iterator<Item = &'a ServerAdmission> {
+    let has_pki =
+        move |server: &ServerAdmission| pki.and_then(|dir| server.trust.pki(dir)).is_some();
     // If no server is known to trust the PKI, any may.
     let is_pki_known = servers.iter().any(has_pki);
     servers
         .iter()
-        .filter(|server| server.has_ca && !server.trust.refuses(serial, pki))
-        .filter(|server| !is_pki_known || has_pki(server) || server.trust.has_unlisted())
-        .collect()
+        .filter(move |server| server.has_ca && !server.trust.refuses(serial, pki))
+        .filter(move |server| !is_pki_known || has_pki(server) || server.trust.has_unlisted())
 }
 
 /// What the servers do with a certificate of a PKI.
@@ -62,7 +62,7 @@ impl PkiAcceptance {
             let Some(pki) = ca.pki() else { continue };
             let unexpired = pki.unenforced.iter().filter(|row| now < row.not_after);
             let is_refused = |serial: &PkiSerial| {
-                have_crls && servers_admitting(servers, *serial, Some(&pki.dir)).is_empty()
+                have_crls && servers_admitting(servers, *serial, Some(&pki.dir)).next().is_none()
             };
             all.push(IndexDifferences {
                 dirs: pki.copies.iter().chain([&pki.dir]).cloned().collect(),

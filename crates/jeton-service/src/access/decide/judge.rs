@@ -170,12 +170,12 @@ impl AccessFacts {
     }
 
     /// Returns the servers that do not refuse the certificate `serial`, which the index of `pki` lists.
-    pub(super) fn servers_admitting(
-        &self,
-        serial: PkiSerial,
-        pki: Option<&Path>,
-    ) -> Vec<&ServerAdmission> {
-        servers_admitting(&self.servers, serial, pki)
+    fn servers_admitting(&self, serial: PkiSerial, pki: Option<&Path>) -> Vec<&ServerAdmission> {
+        servers_admitting(&self.servers, serial, pki).collect()
+    }
+
+    pub(super) fn is_admitted(&self, serial: PkiSerial, pki: Option<&Path>) -> bool {
+        servers_admitting(&self.servers, serial, pki).next().is_some()
     }
 
     pub(super) fn former_cas(&self) -> impl Iterator<Item = &FormerCa> {
@@ -213,7 +213,7 @@ impl AccessFacts {
         let is_open = if self.servers.is_empty() {
             !self.can_revoke_downloads
         } else {
-            !self.servers_admitting(serial, None).is_empty()
+            self.is_admitted(serial, None)
         };
         if !is_open {
             return None;

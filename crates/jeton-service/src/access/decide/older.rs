@@ -23,8 +23,7 @@ impl AccessFacts {
         if self.servers.is_empty() {
             return one.is_valid(now);
         }
-        now < one.certificate.not_after
-            && !self.servers_admitting(one.certificate.serial, pki).is_empty()
+        now < one.certificate.not_after && self.is_admitted(one.certificate.serial, pki)
     }
 
     /// Returns the certificates that work and have no owner. Copies of a PKI give each only once.
