@@ -226,7 +226,8 @@ fn section(tag: u8, value: &impl Serialize) -> Vec<u8> {
 /// first.
 fn write_long_section(tag: u8, value: &impl Serialize, sink: &mut dyn FnMut(&[u8])) {
     let encode = |sink: &mut dyn FnMut(&[u8])| {
-        let written = postcard::serialize_with_flavor(value, Pages { page: Vec::new(), sink });
+        let pages = Pages { page: Vec::with_capacity(PAGE_LEN.get()), sink };
+        let written = postcard::serialize_with_flavor(value, pages);
         #[expect(clippy::expect_used, reason = "the sink cannot fail")]
         written.expect("states always encode")
     };
@@ -250,13 +251,12 @@ struct Pages<'a> {
 }
 
 impl Pages<'_> {
-    /// Returns the page to write to, after passing on a full one.
-    fn page(&mut self) -> &mut Vec<u8> {
-        if self.page.len() >= PAGE_LEN.get() {
-            (self.sink)(&self.page);
-            self.page.clear();
-        }
-        &mut self.page
+    /// Passes on the page, and starts the next one with `bytes`.
+    #[cold]
+    fn turn(&mut self, bytes: &[u8]) {
+        (self.sink)(&self.page);
+        self.page.clear();
+        self.page.extend_from_slice(bytes);
     }
 }
 
@@ -266,12 +266,21 @@ impl Flavor for Pages<'_> {
     type FinalizeError = Infallible;
 
     fn try_push(&mut self, byte: u8) -> Result<(), Infallible> {
-        self.page().push(byte);
+        // Most bytes come this way, and `push` makes the same comparison, so it costs nothing.
+        if self.page.len() == self.page.capacity() {
+            self.turn(&[byte]);
+        } else {
+            self.page.push(byte);
+        }
         Ok(())
     }
 
     fn try_extend(&mut self, bytes: &[u8]) -> Result<(), Infallible> {
-        self.page().extend_from_slice(bytes);
+        if self.page.spare_capacity_mut().len() < bytes.len() {
+            self.turn(bytes);
+        } else {
+            self.page.extend_from_slice(bytes);
+        }
         Ok(())
     }
 
