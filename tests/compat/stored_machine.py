@@ -2,9 +2,9 @@
 """Checks that a program goes on with the files that a release keeps beside its ledger.
 
 These are the private keys, the ACME store, a journal of mails, the files of `jeton enforce`, and the
-reports and credentials of VPN servers, renewal links, recorded emails and the owners of older
-certificates. They are useless without their keys, so the archive is a whole demo, with keys that were
-made for it and protect nothing.
+reports and credentials of VPN servers, renewal links, renewed devices, recorded emails and the owners
+of older certificates. They are useless without their keys, so the archive is a whole demo, with keys
+that were made for it and protect nothing.
 """
 
 import argparse
@@ -108,6 +108,28 @@ def owners(node: Node) -> Any:
     return {device["name"]: device["user"] for device in node.json("device", "list", "--all")}
 
 
+def add_device(node: Node, user: str, *command: str) -> str:
+    """Uses the link that a command prints, and returns the name of the user's new device."""
+    before = owners(node)
+    download(node, node.json(*command, "--user", user)["token"])
+    (name,) = owners(node).keys() - before.keys()
+    return str(name)
+
+
+def renew_devices(node: Node) -> dict[str, str]:
+    """Renews three laptops in different ways, and returns the right state of each device."""
+    renew = "device", "renew", "--all"
+    laptops = {user: add_device(node, user, "mint") for user in ("nina", "olaf", "yara")}
+    states = {laptops["nina"]: "replaced", add_device(node, "nina", *renew): "valid"}
+    # A stranger uses the links of the other two.
+    for user in "olaf", "yara":
+        strangers = add_device(node, user, *renew)
+        node.attempt("device", "revoke", strangers, "--wait", "0")
+        states[strangers] = "revoked"
+    states |= {laptops["olaf"]: "replaced", add_device(node, "olaf", *renew): "valid"}
+    return states | {laptops["yara"]: "valid", add_device(node, "yara", "mint"): "valid"}
+
+
 def served_certificate(node: Node) -> str:
     """Returns the certificate of the public listener."""
     return ssl.get_server_certificate(("127.0.0.1", node.public))
@@ -156,6 +178,7 @@ def write(node: Node, archive: Path, directory: str, roots: Path) -> None:
         node.run("mint", "--user", "gus", "--expires", "30d", "--mail", "gus@example.com")
         take_mailed_tokens(node)
         node.run("device", "assign", "bob", "--user", "gus", "--yes")
+        expected["renewed"] = renew_devices(node)
         (node.home / "crash").touch()
         node.attempt(*MAIL_RUN)
         (node.home / "crash").unlink()
@@ -191,6 +214,15 @@ def compare_registry(node: Node, expected: Any) -> Iterator[Comparison]:
     yield "the credential is accepted", report_status(node, expected["credential"]) // 100, 2
 
 
+def compare_renewed(node: Node, expected: dict[str, str]) -> Iterator[Comparison]:
+    """Compares the states of the renewed devices, and whom the next renewal would email."""
+    devices = [one for one in node.json("device", "list", "--all") if one["name"] in expected]
+    yield "renewed devices", {one["name"]: one["state"] for one in devices}, expected
+    plan = node.run("device", "renew", "--all", "--dry-run", "--format", "json").splitlines()
+    again = [one["user"] for one in map(json.loads, plan) if one["device"] in expected]
+    yield "devices that need a renewal", again, ["yara", "yara"]
+
+
 def compare(node: Node, archive: Path) -> Iterator[Comparison]:
     """Opens the demo, and goes on where the release was killed."""
     expected = extract(node, archive)
@@ -212,6 +244,8 @@ def compare(node: Node, archive: Path) -> Iterator[Comparison]:
         if "owners" in expected:
             yield "recorded emails", emails(node), expected["emails"]
             yield "owners", owners(node), expected["owners"]
+        if "renewed" in expected:
+            yield from compare_renewed(node, expected["renewed"])
         if "renewal" in expected:
             yield from compare_registry(node, expected)
         node.run(*MAIL_RUN)
