@@ -28,12 +28,6 @@ pub struct ServerIdentity {
 pub struct ProbeQuery {
     /// Why the sender can try none.
     pub obstacle: Option<ProbeObstacle>,
-    /// Always `true`. Nothing reads it, but version 0.10.0 refuses a message without it.
-    #[serde(default)]
-    pub tries_remotes: bool,
-    /// Always `true`, for the same reason.
-    #[serde(default)]
-    pub knocks: bool,
 }
 
 /// A probe of one server.

@@ -44,11 +44,7 @@ impl<S: ProbeSource> Prober<'_, S> {
             let mut threads: Vec<thread::ScopedJoinHandle<'_, ()>> = Vec::new();
             while !waiter.is_stopped() {
                 // The enforcement loops report a node that does not answer.
-                let query = ProbeQuery {
-                    obstacle: self.current_obstacle(),
-                    tries_remotes: true,
-                    knocks: true,
-                };
+                let query = ProbeQuery { obstacle: self.current_obstacle() };
                 let jobs = self.source.probe_jobs(query).unwrap_or_default();
 
                 threads.retain(|thread| !thread.is_finished());

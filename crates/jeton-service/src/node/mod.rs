@@ -23,8 +23,6 @@ mod inviting;
 pub mod journal;
 pub mod logging;
 mod mailer;
-#[cfg(test)]
-mod message_tests;
 mod minter;
 mod open_files;
 pub mod opening;

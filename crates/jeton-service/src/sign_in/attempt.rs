@@ -63,9 +63,6 @@ pub(crate) struct SignInAttempt {
     /// Whether the provider is to ask which account to use.
     #[serde(default)]
     pub(crate) asks_for_account: bool,
-    /// Always `true`. Nothing reads it, but version 0.10.0 refuses a message without it.
-    #[serde(default)]
-    takes_account_name: bool,
 }
 
 /// The values that tie the provider's answers to one attempt.
@@ -84,7 +81,7 @@ impl SignInAttempt {
     }
 
     const fn new(secret: [u8; 32], memo: String) -> Self {
-        Self { secret, memo, asks_for_account: false, takes_account_name: true }
+        Self { secret, memo, asks_for_account: false }
     }
 
     /// Returns the attempt in the cookies of a request to which `state` belongs.

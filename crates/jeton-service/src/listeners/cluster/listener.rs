@@ -229,7 +229,6 @@ impl ClusterListener {
             let cluster = Some(InvitingCluster {
                 ledger_id: self.identity.ledger_id,
                 members: members.iter().map(|member| member.node_id).collect(),
-                records_traits: true,
             });
             Ok(InvitationTerms { keys, cluster, ..terms })
         });

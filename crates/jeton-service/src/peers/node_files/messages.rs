@@ -87,9 +87,6 @@ pub struct SecretSettings {
 pub struct InvitingCluster {
     pub ledger_id: [u8; 16],
     pub members: BTreeSet<NodeId>,
-    /// Always `true`. Nothing reads it, but version 0.10.0 refuses a message without it.
-    #[serde(default)]
-    pub records_traits: bool,
 }
 
 /// What a node passes on to another member.

@@ -70,7 +70,7 @@ fn a_name_at_a_loopback_address_is_neither_confirmed_nor_remembered() {
 async fn prober(service: &Service, obstacle: Option<ProbeObstacle>, answers: impl Fn() -> bool) {
     let mut work = service.coordinator.work.watch();
     loop {
-        let query = ProbeQuery { obstacle, tries_remotes: true, knocks: true };
+        let query = ProbeQuery { obstacle };
         let jobs = service.coordinator.probe_jobs(ProberKind::External, query).await.unwrap();
         for ProbeJob { server, id, knock_at, profiles, .. } in jobs {
             assert!(!profiles.control.contains("<key>"));
