@@ -108,6 +108,7 @@ pub use state::downloads::{
     PublicKeyHash,
 };
 pub use state::emails::{EmailOutcome, EmailUpdate, Emails, InvitationTerms, LinkEmail};
+pub use state::link_networks::LinkNetwork;
 pub use state::mentions::Mention;
 pub use state::nodes::NodeRecords;
 pub use state::owners::Owners;
@@ -115,6 +116,8 @@ pub use state::registry::Registry;
 pub use state::renewals::{SAME_DOWNLOAD_S, SuccessorSource};
 pub use state::seen_parts::SeenParts;
 pub use state::standing::{LinkAnswer, LinkRefusal, Standing};
+pub use state::successions::Successions;
+pub use state::user_facts::UserFacts;
 pub use state::verdicts::VERDICT_MEMORY;
 pub use state_version::{StateVersion, UnknownStateVersion};
 pub use time_range::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};

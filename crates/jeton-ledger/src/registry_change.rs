@@ -3,12 +3,12 @@
 use std::num::NonZeroU32;
 
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::{TokenId, UnixSeconds, UserName};
+use jeton_core::token::{IpNetwork, TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::{
     AccountHash, CertificateKey, DeviceId, DeviceRef, DownloadSerial, EmailUpdate,
-    MachineCredential, NodeId, Note, PkiDevice, RevocationCause, ServerName, StateVersion,
+    MachineCredential, NodeId, Note, PkiDevice, RevocationCause, ServerName, State, StateVersion,
     TokenRecord,
 };
 
@@ -137,6 +137,43 @@ pub enum RegistryChange {
     RevokedInPki(PkiDevice),
     /// Stores the email of a recorded link. One that was sent also counts as [`Self::LinkMailed`].
     RecordEmail(EmailUpdate),
+    /// Does what [`Self::RecordLink`] does for a link without `limits`, and stores its network limit.
+    RecordLinkWithNetwork {
+        /// The link's claims.
+        record: TokenRecord,
+        /// The operator's note.
+        note: Note,
+        /// The device of the same user that a download with this link replaces.
+        renews: Option<DeviceRef>,
+        /// The only network from which the link works.
+        network: Option<IpNetwork>,
+    },
+    /// Does what [`Self::SetOwner`] does, unless the certificate has another owner by now.
+    ChangeOwner {
+        /// The assignment.
+        assignment: Assignment,
+        /// The owner that the sender saw, if there was one.
+        expected: Option<UserName>,
+    },
+    /// Stores the present login of the account that is bound to a user.
+    SetLogin {
+        /// The account at the sign-in provider.
+        account: AccountHash,
+        /// The user.
+        user: UserName,
+        /// The login.
+        login: UserName,
+    },
+    /// Notes that these users are on the staff list.
+    OnStaffList(Vec<UserName>),
+    /// Does what [`Self::SetLastDay`] does, and notes that the day is a leaving date from a table.
+    /// The next [`Self::SetLastDay`] removes that note.
+    SetLastDayFromTable {
+        /// The user.
+        user: UserName,
+        /// The first second without access.
+        until: UnixSeconds,
+    },
 }
 
 /// A certificate of which only the user and the serial number are known.
@@ -154,7 +191,8 @@ pub struct RecoveredDevice {
 
 impl RegistryChange {
     /// Returns the first state version that has this change.
-    pub(crate) const fn version(&self) -> StateVersion {
+    #[must_use]
+    pub const fn version(&self) -> StateVersion {
         match self {
             Self::SetLastDay { .. }
             | Self::EnforceLastDay { .. }
@@ -178,6 +216,33 @@ impl RegistryChange {
             Self::SetHostsVpn { .. } | Self::StartPlainNames(_) | Self::EndPlainNames { .. } => {
                 StateVersion::NODES
             }
+            Self::RecordLinkWithNetwork { .. }
+            | Self::ChangeOwner { .. }
+            | Self::SetLogin { .. }
+            | Self::OnStaffList(_)
+            | Self::SetLastDayFromTable { .. } => StateVersion::FACTS,
+        }
+    }
+}
+
+impl State {
+    /// Returns `change` as the state version in force can store it. Until all members of a cluster
+    /// are upgraded, that is the change without its newer facts, or `None` if nothing else is left.
+    #[must_use]
+    pub fn storable(&self, change: RegistryChange) -> Option<RegistryChange> {
+        use RegistryChange::{
+            ChangeOwner, OnStaffList, RecordLink, RecordLinkWithNetwork, SetLastDay,
+            SetLastDayFromTable, SetLogin, SetOwner,
+        };
+        match change {
+            change if self.version() >= StateVersion::FACTS => Some(change),
+            RecordLinkWithNetwork { record, note, renews, .. } => {
+                Some(RecordLink { record, note, renews, limits: None })
+            }
+            ChangeOwner { assignment, .. } => Some(SetOwner(assignment)),
+            SetLastDayFromTable { user, until } => Some(SetLastDay { user, until: Some(until) }),
+            SetLogin { .. } | OnStaffList(_) => None,
+            older => Some(older),
         }
     }
 }

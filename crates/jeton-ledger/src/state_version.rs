@@ -14,12 +14,15 @@
 //! | 5 | the commands `Register` and `SpendOnDevice`, the change `RevokeProbe`, and the registry of users, devices and machines; certificates stay in the index for 400 days after their expiry |
 //! | 6 | the commands `Admit` and `ClockReading`, the changes `SetHostsVpn`, `StartPlainNames`, `EndPlainNames`, `InvitationExpired` and `RecoverDevice`, and the records of nodes |
 //! | 7 | the changes `SetOwner`, `RevokedInPki` and `RecordEmail`, the owners of older certificates, and the emails of links |
+//! | 8 | the changes `RecordLinkWithNetwork`, `ChangeOwner`, `SetLogin`, `OnStaffList` and `SetLastDayFromTable`, the successors of devices, the network limits of links, and the facts about users |
 //!
 //! Version 4 stores a machine's credential as the report of a server, and the upgrade moves it to the
 //! registry.
 //!
 //! With version 5, an expired invitation was noted as an email to a placeholder address. The upgrade
 //! to version 6 removes that address from any user who still has it.
+//!
+//! The upgrade to version 8 fills in the successors of the devices that were renewed before it.
 //!
 //! Below [`StateVersion::OLDEST_SERVED`], a node applies the log and takes part in Raft, but is not
 //! ready.
@@ -68,10 +71,13 @@ impl StateVersion {
     pub const FINISHED_REVOCATIONS: Self = Self(7);
     /// The ledger records the emails of links from this version on.
     pub const EMAILS: Self = Self(7);
+    /// The ledger stores the successors of devices, the network limits of links, and the
+    /// [facts about users](super::UserFacts) from this version on.
+    pub const FACTS: Self = Self(8);
     /// The lowest version with which this jeton delivers profiles and accepts commands.
     pub const OLDEST_SERVED: Self = Self(7);
     /// The highest version that this jeton supports.
-    pub const NEWEST: Self = Self::OWNERS;
+    pub const NEWEST: Self = Self::FACTS;
 
     /// Returns a version that a later jeton may have.
     #[cfg(all(test, feature = "raft"))]

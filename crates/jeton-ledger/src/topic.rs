@@ -27,6 +27,9 @@ impl WatchTopic {
                         | Command::ClockReading(_)
                         | Command::Register {
                             change: RegistryChange::RecordLink { .. }
+                                | RegistryChange::RecordLinkWithNetwork { .. }
+                                | RegistryChange::OnStaffList(_)
+                                | RegistryChange::SetLogin { .. }
                                 | RegistryChange::LinkMailed { .. }
                                 | RegistryChange::Seen { .. },
                             ..

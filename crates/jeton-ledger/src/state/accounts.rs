@@ -67,6 +67,14 @@ impl State {
         self.parts.registry.edit_user(user, |settings| {
             settings.was_unbound |= settings.account.take().is_some();
         });
+        self.edit_facts(user, |facts| facts.login = None);
+    }
+
+    pub(super) fn set_login(&mut self, account: AccountHash, user: &UserName, login: &UserName) {
+        // An administrator may have removed the binding since the sign-in began.
+        if self.registry().user(user).is_some_and(|settings| settings.account == Some(account)) {
+            self.edit_facts(user, |facts| facts.login = Some(login.clone()));
+        }
     }
 
     /// Returns `true` if only an administrator may bind an account, because the ledger may have lost

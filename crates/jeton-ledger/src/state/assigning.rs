@@ -24,6 +24,12 @@ impl State {
         (last_day.state == LastDayState::Enforced).then_some(RevocationCause::LastDay)
     }
 
+    pub(super) fn change_owner(&mut self, assignment: &Assignment, expected: Option<&UserName>) {
+        if self.owners().get(&assignment.key) == expected {
+            self.set_owner(assignment);
+        }
+    }
+
     pub(super) fn set_owner(&mut self, assignment: &Assignment) {
         let Assignment { key, not_after, from, user } = assignment;
         let owned = OwnedCertificate { user: user.clone(), not_after: *not_after };

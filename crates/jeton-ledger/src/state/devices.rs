@@ -49,6 +49,7 @@ impl State {
             if label.is_empty() {
                 label = old.label.clone();
             }
+            self.parts.successions.insert(renewed, device);
         }
 
         if let Some(details) = self.details_mut(device) {

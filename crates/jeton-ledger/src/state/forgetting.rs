@@ -40,6 +40,9 @@ impl State {
             access,
             owners,
             emails,
+            successions,
+            networks,
+            user_facts,
             ..
         } = self.parts;
         let access =
@@ -53,6 +56,9 @@ impl State {
             access,
             owners,
             emails,
+            successions,
+            networks,
+            user_facts,
             ..Default::default()
         };
         self
@@ -139,6 +145,8 @@ impl State {
             settings.invited_at.take_if(|at| is_past(*at, INVITATIONS_KEPT));
         });
         self.parts.emails.sweep(&self.tokens, &registry.users);
+        self.sweep_networks();
+        self.sweep_successions();
     }
 }
 

@@ -59,6 +59,8 @@ impl State {
             registry.users.is_unseen(seen),
             registry.devices.is_unseen(seen),
             registry.pki.is_unseen(seen),
+            self.parts.user_facts.is_unseen(seen),
+            self.successions().by_old.is_unseen(seen),
             self.owners().has_changed(seen),
             self.downloads.records.is_unseen(seen),
         ];

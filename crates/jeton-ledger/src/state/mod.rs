@@ -13,6 +13,7 @@ pub(super) mod downloads;
 pub(super) mod emails;
 mod event_time;
 mod forgetting;
+pub(super) mod link_networks;
 mod machines;
 mod members;
 pub(super) mod mentions;
@@ -22,37 +23,43 @@ mod recovery;
 mod registering;
 pub(super) mod registry;
 mod renewal_index;
-pub(crate) mod renewals;
+pub(super) mod renewals;
+mod revoked;
 mod revoking;
 pub(super) mod seen_parts;
 mod shared_map;
 pub(super) mod standing;
+pub(super) mod successions;
 #[cfg(test)]
 mod tests;
 pub(super) mod token_table;
+pub(super) mod user_facts;
 pub(super) mod verdicts;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jeton_core::token::{
-    Batch, CLOCK_ALLOWANCE, Claims, KeyId, Nonce, ProfileKind, Purpose, TokenId, UnixSeconds,
-    UserName,
+    CLOCK_ALLOWANCE, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName,
 };
 use serde::{Deserialize, Serialize};
 
 use self::access_state::AccessState;
 use self::emails::Emails;
+use self::link_networks::LinkNetworks;
 use self::nodes::NodeRecords;
 use self::owners::Owners;
 use self::registry::Registry;
 use self::renewal_index::RenewalIndex;
+use self::revoked::Revoked;
 use self::shared_map::SharedMap;
+use self::successions::Successions;
 use self::token_table::TokenTable;
+use self::user_facts::UserFacts;
 use self::verdicts::Verdicts;
 use super::{
     Command, DownloadId, DownloadIndex, DownloadRecord, DownloadRules, Entry, Issuance, Note,
-    Outcome, RequestId, Revocation, SpendRefusal, StateVersion, TokenRecord, TokenUse,
+    Outcome, RequestId, SpendRefusal, StateVersion, TokenRecord, TokenUse,
 };
 
 /// Stands for the token in the verdict of a command that names none.
@@ -109,15 +116,15 @@ pub(super) struct Parts {
     /// Has a section of its own in snapshots.
     #[serde(skip)]
     pub(super) emails: Emails,
-}
-
-/// All revocations.
-#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) struct Revoked {
-    nonces: SharedMap<Nonce, Option<UnixSeconds>>,
-    batches: BTreeSet<Batch>,
-    users: BTreeMap<UserName, UnixSeconds>,
-    keys: BTreeSet<KeyId>,
+    /// Has a section of its own in snapshots.
+    #[serde(skip)]
+    pub(super) successions: Successions,
+    /// Has a section of its own in snapshots.
+    #[serde(skip)]
+    pub(super) networks: LinkNetworks,
+    /// Has a section of its own in snapshots. No entry has only default values.
+    #[serde(skip)]
+    pub(super) user_facts: SharedMap<UserName, UserFacts>,
 }
 
 /// How far the log's time can be set back. What expired before that is forgotten.
@@ -151,7 +158,9 @@ impl State {
         let is_kept = |token: &TokenUse| born_at <= token.record.issued_at;
         let tokens: TokenTable = self.tokens.iter().filter(is_kept).collect();
         parts.emails.sweep(&tokens, &parts.registry.users);
-        Self::from_parts(parts, tokens, self.downloads)
+        let mut state = Self::from_parts(parts, tokens, self.downloads);
+        state.sweep_networks();
+        state
     }
 
     /// Applies one entry and returns an outcome for each of its commands.
@@ -301,6 +310,10 @@ impl State {
         if self.version() < StateVersion::INVITATIONS && version >= StateVersion::INVITATIONS {
             self.remove_placeholder_addresses();
         }
+        if self.version() < StateVersion::FACTS && version >= StateVersion::FACTS {
+            // What each node has in memory depends on the snapshot from which it has started.
+            self.parts.successions = self.migrate_successions();
+        }
         self.parts.version = self.version().max(version);
         self.migrate_credentials();
     }
@@ -400,37 +413,6 @@ impl State {
         Ok(number)
     }
 
-    fn apply_revocation(&mut self, revocation: &Revocation) {
-        let revoked = Arc::make_mut(&mut self.parts.revoked);
-        match revocation {
-            Revocation::Token { nonce, expires_at } => {
-                let known = revoked.nonces.get(nonce).copied();
-                // Of two revocations of one nonce, the one that is kept longer wins.
-                let until = match known {
-                    Some(known) => known.zip(*expires_at).map(|(a, b)| a.max(b)),
-                    None => *expires_at,
-                };
-                revoked.nonces.insert(*nonce, until);
-                if let Some(before) = known.flatten() {
-                    self.revocations.remove(&(before, *nonce));
-                }
-                if let Some(until) = until {
-                    self.revocations.insert((until, *nonce), ());
-                }
-            }
-            Revocation::Batch(batch) => {
-                revoked.batches.insert(*batch);
-            }
-            Revocation::User { user, issued_until } => {
-                let until = revoked.users.entry(user.clone()).or_default();
-                *until = (*until).max(*issued_until);
-            }
-            Revocation::Key(key_id) => {
-                revoked.keys.insert(*key_id);
-            }
-        }
-    }
-
     /// Returns what [`State::from_parts`] takes.
     pub(super) fn into_parts(self) -> (Parts, TokenTable, DownloadIndex) {
         (self.parts, self.tokens, self.downloads)
@@ -459,31 +441,9 @@ impl State {
         if state.version() < StateVersion::TIME_HORIZON {
             state.advance_horizon();
         }
-        state
-    }
-}
-
-impl Revoked {
-    /// Returns `true` if a token with these claims is revoked. Revoking a user covers profile
-    /// tokens only; an admin token is revoked by id, batch or key.
-    fn covers_claims(&self, token: TokenId, claims: &Claims) -> bool {
-        match claims.purpose {
-            Purpose::Profile(_) => self.covers(token, &claims.user, claims.issued_at),
-            Purpose::Admin(_) => self.covers_token(token),
+        if state.version() < StateVersion::FACTS {
+            state.parts.successions = state.migrate_successions();
         }
-    }
-
-    fn covers(&self, token: TokenId, user: &UserName, issued_at: UnixSeconds) -> bool {
-        self.covers_token(token) || self.covers_user(user, issued_at)
-    }
-
-    fn covers_user(&self, user: &UserName, issued_at: UnixSeconds) -> bool {
-        self.users.get(user).is_some_and(|until| issued_at <= *until)
-    }
-
-    fn covers_token(&self, token: TokenId) -> bool {
-        self.nonces.get(&token.nonce).is_some()
-            || self.batches.contains(&token.nonce.batch())
-            || self.keys.contains(&token.key_id)
+        state
     }
 }

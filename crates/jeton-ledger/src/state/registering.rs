@@ -1,7 +1,7 @@
 //! Applies each [`RegistryChange`], and keeps the records of links. Pure.
 
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::TokenId;
+use jeton_core::token::{IpNetwork, TokenId, UserName};
 
 use super::State;
 use super::registry::Registry;
@@ -35,22 +35,30 @@ impl State {
         let now = self.event_time();
         let registry = &mut self.parts.registry;
         match change {
-            RegistryChange::SetLastDay { user, until } => self.set_last_day(user, *until),
+            RegistryChange::SetLastDay { user, until } => {
+                self.set_last_day(user, *until);
+                self.edit_facts(user, |facts| facts.is_last_day_from_table = false);
+            }
+            RegistryChange::SetLastDayFromTable { user, until } => {
+                self.set_last_day(user, Some(*until));
+                self.edit_facts(user, |facts| facts.is_last_day_from_table = true);
+            }
+            RegistryChange::OnStaffList(users) => self.record_staff(users),
             RegistryChange::EnforceLastDay { user, until, is_confirmed, certificates } => {
                 self.enforce_last_day(user, *until, *is_confirmed, certificates);
             }
-            RegistryChange::SetEmail { user, email } => {
-                registry.edit_user(user, |settings| settings.email.clone_from(email));
-                if email.is_none() {
-                    self.parts.emails.forget_language(user);
-                }
-            }
+            RegistryChange::SetEmail { user, email } => self.set_email(user, email.as_ref()),
             RegistryChange::SetClosedElsewhere { user, is_closed } => {
                 registry.edit_user(user, |settings| settings.closed_elsewhere = *is_closed);
             }
             RegistryChange::RecordLink { record, note, renews, limits } => {
                 self.apply_record(record, note);
                 self.record_purpose(record, renews.as_ref(), *limits);
+            }
+            RegistryChange::RecordLinkWithNetwork { record, note, renews, network } => {
+                self.apply_record(record, note);
+                self.record_purpose(record, renews.as_ref(), None);
+                self.record_network(record, *network);
             }
             RegistryChange::LinkMailed { token, to } => self.record_mail(*token, to),
             RegistryChange::RecordEmail(update) => self.record_email(update),
@@ -67,10 +75,16 @@ impl State {
             RegistryChange::BindAccount { account, user, may_adopt } => {
                 self.bind_account(*account, user, *may_adopt);
             }
+            RegistryChange::SetLogin { account, user, login } => {
+                self.set_login(*account, user, login);
+            }
             RegistryChange::UnbindAccount(user) => self.unbind_account(user),
             RegistryChange::AddMachine { name, credential } => self.add_machine(name, *credential),
             RegistryChange::RecoverDevice(device) => self.recover_device(device),
             RegistryChange::SetOwner(assignment) => self.set_owner(assignment),
+            RegistryChange::ChangeOwner { assignment, expected } => {
+                self.change_owner(assignment, expected.as_ref());
+            }
             RegistryChange::RevokedInPki(certificate) => self.finish_pki_revocation(certificate),
             RegistryChange::Reminded(device) => self.record_reminder(device),
             RegistryChange::InvitationExpired(token) => self.record_invitation(*token),
@@ -81,6 +95,19 @@ impl State {
             RegistryChange::EndPlainNames { node, at } => {
                 self.nodes_mut().end_plain_names(*node, *at);
             }
+        }
+    }
+
+    fn set_email(&mut self, user: &UserName, email: Option<&MailAddress>) {
+        self.parts.registry.edit_user(user, |settings| settings.email = email.cloned());
+        if email.is_none() {
+            self.parts.emails.forget_language(user);
+        }
+    }
+
+    fn record_staff(&mut self, users: &[UserName]) {
+        for user in users {
+            self.edit_facts(user, |facts| facts.was_on_staff_list = true);
         }
     }
 
@@ -109,7 +136,7 @@ impl State {
         renews: Option<&DeviceRef>,
         limits: Option<SignInLimits>,
     ) {
-        if self.token(record.token).is_none_or(|known| known.record != *record) {
+        if !self.has_record(record) {
             return;
         }
 
@@ -124,6 +151,16 @@ impl State {
         if details != LinkDetails::default() {
             self.parts.registry.links.insert(record.token, details);
         }
+    }
+
+    fn record_network(&mut self, record: &TokenRecord, network: Option<IpNetwork>) {
+        if self.has_record(record) {
+            self.parts.networks.links.insert(record.token, network);
+        }
+    }
+
+    fn has_record(&self, record: &TokenRecord) -> bool {
+        self.token(record.token).is_some_and(|known| known.record == *record)
     }
 
     fn record_email(&mut self, update: &EmailUpdate) {
@@ -157,6 +194,7 @@ impl State {
             if self.version() >= StateVersion::EMAILS && self.link_details(token).renews.is_none() {
                 let terms = InvitationTerms { kind: link.record.kind, uses, note: link.note };
                 self.parts.emails.set_invitation(&link.record.user, terms);
+                self.parts.networks.keep_for_invitation(&link.record.user, token);
             }
         }
     }

@@ -38,9 +38,9 @@ impl State {
         })
     }
 
-    /// Returns `true` if the renewal link of `device` was used, and its owner `user` has a successor:
-    /// a working device that is at least as new. The link may have reached a stranger or a wrong
-    /// owner, and the device then still needs its renewal.
+    /// Returns `true` if the renewal link of `device` was used, and its chain of successors leads to a
+    /// working device of its owner `user`. The link may have reached a stranger or a wrong owner, and
+    /// the device then still needs its renewal.
     #[must_use]
     pub fn is_replaced(
         &self,
@@ -49,10 +49,8 @@ impl State {
         source: SuccessorSource,
         now: UnixSeconds,
     ) -> bool {
-        let details = self.registry().device(device).filter(|_| self.is_own_device(device, user));
-        let Some(replaced_at) = details.and_then(|it| it.replaced_at) else { return false };
-        if source == SuccessorSource::Pki {
-            return true;
+        if !self.was_renewed(device) || !self.is_own_device(device, user) {
+            return false;
         }
         let Some((not_after, revoked_at)) = self.end_of(device) else { return false };
         // A device that has ended needs no successor that outlives it.
@@ -60,11 +58,38 @@ impl State {
             (now < new.not_after || not_after <= new.not_after)
                 && new.ended_at.is_none_or(|at| revoked_at.is_some_and(|old| old <= at))
         };
-        self.downloads.of_user(user).any(|new| {
-            DeviceId::Jeton(new.id) != device
-                && self.is_no_older(new, device, replaced_at)
-                && is_working(new)
-        })
+        let takes_over = |new: DeviceId| match new {
+            // Only the PKI knows whether its certificate works.
+            DeviceId::Pki(_) => true,
+            DeviceId::Jeton(id) => match self.downloads.get(id) {
+                Some(record) if record.user != *user => false,
+                Some(record) => is_working(record) || self.has_unknown_successor(new),
+                // A forgotten device counts as working, unless its chain goes on.
+                None => self.successions().successors(new).next().is_none(),
+            },
+        };
+        source == SuccessorSource::Pki
+            || self.has_unknown_successor(device)
+            || self.successions().descendants(device).into_iter().any(takes_over)
+    }
+
+    fn was_renewed(&self, device: DeviceId) -> bool {
+        self.registry().device(device).is_some_and(|details| details.replaced_at.is_some())
+    }
+
+    /// Returns `true` if `device` was renewed before the ledger stored successors, and the upgrade did
+    /// not find the new device.
+    fn has_unknown_successor(&self, device: DeviceId) -> bool {
+        self.was_renewed(device) && self.successions().successors(device).next().is_none()
+    }
+
+    /// Returns the user of a known `device`.
+    #[must_use]
+    pub fn user_of(&self, device: DeviceId) -> Option<&UserName> {
+        match device {
+            DeviceId::Jeton(id) => Some(&self.downloads.get(id)?.user),
+            DeviceId::Pki(serial) => Some(&self.registry().pki_device(serial)?.certificate.user),
+        }
     }
 
     /// Returns when `device` expires, and since when it is known to be revoked.
@@ -77,17 +102,6 @@ impl State {
                 (it.certificate.not_after, done.map(|request| request.requested_at))
             }),
         }
-    }
-
-    /// Returns `true` if `new` is the download that replaced `old` at `replaced_at`, or a later one.
-    fn is_no_older(&self, new: &DownloadRecord, old: DeviceId, replaced_at: UnixSeconds) -> bool {
-        if replaced_at <= new.made_at {
-            return true;
-        }
-        // The ledger forgets a link soon after it has expired.
-        let link = new.id.token;
-        replaced_at <= new.made_at.plus(SAME_DOWNLOAD_S)
-            && (self.token(link).is_none() || self.link_details(link).renews == Some(old))
     }
 
     /// Returns `true` if `link` would work at `now`, and would be the only link that renews `device`.
@@ -123,8 +137,7 @@ impl State {
 
     /// Two PKIs may give one serial number to different users.
     fn is_own_device(&self, device: DeviceId, user: &UserName) -> bool {
-        let DeviceId::Pki(serial) = device else { return true };
-        self.registry().pki_device(serial).is_some_and(|it| it.certificate.user == *user)
+        matches!(device, DeviceId::Jeton(_)) || self.user_of(device) == Some(user)
     }
 
     /// Returns `true` if `link` has uses left and renews a revoked device, which revokes the link:

@@ -178,8 +178,8 @@ impl RaftLedger {
                 ledger.close().await;
                 return Err(OpenError::engine(error));
             }
-            if ledger.applied.version() < StateVersion::OLDEST_SERVED {
-                // The maintenance task would do this only after the first requests were refused.
+            if ledger.applied.version() < ledger.applied.newest_version() {
+                // The maintenance task would do this only after the first requests.
                 ledger.forwarder.upgrade(&BTreeSet::new(), RECOVERY_MAX).await;
             }
         }

@@ -187,6 +187,7 @@ impl RaftLedger {
             | Command::Register {
                 change:
                     RegistryChange::RecordLink { .. }
+                    | RegistryChange::RecordLinkWithNetwork { .. }
                     | RegistryChange::LinkMailed { .. }
                     | RegistryChange::InvitationExpired(_)
                     | RegistryChange::Seen { .. },

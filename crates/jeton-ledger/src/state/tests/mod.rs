@@ -4,11 +4,16 @@ mod access;
 mod devices;
 mod emails;
 mod event_time;
+mod facts;
 mod nodes;
 mod owners;
 mod recovery;
 mod sign_in;
+mod successions;
 mod versions;
+
+use std::fs;
+use std::path::Path;
 
 use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 
@@ -147,6 +152,25 @@ impl TestLedger {
     fn record(&mut self, record: TokenRecord, note: &str, renews: Option<DeviceRef>) {
         let note = Note::new(note).unwrap();
         self.register(RegistryChange::RecordLink { record, note, renews, limits: None });
+    }
+
+    /// Checks that `commands` and the state after them have the bytes of `tests/data/NAME.*`, and
+    /// returns the stored state. `SNAPSHOTS=overwrite` writes those files.
+    fn assert_stored_as(name: &str, commands: Vec<Command>) -> State {
+        let entry = Entry { timestamp: START, commands };
+        let mut state = State::new(START);
+        state.apply(&entry);
+
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/data").join(name);
+        if std::env::var("SNAPSHOTS").is_ok_and(|value| value == "overwrite") {
+            fs::write(path.with_extension("entry"), postcard::to_vec(&entry).unwrap()).unwrap();
+            fs::write(path.with_extension("snapshot"), snapshot::encode(&state)).unwrap();
+        }
+        let [stored_entry, stored] = ["entry", "snapshot"]
+            .map(|extension| fs::read(path.with_extension(extension)).unwrap());
+        assert_eq!(postcard::from_bytes(&stored_entry), Ok(entry));
+        assert_eq!(snapshot::encode(&state), stored);
+        snapshot::decode(&stored).unwrap()
     }
 
     fn settings(&self) -> UserSettings {

@@ -1,12 +1,9 @@
 //! Owners of older certificates, finished revocations, and the bytes of version 7.
 
-use std::fs;
-use std::path::Path;
-
 use super::*;
 use crate::{Assignment, CertificateKey, RevocationCause};
 
-fn key(ca: u8) -> CertificateKey {
+pub(super) fn key(ca: u8) -> CertificateKey {
     CertificateKey { serial: pki_device(1).serial, digest: [ca; 32] }
 }
 
@@ -129,18 +126,6 @@ fn commands_and_snapshots_of_version_7_keep_their_bytes() {
     let changes =
         changes.map(|change| Command::Register { request_id: ledger.request_id(), change });
     let commands = [Command::Upgrade(StateVersion::OWNERS)].into_iter().chain(changes).collect();
-    let entry = Entry { timestamp: START, commands };
-    let mut state = State::new(START);
-    state.apply(&entry);
-
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/data/state-version-7");
-    if std::env::var("SNAPSHOTS").is_ok_and(|value| value == "overwrite") {
-        fs::write(path.with_extension("entry"), postcard::to_vec(&entry).unwrap()).unwrap();
-        fs::write(path.with_extension("snapshot"), snapshot::encode(&state)).unwrap();
-    }
-    let [stored_entry, stored] =
-        ["entry", "snapshot"].map(|extension| fs::read(path.with_extension(extension)).unwrap());
-    assert_eq!(postcard::from_bytes(&stored_entry), Ok(entry));
-    assert_eq!(snapshot::encode(&state), stored);
-    assert_eq!(snapshot::decode(&stored).unwrap().with_new_birth(day(1)).owners(), state.owners());
+    let restored = TestLedger::assert_stored_as("state-version-7", commands).with_new_birth(day(1));
+    assert_eq!(restored.owners().get(&key(1)), Some(&name("anna")));
 }
