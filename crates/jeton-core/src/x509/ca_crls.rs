@@ -1,7 +1,10 @@
-//! Chooses among the CRLs of one CA. No other code compares their dates for that. Pure.
+//! Chooses among the CRLs of one CA. Pure.
+//!
+//! Only the service's `crl_choice` has a rule of its own, for the CRLs that jeton's CA signs.
 //!
 //! Source: OpenSSL 3.0, `get_crl_sk`, `get_crl_score` and `cert_crl` in `crypto/x509/x509_vfy.c`.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use x509_cert::der::Decode as _;
@@ -71,6 +74,21 @@ impl<'a> CaCrls<'a> {
         revoked
     }
 
+    /// Returns those of the [`certainly_revoked`](Self::certainly_revoked) certificates that stay
+    /// refused as time passes. OpenSSL moves on to a future CRL, and falls back on an earlier CRL
+    /// that outlasts the CRL in effect.
+    pub fn lastingly_revoked(&self) -> BTreeSet<PkiSerial> {
+        let Some(used) = self.in_effect() else { return BTreeSet::new() };
+        let end = |crl: &Crl| crl.next_update().unwrap_or(UnixSeconds::new(u64::MAX));
+        let mut revoked = self.certainly_revoked();
+        for other in self.in_file.iter().filter(|crl| !is_passed_over(crl)) {
+            if self.now < other.this_update() || end(used).max(self.now) < end(other) {
+                revoked = &revoked & &other.revoked().collect();
+            }
+        }
+        revoked
+    }
+
     /// Returns the CRLs that may decide about some client: the CRL in effect, those that may be used
     /// instead, and those that OpenSSL ignores although they are meant to replace it.
     pub fn contenders(&self) -> impl Iterator<Item = &'a Crl> + use<'a, '_> {
@@ -103,6 +121,22 @@ impl<'a> CaCrls<'a> {
     pub fn latest(&self) -> Option<&'a Crl> {
         self.current()
             .max_by_key(|crl| (crl.this_update() <= self.now, crl.this_update(), crl.number()))
+    }
+
+    /// Returns the CRLs that the [`latest`](Self::latest) CRL supersedes, the most recent first.
+    pub fn superseded(&self) -> Vec<&'a Crl> {
+        let latest = self.latest().map(Crl::this_update);
+        let mut earlier = self.in_file.clone();
+        earlier.retain(|crl| Some(crl.this_update()) < latest);
+        earlier.sort_by_key(|crl| Reverse(crl.this_update()));
+        earlier
+    }
+
+    /// Returns the [current](Self::current) CRLs that a `new` CRL would not supersede. A CRL from a
+    /// wrong clock is not among them, so that the administrator can replace it.
+    pub fn outranking(&self, new: &Crl) -> impl Iterator<Item = &'a Crl> + use<'a, '_> {
+        let not_earlier = new.this_update()..=self.now;
+        self.current().filter(move |crl| not_earlier.contains(&crl.this_update()))
     }
 
     /// Returns how well OpenSSL likes `crl`. It compares dates only between equal scores.
@@ -211,6 +245,26 @@ mod tests {
         }
     }
 
+    fn signed(all: &[CertificateRevocationListParams]) -> Vec<Crl> {
+        let issuer = Issuer::new(CertificateParams::default(), generate_key().unwrap());
+        all.iter().map(|it| Crl::from_der(it.signed_by(&issuer).unwrap().der()).unwrap()).collect()
+    }
+
+    #[test]
+    fn a_revocation_lasts_unless_a_crl_without_it_takes_effect_later() {
+        let cases: [(&str, _, &[u8]); 5] = [
+            ("an earlier CRL expires first", params(10, 400, &[]), &[1, 2]),
+            ("both expire together", params(10, 500, &[]), &[1, 2]),
+            ("an earlier CRL outlasts it", params(10, 999, &[1]), &[1]),
+            ("a future CRL", params(200, 999, &[2, 3]), &[2]),
+            ("a later CRL has expired", params(30, 40, &[]), &[1, 2]),
+        ];
+        for (case, other, expected) in cases {
+            let all = signed(&[params(20, 500, &[1, 2]), other]);
+            assert_eq!(numbers(CaCrls::new(&all, NOW).lastingly_revoked()), expected, "{case}");
+        }
+    }
+
     fn numbers(serials: impl IntoIterator<Item = PkiSerial>) -> Vec<u8> {
         serials.into_iter().map(|serial| serial.as_bytes()[0]).collect()
     }
@@ -249,12 +303,8 @@ mod tests {
             ),
             ("an entry is a removal", vec![with_removal], [&[1], &[1], &[1]]),
         ];
-        let issuer = Issuer::new(CertificateParams::default(), generate_key().unwrap());
         for (case, all, expected) in cases {
-            let sign = |params: &CertificateRevocationListParams| {
-                Crl::from_der(params.signed_by(&issuer).unwrap().der()).unwrap()
-            };
-            let all: Vec<_> = all.iter().map(sign).collect();
+            let all = signed(&all);
             let crls = CaCrls::new(&all, NOW);
             let in_effect = numbers(crls.in_effect().into_iter().flat_map(Crl::revoked));
             let found = [in_effect, numbers(crls.certainly_revoked()), numbers(crls.listed())];

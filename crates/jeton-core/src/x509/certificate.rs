@@ -127,6 +127,12 @@ impl Certificate {
         self.parsed.signature_algorithm().oid
     }
 
+    /// Returns `true` if the algorithm beside the signature, which no signature protects, equals the
+    /// algorithm in the signed part (RFC 5280, section 4.1.1.2).
+    pub fn has_matching_algorithms(&self) -> bool {
+        self.parsed.signature_algorithm() == self.fields().signature()
+    }
+
     /// Returns `true` if the signature uses MD5 or SHA-1, which OpenSSL 3 refuses below a root.
     pub fn is_weakly_signed(&self) -> bool {
         WEAK_SIGNATURES.contains(&self.signature_algorithm())

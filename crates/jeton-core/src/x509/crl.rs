@@ -8,6 +8,7 @@ use x509_cert::der::oid::db::rfc5280::{
 use x509_cert::der::{self, Decode as _, Tag};
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::ext::pkix::{AuthorityKeyIdentifier, CrlReason};
+use x509_cert::spki::AlgorithmIdentifierOwned;
 
 use super::name::{self, Name};
 use super::{
@@ -59,6 +60,13 @@ impl Crl {
 
     pub fn to_pem(&self) -> String {
         pem::encode("X509 CRL", &self.der)
+    }
+
+    /// Returns `true` if the algorithm beside the signature, which no signature protects, equals the
+    /// algorithm in the signed part (RFC 5280, section 5.1.1.2).
+    pub fn has_matching_algorithms(&self) -> bool {
+        let Ok([_, outer, _]) = signed_parts(&self.der) else { return false };
+        outer.decode_as::<AlgorithmIdentifierOwned>().is_ok_and(|it| it == self.fields.signature)
     }
 
     pub const fn issuer(&self) -> &Name {

@@ -19,6 +19,9 @@ pub enum SignatureCheck {
 impl Certificate {
     /// Checks the signature with the key of `ca`.
     pub fn check_signature(&self, ca: &Self) -> SignatureCheck {
+        if !self.has_matching_algorithms() {
+            return SignatureCheck::Invalid;
+        }
         check_signature(self.der(), ca.public_key())
     }
 
@@ -31,6 +34,9 @@ impl Certificate {
 impl Crl {
     /// Checks the signature with the key of `ca`.
     pub fn check_signature(&self, ca: &Certificate) -> SignatureCheck {
+        if !self.has_matching_algorithms() {
+            return SignatureCheck::Invalid;
+        }
         check_signature(self.der(), ca.public_key())
     }
 

@@ -101,17 +101,37 @@ fn names_the_kind_of_key() {
     }
 }
 
+/// Changes one bit in the identifier of the algorithm beside the signature.
+fn with_other_algorithm(der: &[u8]) -> Vec<u8> {
+    let [_, algorithm, _] = signed_parts(der).unwrap();
+    let algorithm = algorithm.value();
+    let start = der.windows(algorithm.len()).rposition(|bytes| bytes == algorithm).unwrap();
+    let mut damaged = der.to_vec();
+    damaged[start + 5] ^= 1;
+    damaged
+}
+
+#[test]
+fn a_crl_whose_algorithms_differ_is_invalid_even_under_an_unsupported_key() {
+    let crl = Crl::parse_pem(CRL_VERSION_1.as_bytes()).next().unwrap().unwrap();
+    let damaged = Crl::from_der(&with_other_algorithm(crl.der())).unwrap();
+    let checks = [crl, damaged].map(|crl| crl.check_signature(&parse(RSA_1024)));
+    assert_eq!(checks, [SignatureCheck::Unknown, SignatureCheck::Invalid]);
+}
+
 #[test]
 fn only_a_valid_signature_proves_the_issuer() {
     let mut forged = parse(ALICE).der().to_vec();
     *forged.last_mut().unwrap() ^= 1;
     let forged = pem::encode("CERTIFICATE", &forged);
+    let relabeled = pem::encode("CERTIFICATE", &with_other_algorithm(parse(SHA_1).der()));
 
     for (pem, ca, expected) in [
         (ALICE, CA, SignatureCheck::Valid),
         (VERSION_1, VERSION_1, SignatureCheck::Valid),
         (&forged, CA, SignatureCheck::Invalid),
         (SHA_1, VERSION_1, SignatureCheck::Unknown),
+        (&relabeled, VERSION_1, SignatureCheck::Invalid),
         (RSA_1024, RSA_1024, SignatureCheck::Unknown),
         (SECP256K1, SECP256K1, SignatureCheck::Unknown),
     ] {

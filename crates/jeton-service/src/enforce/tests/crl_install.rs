@@ -102,7 +102,13 @@ fn refuses_a_bad_crl_and_changes_no_file() {
     host.add_server("first", "crl-verify a.pem");
     let (old, pki) = (host.text(), &host.pki);
     let future = pki.authority().pki_crl(&[], None, NOW.plus(1), NOW).unwrap();
+    // No signature protects the identifier of ECDSA that stands beside the signature.
+    let mut damaged = der(&pki.crl(0, &[1]));
+    let algorithm =
+        damaged.windows(5).rposition(|it| it == [0x2A, 0x86, 0x48, 0xCE, 0x3D]).unwrap();
+    damaged[algorithm + 3] ^= 1;
     for (content, expected) in [
+        (Crl::from_der(&damaged).unwrap().to_pem(), "a damaged one"),
         (String::new(), "has no CRL"),
         (read(&pki.path("ca.crt")), "has no CRL"),
         (pki.crl(0, &[1])[..150].to_owned(), "a damaged one"),

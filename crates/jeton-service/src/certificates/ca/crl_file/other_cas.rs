@@ -4,7 +4,6 @@
 //! it admits all certificates of a CA whose CRL is missing (`verify_callback`). So jeton must not
 //! write its own CRL without the others.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use jeton_core::token::UnixSeconds;
@@ -60,8 +59,8 @@ pub(super) fn choose<'a>(
     let mut chosen = OtherCrls::default();
     let block_of = |crl: &Crl| blocks.iter().rfind(|block| block.crl == *crl);
     for crls in by_ca {
-        let latest = CaCrls::new(crls.iter().copied(), now).latest();
-        let Some(block) = latest.and_then(block_of) else { continue };
+        let crls = CaCrls::new(crls, now);
+        let Some(block) = crls.latest().and_then(block_of) else { continue };
         if in_file.iter().all(|present| present.crl != block.crl) {
             if !cas.may_need(&block.crl, now) {
                 continue;
@@ -69,7 +68,8 @@ pub(super) fn choose<'a>(
             chosen.restore.push(block.pem);
         }
         chosen.keep.push(block.pem);
-        let earlier = with_lost_revocations(crls, &block.crl).into_iter().filter_map(block_of);
+        let earlier =
+            with_lost_revocations(crls.superseded(), &block.crl).into_iter().filter_map(block_of);
         chosen.keep.extend(earlier.map(|earlier| earlier.pem));
         if let Some(signer) = block.crl.signer_among(cas.ever_trusted()) {
             chosen.trusted_signers.push_str(&signer.to_pem());
@@ -78,11 +78,9 @@ pub(super) fn choose<'a>(
     chosen
 }
 
-/// Returns the last few `crls` of a CA that revoke a certificate which no later CRL up to `latest`
+/// Returns the last few superseded `crls` that revoke a certificate which no later CRL up to `latest`
 /// lists. They stay in jeton's copy, so that `jeton status` can report the loss.
 fn with_lost_revocations<'a>(mut crls: Vec<&'a Crl>, latest: &Crl) -> Vec<&'a Crl> {
-    crls.retain(|crl| crl.this_update() < latest.this_update());
-    crls.sort_by_key(|crl| Reverse(crl.this_update()));
     let mut listed: BTreeSet<_> = latest.revoked().collect();
     crls.retain(|crl| {
         let before = listed.len();

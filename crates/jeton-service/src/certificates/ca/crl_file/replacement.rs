@@ -39,6 +39,7 @@ pub(crate) fn parse_new_crls(input: &[u8], now: UnixSeconds) -> Result<Vec<Crl>,
     let repaired = repair(&encoding::to_utf8(input).map_err(|_| CrlRefusal::Unreadable)?);
     let all: Result<Vec<_>, _> = Crl::parse_pem(&repaired.text).collect();
     let all = all.ok().filter(|all| !all.is_empty() && !repaired.has_lost_crl);
+    let all = all.filter(|all| all.iter().all(Crl::has_matching_algorithms));
     let all = all.ok_or(CrlRefusal::Unreadable)?;
     if all.len() > NEW_CRLS_MAX {
         return Err(CrlRefusal::TooMany);
@@ -49,12 +50,12 @@ pub(crate) fn parse_new_crls(input: &[u8], now: UnixSeconds) -> Result<Vec<Crl>,
         if crl.extension(ID_CE_DELTA_CRL_INDICATOR).is_some() {
             return Err(CrlRefusal::Delta);
         }
-        let date = crl.this_update();
-        if all.iter().any(|other| crl.has_same_ca(other, &[]) && other.this_update() > date) {
-            continue;
+        if crl.this_update() > now {
+            return Err(CrlRefusal::Future(crl.this_update()));
         }
-        if date > now {
-            return Err(CrlRefusal::Future(date));
+        let of_ca = all.iter().filter(|other| crl.has_same_ca(other, &[]));
+        if CaCrls::new(of_ca, now).superseded().contains(&crl) {
+            continue;
         }
         if let Some(expiry) = crl.next_update().filter(|expiry| *expiry <= now) {
             return Err(CrlRefusal::Expired(expiry));
@@ -102,7 +103,7 @@ pub(crate) fn replace_crls(
         text.clear();
     }
 
-    let mut kept: Vec<_> = Crl::parse_pem(kept).flatten().collect();
+    let kept: Vec<_> = Crl::parse_pem(kept).flatten().collect();
     let (mut before, mut installed) = (Vec::new(), Vec::new());
     for new in replacements {
         let is_of_ca = |crl: &Crl| crl.is_from_key_of(&new.ca);
@@ -119,16 +120,17 @@ pub(crate) fn replace_crls(
     }
 
     // Once the file has any CRL, OpenVPN admits all certificates of a CA whose CRL is missing.
-    kept.sort_by_key(|crl| std::cmp::Reverse(crl.this_update()));
     let mut present: Vec<_> = Crl::parse_pem(&text).flatten().collect();
-    for crl in kept {
-        let is_needed = is_jeton_crl(&crl) || trusted.iter().any(|ca| crl.may_be_signed_by(ca));
+    for one in &kept {
+        let of_ca = kept.iter().filter(|other| one.has_same_ca(other, trusted));
+        let Some(crl) = CaCrls::new(of_ca, now).latest() else { continue };
+        let is_needed = is_jeton_crl(crl) || trusted.iter().any(|ca| crl.may_be_signed_by(ca));
         let is_replaced = replacements.iter().any(|new| crl.is_from_key_of(&new.ca))
             || present.iter().any(|other| crl.has_same_ca(other, trusted));
         if is_needed && !is_replaced && crl.this_update() <= now {
             finish_line(&mut text);
             text.extend_from_slice(crl.to_pem().as_bytes());
-            present.push(crl);
+            present.push(crl.clone());
         }
     }
     before.extend(present.into_iter().filter(|crl| !installed.contains(&crl)));
@@ -141,10 +143,8 @@ impl CrlReplacement {
         if known.iter().any(|crl| is_jeton_crl(crl)) {
             return Err(CrlRefusal::SharedKey);
         }
-        // A CRL from a wrong clock does not outrank the new CRL.
-        let not_earlier = self.crl.this_update()..=now;
-        for crl in CaCrls::new(known.iter().copied(), now).current() {
-            if not_earlier.contains(&crl.this_update()) && !is_same_list(crl, &self.crl) {
+        for crl in CaCrls::new(known.iter().copied(), now).outranking(&self.crl) {
+            if !is_same_list(crl, &self.crl) {
                 return Err(CrlRefusal::NotLater(crl.this_update()));
             }
         }
