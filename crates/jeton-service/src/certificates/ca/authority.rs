@@ -156,6 +156,7 @@ impl CertificateAuthority {
     ) -> Result<Content, CaError> {
         Ok(Content {
             subject,
+            subject_key: None,
             issuer: self.certificate.subject().clone(),
             issuer_key: builder::key_identifier(&self.certificate)?,
             usage,

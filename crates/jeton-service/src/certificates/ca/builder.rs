@@ -39,6 +39,8 @@ pub(super) enum CertificateUsage {
 /// The names in a certificate, and what it is for.
 pub(super) struct Content {
     pub(super) subject: Name,
+    /// The subject's key identifier, or `None` for the hash of its key.
+    pub(super) subject_key: Option<SubjectKeyIdentifier>,
     pub(super) issuer: Name,
     /// The issuer's key identifier.
     pub(super) issuer_key: SubjectKeyIdentifier,
@@ -86,9 +88,13 @@ impl BuilderProfile for Content {
             | CertificateUsage::Root
             | CertificateUsage::UnlimitedRoot => KeyUsages::KeyCertSign | KeyUsages::CRLSign,
         };
+        let subject_key = match &self.subject_key {
+            Some(identifier) => identifier.clone(),
+            None => SubjectKeyIdentifier::try_from(key)?,
+        };
         let mut all = vec![
             (&constraints).to_extension(&self.subject, &[])?,
-            (&SubjectKeyIdentifier::try_from(key)?).to_extension(&self.subject, &[])?,
+            (&subject_key).to_extension(&self.subject, &[])?,
             (&issuer).to_extension(&self.subject, &[])?,
             (&KeyUsage(usages)).to_extension(&self.subject, &[])?,
         ];

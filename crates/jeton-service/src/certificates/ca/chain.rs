@@ -9,6 +9,7 @@ use jeton_core::x509::{Certificate, SignatureCheck};
 use x509_cert::der::Encode as _;
 use zeroize::Zeroizing;
 
+use super::builder::key_identifier;
 use super::revocation_list::{self, RevocationList};
 use super::{CaError, ClientPublicKey};
 
@@ -92,8 +93,8 @@ impl CertificateChain {
     ///
     /// # Errors
     ///
-    /// [`CaError::NotRenewed`] if the new certificate has another name, key or issuer, and those of
-    /// [`parse`](Self::parse).
+    /// [`CaError::NotRenewed`] if the new certificate has another name, key or issuer,
+    /// [`CaError::OtherKeyIdentifier`], and those of [`parse`](Self::parse).
     pub fn renewed(&self, pem: &str, path: &Path) -> Result<Self, CaError> {
         let mut all = pem.to_owned();
         for other in &self.others {
@@ -101,8 +102,15 @@ impl CertificateChain {
             all.push_str(&other.to_pem());
         }
         let new = Self::parse(all.as_bytes(), path)?;
-        let is_renewal = is_same_ca(&self.own, &new.own) && self.own.issuer() == new.own.issuer();
-        if is_renewal { Ok(new) } else { Err(CaError::NotRenewed(path.to_owned())) }
+        if !is_same_ca(&self.own, &new.own) || self.own.issuer() != new.own.issuer() {
+            return Err(CaError::NotRenewed(path.to_owned()));
+        }
+        let identifier = key_identifier(&self.own)?;
+        if key_identifier(&new.own)? != identifier {
+            let expected = hex::upper(identifier.0.as_bytes());
+            return Err(CaError::OtherKeyIdentifier { path: path.to_owned(), expected });
+        }
+        Ok(new)
     }
 
     /// Returns `true` if `request` is a certificate request for the key of this CA.
@@ -215,6 +223,9 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
     use jeton_core::keyring::encode_any_private;
+    use jeton_core::x509::Crl;
+    use jeton_core::x509::params::{certificate_params, generate_key};
+    use rcgen::{BasicConstraints, IsCa, Issuer, KeyIdMethod};
 
     use super::*;
     use crate::certificates::ca::{
@@ -297,6 +308,47 @@ mod tests {
         let other = NewAuthority::under(&root, "own", NOW, NOW.plus(YEAR)).unwrap();
         let other = old.renewed(&other.certificates, at);
         assert!(matches!(other, Err(CaError::NotRenewed(_))));
+    }
+
+    #[test]
+    fn a_renewal_keeps_the_key_identifier_that_another_tool_has_chosen() {
+        let params = |name, years| {
+            let is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+            certificate_params(name, is_ca, NOW..NOW.plus(years * YEAR))
+        };
+        let (root_key, key) = (generate_key().unwrap(), generate_key().unwrap());
+        let root_pem = params("root", 9).self_signed(&root_key).unwrap().pem();
+        let sign = |years, identifier: &[u8]| {
+            let mut own = params("own", years);
+            own.key_identifier_method = KeyIdMethod::PreSpecified(identifier.to_vec());
+            let issuer = Issuer::new(params("root", 9), &root_key);
+            own.signed_by(&key, &issuer).unwrap().pem() + &root_pem
+        };
+        let dir = tempfile::tempdir().unwrap();
+        let open_with = |certificates: String, key: &rcgen::KeyPair| {
+            open(dir.path(), &NewAuthority { certificates, key: key.serialize_der().into() })
+        };
+        let root = open_with(root_pem.clone(), &root_key);
+        open_with(sign(1, &[1, 2]), &key);
+        let old = CertificateChain::read(&dir.path().join("ca.crt")).unwrap();
+
+        let (at, until) = (Path::new("answer"), NOW.plus(2 * YEAR));
+        let request = request_renewal(&old, &dir.path().join("ca.key"), None).unwrap();
+        for answer in [
+            renew(&old, &root, NOW, until).unwrap(),
+            sign_request(&root, &request, NOW, until).unwrap(),
+            sign(2, &[1, 2]),
+        ] {
+            let renewed = open_with(old.renewed(&answer, at).unwrap().to_pem().unwrap(), &key);
+            let crl = renewed.crl(&[].into(), NOW).unwrap();
+            assert!(
+                Crl::parse_pem(crl.as_bytes()).next().unwrap().unwrap().names_issuer(old.own())
+            );
+        }
+        let error = old.renewed(&sign(2, &[3]), at).unwrap_err();
+        assert!(
+            matches!(error, CaError::OtherKeyIdentifier { expected, .. } if expected == "0102")
+        );
     }
 
     #[test]

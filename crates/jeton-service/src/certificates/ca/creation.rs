@@ -10,10 +10,13 @@ use jeton_core::text::hex;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::CLIENT_AUTH;
 use jeton_openvpn::findings::CA_BACKDATED_S;
+use x509_cert::der::oid::AssociatedOid as _;
 use x509_cert::der::pem::LineEnding;
 use x509_cert::der::{Decode as _, DecodePem as _, Encode as _, EncodePem as _};
+use x509_cert::ext::Extension;
+use x509_cert::ext::pkix::SubjectKeyIdentifier;
 use x509_cert::name::Name;
-use x509_cert::request::{CertReq, RequestBuilder};
+use x509_cert::request::{CertReq, ExtensionReq, RequestBuilder};
 use zeroize::Zeroizing;
 
 use super::builder::{self, CertificateUsage, Content};
@@ -84,6 +87,7 @@ impl NewAuthority {
         let key = signer.public_key()?;
         let content = Content {
             subject: subject.clone(),
+            subject_key: None,
             issuer: subject,
             issuer_key: builder::key_hash(&key)?,
             usage: CertificateUsage::Root,
@@ -122,7 +126,8 @@ impl NewAuthority {
     }
 }
 
-/// Returns a request for a certificate in place of `certificate`. The private key is in `key`.
+/// Returns a request for a certificate in place of `certificate`, with the same key identifier. The
+/// private key is in `key`.
 ///
 /// # Errors
 ///
@@ -132,7 +137,9 @@ pub fn request_renewal(
     key: &Path,
     passphrase: Option<&str>,
 ) -> Result<String, CaError> {
-    request(&Signer::read(key, passphrase)?, certificate.own().subject().clone())
+    let mut request = RequestBuilder::new(certificate.own().subject().clone())?;
+    request.add_extension(&builder::key_identifier(certificate.own())?)?;
+    Ok(Signer::read(key, passphrase)?.build(request)?.to_pem(LineEnding::LF)?)
 }
 
 fn request(signer: &Signer, subject: Name) -> Result<String, CaError> {
@@ -141,6 +148,9 @@ fn request(signer: &Signer, subject: Name) -> Result<String, CaError> {
 
 /// Returns a new certificate for the same key and name, issued by `parent`, or by the CA
 /// itself if it is a root. It is valid until `until`, but not for longer than `parent`.
+///
+/// The key identifier stays, too. Devices keep sending the old certificate, and OpenSSL ignores a CRL
+/// that names another identifier.
 ///
 /// # Errors
 ///
@@ -167,7 +177,8 @@ pub fn renew(
         CertificateUsage::UnlimitedRoot
     };
 
-    let content = parent.content(old.subject().clone(), usage)?;
+    let subject_key = Some(builder::key_identifier(old)?);
+    let content = Content { subject_key, ..parent.content(old.subject().clone(), usage)? };
     let validity = (now.minus(CA_BACKDATED_S), until);
     let new = content.builder(&serial()?, validity, old.public_key().clone())?;
     Ok(parent.signer().build(new)?.to_pem(LineEnding::LF)?)
@@ -201,14 +212,24 @@ pub fn sign_request(
     let request = CertReq::from_pem(request.trim()).map_err(|_| RequestError::Malformed)?;
     let key = ClientPublicKey::from_request(&request.to_der()?)?;
     let key = x509_cert::spki::SubjectPublicKeyInfoOwned::from_der(key.der())?;
+    let subject_key = requested_key_identifier(&request);
     let subject = request.info.subject;
     if subject == *parent.certificate().subject() {
         return Err(CaError::SameName(subject.to_string()));
     }
-    let content = parent.content(subject, CertificateUsage::LastAuthority)?;
+    let content =
+        Content { subject_key, ..parent.content(subject, CertificateUsage::LastAuthority)? };
     let validity = (now.minus(CA_BACKDATED_S), until.min(parent.not_after()));
     let certificate = parent.signer().build(content.builder(&serial()?, validity, key)?)?;
     Ok(certificate.to_pem(LineEnding::LF)? + &parent.certificate().to_pem())
+}
+
+/// Returns the key identifier that the `request` of a renewal asks for.
+fn requested_key_identifier(request: &CertReq) -> Option<SubjectKeyIdentifier> {
+    let attribute = request.info.attributes.iter().find(|it| it.oid == ExtensionReq::OID)?;
+    let extensions: Vec<Extension> = attribute.values.iter().next()?.decode_as().ok()?;
+    let extension = extensions.iter().find(|it| it.extn_id == SubjectKeyIdentifier::OID)?;
+    SubjectKeyIdentifier::from_der(extension.extn_value.as_bytes()).ok()
 }
 
 /// Returns a new serial number: 126 random bits. It is a positive number (RFC 5280, section

@@ -68,6 +68,17 @@ pub enum CaError {
         "the first certificate in {0} has another name, key or issuer than the old certificate"
     )]
     NotRenewed(PathBuf),
+    /// A certificate from a renewal has another key identifier than the old certificate.
+    #[error(
+        "the first certificate in {path} does not keep the key identifier {expected}, so the VPN \
+         server would admit revoked devices again"
+    )]
+    OtherKeyIdentifier {
+        /// The file.
+        path: PathBuf,
+        /// The identifier of the old certificate, in hexadecimal.
+        expected: String,
+    },
     /// A certificate was issued by another CA, which has this name.
     #[error("the certificate was issued by another CA: {0}")]
     OtherIssuer(String),

@@ -42,6 +42,10 @@ impl From<CaError> for Failure {
                 "`jeton ca show` shows the old certificate; for another CA, name a new directory with \
                  --dir"
             }
+            CaError::OtherKeyIdentifier { .. } => {
+                "sign the request with `jeton ca sign`, or let the other tool set \
+                 `subjectKeyIdentifier` to that value"
+            }
             CaError::OtherIssuer(_) => "name the PKI of that CA with --parent",
             CaError::Expired { .. } => {
                 "renew it first, because no certificate below it is valid any more: see \"Renew the \
