@@ -21,6 +21,7 @@ pub(crate) enum WaitingCost {
     AddressesTaken,
     TunnelsStay,
     GateFails,
+    NewCaRefused,
     OldCaExpires,
     BlocksUnchecked,
     SomeAppsRefused,
@@ -50,6 +51,7 @@ impl WaitingCost {
             Self::AddressesTaken => "a new device may take a fixed address",
             Self::TunnelsStay => "a revoked device may stay connected",
             Self::GateFails => "jeton's key check may fail, which locks everyone out",
+            Self::NewCaRefused => "the server may not trust the new CA",
             Self::OldCaExpires => "the server may keep the old certificate of a renewed CA",
             Self::BlocksUnchecked => "jeton cannot check that a blocked user is locked out",
             Self::SomeAppsRefused => {

@@ -29,6 +29,8 @@ pub(crate) struct TrustPlan {
     pub(crate) unverifiable: Vec<PathBuf>,
     /// The PKIs whose CRLs the servers need at once, or they would admit revoked certificates.
     pub(crate) crl_pkis: BTreeSet<PathBuf>,
+    /// Whether the devices from jeton lead to the root that the servers are to trust.
+    pub(crate) is_for_own_root: bool,
 }
 
 /// The changes to one file.
@@ -62,7 +64,11 @@ impl TrustPlan {
             Ok(only) => vec![only],
             Err(_) => Certificate::parse_pem(&bytes).collect::<Result<_, _>>().unwrap_or_default(),
         };
-        Self::new(&chain_of_first(&certificates, &file, scope.now)?, &scope)
+        let chain = chain_of_first(&certificates, &file, scope.now)?;
+        for other in certificates.iter().filter(|it| !chain.contains(it)) {
+            check_is_trusted(other, &file, scope.servers)?;
+        }
+        Self::new(&chain, &scope)
     }
 
     fn new(chain: &[Certificate], scope: &TrustScope<'_>) -> Result<Self, Failure> {
@@ -94,6 +100,11 @@ impl TrustPlan {
         scope: &TrustScope<'_>,
     ) -> Result<(), Failure> {
         let present = read_certificates(own);
+        let own_chain = present.first().and_then(|ca| ca.chain(&[], &present, scope.now).ok());
+        let own_root = own_chain.and_then(|mut cas| cas.pop());
+        self.is_for_own_root =
+            own_root.is_some_and(|root| chain.iter().any(|ca| is_same_ca(root, ca)));
+
         // Profiles contain this file, so it gets the renewal of a CA that it has.
         let mut needed = chain.to_vec();
         needed.retain(|ca| present.iter().any(|old| is_same_ca(old, ca)));
@@ -206,6 +217,27 @@ fn chain_of_first(
         return Err(Failure::say(cause, "renew it first: see \"Renew the root CA\" in the manual"));
     }
     Ok(chain.into_iter().cloned().collect())
+}
+
+/// Fails unless all `servers` already trust `other`, which is in `file` but outside the chain that is
+/// added. Adding it as well could trust a CA that the administrator does not know to be there.
+fn check_is_trusted(
+    other: &Certificate,
+    file: &Path,
+    servers: &[VpnServer],
+) -> Result<(), Failure> {
+    let covers = |ca: &Certificate| is_same_ca(ca, other) && other.not_after() <= ca.not_after();
+    if servers.iter().all(|server| PkiSearch::new(server).trusted_cas().iter().any(covers)) {
+        return Ok(());
+    }
+    Err(Failure::say(
+        format!(
+            "{} also contains {}, which is not in the chain of its first certificate",
+            file.display(),
+            other.label()
+        ),
+        "put each root CA into a file of its own, and run this for each file that you trust",
+    ))
 }
 
 /// Returns the CAs with which a client verifies `server`. They are in the server's `ca`, or among

@@ -133,7 +133,8 @@ fn restart_reasons(plan: &TrustPlan) -> RestartReasons {
     let changes = at_servers.flat_map(|edit| &edit.changes).map(|(_, change)| *change);
     RestartReasons::from_iter([match changes.min() {
         // What an earlier run has changed is unknown.
-        Some(BundleChange::AddedRoot) | None => WaitingCost::DevicesRefused,
+        Some(BundleChange::AddedRoot) | None if plan.is_for_own_root => WaitingCost::DevicesRefused,
+        Some(BundleChange::AddedRoot) | None => WaitingCost::NewCaRefused,
         Some(BundleChange::Renewed) => WaitingCost::OldCaExpires,
         Some(BundleChange::AddedIntermediate) => WaitingCost::SomeAppsRefused,
     }])

@@ -73,6 +73,30 @@ fn restarts_only_with_an_answer_or_the_option() {
 }
 
 #[test]
+fn only_the_root_of_jetons_ca_puts_its_devices_at_risk_until_the_restart() {
+    for (options, is_own) in [("", true), ("@/node/ca/ca.crt", true), ("@/partner", false)] {
+        let model = with_separate_root();
+        model.machine.write_ca("partner", &new_root("partner"));
+        let screen = trust(&model, options, pipe()).succeeded().screen;
+        assert_has(&screen, "Until OpenVPN restarts");
+        assert_eq!(screen.contains("every device from jeton"), is_own, "{screen}");
+    }
+}
+
+#[test]
+fn refuses_a_file_with_a_second_root_unless_the_server_already_trusts_that_root() {
+    let model = with_separate_root();
+    let (old, new) = (model.machine.read("vpn/pki/ca.crt"), new_root("second").certificates);
+    model.machine.write("roots.crt", &format!("{old}{new}"));
+    let run = changing_nothing(&model, || trust(&model, "@/roots.crt", pipe()));
+    assert_has(run.failure.unwrap().reason(), "also contains \"second\"");
+
+    model.machine.write("roots.crt", &format!("{new}{old}"));
+    trust(&model, "@/roots.crt", pipe()).succeeded();
+    assert_has(&model.machine.read("vpn/ca.crt"), &new);
+}
+
+#[test]
 fn a_renewed_root_replaces_the_old_one_in_both_files() {
     let model = with_separate_root();
     let second = model.machine.write_ca("second", &new_root("second"));
