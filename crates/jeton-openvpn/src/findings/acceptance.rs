@@ -1,4 +1,4 @@
-//! Which certificates of a PKI the servers admit, whatever its index says.
+//! Which certificates the servers admit, whatever an index or the ledger says.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,9 @@ use jeton_core::x509::PkiSerial;
 use super::admission::{ServerAdmission, admission};
 use super::loading::LoadedServers;
 use super::pair::Calendar;
-use super::trust_reading::OwnCas;
+use super::retired::RetiredCas;
+use super::server_trust::FormerCa;
+use super::trust_reading::{MAYBE_USED_S, OwnCas};
 
 /// Returns the `servers` that do not refuse the certificate `serial`, which is from `pki` if that is
 /// known.
@@ -28,22 +30,27 @@ pub fn servers_admitting<'a>(
         .filter(move |server| !is_pki_known || has_pki(server) || server.trust.has_unlisted())
 }
 
-/// What the servers do with a certificate of a PKI.
+/// What the servers do with a certificate.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub enum Acceptance {
-    /// Nothing speaks against the state that the index has.
+    /// Nothing speaks against the state that the index or the ledger has.
     #[default]
     AsIndexed,
-    /// The index has it as revoked, but a server admits it.
+    /// It is revoked, but a server admits it.
     Admitted,
     /// The index has it as valid, but every server refuses it.
     Refused,
 }
 
-/// The answers of [`servers_admitting`] that differ from the indexes. Lists use them, so that they need
+/// Where the servers differ from the indexes and from the ledger. Lists use this, so that they need
 /// not read the servers. An ordinary revocation does not change this value.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct PkiAcceptance(Vec<IndexDifferences>);
+pub struct PkiAcceptance {
+    indexes: Vec<IndexDifferences>,
+    retired: RetiredCas,
+    /// The former CAs of jeton that a server admits, each until its last certain use.
+    former: Vec<FormerCa>,
+}
 
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 struct IndexDifferences {
@@ -71,12 +78,44 @@ impl PkiAcceptance {
             });
         }
         all.retain(|pki| !pki.admitted.is_empty() || !pki.refused.is_empty());
-        Self(all)
+
+        let has_loaded_cas = servers.iter().all(|server| !server.restart.may_lack("ca"));
+        let retired =
+            if has_loaded_cas { RetiredCas::at_all(servers) } else { RetiredCas::default() };
+        Self { indexes: all, retired, former: Vec::new() }
+    }
+
+    /// Adds the former CAs that one of the `servers` admits. jeton's present CA has signed no device
+    /// before `replaced_at`.
+    #[must_use]
+    pub fn with_former_cas(
+        mut self,
+        servers: &[ServerAdmission],
+        replaced_at: UnixSeconds,
+    ) -> Self {
+        // The gate needs no CRL to refuse a device.
+        let by_crl = servers.iter().filter(|server| server.has_ca && !server.has_gate);
+        for ca in by_crl.flat_map(|server| server.trust.former_cas()).filter(|ca| ca.is_trusted()) {
+            let certain = replaced_at.clamp(ca.used_until.minus(MAYBE_USED_S), ca.used_until);
+            self.former.push(FormerCa { used_until: certain, ..ca.clone() });
+        }
+        self
+    }
+
+    /// Returns the CAs under a root that no server has loaded.
+    pub const fn retired(&self) -> &RetiredCas {
+        &self.retired
+    }
+
+    /// Returns `true` if a server is known to admit a device from jeton even after its revocation,
+    /// because jeton signs no CRL for its CA.
+    pub fn ignores_revocation_of(&self, serial: PkiSerial, created_at: UnixSeconds) -> bool {
+        self.former.iter().any(|ca| ca.may_vouch_for(serial, created_at))
     }
 
     /// Returns what the servers do with the certificate `serial` of the PKI in `dir`.
     pub fn of(&self, dir: &Path, serial: PkiSerial) -> Acceptance {
-        for pki in self.0.iter().filter(|pki| pki.dirs.iter().any(|own| own == dir)) {
+        for pki in self.indexes.iter().filter(|pki| pki.dirs.iter().any(|own| own == dir)) {
             if pki.admitted.contains(&serial) {
                 return Acceptance::Admitted;
             }
@@ -89,7 +128,7 @@ impl PkiAcceptance {
 
     /// Returns `true` if a server admits a certificate that an index has as revoked.
     pub fn has_admitted(&self) -> bool {
-        self.0.iter().any(|pki| !pki.admitted.is_empty())
+        self.indexes.iter().any(|pki| !pki.admitted.is_empty())
     }
 
     /// Drops what holds only if these are all the servers that there are.
@@ -100,7 +139,26 @@ impl PkiAcceptance {
             admitted: pki.admitted.clone(),
             refused: BTreeSet::new(),
         };
-        Self(self.0.iter().map(keep).collect())
+        let indexes = self.indexes.iter().map(keep).collect();
+        Self { indexes, retired: RetiredCas::default(), former: self.former.clone() }
+    }
+
+    /// Returns this value after comparing the indexes again with the servers that have the
+    /// configuration `files`.
+    #[must_use]
+    pub fn with_current_indexes(
+        &self,
+        files: &[PathBuf],
+        named_pkis: &[PathBuf],
+        publication: Option<&Path>,
+        now: UnixSeconds,
+    ) -> Self {
+        let loaded = LoadedServers::load(files, named_pkis, publication, &Calendar::at(now));
+        let own = OwnCas::default();
+        let servers: Vec<_> =
+            loaded.inspections.iter().map(|it| admission(it, &own, now)).collect();
+        let indexes = loaded.acceptance(&servers, now).indexes;
+        Self { indexes, retired: self.retired.clone(), former: self.former.clone() }
     }
 }
 
@@ -114,17 +172,4 @@ impl LoadedServers {
         let found = PkiAcceptance::find(admissions, now);
         if self.are_all_known { found } else { found.without_refusals() }
     }
-}
-
-/// Reads what the servers with the configuration `files` do with revoked certificates.
-pub fn read_acceptance(
-    files: &[PathBuf],
-    named_pkis: &[PathBuf],
-    publication: Option<&Path>,
-    now: UnixSeconds,
-) -> PkiAcceptance {
-    let loaded = LoadedServers::load(files, named_pkis, publication, &Calendar::at(now));
-    let own = OwnCas::default();
-    let servers: Vec<_> = loaded.inspections.iter().map(|it| admission(it, &own, now)).collect();
-    loaded.acceptance(&servers, now)
 }

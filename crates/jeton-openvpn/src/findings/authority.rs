@@ -9,7 +9,8 @@ use jeton_core::x509::{Certificate, Crl, SERVER_AUTH, is_jeton_crl};
 use super::finding::{FindingName, VpnFinding};
 use super::pair::ServerSide;
 use super::roots::replaced_certificates;
-use super::server_trust::{FormerCa, ServerTrust};
+use super::server_trust::{CaKind, FormerCa, ServerTrust};
+use crate::server::OWN_CA_DIRECTORY;
 
 /// The remedy for a CA that cannot stay.
 pub(super) const REPLACE: &str = "follow \"Replace the CA\" in the manual, and then send new profiles with `jeton device renew --all`";
@@ -59,6 +60,29 @@ pub(super) fn outdated_copy(side: &ServerSide<'_>, ca: &Certificate) -> Option<V
     Some(VpnFinding::warning(FindingName::AuthorityCopyOutdated, cause, remedy))
 }
 
+/// Returns a finding if jeton's `capath` lacks `ca`, as it does after jeton has got a new CA. That
+/// directory helps only right below a CA that the server has.
+pub(super) fn missing_copy(side: &ServerSide<'_>, ca: &Certificate) -> Option<VpnFinding> {
+    let dir = &side.server.ca_directory.as_ref()?.value;
+    let trusted = side.trusted_cas.as_deref()?;
+    if !dir.ends_with(OWN_CA_DIRECTORY)
+        || side.inspection.closed_ca_file.is_some()
+        || trusted.iter().any(|copy| copy.has_same_key(ca))
+        || !trusted.iter().any(|parent| ca.is_issued_by(parent))
+    {
+        return None;
+    }
+
+    let cause = format!(
+        "the server's `capath`, {}, is missing jeton's present CA {}, so VPN apps that send no chain, \
+         such as Passepartout, cannot connect with its profiles",
+        dir.display(),
+        ca.label()
+    );
+    let remedy = "run `jeton setup`, which adds that CA";
+    Some(VpnFinding::warning(FindingName::AuthorityCopyOutdated, cause, remedy))
+}
+
 /// Returns `true` if `crl` is from a CA of jeton other than the `present` CA.
 pub(super) fn is_from_former_ca(crl: &Crl, present: Option<&Certificate>) -> bool {
     let Some(ca) = present else { return is_jeton_crl(crl) };
@@ -67,11 +91,25 @@ pub(super) fn is_from_former_ca(crl: &Crl, present: Option<&Certificate>) -> boo
 
 /// Returns a finding for each former CA of jeton that has a CRL at the server, unless the PKI has
 /// revoked that CA, or its root is gone. A second `init` leaves such a CRL behind.
-pub(super) fn former_cas(side: &ServerSide<'_>, trust: &ServerTrust) -> Vec<VpnFinding> {
+pub(super) fn former_cas(
+    side: &ServerSide<'_>,
+    trust: &ServerTrust,
+    present: &Certificate,
+) -> Vec<VpnFinding> {
     let mut found = Vec::new();
-    for FormerCa { name, is_discarded, .. } in trust.former_cas() {
+    for ca in &trust.cas {
+        let CaKind::Former(FormerCa { name, is_discarded, .. }) = &ca.kind else { continue };
         // `pki-revocations-missing` reports a revocation that has not reached the server.
         if *is_discarded || side.inspection.pkis().any(|pki| pki.revoked_users.contains(name)) {
+            continue;
+        }
+        // `setup` does not revoke the key that jeton still signs with.
+        if ca.has_key_of(present) {
+            let cause = format!(
+                "a renewal has changed the key identifier of the CA {name:?}, so the server ignores \
+                 jeton's CRL for the devices from before that renewal"
+            );
+            found.push(VpnFinding::fault(FindingName::OtherAuthority, cause, REPLACE));
             continue;
         }
 
@@ -82,8 +120,7 @@ pub(super) fn former_cas(side: &ServerSide<'_>, trust: &ServerTrust) -> Vec<VpnF
         let remedy = "send new profiles to the users of that CA, with `jeton device renew --all` if \
                       jeton lists their devices. Then run `jeton setup`, which offers to revoke the \
                       CA; that locks out all its devices";
-        let finding = VpnFinding::warning(FindingName::OtherAuthority, cause, remedy);
-        found.push(finding.at(&side.server.file));
+        found.push(VpnFinding::warning(FindingName::OtherAuthority, cause, remedy));
     }
     found
 }

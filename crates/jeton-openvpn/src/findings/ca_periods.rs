@@ -4,13 +4,12 @@
 //! it may have signed, and a device counts only if all CAs of its time are revoked.
 
 use std::ops::RangeInclusive;
-use std::path::Path;
 
-use jeton_core::os::file_version::FileStamp;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Certificate;
 
 use super::admission::ServerAdmission;
+use super::trust_reading::OwnCas;
 
 /// How many seconds jeton dates the certificate of a new CA back.
 pub const CA_BACKDATED_S: u64 = 3_600;
@@ -27,17 +26,9 @@ struct CaPeriod {
 pub struct RefusedCas(Vec<Vec<CaPeriod>>);
 
 impl RefusedCas {
-    /// `ca` is jeton's present CA, from `ca_file`, and `chains` also have its former CAs.
-    pub(super) fn find(
-        admissions: &[ServerAdmission],
-        (ca, ca_file): (&Certificate, &Path),
-        chains: &[Certificate],
-        now: UnixSeconds,
-    ) -> Self {
-        let own: Vec<_> = chains.iter().filter(|one| one.has_same_key(ca)).chain([ca]).collect();
-        // Another tool may not have dated the certificate back, but its file is older than its use.
-        let installed_at = FileStamp::new(ca_file).changed_at().unwrap_or_default();
-        let since = installed_at.clamp(start(&own), start(&own).plus(CA_BACKDATED_S));
+    pub(super) fn find(admissions: &[ServerAdmission], cas: &OwnCas, now: UnixSeconds) -> Self {
+        let OwnCas { present: Some(ca), chains, .. } = cas else { return Self::default() };
+        let (own, since) = (cas.of_present(), cas.unused_until());
 
         let mut servers = Vec::new();
         for server in admissions {
@@ -80,6 +71,21 @@ impl RefusedCas {
             possible.peek().is_some() && possible.all(|period| period.is_refused)
         };
         !self.0.is_empty() && self.0.iter().all(refuses)
+    }
+}
+
+impl OwnCas {
+    /// Returns the certificates of the present CA, including those from before its renewals.
+    fn of_present(&self) -> Vec<&Certificate> {
+        let Some(ca) = &self.present else { return Vec::new() };
+        self.chains.iter().filter(|one| one.has_same_key(ca)).chain([ca]).collect()
+    }
+
+    /// Returns a time before which the present CA has signed no device.
+    pub(super) fn unused_until(&self) -> UnixSeconds {
+        let start = start(&self.of_present());
+        // Another tool may not have dated the certificate back, but its file is older than its use.
+        self.installed_at.clamp(start, start.plus(CA_BACKDATED_S))
     }
 }
 

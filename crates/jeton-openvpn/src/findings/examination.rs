@@ -182,10 +182,10 @@ impl Examiner<'_> {
         {
             let unlimited = authority::signs_servers(&issued.ca, terms.ca_file, calendar.now);
             result.findings.extend(unlimited);
+            result.acceptance = result.acceptance.with_former_cas(&admissions, own.unused_until());
             result.curve = negotiation::curve_for(&baseline.sides);
             if servers.are_all_known {
-                let ca = (&issued.ca, terms.ca_file);
-                result.refused_cas = RefusedCas::find(&admissions, ca, &own.chains, calendar.now);
+                result.refused_cas = RefusedCas::find(&admissions, &own, calendar.now);
             }
         }
 
@@ -330,8 +330,9 @@ impl Examiner<'_> {
 
         if let Some(issued) = &baseline.issued {
             found.extend(self.check_own_crl(side, issued, baseline.calendar));
-            found.extend(authority::former_cas(side, trust));
+            found.extend(authority::former_cas(side, trust, &issued.ca));
             found.extend(authority::outdated_copy(side, &issued.ca));
+            found.extend(authority::missing_copy(side, &issued.ca));
             if issued.has_plain_name {
                 found.extend(self.check_admission(inspection));
             }

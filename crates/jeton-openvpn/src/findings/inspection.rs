@@ -17,6 +17,7 @@ use super::pki_inspection::PkiInspection;
 use super::user_files::{self, UserFiles};
 use super::{task_limit, tmp_dir};
 use crate::findings::AccessFiles;
+use crate::pki::UntrustedPki;
 use crate::server::process::ServerProcess;
 use crate::server::{
     ConfigLine, CrlVerify, FixedAddress, PemSource, Restart, ServerError, VpnServer, key_digest,
@@ -114,6 +115,8 @@ pub struct ServerInspection {
     /// The PKIs of the server's other CAs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) other_pkis: Vec<PkiInspection>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) untrusted_pkis: Vec<UntrustedPki>,
     #[serde(default, skip_serializing_if = "AccessFiles::is_empty")]
     pub(super) access: AccessFiles,
     /// The files that could not be read, each with the error.
@@ -176,6 +179,7 @@ impl ServerInspection {
         (inspection.user_files, inspection.fixed_addresses) = user_files::read(&server);
         inspection.check_programs(&server);
         inspection.read_pkis(&server, named_pkis);
+        inspection.untrusted_pkis = UntrustedPki::read_all(&server, named_pkis);
         inspection.access = AccessFiles::read(&server);
         if server.gate.command.is_some() {
             inspection.full_tmp_dir = tmp_dir::find_full(&server, process.as_ref());

@@ -18,7 +18,8 @@
 //! what a server trusts
 //!   server_trust       its CAs, each with its kind, its PKI and its CRLs; which certificates it refuses
 //!   trust_reading      sorts the CAs of an inspection into those kinds
-//!   acceptance         which certificates of a PKI any server admits, for verdicts and lists
+//!   retired            the CAs under a root that it no longer trusts
+//!   acceptance         which revoked or retired certificates any server admits, for verdicts and lists
 //! before that changes
 //!   trust_files        whether certain CAs and CRLs admit a client
 //!   trust_change       whom a change of them locks out or lets back in
@@ -76,6 +77,7 @@ mod pair;
 mod permissions;
 mod pki_inspection;
 mod published;
+mod retired;
 mod revocation;
 mod roots;
 mod running;
@@ -99,7 +101,7 @@ mod user_files;
 mod user_rules;
 mod users;
 
-pub use acceptance::{Acceptance, PkiAcceptance, read_acceptance, servers_admitting};
+pub use acceptance::{Acceptance, PkiAcceptance, servers_admitting};
 pub(crate) use access_files::AccessFiles;
 pub use access_files::EasyRsaRecipe;
 pub use addresses::fixed_addresses_in_pool;
@@ -114,6 +116,7 @@ pub use missing_rows::MissingRows;
 pub use next_roots::roots_lacking;
 pub use pair::{new_crl_remedy, some_of};
 pub use published::{PublishedPkis, Publisher, former_server_mark, published_path};
+pub use retired::RetiredCas;
 pub use revocation::{RevocationMethod, check_revocation};
 pub use running::record_process;
 pub use server_names::ServerNames;

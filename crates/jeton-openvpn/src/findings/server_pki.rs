@@ -103,6 +103,7 @@ impl ServerInspection {
         if self.trusted_cas != earlier.trusted_cas {
             return;
         }
+        self.untrusted_pkis = earlier.untrusted_pkis;
         let mut pkis: Vec<_> = self.main_pki.take().into_iter().collect();
         pkis.append(&mut self.other_pkis);
         for of_root in earlier.main_pki.into_iter().chain(earlier.other_pkis) {

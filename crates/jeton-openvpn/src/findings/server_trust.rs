@@ -12,6 +12,7 @@ use jeton_core::x509::{CLIENT_AUTH, CaCrls, Certificate, Crl, PkiSerial};
 
 use super::access_files::EasyRsaRecipe;
 use super::missing_rows::MissingRows;
+use super::retired::RetiredCas;
 use super::roots::may_have_signed;
 
 /// The length in bytes from which a serial number counts as random, so that no two CAs share it.
@@ -27,6 +28,7 @@ pub struct ServerTrust {
     pub(super) replaced_crls: Vec<Crl>,
     /// The certificates of jeton's present and former CAs, and of the CAs above them.
     pub(super) own_chains: Vec<Certificate>,
+    pub(super) retired: RetiredCas,
     pub(super) now: UnixSeconds,
 }
 
@@ -89,7 +91,7 @@ impl ServerPki {
 }
 
 /// A CA that jeton had before, known by the CRL that it has left at a server.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Eq, PartialEq)]
 pub struct FormerCa {
     pub name: String,
     /// The CA has signed no certificate after this time, as far as its last CRL shows.
@@ -157,18 +159,24 @@ impl ServerTrust {
         self.unlisted().next().is_some()
     }
 
-    /// Returns the CRLs that the server considers for a chain with the certificate `ca`.
+    /// Returns the CRLs by which the server may admit a chain with the certificate `ca`. A CRL with a
+    /// bad signature revokes nothing: it locks out everyone, but only until it is removed.
     pub fn crls_of(&self, ca: &Certificate) -> CaCrls<'_> {
-        let replaced = self.replaced_crls.iter().filter(|crl| crl.names_issuer(ca));
-        CaCrls::naming(ca, &self.crls, self.now).with_replaced(replaced)
+        let is_of_ca = |crl: &&Crl| crl.may_be_signed_by(ca);
+        CaCrls::new(self.crls.iter().filter(is_of_ca), self.now)
+            .with_replaced(self.replaced_crls.iter().filter(is_of_ca))
     }
 
     /// Returns `true` if the server certainly refuses the certificate `serial`, which comes from the
-    /// PKI in `pki` if that is known.
+    /// PKI in `pki` if that is known. Only a revocation or a retired root counts, and no refusal that
+    /// can pass, such as that of an expired CRL.
     pub fn refuses(&self, serial: PkiSerial, pki: Option<&Path>) -> bool {
         let has_revoked = |ca: &TrustedCa| ca.revoked.contains(&serial);
         if let Some(ca) = pki.and_then(|dir| self.ca_of(dir)) {
             return has_revoked(ca);
+        }
+        if pki.is_some_and(|dir| self.retired.have_pki(dir)) {
+            return true;
         }
         if serial.as_bytes().len() >= RANDOM_SERIAL_LEN || self.pkis().next().is_none() {
             return self.cas.iter().any(has_revoked);
@@ -229,7 +237,7 @@ impl ServerTrust {
         let is_valid = |ca: &Certificate| self.now < ca.not_after();
         let are_all_expired = !certificates.iter().any(is_valid);
         let usable = certificates.iter().filter(|ca| are_all_expired || is_valid(ca));
-        let each = usable.map(|ca| self.crls_of(ca).certainly_revoked());
+        let each = usable.map(|ca| self.crls_of(ca).lastingly_revoked());
         each.reduce(|all, more| &all & &more).unwrap_or_default()
     }
 }

@@ -3,22 +3,27 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::file_version::FileStamp;
 use jeton_core::profile::PkiLayout;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Certificate, Crl, PkiSerial, is_jeton_ca_name};
+use jeton_core::x509::{Certificate, Crl, PkiSerial, is_jeton_ca_name, is_jeton_crl};
 
 use super::authority::{first_in, is_from_former_ca};
 use super::inspection::ServerInspection;
 use super::pki_inspection::PkiInspection;
 use super::published::ca_chains;
+use super::retired::RetiredCas;
 use super::roots::{accepted_cas, is_from_discarded_ca};
 use super::server_trust::{CaKind, FormerCa, ServerPki, ServerTrust, TrustedCa};
 use crate::server::VpnServer;
 
 /// For how many seconds after the date of its last CRL a CA may have signed certificates. A CRL is
 /// dated a minute back, and is renewed once a minute.
-const CRL_LAG_S: u64 = CRL_BACKDATED_S + 120;
+const CRL_LAG_S: u64 = CRL_BACKDATED_S + MAYBE_USED_S;
 const CRL_BACKDATED_S: u64 = 60;
+
+/// The last seconds before [`FormerCa::used_until`], in which the next CA may already have signed.
+pub(super) const MAYBE_USED_S: u64 = 120;
 
 /// The certificates of jeton's own CAs.
 #[derive(Default)]
@@ -26,13 +31,16 @@ pub(super) struct OwnCas {
     pub(super) present: Option<Certificate>,
     /// Those of the present and the former CAs, and of the CAs above them.
     pub(super) chains: Vec<Certificate>,
+    /// When the file of the present CA last changed.
+    pub(super) installed_at: UnixSeconds,
 }
 
 impl OwnCas {
     /// Reads the CAs in and around `ca_file`. Root's `publication` has those that this user cannot read.
     pub(super) fn read(ca_file: Option<&Path>, publication: Option<&Path>) -> Self {
         let Some(file) = ca_file else { return Self::default() };
-        Self { present: first_in(file), chains: ca_chains(file, publication) }
+        let installed_at = FileStamp::new(file).changed_at().unwrap_or_default();
+        Self { present: first_in(file), chains: ca_chains(file, publication), installed_at }
     }
 }
 
@@ -50,12 +58,14 @@ impl ServerTrust {
 
     pub(super) fn new(inspection: &ServerInspection, own: &OwnCas, now: UnixSeconds) -> Self {
         let in_files = inspection.trusted_cas.as_deref().and_then(Certificate::decode);
-        let accepted = accepted_cas(in_files.as_deref().unwrap_or_default(), &[]);
+        let readable = in_files.as_deref().unwrap_or_default();
+        let accepted = accepted_cas(readable, &[]);
         let mut trust = Self {
             cas: Vec::new(),
             crls: Crl::decode(inspection.crls.as_deref().unwrap_or_default()),
             replaced_crls: Crl::decode(&inspection.replaced_crls),
             own_chains: own.chains.iter().chain(&own.present).cloned().collect(),
+            retired: RetiredCas::find(readable, &own.chains, &inspection.untrusted_pkis),
             now,
         };
 
@@ -78,6 +88,7 @@ impl ServerTrust {
         for (former, certificates) in former_cas {
             trust.add(format!("{:?}", former.name), CaKind::Former(former), certificates);
         }
+        trust.add_renewed(own, &accepted);
         trust.add_others(&accepted);
         if in_files.is_none() {
             trust.add("in a file that jeton cannot read".to_owned(), CaKind::Unlisted, Vec::new());
@@ -145,6 +156,29 @@ impl ServerTrust {
         if is_trusted {
             self.add(present.label(), CaKind::Present, copies_or_own(present, accepted));
         }
+    }
+
+    /// Adds an earlier certificate of jeton's present CA as a former CA, if jeton's CRL does not name
+    /// it. That is so after a renewal that has changed the key identifier.
+    fn add_renewed(&mut self, own: &OwnCas, accepted: &[&Certificate]) {
+        let Some(present) = &own.present else { return };
+        let is_own = |crl: &&Crl| is_jeton_crl(crl) && crl.is_issued_by(present);
+        let Some(crl) = self.crls.iter().find(is_own) else { return };
+        // The server uses its own copy of a root, whichever a device sends.
+        let mut earlier =
+            own.chains.iter().filter(|ca| !ca.is_root()).chain(accepted.iter().copied());
+        let is_missed = |ca: &&Certificate| {
+            ca.has_same_key(present) && self.now < ca.not_after() && !crl.names_issuer(ca)
+        };
+        let Some(missed) = earlier.find(is_missed) else { return };
+        let former = FormerCa {
+            name: missed.common_name().unwrap_or_default(),
+            used_until: own.installed_at.plus(MAYBE_USED_S),
+            revoked: BTreeSet::new(),
+            is_revoked: self.refuses_certificate(missed),
+            is_discarded: self.retired.contain(missed),
+        };
+        self.add(missed.label(), CaKind::Former(former), vec![missed.clone()]);
     }
 
     /// Adds the `accepted` CAs that have no kind yet. A root above a PKI's CA is among them, because

@@ -14,6 +14,7 @@ mod renewed_root;
 mod tests;
 mod trusted;
 mod unindexed;
+mod untrusted;
 
 use std::collections::HashSet;
 use std::os::unix::fs::MetadataExt as _;
@@ -41,6 +42,7 @@ pub use self::trusted::{
 };
 pub(crate) use self::unindexed::certificate_files;
 pub use self::unindexed::{UnindexedCertificate, may_be_from};
+pub(crate) use self::untrusted::UntrustedPki;
 use crate::server::{Located, PemSource, VpnServer};
 
 /// Where a PKI is, relative to a directory of easy-rsa, of the server, or of a user.
@@ -182,13 +184,7 @@ impl<'a> PkiSearch<'a> {
     /// such as `EasyRSA-3.1.7/pki`.
     fn below(&self, dir: &Path) -> Vec<PathBuf> {
         let mut places = usual_places(dir);
-        for entry in subdirectories(dir) {
-            for pki in [entry.join("pki"), entry] {
-                if has_trusted_owner(&pki, dir) && self.trusts(&pki) == Some(true) {
-                    places.push(pki);
-                }
-            }
-        }
+        places.extend(other_places(dir).filter(|pki| self.trusts(pki) == Some(true)));
         places
     }
 
@@ -220,6 +216,12 @@ pub fn homes() -> impl Iterator<Item = PathBuf> {
 /// Returns the places below `dir` where installers and tutorials put a PKI, beginning with `dir`.
 pub fn usual_places(dir: &Path) -> Vec<PathBuf> {
     PLACES.iter().map(|place| dir.join(place).components().collect()).collect()
+}
+
+/// Returns the subdirectories of `dir`, and the `pki` in each, unless they belong to another user.
+fn other_places(dir: &Path) -> impl Iterator<Item = PathBuf> {
+    let places = subdirectories(dir).into_iter().flat_map(|entry| [entry.join("pki"), entry]);
+    places.filter(move |pki| has_trusted_owner(pki, dir))
 }
 
 /// Returns the directories in which the files of `server` may be. Leaves out a world-writable

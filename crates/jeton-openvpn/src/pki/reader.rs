@@ -70,16 +70,18 @@ impl FoundPkis {
         let mut found = Self { stamps, ..Self::default() };
         places.dirs.iter().for_each(|dir| found.add(dir));
         for server in places.servers.iter().filter_map(|file| VpnServer::read(file).ok()) {
+            // The server's CAs decide which PKIs are found.
+            let ca = server.ca.as_ref().and_then(|line| line.value.file());
+            let capath = server.ca_directory.as_ref().map(|line| line.value.as_path());
+            let files = server.files.iter().map(PathBuf::as_path).chain(ca).chain(capath);
+            found.stamps.extend(files.map(FileStamp::new));
             for copies in find_by_ca(&server, &[]) {
                 copies.in_use.iter().for_each(|dir| found.add(dir));
                 // The administrator may go on with another copy.
                 let unused = copies.unused.iter().map(|dir| PkiLayout::new(dir).index());
                 found.stamps.extend(unused.map(|index| FileStamp::new(&index)));
             }
-            if let Some(index) = fingerprints::as_index(&server) {
-                found.stamps.extend(server.files.iter().map(|file| FileStamp::new(file)));
-                found.fingerprints.push(index);
-            }
+            found.fingerprints.extend(fingerprints::as_index(&server));
             found.allows_sharing |= server.sharing_line().is_some();
             found.server_certificates.extend(certificates_at(server.cert.as_ref()));
             let home = durable::parent(&server.file);
@@ -296,7 +298,7 @@ fn is_among(certificates: &[Certificate], serial: PkiSerial, name: &str) -> bool
         .any(|one| has_serial(one, serial) && one.common_name().as_deref() == Some(name))
 }
 
-fn read_entries(file: &Path) -> Result<Vec<IndexedCertificate>, String> {
+pub(super) fn read_entries(file: &Path) -> Result<Vec<IndexedCertificate>, String> {
     let bytes =
         input::regular_or_linked(file, input::INDEX_MAX).map_err(|error| error.to_string())?;
     let text = String::from_utf8_lossy(&bytes).replace("\r\n", "\n");

@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use jeton_core::token::UserName;
 use jeton_ledger::{
-    DeviceDetails, DeviceId, PkiDevice, PkiRecord, ProfileChange, State, SuccessorSource,
-    TokenRecord, TokenUse, UserSettings,
+    DeviceDetails, DeviceId, PkiDevice, PkiRecord, PkiSerial, ProfileChange, State,
+    SuccessorSource, TokenRecord, TokenUse, UserSettings,
 };
+use jeton_openvpn::findings::Acceptance;
 use jeton_openvpn::pki::{OlderDetails, PkiClient, PkiIndex};
 
 use super::device::{DAY_S, Device};
@@ -265,11 +266,9 @@ fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
             device.outdated_by =
                 (evidence.profile_change)(&device.user, origin).or(device.outdated_by);
         }
-        // After a new root, the profile is outdated, which says more and leads to its renewal, too.
-        device.is_ca_refused = device.created_at.is_some_and(|at| evidence.refused_cas.include(at))
-            && device.revoked_at.is_none()
-            && now < device.expires_at
-            && device.outdated_by != Some(ProfileChange::RootCa);
+        if now < device.expires_at {
+            judge_ca(device, evidence);
+        }
         device.state = device.state_at(now);
         device.is_due = device.is_near_expiry(now)
             && !device.is_retired()
@@ -279,4 +278,20 @@ fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
     }
     devices.sort_unstable_by_key(|device| (Reverse(device.expires_at), device.id));
     person.devices = devices;
+}
+
+/// Notes if the servers refuse the whole CA of an unexpired `device`, or ignore its revocation.
+fn judge_ca(device: &mut Device, evidence: &Evidence<'_>) {
+    let is_refused = device.created_at.is_some_and(|at| evidence.refused_cas.include(at))
+        || device.is_from(evidence.acceptance.retired(), evidence.state);
+    if device.revoked_at.is_none() {
+        // After a new root, the profile is outdated, which says more and leads to its renewal, too.
+        device.is_ca_refused = is_refused && device.outdated_by != Some(ProfileChange::RootCa);
+    } else if let (DeviceId::Jeton(id), Some(created_at)) = (device.id, device.created_at)
+        && let Some(serial) = PkiSerial::from_bytes(&id.serial())
+        && !is_refused
+        && evidence.acceptance.ignores_revocation_of(serial, created_at)
+    {
+        device.acceptance = Acceptance::Admitted;
+    }
 }

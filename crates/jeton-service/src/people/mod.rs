@@ -10,6 +10,7 @@
 //! evidence         what the view is built from
 //! index            finds the evidence about a few users, for a view of only them
 //! older            the certificates that jeton did not issue, and their owners
+//! retired_ca       which of them are from a CA that the servers no longer trust
 //! build            builds the view
 //! sightings        when a user or a device was last connected
 //! connected        the addresses and the traffic of a user's connections
@@ -49,6 +50,7 @@ mod older;
 pub(crate) mod owner_questions;
 mod person;
 pub(crate) mod renewal;
+mod retired_ca;
 mod sightings;
 pub(crate) mod sources;
 pub mod staff;

@@ -154,8 +154,8 @@ impl Person {
 impl Device {
     /// Returns `true` if the device needs a new profile for `reason`.
     pub(crate) fn needs_renewal(&self, reason: RenewalReason) -> bool {
-        // A certificate of the PKI works until root has carried out its revocation.
-        if self.is_replaced() || self.revocation_request.is_some() {
+        // A revoked certificate works until the servers know of its revocation.
+        if self.is_replaced() || self.revocation_request.is_some() || self.revoked_at.is_some() {
             return false;
         }
         // The line that is missing from the index may have been a revocation.

@@ -11,7 +11,7 @@ use jeton_core::profile::{Fingerprint, ProfileError};
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{DeviceOrigin, Ledger, ProfileChange, SeenParts, State, StateVersion};
 use jeton_openvpn::findings::{
-    PkiAcceptance, PublishedPkis, RefusedCas, ServerNames, UserRules, VpnFinding, read_acceptance,
+    PkiAcceptance, PublishedPkis, RefusedCas, ServerNames, UserRules, VpnFinding,
 };
 use jeton_openvpn::pki::reader::{PkiPlaces, PkiReader};
 use jeton_openvpn::pki::{PkiClient, PkiIndex};
@@ -198,7 +198,7 @@ impl PeopleSources {
         }
     }
 
-    /// Returns what the servers do with the revoked certificates of a PKI.
+    /// Returns what the servers do with revoked certificates, and with those of retired CAs.
     fn acceptance<'a>(
         &self,
         settings: &'a PeopleSettings,
@@ -209,7 +209,8 @@ impl PeopleSources {
         if acceptance.has_admitted() {
             let PkiPlaces { dirs, servers } = &settings.pki_places;
             let published = settings.published.as_deref();
-            acceptance = Cow::Owned(read_acceptance(servers, dirs, published, self.ledger.now()));
+            let now = self.ledger.now();
+            acceptance = Cow::Owned(acceptance.with_current_indexes(servers, dirs, published, now));
         }
         if self.has_all_servers(state) {
             acceptance

@@ -171,9 +171,10 @@ impl Accounts {
     }
 }
 
-/// Returns `true` if `device` works, or has just expired.
+/// Returns `true` if `device` works, or has just expired. A revoked device that a server still admits
+/// is for an administrator to deal with, and must not keep its user from adding another.
 fn is_shown(device: &Device) -> bool {
-    device.is_in_use() || device.is_due
+    (device.is_in_use() && device.revoked_at.is_none()) || device.is_due
 }
 
 fn own_device(device: &Device, now: UnixSeconds) -> OwnDevice {

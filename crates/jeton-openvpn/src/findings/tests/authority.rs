@@ -1,7 +1,9 @@
 //! jeton's present CA, and its former CAs.
 
+use rcgen::KeyIdMethod;
+
 use super::pki::{TestCert, VALID, ca_params, day};
-use super::{Case, Site, absent, warning};
+use super::{Case, Site, absent, fault, warning};
 use crate::findings::FindingName::{AuthorityCopyOutdated, AuthoritySignsServers, OtherAuthority};
 
 pub(super) const CASES: &[Case] = &[
@@ -23,6 +25,24 @@ pub(super) const CASES: &[Case] = &[
         site.issue();
         site.append("ca.crt", &site.own_ca.as_ref().unwrap().pem);
     }),
+    warning(AuthorityCopyOutdated, "jeton's `capath` has only its former CA", |site| {
+        add_capath(site, "jeton-cas");
+    })
+    .saying("send no chain"),
+    absent(AuthorityCopyOutdated, "jeton's `capath` has the present CA, too", |site| {
+        add_capath(site, "jeton-cas");
+        site.write("jeton-cas/00000002.0", &site.own_ca.as_ref().unwrap().pem);
+    }),
+    absent(AuthorityCopyOutdated, "the present CA is in `ca`", |site| {
+        add_capath(site, "jeton-cas");
+        site.append("ca.crt", &site.own_ca.as_ref().unwrap().pem);
+    }),
+    absent(AuthorityCopyOutdated, "the administrator's `capath`", |site| add_capath(site, "cas")),
+    fault(OtherAuthority, "a renewal has changed the key identifier", |site| {
+        renewed_from(site, KeyIdMethod::Sha512);
+    })
+    .saying("key identifier"),
+    absent(OtherAuthority, "a renewal has kept it", |site| renewed_from(site, KeyIdMethod::Sha256)),
     warning(OtherAuthority, "a former CA", |site| add_crl(site, "jeton CA old")).saying("CA old"),
     warning(OtherAuthority, "the same chosen name, another key", |site| {
         add_crl(site, "Devices");
@@ -57,6 +77,23 @@ fn renewed(site: &mut Site, days: i64) {
     let key = site.own_ca.as_ref().unwrap().key.clone();
     let old = TestCert::new(ca_params("jeton CA", day(-9)..day(days)), key, Some(&site.ca));
     site.write("jeton/ca-01.crt", &old.pem);
+}
+
+/// Gives jeton's CA a CRL, and an earlier certificate with this kind of key identifier.
+fn renewed_from(site: &mut Site, identifier: KeyIdMethod) {
+    site.issue();
+    let own = site.own_ca.as_ref().unwrap();
+    let mut params = own.params.clone();
+    params.key_identifier_method = identifier;
+    site.write("jeton/ca-01.crt", &TestCert::new(params, own.key.clone(), Some(&site.ca)).pem);
+    site.append("crl.pem", &own.crl(&[]));
+}
+
+/// Gives the server a `capath` with a former CA of jeton.
+fn add_capath(site: &mut Site, dir: &str) {
+    site.issue();
+    site.write(&format!("{dir}/00000001.0"), &site.ca.sub_ca("jeton CA old").pem);
+    site.server(&format!("capath {dir}"));
 }
 
 fn add_crl(site: &mut Site, issuer: &str) {

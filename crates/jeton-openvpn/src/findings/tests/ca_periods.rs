@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use jeton_core::x509::PkiSerial;
+
 use super::Site;
 use super::pki::{TestCert, ca_params, day};
 
@@ -73,4 +75,24 @@ fn a_device_counts_only_if_every_server_refuses_each_ca_of_its_time() {
         let refused = site.examine().refused_cas;
         assert_eq!([-101, -60, -40].map(|at| refused.include(day(at))), expected, "{case}");
     }
+}
+
+#[test]
+fn a_revocation_is_known_to_be_ignored_only_for_a_device_from_before_the_present_ca() {
+    let mut site = Site::new();
+    let former = replace_ca(&mut site);
+    let ignored = |site: &Site| {
+        let (acceptance, serial) =
+            (site.examine().acceptance, PkiSerial::from_bytes(&[1]).unwrap());
+        [day(-60), day(-50).plus(61)].map(|at| acceptance.ignores_revocation_of(serial, at))
+    };
+    assert_eq!(ignored(&site), [true, false]);
+
+    let row = format!(
+        "R\t20991231000000Z\t260101000000Z\t{:X}\tunknown\t/CN=jeton CA old\n",
+        former.serial
+    );
+    site.write("pki/index.txt", &row);
+    revoke(&site, &former);
+    assert_eq!(ignored(&site), [false; 2]);
 }

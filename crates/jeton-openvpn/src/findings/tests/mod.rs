@@ -5,6 +5,7 @@ mod loading;
 mod openssl;
 mod outdated_index;
 pub(crate) mod pki;
+mod retired;
 mod running;
 mod site;
 mod stopping;

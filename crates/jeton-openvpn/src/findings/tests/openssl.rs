@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use jeton_core::token::UnixSeconds;
@@ -11,11 +12,15 @@ use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use tempfile::TempDir;
 
-use crate::findings::TrustFiles;
 use crate::findings::trust_files::{ChainJudgment, ClientFate};
+use crate::findings::{ServerTrust, TrustFiles};
+use crate::server::VpnServer;
 
-/// 2030-06-01, the time of every verification.
+/// 2030-06-01, the time at which jeton judges.
 const NOW: UnixSeconds = UnixSeconds::new(1_906_502_400);
+
+/// 2035-06-01 and 2040-06-01, when other CRLs are valid.
+const LATER: [UnixSeconds; 2] = [UnixSeconds::new(2_064_268_800), UnixSeconds::new(2_222_121_600)];
 
 const SERVERS: usize = 250;
 const CRLS: usize = 90;
@@ -73,7 +78,7 @@ indirectCRL = TRUE
 /// The certificates of the root: each has its file, serial number, years and extensions. All have
 /// one key.
 const ROOTS: [(&str, u8, [u16; 2], &str); 7] = [
-    ("root", 1, [2020, 2040], "root"),
+    ("root", 1, [2020, 2045], "root"),
     ("extended", 1, [2029, 2050], "root"),
     ("renumbered", 2, [2029, 2050], "root"),
     ("expired", 1, [2020, 2029], "root"),
@@ -129,7 +134,7 @@ impl Workshop {
         for (name, serial, years, extensions) in ROOTS {
             shop.sign(name, serial, years, extensions, "-in root.csr -selfsign -keyfile root.key");
         }
-        let years = [2020, 2040];
+        let years = [2020, 2045];
         shop.sign("namesake", 1, years, "root", "-in namesake.csr -selfsign -keyfile namesake.key");
         let request = format!("-in intermediate.csr {}", signer("root"));
         shop.sign("intermediate", INTERMEDIATE_SERIAL, years, "root", &request);
@@ -193,9 +198,15 @@ impl Workshop {
         Crl::parse_pem(self.read("made.crl").as_bytes()).next().unwrap().unwrap()
     }
 
-    /// Verifies `client` as OpenVPN does. `openssl verify` stops at a CA without a CRL, so such a CA
-    /// gets one of the `empty` CRLs, which are those of the CAs from the client's up to the root.
-    fn verify(&self, client: &str, crls: &[Crl], empty: &[&Crl]) -> Result<(), String> {
+    /// Verifies `client` as OpenVPN does `at` that time. `openssl verify` stops at a CA without a CRL, so
+    /// such a CA gets one of the `empty` CRLs, which are those of the CAs from the client's up to the root.
+    fn verify(
+        &self,
+        client: &str,
+        crls: &[Crl],
+        empty: &[Crl],
+        at: UnixSeconds,
+    ) -> Result<(), String> {
         let mut text: String = crls.iter().map(Crl::to_pem).collect();
         let mut added = 0;
         loop {
@@ -204,7 +215,7 @@ impl Workshop {
             let result = self.run(&format!(
                 "verify -attime {} -purpose sslclient -crl_check_all -trusted cas.pem \
                  -untrusted intermediate.crt{file} {client}.crt",
-                NOW.get()
+                at.get()
             ));
             let missing = result.as_ref().err().and_then(|errors| errors.split_once(NO_CRL));
             let Some((_, rest)) = missing.filter(|_| added < empty.len()) else { return result };
@@ -215,26 +226,107 @@ impl Workshop {
     }
 }
 
-/// Returns the options with which the certificate `ca` signs.
-fn signer(ca: &str) -> String {
-    let key = if ROOTS.iter().any(|(name, ..)| *name == ca) { "root" } else { ca };
-    format!("-cert {ca}.crt -keyfile {key}.key")
+/// Returns the name of the key of the certificate `ca`.
+fn key_of(ca: &str) -> &str {
+    if ROOTS.iter().any(|(name, ..)| *name == ca) { "root" } else { ca }
 }
 
-/// Returns CRLs, each with its description.
-fn random_crls(shop: &Workshop, random: &mut StdRng) -> Vec<(String, Crl)> {
-    let mut crls = Vec::new();
-    for _ in 0..CRLS {
-        let ca = ["root", "root", "root", "renumbered", "intermediate", "namesake"];
-        let ca = *ca.choose(random).unwrap();
-        let period = *PERIODS.choose(random).unwrap();
-        let extensions = *CRL_EXTENSIONS.choose(random).unwrap();
-        let mut revoked = vec![0x11, 0x12, 0x13, INTERMEDIATE_SERIAL];
-        revoked.retain(|_| random.random_bool(0.4));
-        let description = format!("{ca} {period:?} {extensions} {revoked:02X?}");
-        crls.push((description, shop.crl(ca, period, extensions, &revoked)));
+/// Returns the options with which the certificate `ca` signs.
+fn signer(ca: &str) -> String {
+    format!("-cert {ca}.crt -keyfile {}.key", key_of(ca))
+}
+
+/// A generated CRL.
+#[derive(Clone)]
+struct MadeCrl {
+    /// The name of the key that has signed it.
+    key: &'static str,
+    revoked: Vec<u8>,
+    description: String,
+    crl: Crl,
+}
+
+/// The files of one generated server.
+struct MadeServer {
+    cas: Vec<&'static str>,
+    crls: Vec<MadeCrl>,
+}
+
+impl MadeServer {
+    fn crls(&self) -> Vec<Crl> {
+        self.crls.iter().map(|made| made.crl.clone()).collect()
     }
-    crls
+
+    fn describe(&self) -> String {
+        let crls: Vec<_> = self.crls.iter().map(|made| &made.description).collect();
+        format!("{:?} and {crls:#?}", self.cas)
+    }
+}
+
+/// Generates servers, and asks OpenSSL about their clients.
+struct Trial {
+    shop: Workshop,
+    random: StdRng,
+    pool: Vec<MadeCrl>,
+    /// An empty CRL of the intermediate CA, and one of the root.
+    empty: [Crl; 2],
+}
+
+impl Trial {
+    fn new(seed: u64) -> Self {
+        let shop = Workshop::new();
+        let mut random = StdRng::seed_from_u64(seed);
+        let mut pool = Vec::new();
+        for _ in 0..CRLS {
+            let ca = ["root", "root", "root", "renumbered", "intermediate", "namesake"];
+            let ca = *ca.choose(&mut random).unwrap();
+            let period = *PERIODS.choose(&mut random).unwrap();
+            let extensions = *CRL_EXTENSIONS.choose(&mut random).unwrap();
+            let mut revoked = vec![0x11, 0x12, 0x13, INTERMEDIATE_SERIAL];
+            revoked.retain(|_| random.random_bool(0.4));
+            let description = format!("{ca} {period:?} {extensions} {revoked:02X?}");
+            let crl = shop.crl(ca, period, extensions, &revoked);
+            pool.push(MadeCrl { key: key_of(ca), revoked, description, crl });
+        }
+        let empty = ["intermediate", "root"].map(|ca| shop.crl(ca, [2020, 2045], "by_key", &[]));
+        Self { shop, random, pool, empty }
+    }
+
+    /// Returns another server, whose CAs are then in `cas.pem`.
+    fn next_server(&mut self) -> MadeServer {
+        let Self { shop, random, pool, .. } = self;
+        let usual = ["root", "root", "root", "extended", "extended", "renumbered"];
+        // OpenSSL does not let the root without `cRLSign` have one of the empty CRLs.
+        let roots = [&usual[..], &["expired", "early", "limited", "namesake"]].concat();
+        let mut cas = vec![*roots.choose(random).unwrap()];
+        cas.extend(random.random_bool(0.3).then_some("intermediate"));
+        shop.write(
+            "cas.pem",
+            &cas.iter().map(|ca| shop.certificate(ca).to_pem()).collect::<String>(),
+        );
+        let count = random.random_range(0..5);
+        MadeServer { cas, crls: (0..count).map(|_| pool.choose(random).unwrap().clone()).collect() }
+    }
+
+    /// Verifies the `client` of the CA `issuer` at the latest server, with these `crls`.
+    fn verify(
+        &self,
+        client: &str,
+        issuer: &str,
+        crls: &[Crl],
+        at: UnixSeconds,
+    ) -> Result<(), String> {
+        self.shop.verify(client, crls, &self.empty[usize::from(issuer != "intermediate")..], at)
+    }
+
+    /// Creates a PKI for the CA `name`, and returns its directory.
+    fn add_pki(&self, name: &str) -> PathBuf {
+        let dir = self.shop.0.path().canonicalize().unwrap().join(format!("{name}-pki"));
+        fs::create_dir(&dir).unwrap();
+        fs::write(dir.join("ca.crt"), self.shop.read(&format!("{name}.crt"))).unwrap();
+        fs::write(dir.join("index.txt"), "").unwrap();
+        dir
+    }
 }
 
 /// Returns how often `answer` has given each fate to a client. Panics if OpenSSL contradicts it.
@@ -242,41 +334,70 @@ fn compare_with_openssl(
     seed: u64,
     answer: fn(&ChainJudgment, Option<PkiSerial>) -> ClientFate,
 ) -> BTreeMap<ClientFate, usize> {
-    let shop = Workshop::new();
-    let mut random = StdRng::seed_from_u64(seed);
-    let pool = random_crls(&shop, &mut random);
-    let [of_root, of_intermediate] =
-        ["root", "intermediate"].map(|ca| shop.crl(ca, [2020, 2040], "by_key", &[]));
-    let sent = [shop.certificate("intermediate")];
-
+    let mut trial = Trial::new(seed);
+    let sent = [trial.shop.certificate("intermediate")];
     let mut answers = BTreeMap::new();
     for _ in 0..SERVERS {
-        let usual = ["root", "root", "root", "extended", "extended", "renumbered"];
-        // OpenSSL does not let the root without `cRLSign` have one of the empty CRLs.
-        let roots = [&usual[..], &["expired", "early", "limited", "namesake"]].concat();
-        let mut names = vec![*roots.choose(&mut random).unwrap()];
-        names.extend(random.random_bool(0.3).then_some("intermediate"));
-        let cas: Vec<_> = names.iter().map(|name| shop.certificate(name)).collect();
-        shop.write("cas.pem", &cas.iter().map(Certificate::to_pem).collect::<String>());
-        let (descriptions, crls): (Vec<_>, Vec<_>) = (0..random.random_range(0..5))
-            .map(|_| pool.choose(&mut random).unwrap().clone())
-            .unzip();
-
-        let files = TrustFiles::of_cas(&cas).with_crls(crls.clone());
+        let server = trial.next_server();
+        let cas: Vec<_> = server.cas.iter().map(|name| trial.shop.certificate(name)).collect();
+        let files = TrustFiles::of_cas(&cas).with_crls(server.crls());
         for (client, serial, issuer, _) in CLIENTS {
-            let judgment = files.judge(&shop.certificate(client), &sent, NOW);
+            let judgment = files.judge(&trial.shop.certificate(client), &sent, NOW);
             let fate = answer(&judgment, PkiSerial::from_bytes(&[serial]));
-            let empty = [&of_intermediate, &of_root];
-            let result =
-                shop.verify(client, &crls, &empty[usize::from(issuer != "intermediate")..]);
+            let result = trial.verify(client, issuer, &server.crls(), NOW);
             assert!(
                 fate == ClientFate::Unclear || (fate == ClientFate::Admitted) == result.is_ok(),
-                "{client} with {names:?} and {descriptions:#?}: {fate:?}, but {result:?}"
+                "{client} with {}: {fate:?}, but {result:?}",
+                server.describe()
             );
             *answers.entry(fate).or_default() += 1;
         }
     }
     answers
+}
+
+/// Returns how many clients are out according to `refuses`. Panics if one of them is neither revoked nor
+/// under a retired root, or if OpenSSL admits it now, later, or without the CRLs of a namesake.
+fn compare_refusals(
+    seed: u64,
+    refuses: fn(&ServerTrust, PkiSerial, Option<&Path>) -> bool,
+) -> usize {
+    let mut trial = Trial::new(seed);
+    let pkis = ["root", "intermediate"].map(|ca| trial.add_pki(ca));
+    trial.shop.write("server.conf", "dev tun\ntls-server\nca cas.pem\ncrl-verify server.crl\n");
+    let config = VpnServer::read(&trial.shop.0.path().join("server.conf")).unwrap();
+
+    let mut refused = 0;
+    for _ in 0..SERVERS {
+        let server = trial.next_server();
+        trial.shop.write("server.crl", &server.crls().iter().map(Crl::to_pem).collect::<String>());
+        let trust = ServerTrust::read(&config, &pkis, None, NOW);
+        let genuine = server.crls.iter().filter(|made| made.key != "namesake");
+        let genuine: Vec<_> = genuine.map(|made| made.crl.clone()).collect();
+        let is_retired = server.cas[0] == "namesake";
+
+        for (client, number, issuer, _) in CLIENTS {
+            let serial = PkiSerial::from_bytes(&[number]).unwrap();
+            let pki = &pkis[usize::from(issuer == "intermediate")];
+            if !refuses(&trust, serial, Some(pki)) && !refuses(&trust, serial, None) {
+                continue;
+            }
+            let mut own = server.crls.iter().filter(|made| made.key == key_of(issuer));
+            let is_revoked = own.any(|made| made.revoked.contains(&number));
+            assert!(is_revoked || is_retired, "{client} is not revoked: {}", server.describe());
+            let (all, [later, last]) = (server.crls(), LATER);
+            for (crls, at) in [(&all, NOW), (&genuine, NOW), (&genuine, later), (&genuine, last)] {
+                let result = trial.verify(client, issuer, crls, at);
+                assert!(result.is_err(), "OpenSSL admits {client} at {at}: {}", server.describe());
+            }
+            refused += usize::from(!is_retired);
+        }
+    }
+    refused
+}
+
+fn seed() -> u64 {
+    std::env::var("JETON_SEED").map_or(1, |seed| seed.parse().unwrap())
 }
 
 mod with_tools {
@@ -286,8 +407,7 @@ mod with_tools {
     #[test]
     #[ignore = "needs OpenSSL 3"]
     fn judges_clients_as_openssl_does_or_more_cautiously() {
-        let seed = std::env::var("JETON_SEED").map_or(1, |seed| seed.parse().unwrap());
-        let answers = compare_with_openssl(seed, ChainJudgment::fate_of);
+        let answers = compare_with_openssl(seed(), ChainJudgment::fate_of);
         // To call every client unclear would agree with OpenSSL, too.
         let count = |fate| answers.get(&fate).copied().unwrap_or_default();
         assert!(count(ClientFate::Unclear) < SERVERS, "{answers:?}");
@@ -309,11 +429,40 @@ mod with_tools {
 
     #[test]
     #[ignore = "needs OpenSSL 3"]
+    fn a_certificate_is_out_only_if_openssl_refuses_it_for_good() {
+        // To refuse no certificate would agree with OpenSSL, too.
+        let refused = compare_refusals(seed(), ServerTrust::refuses);
+        assert!(refused >= SERVERS / 5, "{refused}");
+    }
+
+    #[test]
+    #[ignore = "needs OpenSSL 3"]
+    #[should_panic(expected = "is not revoked")]
+    fn the_comparison_catches_a_verdict_that_relies_on_an_expired_crl() {
+        compare_refusals(1, |trust, serial, pki| {
+            let is_expired = |crl: &Crl| crl.next_update() < Some(NOW);
+            let has_lapsed = matches!(&trust.crls[..], [only] if is_expired(only));
+            has_lapsed || trust.refuses(serial, pki)
+        });
+    }
+
+    #[test]
+    #[ignore = "needs OpenSSL 3"]
+    #[should_panic(expected = "OpenSSL admits")]
+    fn the_comparison_catches_a_verdict_that_looks_only_at_the_crl_in_effect() {
+        compare_refusals(1, |trust, serial, pki| {
+            let ca = pki.and_then(|dir| trust.ca_of(dir)?.certificates.first());
+            ca.is_some_and(|ca| trust.crls_of(ca).certainly_revoked().contains(&serial))
+        });
+    }
+
+    #[test]
+    #[ignore = "needs OpenSSL 3"]
     fn a_crl_of_a_ca_that_may_sign_none_locks_everyone_out() {
         let shop = Workshop::new();
         shop.write("cas.pem", &shop.read("silent.crt"));
         let crls = vec![shop.crl("root", [2020, 2040], "by_key", &[])];
-        assert!(shop.verify("ann", &crls, &[]).unwrap_err().contains("CRL signing"));
+        assert!(shop.verify("ann", &crls, &[], NOW).unwrap_err().contains("CRL signing"));
         let files = TrustFiles::of_cas(&[shop.certificate("silent")]).with_crls(crls);
         let fate = files.judge(&shop.certificate("ann"), &[], NOW).fate_of(None);
         assert_eq!(fate, ClientFate::Refused(ChainFault::BadCrl));

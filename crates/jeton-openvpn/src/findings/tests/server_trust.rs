@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use jeton_core::x509::{Certificate, PkiSerial};
 use jeton_core::x509::params::generate_key;
+use jeton_core::x509::{Certificate, Crl, PkiSerial};
 use rcgen::{DnType, DnValue, KeyIdMethod};
 
 use super::lost_revocations::revoke;
-use super::{Case, Site, absent, fault, warning};
 use super::pki::{NOW, TestCert, VALID, ca_params, client_params, day};
+use super::{Case, Site, absent, fault, warning};
 use crate::findings::FindingName::{PkiRevocationsMissing, ProfilesLackCa};
 use crate::findings::{Acceptance, CaKind, ServerTrust};
 use crate::pki::reader::{PkiPlaces, PkiReader};
@@ -40,11 +40,15 @@ pub(super) const CASES: &[Case] = &[
     }),
     fault(PkiRevocationsMissing, "the second PKI has revoked a certificate", |site| {
         add_next_ca(site);
-        site.write("next/pki/index.txt", "R\t20990101000000Z\t260101000000Z\t01\tunknown\t/CN=nina\n");
+        site.write(
+            "next/pki/index.txt",
+            "R\t20990101000000Z\t260101000000Z\t01\tunknown\t/CN=nina\n",
+        );
     })
     .saying("next/pki/crl.pem"),
     fault(PkiRevocationsMissing, "only jeton's copy has the revocation of a valid row", |site| {
-        let row = format!("V\t20990101000000Z\t\t{:X}\tunknown\t/CN=bob\n", drop_revocation(site).serial);
+        let row =
+            format!("V\t20990101000000Z\t\t{:X}\tunknown\t/CN=bob\n", drop_revocation(site).serial);
         site.write("pki/index.txt", &row);
     })
     .saying("of \"bob\""),
@@ -53,9 +57,12 @@ pub(super) const CASES: &[Case] = &[
         site.write(&format!("pki/revoked/certs_by_serial/{:X}.crt", bob.serial), &bob.pem);
     })
     .saying("has lost 1 revocation"),
-    warning(PkiRevocationsMissing, "the PKI has no trace of it", |site| drop(drop_revocation(site))),
+    warning(PkiRevocationsMissing, "the PKI has no trace of it", |site| {
+        drop(drop_revocation(site))
+    }),
     absent(PkiRevocationsMissing, "the dropped certificate has expired", |site| {
-        let row = format!("E\t260101000000Z\t\t{:X}\tunknown\t/CN=bob\n", drop_revocation(site).serial);
+        let row =
+            format!("E\t260101000000Z\t\t{:X}\tunknown\t/CN=bob\n", drop_revocation(site).serial);
         site.write("pki/index.txt", &row);
     }),
     absent(PkiRevocationsMissing, "a later CRL has it again", |site| {
@@ -97,7 +104,10 @@ fn a_revoked_certificate_counts_until_every_server_refuses_it() {
 fn the_reader_finds_the_cas_that_a_pki_has_signed() {
     let site = Site::new();
     let [indexed, stray, own] = ["Branch", "Lab", "jeton CA"].map(|name| site.ca.sub_ca(name));
-    site.write("pki/index.txt", &format!("V\t20990101000000Z\t\t{:X}\tunknown\t/CN=Branch\n", indexed.serial));
+    site.write(
+        "pki/index.txt",
+        &format!("V\t20990101000000Z\t\t{:X}\tunknown\t/CN=Branch\n", indexed.serial),
+    );
     site.write(&format!("pki/certs_by_serial/{:X}.pem", indexed.serial), &indexed.pem);
     site.write("lab.crt", &stray.pem);
     site.write("alice.ovpn", &(own.client("alice").pem + &own.pem + &site.ca.pem));
@@ -121,7 +131,10 @@ fn the_reader_knows_under_which_name_openvpn_lists_a_certificate() {
         let mut params = client_params("", VALID);
         params.distinguished_name.push(DnType::CommonName, value);
         let client = site.ca.sign(params);
-        site.write("pki/index.txt", &format!("V\t20990101000000Z\t\t{:X}\tunknown\t/CN={in_index}\n", client.serial));
+        site.write(
+            "pki/index.txt",
+            &format!("V\t20990101000000Z\t\t{:X}\tunknown\t/CN={in_index}\n", client.serial),
+        );
         site.write(&format!("pki/certs_by_serial/{:X}.pem", client.serial), &client.pem);
 
         let places = PkiPlaces { dirs: vec![site.path("pki")], servers: Vec::new() };
@@ -130,7 +143,7 @@ fn the_reader_knows_under_which_name_openvpn_lists_a_certificate() {
     }
 }
 
-fn trust(site: &Site) -> ServerTrust {
+pub(super) fn trust(site: &Site) -> ServerTrust {
     let server = VpnServer::read(&site.servers[0]).unwrap();
     ServerTrust::read(&server, &site.named_pkis, Some(&site.path("jeton/ca.crt")), NOW)
 }
@@ -146,12 +159,12 @@ fn kinds(trust: &ServerTrust) -> Vec<&'static str> {
     trust.cas.iter().map(|ca| name(&ca.kind)).collect()
 }
 
-fn serial(certificate: &TestCert) -> PkiSerial {
+pub(super) fn serial(certificate: &TestCert) -> PkiSerial {
     PkiSerial::from_bytes(&certificate.serial.to_be_bytes()).unwrap()
 }
 
 /// Creates a PKI in `dir` for `ca`.
-fn add_pki(site: &Site, dir: &str, ca: &TestCert) {
+pub(super) fn add_pki(site: &Site, dir: &str, ca: &TestCert) {
     site.write(&format!("{dir}/ca.crt"), &ca.pem);
     for file in ["index.txt", "private/ca.key", "issued/server.crt"] {
         site.write(&format!("{dir}/{file}"), "");
@@ -236,6 +249,71 @@ fn a_crl_counts_only_if_it_names_the_servers_certificate_of_the_ca() {
     params.key_identifier_method = KeyIdMethod::Sha512;
     site.write("ca.crt", &TestCert::new(params, site.ca.key.clone(), None).pem);
     assert!(!refuses());
+}
+
+#[test]
+fn a_revocation_counts_only_if_it_holds_under_each_valid_certificate_of_the_ca() {
+    for (days_left, is_refused) in [(9, false), (-1, true)] {
+        let site = Site::new();
+        let bob = site.ca.client("bob");
+        site.write("crl.pem", &site.ca.crl(&[&bob]));
+        let mut params = ca_params("Test CA", day(-9)..day(days_left));
+        params.key_identifier_method = KeyIdMethod::Sha512;
+        site.append("ca.crt", &TestCert::new(params, site.ca.key.clone(), None).pem);
+        assert_eq!(trust(&site).refuses(serial(&bob), Some(&site.path("pki"))), is_refused);
+    }
+}
+
+#[test]
+fn a_refusal_that_can_pass_does_not_count() {
+    type Crls = fn(&TestCert, &TestCert) -> String;
+    let cases: [(&str, Crls, bool); 4] = [
+        ("the CRL has expired", |ca, _| ca.crl_during(day(-9)..day(-1), &[]), false),
+        ("an expired CRL revokes it", |ca, bob| ca.crl_during(day(-9)..day(-1), &[bob]), true),
+        (
+            "an earlier CRL outlasts the revocation",
+            |ca, bob| ca.crl(&[]) + &ca.crl_during(day(-1)..day(9), &[bob]),
+            false,
+        ),
+        (
+            "the signature is damaged",
+            |ca, bob| {
+                let crl = Crl::parse_pem(ca.crl(&[bob]).as_bytes()).next().unwrap().unwrap();
+                let mut der = crl.der().to_vec();
+                *der.last_mut().unwrap() ^= 1;
+                Crl::from_der(&der).unwrap().to_pem()
+            },
+            false,
+        ),
+    ];
+    for (case, crls, expected) in cases {
+        let site = Site::new();
+        let bob = site.ca.client("bob");
+        site.write("crl.pem", &crls(&site.ca, &bob));
+        assert_eq!(trust(&site).refuses(serial(&bob), Some(&site.path("pki"))), expected, "{case}");
+    }
+}
+
+#[test]
+fn the_reader_finds_a_second_pki_as_soon_as_the_server_trusts_it() {
+    type Trust = fn(&Site, &str);
+    let ways: [Trust; 3] = [
+        |site, pem| site.append("ca.crt", pem),
+        |site, pem| site.write("cas/0123abcd.0", pem),
+        |site, pem| site.append("more.conf", &format!("<ca>\n{}{pem}</ca>", site.ca.pem)),
+    ];
+    for trust in ways {
+        let (site, next) = (Site::new(), TestCert::root("Next CA"));
+        add_pki(&site, "next/pki", &next);
+        site.write("cas/README", "");
+        site.write("more.conf", "capath cas\n");
+        site.server("config more.conf");
+        let places = PkiPlaces { dirs: Vec::new(), servers: site.servers.clone() };
+        let mut reader = PkiReader::default();
+        assert_eq!(reader.read(&places).len(), 1);
+        trust(&site, &next.pem);
+        assert_eq!(reader.read(&places).len(), 2);
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_core::x509::Certificate;
 use jeton_ledger::{CertificateKey, NodeId, PkiSerial};
-use jeton_openvpn::findings::{ServerAdmission, UnnamedServer};
+use jeton_openvpn::findings::{ServerAdmission, ServerPki, UnnamedServer};
 use jeton_openvpn::pki::{OlderDetails, UnindexedCertificate};
 
 use super::doubt::{CommandLines, Doubt, Limitation};
@@ -26,7 +26,7 @@ pub(crate) struct AccessFacts {
     pub(crate) blind_spots: Vec<Doubt>,
     /// The file which says that the VPN server of a former machine may still run.
     pub(crate) former_server_mark: Option<PathBuf>,
-    /// Whether jeton has read the index of a PKI, and failed to read none.
+    /// Whether jeton has read the index of a PKI, and misses none.
     pub(crate) knows_pki: bool,
     /// Whether a PKI has certificates that are older than the present certificate of its root.
     pub(crate) has_renewed_root: bool,
@@ -94,7 +94,11 @@ impl AccessFacts {
 
     /// Takes what `people` shows of the PKIs.
     pub(crate) fn add_pkis(&mut self, people: &People) {
-        self.knows_pki = !people.pki_dirs.is_empty() && people.pki_doubts.is_empty();
+        // The servers were read just now, and may trust a PKI that the view has yet to find.
+        let is_listed = |pki: &ServerPki| people.pki_dirs.iter().any(|dir| pki.is_in(dir));
+        self.knows_pki = !people.pki_dirs.is_empty()
+            && people.pki_doubts.is_empty()
+            && self.servers.iter().flat_map(|server| server.trust.pkis()).all(is_listed);
         self.index_bypasses.clone_from(&people.index_bypasses);
         self.has_renewed_root = people.has_renewed_root;
         self.add_fingerprint_owners(people);

@@ -68,7 +68,7 @@ impl FileEvidence<'_> {
             // jeton never learns that an appliance has revoked a certificate, so a recorded
             // revocation is all that the command in the doubt could achieve.
             let is_handled = self.facts.has_appliance && device.revocation_request.is_some();
-            if !is_handled && !self.facts.has_discarded_root(device) {
+            if !is_handled && !self.facts.has_discarded_root(device, &self.state) {
                 doubts.push(Doubt::OlderProfile {
                     is_from_pki: !device.is_from_jeton(),
                     device: device.name(),
@@ -121,7 +121,7 @@ impl FileEvidence<'_> {
 
     fn add_device(&self, holdings: &mut Holdings, device: &Device) {
         let Some(serial) = serial(device.id) else { return };
-        if self.facts.has_discarded_root(device) {
+        if self.facts.has_discarded_root(device, &self.state) {
             holdings.discarded.push(serial);
         } else if device.is_fingerprint {
             holdings.fingerprints.extend(device.older.key);

@@ -1,27 +1,37 @@
 //! Recognizes the certificates under a root that no server trusts any more. Pure.
 //!
-//! The ledger outlives a reinstallation of OpenVPN, and still lists devices of the discarded PKI.
-//! No CRL will ever list them, and none has to.
+//! The ledger outlives a move to a new root or a reinstallation of OpenVPN, and still lists devices of
+//! the discarded PKI. No CRL will ever list them, and none has to.
 
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::{BasisDigest, DeviceId};
-use jeton_openvpn::findings::TrustedRoots;
+use jeton_ledger::{BasisDigest, CertificateKey, DeviceId, State};
+use jeton_openvpn::findings::{RetiredCas, TrustedRoots};
 
 use super::facts::AccessFacts;
 use crate::people::Device;
 
 impl AccessFacts {
     /// Returns `true` if the root of `device` is in the files of no server on this machine.
-    pub(super) fn has_discarded_root(&self, device: &Device) -> bool {
+    pub(super) fn has_discarded_root(&self, device: &Device, state: &State) -> bool {
         let Some(trusted) = self.trusted_roots() else { return false };
-        if matches!(device.id, DeviceId::Pki(_)) {
+        if let DeviceId::Pki(serial) = device.id {
+            if device.is_from(&RetiredCas::at_all(&self.servers), state) {
+                return true;
+            }
             // The profile of such a certificate need not contain its root, so the indexes of all
             // trusted CAs must also be missing the certificate.
             if device.pki_dir.is_some() || !self.has_all_indexes(&self.servers) {
                 return false;
             }
+            let cas = self.servers.iter().flat_map(|server| &server.trust.cas);
+            let keys =
+                cas.flat_map(|ca| &ca.certificates).map(|ca| CertificateKey::issued_by(ca, serial));
+            if let Some(is_trusted) = device.has_key_among(keys, state) {
+                return !is_trusted && !device.is_fingerprint;
+            }
         }
 
+        // jeton does not know the CA, so the profile's roots decide, or else the dates.
         let basis = device.details.origin.as_ref().and_then(|origin| origin.basis.as_ref());
         match basis.filter(|basis| !basis.roots.is_empty()) {
             Some(basis) => {

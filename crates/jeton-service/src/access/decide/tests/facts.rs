@@ -81,3 +81,10 @@ fn a_pki_that_a_server_does_not_trust_explains_none_of_its_cas() {
     scene.facts.add_pkis(&scene.office.view());
     assert!(matches!(scene.case("mira").reasons.doubts[..], [Doubt::OtherCa { .. }]));
 }
+
+#[test]
+fn a_pki_that_a_server_trusts_and_the_view_lacks_is_a_doubt() {
+    let mut scene = Scene::after(|it| it.facts.servers[0].trust.add_pki("/branch/pki", []));
+    scene.facts.add_pkis(&scene.office.view());
+    assert!(matches!(scene.case("mira").reasons.doubts[..], [Doubt::PkiNotListed { .. }]));
+}

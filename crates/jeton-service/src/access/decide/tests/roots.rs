@@ -1,13 +1,17 @@
-//! Certificates from before OpenVPN was reinstalled.
+//! Certificates from before OpenVPN was reinstalled, or has moved to a new root.
 
-use jeton_ledger::{BasisDigest, ProfileBasis, RevocationCause};
-use jeton_openvpn::findings::{FormerCa, TrustedRoots};
+use jeton_core::x509::Certificate;
+use jeton_ledger::{BasisDigest, CertificateKey, PkiDevice, ProfileBasis, RevocationCause};
+use jeton_openvpn::findings::{FormerCa, PkiAcceptance, TrustedRoots};
 
 use super::scene::{Change, Scene, assert_verdicts};
 use crate::access::decide::cases::Judged;
+use crate::api::people::DeviceState;
+use crate::api::renewals::RenewalReason;
 use crate::api::revocations::NewRevocation;
 use crate::api::servers::ServerState;
 use crate::api::ways_in::Verdict::{self, Open, Out, Unchecked};
+use crate::certificates::ca::NewAuthority;
 use crate::people::tests::{day, user};
 
 fn trust(scene: &mut Scene, key: &str, since: u64) {
@@ -85,4 +89,94 @@ fn a_former_ca_under_a_discarded_root_causes_no_problem() {
         Scene::after_all(&[|it| add_former_ca(it, true), Scene::touch]).mira().verdict,
         Unchecked
     );
+}
+
+fn new_root() -> Certificate {
+    let pem = NewAuthority::root("root", day(0), day(900)).unwrap().certificates;
+    Certificate::all_in(&pem).unwrap().remove(0)
+}
+
+/// A server that has moved to a new root, and a certificate of mira that no trusted index lists. The
+/// ledger has first recorded it after the new root began, so its date proves nothing.
+struct Move {
+    scene: Scene,
+    certificate: PkiDevice,
+    old: Certificate,
+    new: Certificate,
+}
+
+impl Move {
+    fn new() -> Self {
+        let (mut scene, old, new) = (Scene::after(reinstall), new_root(), new_root());
+        scene.facts.servers[0].trust.cas[0].certificates.push(new.clone());
+        scene.office.now = day(9);
+        let certificate = scene.office.pki("mira", 100, None);
+        scene.request(certificate.clone(), RevocationCause::Block);
+        scene.office.index.clients.clear();
+        Self { scene, certificate, old, new }
+    }
+
+    fn assign_under(&mut self, ca: &Certificate) {
+        let key = CertificateKey::issued_by(ca, self.certificate.serial);
+        self.scene.office.assign_key(&self.certificate, key, "mira");
+    }
+
+    /// Lets the old root be known, with an index whose row has this `expiry`.
+    fn retire(&mut self, expiry: u64) {
+        let row = (self.certificate.serial, day(expiry));
+        self.scene.facts.servers[0].trust.retire(self.old.clone(), &[row]);
+    }
+}
+
+#[test]
+fn the_ca_of_a_certificate_decides_whether_its_root_is_retired() {
+    use DeviceState::{Revoked, Valid};
+    type Step = fn(&mut Move);
+    const IN_OLD_INDEX: Step = |it| it.retire(100);
+    const ROOT_KNOWN: Step = |it| it.retire(101);
+    const UNDER_OLD: Step = |it| it.assign_under(&it.old.clone());
+    const UNDER_NEW: Step = |it| it.assign_under(&it.new.clone());
+    const PARTNER: Step = |it| it.scene.facts.servers[0].trust.add_unlisted("partner");
+    const SECOND_SERVER: Step = |it| {
+        it.scene.add_server("second");
+        it.scene.facts.servers[1].roots = it.scene.facts.servers[0].roots.clone();
+    };
+    let table: &[(&[Step], Verdict, DeviceState)] = &[
+        (&[], Open, Valid),
+        (&[ROOT_KNOWN], Open, Valid),
+        (&[IN_OLD_INDEX], Out, Revoked),
+        (&[UNDER_OLD, ROOT_KNOWN], Out, Revoked),
+        (&[UNDER_OLD, ROOT_KNOWN, PARTNER], Unchecked, Revoked),
+        (&[UNDER_OLD], Out, Valid),
+        (&[UNDER_OLD, PARTNER], Open, Valid),
+        (&[UNDER_NEW, IN_OLD_INDEX], Open, Valid),
+        (&[UNDER_NEW, |it| trust(&mut it.scene, "renewed", 10)], Open, Valid),
+        (&[IN_OLD_INDEX, SECOND_SERVER], Open, Valid),
+        (&[IN_OLD_INDEX, |it| it.scene.edit("ca")], Unchecked, Valid),
+    ];
+    for (row, (steps, verdict, state)) in table.iter().enumerate() {
+        let mut site = Move::new();
+        steps.iter().for_each(|step| step(&mut site));
+        let Move { mut scene, .. } = site;
+        scene.office.acceptance = PkiAcceptance::find(&scene.facts.servers, day(9));
+        let people = scene.office.view();
+        let device = people.devices().find(|it| it.pki_certificate().is_some()).unwrap();
+        assert_eq!((scene.mira().verdict, device.state), (*verdict, *state), "row {row}");
+    }
+}
+
+#[test]
+fn a_revoked_device_is_listed_as_revoked_only_if_its_former_ca_no_longer_counts() {
+    for (is_discarded, state) in [(false, DeviceState::Valid), (true, DeviceState::Revoked)] {
+        let mut scene = Scene::new();
+        scene.revoke_olgas_device();
+        add_former_ca(&mut scene, is_discarded);
+        let servers = &scene.facts.servers;
+        scene.office.acceptance = PkiAcceptance::default().with_former_cas(servers, day(9));
+        let people = scene.office.view();
+        let device = &people.user(&user("olga")).unwrap().devices[0];
+        assert_eq!(device.state, state);
+        assert!(!device.needs_renewal(RenewalReason::All), "a lost device gets no successor");
+        assert_eq!(scene.problems().is_empty(), is_discarded);
+    }
 }

@@ -318,6 +318,7 @@ impl DeviceRow {
             last_connection: LastConnection::new(device.is_connected, device.last_seen, frame),
             is_working: device.is_working(),
             can_renew: is_renewable
+                && device.revoked_at.is_none()
                 && !device.older.is_nameless()
                 && person.has_profile
                 && person.has_access(frame.now),
@@ -352,10 +353,13 @@ fn device_remark(person: &Person, device: &Device, has_appliance: bool) -> Optio
         return Some("Temporary: issued for less than a year");
     }
     if device.is_ca_refused && person.renewal_link(device).is_none() {
-        return Some("Its CA is revoked");
+        return Some("Its CA is revoked or retired");
     }
     if !device.is_in_use() {
         return None;
+    }
+    if device.revoked_at.is_some() && device.revocation_request.is_none() {
+        return Some("Revoked, but a VPN server still admits it");
     }
     if device.revocation_request.is_some() {
         return Some(if has_appliance {
