@@ -108,7 +108,7 @@ pub use state::downloads::{
     PublicKeyHash,
 };
 pub use state::emails::{EmailOutcome, EmailUpdate, Emails, InvitationTerms, LinkEmail};
-pub use state::link_networks::LinkNetwork;
+pub use state::link_facts::{LinkFacts, LinkNetwork};
 pub use state::mentions::Mention;
 pub use state::nodes::NodeRecords;
 pub use state::owners::Owners;

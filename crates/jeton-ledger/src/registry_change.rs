@@ -3,11 +3,11 @@
 use std::num::NonZeroU32;
 
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::{IpNetwork, TokenId, UnixSeconds, UserName};
+use jeton_core::token::{TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AccountHash, CertificateKey, DeviceId, DeviceRef, DownloadSerial, EmailUpdate,
+    AccountHash, CertificateKey, DeviceId, DeviceRef, DownloadSerial, EmailUpdate, LinkFacts,
     MachineCredential, NodeId, Note, PkiDevice, RevocationCause, ServerName, State, StateVersion,
     TokenRecord,
 };
@@ -137,16 +137,16 @@ pub enum RegistryChange {
     RevokedInPki(PkiDevice),
     /// Stores the email of a recorded link. One that was sent also counts as [`Self::LinkMailed`].
     RecordEmail(EmailUpdate),
-    /// Does what [`Self::RecordLink`] does for a link without `limits`, and stores its network limit.
-    RecordLinkWithNetwork {
+    /// Does what [`Self::RecordLink`] does for a link without `limits`, and stores further facts.
+    RecordLinkWithFacts {
         /// The link's claims.
         record: TokenRecord,
         /// The operator's note.
         note: Note,
         /// The device of the same user that a download with this link replaces.
         renews: Option<DeviceRef>,
-        /// The only network from which the link works.
-        network: Option<IpNetwork>,
+        /// The facts.
+        facts: LinkFacts,
     },
     /// Does what [`Self::SetOwner`] does, unless the certificate has another owner by now.
     ChangeOwner {
@@ -216,7 +216,7 @@ impl RegistryChange {
             Self::SetHostsVpn { .. } | Self::StartPlainNames(_) | Self::EndPlainNames { .. } => {
                 StateVersion::NODES
             }
-            Self::RecordLinkWithNetwork { .. }
+            Self::RecordLinkWithFacts { .. }
             | Self::ChangeOwner { .. }
             | Self::SetLogin { .. }
             | Self::OnStaffList(_)
@@ -231,12 +231,12 @@ impl State {
     #[must_use]
     pub fn storable(&self, change: RegistryChange) -> Option<RegistryChange> {
         use RegistryChange::{
-            ChangeOwner, OnStaffList, RecordLink, RecordLinkWithNetwork, SetLastDay,
+            ChangeOwner, OnStaffList, RecordLink, RecordLinkWithFacts, SetLastDay,
             SetLastDayFromTable, SetLogin, SetOwner,
         };
         match change {
             change if self.version() >= StateVersion::FACTS => Some(change),
-            RecordLinkWithNetwork { record, note, renews, .. } => {
+            RecordLinkWithFacts { record, note, renews, .. } => {
                 Some(RecordLink { record, note, renews, limits: None })
             }
             ChangeOwner { assignment, .. } => Some(SetOwner(assignment)),

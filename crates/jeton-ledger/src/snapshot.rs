@@ -13,7 +13,7 @@
 //!           12 Owners: postcard of state/owners.rs, from state version 7 on
 //!           13 Emails: postcard of state/emails.rs, from state version 7 on
 //!           14 Successions: postcard of state/successions.rs, from state version 8 on
-//!           15 Networks: postcard of state/link_networks.rs, from state version 8 on
+//!           15 LinkFacts: postcard of state/link_facts.rs, from state version 8 on
 //!           16 UserFacts: postcard of a list of state/user_facts.rs by user, from state version 8 on
 //!            7 Downloads: postcard of a list of downloads with certificates, from state version 3 on
 //!            8 Table: tokens with their uses, see state/token_table/mod.rs, from state version 3 on
@@ -55,7 +55,7 @@ const TAG_NODES: u8 = 11;
 const TAG_OWNERS: u8 = 12;
 const TAG_EMAILS: u8 = 13;
 const TAG_SUCCESSIONS: u8 = 14;
-const TAG_NETWORKS: u8 = 15;
+const TAG_LINK_FACTS: u8 = 15;
 const TAG_USER_FACTS: u8 = 16;
 const HEAD_LEN: usize = 13;
 
@@ -152,7 +152,7 @@ fn write_parts(parts: Parts, sink: &mut dyn FnMut(&[u8])) {
     }
     if parts.version >= StateVersion::FACTS {
         write_long_section(TAG_SUCCESSIONS, &parts.successions, sink);
-        write_long_section(TAG_NETWORKS, &parts.networks, sink);
+        write_long_section(TAG_LINK_FACTS, &parts.link_facts, sink);
         write_long_section(TAG_USER_FACTS, &parts.user_facts, sink);
     }
     drop(parts);
@@ -360,7 +360,7 @@ impl<'a> Reader<'a> {
         }
         if version >= StateVersion::FACTS {
             parts.successions = self.section(TAG_SUCCESSIONS)?;
-            parts.networks = self.section(TAG_NETWORKS)?;
+            parts.link_facts = self.section(TAG_LINK_FACTS)?;
             parts.user_facts = self.section(TAG_USER_FACTS)?;
         }
         let has_downloads = version >= StateVersion::CERTIFICATES;

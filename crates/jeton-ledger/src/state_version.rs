@@ -14,7 +14,7 @@
 //! | 5 | the commands `Register` and `SpendOnDevice`, the change `RevokeProbe`, and the registry of users, devices and machines; certificates stay in the index for 400 days after their expiry |
 //! | 6 | the commands `Admit` and `ClockReading`, the changes `SetHostsVpn`, `StartPlainNames`, `EndPlainNames`, `InvitationExpired` and `RecoverDevice`, and the records of nodes |
 //! | 7 | the changes `SetOwner`, `RevokedInPki` and `RecordEmail`, the owners of older certificates, and the emails of links |
-//! | 8 | the changes `RecordLinkWithNetwork`, `ChangeOwner`, `SetLogin`, `OnStaffList` and `SetLastDayFromTable`, the successors of devices, the network limits of links, and the facts about users |
+//! | 8 | the changes `RecordLinkWithFacts`, `ChangeOwner`, `SetLogin`, `OnStaffList` and `SetLastDayFromTable`, the successors of devices, and the facts about links and users; an emailed renewal link is no invitation, and a certificate takes its last connection away from its former owner |
 //!
 //! Version 4 stores a machine's credential as the report of a server, and the upgrade moves it to the
 //! registry.
@@ -71,8 +71,8 @@ impl StateVersion {
     pub const FINISHED_REVOCATIONS: Self = Self(7);
     /// The ledger records the emails of links from this version on.
     pub const EMAILS: Self = Self(7);
-    /// The ledger stores the successors of devices, the network limits of links, and the
-    /// [facts about users](super::UserFacts) from this version on.
+    /// The ledger stores the successors of devices, and the facts about [links](super::LinkFacts) and
+    /// [users](super::UserFacts), from this version on.
     pub const FACTS: Self = Self(8);
     /// The lowest version with which this jeton delivers profiles and accepts commands.
     pub const OLDEST_SERVED: Self = Self(7);

@@ -27,7 +27,7 @@ impl WatchTopic {
                         | Command::ClockReading(_)
                         | Command::Register {
                             change: RegistryChange::RecordLink { .. }
-                                | RegistryChange::RecordLinkWithNetwork { .. }
+                                | RegistryChange::RecordLinkWithFacts { .. }
                                 | RegistryChange::OnStaffList(_)
                                 | RegistryChange::SetLogin { .. }
                                 | RegistryChange::LinkMailed { .. }

@@ -4,7 +4,7 @@ use jeton_core::token::UserName;
 
 use super::State;
 use super::owners::{OwnedCertificate, Owners};
-use crate::{Assignment, LastDayState, PkiDevice, RevocationCause};
+use crate::{Assignment, LastDayState, PkiDevice, RevocationCause, StateVersion};
 
 impl State {
     /// Returns the owners of older certificates.
@@ -35,6 +35,7 @@ impl State {
         let owned = OwnedCertificate { user: user.clone(), not_after: *not_after };
         self.parts.owners.0.insert(*key, owned);
 
+        let has_facts = self.version() >= StateVersion::FACTS;
         // The label and a final revocation follow the certificate. A block of the former name must
         // not revoke what is now another user's.
         if let Some(record) = self.parts.registry.pki.get_mut(&key.serial)
@@ -43,6 +44,11 @@ impl State {
         {
             record.certificate.user = user.clone();
             record.revocation.take_if(|request| !request.is_final());
+            // The former owner's other devices have their own times.
+            let last_seen = record.details.last_seen.filter(|_| has_facts);
+            self.parts.registry.edit_user(from, |settings| {
+                settings.last_seen.take_if(|at| Some(*at) <= last_seen);
+            });
         }
 
         if let Some(cause) = self.shut_out_by(user) {

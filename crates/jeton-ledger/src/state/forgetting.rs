@@ -41,7 +41,7 @@ impl State {
             owners,
             emails,
             successions,
-            networks,
+            link_facts,
             user_facts,
             ..
         } = self.parts;
@@ -57,7 +57,7 @@ impl State {
             owners,
             emails,
             successions,
-            networks,
+            link_facts,
             user_facts,
             ..Default::default()
         };
@@ -81,6 +81,7 @@ impl State {
         self.parts.access.set_time_back(to);
         self.parts.registry.set_time_back(to);
         self.parts.emails.set_time_back(to);
+        self.parts.link_facts.set_time_back(to);
         let users: Vec<_> = self.registry().last_days().map(|(user, _)| user.clone()).collect();
         for user in &users {
             self.restore_access(user);
@@ -145,7 +146,7 @@ impl State {
             settings.invited_at.take_if(|at| is_past(*at, INVITATIONS_KEPT));
         });
         self.parts.emails.sweep(&self.tokens, &registry.users);
-        self.sweep_networks();
+        self.sweep_link_facts();
         self.sweep_successions();
     }
 }

@@ -13,7 +13,7 @@ pub(super) mod downloads;
 pub(super) mod emails;
 mod event_time;
 mod forgetting;
-pub(super) mod link_networks;
+pub(super) mod link_facts;
 mod machines;
 mod members;
 pub(super) mod mentions;
@@ -46,7 +46,7 @@ use serde::{Deserialize, Serialize};
 
 use self::access_state::AccessState;
 use self::emails::Emails;
-use self::link_networks::LinkNetworks;
+use self::link_facts::LinkFactTables;
 use self::nodes::NodeRecords;
 use self::owners::Owners;
 use self::registry::Registry;
@@ -121,7 +121,7 @@ pub(super) struct Parts {
     pub(super) successions: Successions,
     /// Has a section of its own in snapshots.
     #[serde(skip)]
-    pub(super) networks: LinkNetworks,
+    pub(super) link_facts: LinkFactTables,
     /// Has a section of its own in snapshots. No entry has only default values.
     #[serde(skip)]
     pub(super) user_facts: SharedMap<UserName, UserFacts>,
@@ -159,7 +159,7 @@ impl State {
         let tokens: TokenTable = self.tokens.iter().filter(is_kept).collect();
         parts.emails.sweep(&tokens, &parts.registry.users);
         let mut state = Self::from_parts(parts, tokens, self.downloads);
-        state.sweep_networks();
+        state.sweep_link_facts();
         state
     }
 

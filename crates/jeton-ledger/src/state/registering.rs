@@ -1,12 +1,12 @@
 //! Applies each [`RegistryChange`], and keeps the records of links. Pure.
 
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::{IpNetwork, TokenId, UserName};
+use jeton_core::token::{TokenId, UserName};
 
 use super::State;
 use super::registry::Registry;
 use crate::{
-    DeviceRef, EmailOutcome, EmailUpdate, Emails, InvitationTerms, LinkDetails, Note,
+    DeviceRef, EmailOutcome, EmailUpdate, Emails, InvitationTerms, LinkDetails, LinkFacts, Note,
     RegistryChange, SignInLimits, StateVersion, TokenRecord, TokenUse,
 };
 
@@ -55,10 +55,10 @@ impl State {
                 self.apply_record(record, note);
                 self.record_purpose(record, renews.as_ref(), *limits);
             }
-            RegistryChange::RecordLinkWithNetwork { record, note, renews, network } => {
+            RegistryChange::RecordLinkWithFacts { record, note, renews, facts } => {
                 self.apply_record(record, note);
                 self.record_purpose(record, renews.as_ref(), None);
-                self.record_network(record, *network);
+                self.record_facts(record, *facts);
             }
             RegistryChange::LinkMailed { token, to } => self.record_mail(*token, to),
             RegistryChange::RecordEmail(update) => self.record_email(update),
@@ -87,7 +87,7 @@ impl State {
             }
             RegistryChange::RevokedInPki(certificate) => self.finish_pki_revocation(certificate),
             RegistryChange::Reminded(device) => self.record_reminder(device),
-            RegistryChange::InvitationExpired(token) => self.record_invitation(*token),
+            RegistryChange::InvitationExpired(token) => self.record_invitation(*token, false),
             RegistryChange::SetHostsVpn { node, hosts_vpn } => {
                 self.nodes_mut().set_hosts_vpn(*node, *hosts_vpn);
             }
@@ -153,9 +153,9 @@ impl State {
         }
     }
 
-    fn record_network(&mut self, record: &TokenRecord, network: Option<IpNetwork>) {
+    fn record_facts(&mut self, record: &TokenRecord, facts: LinkFacts) {
         if self.has_record(record) {
-            self.parts.networks.links.insert(record.token, network);
+            self.parts.link_facts.links.insert(record.token, facts);
         }
     }
 
@@ -180,22 +180,24 @@ impl State {
         self.parts.registry.edit_user(&link.record.user, |settings| {
             settings.email.get_or_insert_with(|| to.clone());
         });
-        self.record_invitation(token);
+        self.record_invitation(token, true);
     }
 
-    fn record_invitation(&mut self, token: TokenId) {
-        let now = self.event_time();
+    fn record_invitation(&mut self, token: TokenId, is_just_mailed: bool) {
+        let (now, version) = (self.event_time(), self.version());
+        let Some(link) = self.token(token).filter(|link| link.used == 0) else { return };
         // The ledger may never learn of the use of an unlimited link.
-        if let Some(link) = self.token(token)
-            && link.used == 0
-            && let Some(uses) = link.uses_left()
-        {
+        let Some(uses) = link.uses_left() else { return };
+        let is_renewal = self.link_details(token).renews.is_some();
+        if !is_renewal || version < StateVersion::FACTS {
             self.parts.registry.edit_user(&link.record.user, |user| user.invited_at = Some(now));
-            if self.version() >= StateVersion::EMAILS && self.link_details(token).renews.is_none() {
-                let terms = InvitationTerms { kind: link.record.kind, uses, note: link.note };
-                self.parts.emails.set_invitation(&link.record.user, terms);
-                self.parts.networks.keep_for_invitation(&link.record.user, token);
-            }
+        }
+        if !is_renewal && version >= StateVersion::EMAILS {
+            let terms = InvitationTerms { kind: link.record.kind, uses, note: link.note };
+            self.parts.emails.set_invitation(&link.record.user, terms);
+        }
+        if !is_renewal && version >= StateVersion::FACTS {
+            self.keep_invitation_facts(&link.record, is_just_mailed);
         }
     }
 

@@ -187,7 +187,7 @@ impl RaftLedger {
             | Command::Register {
                 change:
                     RegistryChange::RecordLink { .. }
-                    | RegistryChange::RecordLinkWithNetwork { .. }
+                    | RegistryChange::RecordLinkWithFacts { .. }
                     | RegistryChange::LinkMailed { .. }
                     | RegistryChange::InvitationExpired(_)
                     | RegistryChange::Seen { .. },

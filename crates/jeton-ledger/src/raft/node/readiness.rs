@@ -88,7 +88,7 @@ impl RaftLedger {
                     | Command::Record { .. }
                     | Command::Register {
                         change: RegistryChange::RecordLink { .. }
-                            | RegistryChange::RecordLinkWithNetwork { .. }
+                            | RegistryChange::RecordLinkWithFacts { .. }
                             | RegistryChange::BindAccount { .. },
                         ..
                     }

@@ -2,7 +2,7 @@
 
 use super::owners::key;
 use super::*;
-use crate::{AccountHash, Assignment, EmailOutcome, LinkNetwork, UserFacts};
+use crate::{AccountHash, Assignment, EmailOutcome, LinkFacts, LinkNetwork, UserFacts};
 
 fn account() -> AccountHash {
     AccountHash::new("issuer", "subject")
@@ -11,7 +11,8 @@ fn account() -> AccountHash {
 fn record(number: u8, network: Option<&str>, renews: Option<DeviceRef>) -> RegistryChange {
     let network = network.map(|text| text.parse().unwrap());
     let (record, note) = (link(number), Note::default());
-    RegistryChange::RecordLinkWithNetwork { record, note, renews, network }
+    let facts = LinkFacts { network, is_from_run: renews.is_some() };
+    RegistryChange::RecordLinkWithFacts { record, note, renews, facts }
 }
 
 fn set_login(account: AccountHash) -> RegistryChange {
@@ -90,6 +91,50 @@ fn an_invitation_does_not_inherit_the_network_limit_of_an_earlier_one() {
 }
 
 #[test]
+fn the_failed_email_of_an_invitation_outlives_its_link_until_another_is_sent() {
+    let mut ledger = TestLedger::with_version(StateVersion::FACTS);
+    ledger.register(record(1, None, None));
+    ledger.register(emails::email(EmailOutcome::Failed, None));
+    ledger.register(RegistryChange::InvitationExpired(link(1).token));
+    let mut resent = TestLedger { state: ledger.state.clone(), requests: 100 };
+    resent.register(emails::email(EmailOutcome::Sent, None));
+    assert_eq!(resent.state.failed_invitation(&alice()), None);
+
+    for (today, is_kept) in [(33, true), (93, false)] {
+        ledger.run_until(day(today));
+        assert_eq!(ledger.state.failed_invitation(&alice()).is_some(), is_kept, "day {today}");
+    }
+}
+
+#[test]
+fn an_emailed_renewal_link_is_no_invitation() {
+    for (version, is_invited) in [(StateVersion::OWNERS, true), (StateVersion::FACTS, false)] {
+        let mut ledger = TestLedger::with_version(version);
+        ledger.record(link(1), "", Some(DeviceRef::Pki(pki_device(1))));
+        ledger.register(emails::email(EmailOutcome::Sent, None));
+        assert_eq!(ledger.settings().invited_at.is_some(), is_invited, "{version}");
+    }
+}
+
+#[test]
+fn a_certificate_takes_its_last_connection_away_from_its_former_owner() {
+    for (version, later, expected) in [
+        (StateVersion::OWNERS, None, Some(START)),
+        (StateVersion::FACTS, None, None),
+        (StateVersion::FACTS, Some(day(1)), Some(day(1))),
+    ] {
+        let mut ledger = TestLedger::with_version(version);
+        let device = Some(DeviceRef::Pki(pki_device(1)));
+        ledger.register(RegistryChange::Seen { user: alice(), device, at: START });
+        if let Some(at) = later {
+            ledger.register(RegistryChange::Seen { user: alice(), device: None, at });
+        }
+        ledger.register(ledger.state.storable(change_owner("anna", None)).unwrap());
+        assert_eq!(ledger.settings().last_seen, expected, "{version} {later:?}");
+    }
+}
+
+#[test]
 fn an_owner_changes_only_from_the_expected_one() {
     let mut ledger = TestLedger::with_version(StateVersion::FACTS);
     for (user, expected, owner) in [
@@ -144,12 +189,11 @@ fn commands_and_snapshots_of_version_8_keep_their_bytes_and_a_restore_keeps_the_
         RegistryChange::BindAccount { account: account(), user: alice(), may_adopt: true };
     let changes = [binding].into_iter().chain(each_new_change());
     let mut commands = vec![Command::Upgrade(StateVersion::FACTS)];
-    for change in changes.chain([emails::email(EmailOutcome::Sent, None)]) {
+    for change in changes.chain([emails::email(EmailOutcome::Failed, None)]) {
         commands.push(Command::Register { request_id: ledger.request_id(), change });
     }
     let issuance = ledger.issuance(link(2));
     commands.push(Command::SpendOnDevice(DeviceSpend::Issued { issuance, origin: origin() }));
-    // The download has ended the invitation, so this one takes its place.
     let change = RegistryChange::InvitationExpired(link(1).token);
     commands.push(Command::Register { request_id: ledger.request_id(), change });
 
@@ -159,6 +203,7 @@ fn commands_and_snapshots_of_version_8_keep_their_bytes_and_a_restore_keeps_the_
     assert_eq!(*restored.user_facts(&alice()), facts);
     assert_eq!(restored.invitation_network(&alice()).limit(), "10.0.0.0/8".parse().ok());
     assert_eq!(restored.link_network(link(1).token), LinkNetwork::Unknown, "the link has ended");
+    assert!(restored.failed_invitation(&alice()).is_some());
     let new = DeviceId::Jeton(DownloadId { token: link(2).token, number: 1 });
     assert!(restored.successions().successors(DeviceId::Pki(pki_device(1).serial)).eq([new]));
 }

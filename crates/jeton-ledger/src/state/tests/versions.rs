@@ -121,7 +121,7 @@ fn commands_and_snapshots_of_version_5_keep_their_bytes() {
 
     let stored = |extension| {
         let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
-        std::fs::read(format!("{root}/tests/data/state-version-5.{extension}")).unwrap()
+        fs::read(format!("{root}/tests/data/state-version-5.{extension}")).unwrap()
     };
     assert_eq!(postcard::from_bytes(&stored("entry")), Ok(entry));
     assert_eq!(snapshot::encode(&state), stored("snapshot"));
