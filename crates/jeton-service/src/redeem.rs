@@ -210,24 +210,25 @@ impl Redeemer {
         presence: &Arc<Presence>,
         token: &Arc<VerifiedToken>,
     ) -> Result<Delivery, Refusal> {
-        let checked = self.check(attempt, presence, token)?;
-        // A look counts nothing, and neither does an unlimited link without a new certificate.
-        let is_look = attempt.intent == Intent::Look;
-        if is_look || checked.uses_left().is_none() {
-            let prepared = self.prepare(&checked).await?;
-            if is_look || prepared.certificate.is_none() {
-                let spent = self.spend(&checked, &prepared).await?;
-                return self.deliver(&checked, &prepared, &spent);
-            }
+        let mut checked = self.check(attempt, presence, token)?;
+        let mut permit = None;
+        if self.counts_a_use(&checked) {
+            permit = Some(self.admit(presence).await?);
+            // Check again: the link may have been revoked, or the node cut off, during the wait.
+            checked = self.check(attempt, presence, token)?;
         }
-
-        let permit = self.admit(presence).await?;
-        // Check again, because the link may have been revoked, or the node cut off, during the wait.
-        let checked = self.check(attempt, presence, token)?;
         let prepared = self.prepare(&checked).await?;
         let spent = self.spend(&checked, &prepared).await?;
-        permit.finish();
+        if let Some(permit) = permit {
+            permit.finish();
+        }
         self.deliver(&checked, &prepared, &spent)
+    }
+
+    /// Returns `false` for a look, and for an unlimited link that needs no new certificate.
+    fn counts_a_use(&self, checked: &CheckedAttempt<'_>) -> bool {
+        checked.attempt.intent != Intent::Look
+            && (checked.uses_left().is_some() || self.profiles.issues_certificates(checked.kind))
     }
 
     /// Waits until this node can expect to finish another counted download.
@@ -350,7 +351,8 @@ impl Redeemer {
             && prepared.key_dates.is_some()
             && self.ledger.download_rules().cover(id.token, id.number, download.user, download.at)
         {
-            return Err(Refusal::Revoked);
+            // `spent` has the count of the first attempt, and later downloads may have lowered it.
+            return Err(Refusal::not_repeatable(checked.uses_left().min(spent.uses_left)));
         }
 
         let certificate = spent.issued.as_ref().and_then(|issued| issued.certificate());

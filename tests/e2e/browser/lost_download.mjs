@@ -38,7 +38,11 @@ async function pressesTooLate(browser, link, lastHeading) {
   await setTimeout(seconds * 1000);
   page.on('download', () => assert.fail('a late repeat has delivered a profile'));
   await Promise.all([page.waitForEvent('load'), freeButton(page).click()]);
-  assert.equal(page.url(), link);
+  await page.getByText('The offer to repeat the download has ended.').waitFor();
+  for (const onward of await page.getByRole('link', { name: 'Continue' }).all()) {
+    await onward.click();
+    await page.waitForURL(link);
+  }
   assert.match(await heading(page), lastHeading);
   assert.equal(await freeButton(page).count(), 0);
 }

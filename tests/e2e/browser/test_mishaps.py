@@ -1,14 +1,20 @@
 """What the pages say and leave behind when a reader goes back, cancels or mistypes."""
 
+import tempfile
 import threading
+from pathlib import Path
 
+import installers
 from accounts import SESSION, SignInCase, text_of
+from fixtures import World
 from mail_servers import ScriptedServer, configure
 from operators import Operator, admin_token
 from test_browser import Scenarios
 from web import request
 
 BROWSER = ["Accept: text/html"]
+REPEAT_ENDED = "The offer to repeat the download has ended."
+STILL_WORKS = "If you have downloaded the file, it still works."
 
 
 class Downloads(Scenarios):
@@ -41,7 +47,7 @@ class Downloads(Scenarios):
         answer = world.send(request(page, "GET", browser))
         self.assertNotIn("Download the file again", text_of(answer))
         self.assertIn(f'action="{page}?new"', answer.body.decode())
-        self.assertEqual(world.send(request(f"{file}?again", "GET", browser)).header("Location"), page)
+        self.assertIn(REPEAT_ENDED, text_of(world.send(request(f"{file}?again", "GET", browser))))
 
     def test_a_retry_after_a_restart_tells_what_is_left(self):
         world, files = self.world, []
@@ -55,6 +61,41 @@ class Downloads(Scenarios):
         self.assertIn("Uses left: 2", with_uses)
         self.assertNotIn("used up", with_uses)
         self.assertIn("This link is used up", without)
+        self.assertIn(REPEAT_ENDED, without)
+
+    def test_a_page_promises_a_working_file_only_while_all_devices_of_its_link_work(self):
+        world, operator = self.world, Operator(self.world)
+        link = operator.mint("mira", uses=2)
+
+        def page(path=f"/t/{link.token}"):
+            return text_of(world.get(path, headers=BROWSER))
+
+        file = world.get(f"/t/{link.token}", "POST").header("Location") + "/profile.ovpn"
+        self.assert_profile(world.get(file))
+        [device] = operator.must("GET", "devices")["devices"]
+        world.jeton("device", "revoke", device["name"])
+        self.assertRegex(page(file), r"Uses left: 1\s+The device of this download is revoked")
+        self.assert_profile(world.download(link.token))
+        self.assertNotIn(STILL_WORKS, page())
+
+        other = operator.mint("mira")
+        self.assert_profile(world.download(other.token))
+        world.must("revoke", other.id)
+        revoked = page(f"/t/{other.token}")
+        self.assertIn(STILL_WORKS, revoked)
+        self.assertNotIn("for a new one", revoked)
+
+    def test_a_page_promises_nothing_about_a_profile_that_the_pki_has_revoked(self):
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="jeton-e2e-vpn-")))
+        installed = installers.angristan(directory, tls="tls-crypt")
+        installed.add("mira")
+        world = self.enterContext(World(init=["--openvpn", directory]))
+        world.serve()
+        token = world.mint("mira").token
+        self.assert_profile(world.download(token))
+        self.assertIn(STILL_WORKS, text_of(world.get(f"/t/{token}", headers=BROWSER)))
+        installed.revoke("mira")
+        self.assertNotIn(STILL_WORKS, text_of(world.get(f"/t/{token}", headers=BROWSER)))
 
 
 class Accounts(Scenarios, SignInCase):
@@ -79,6 +120,22 @@ class Accounts(Scenarios, SignInCase):
         for _ in range(2):
             answer = alice.submit("revoke", device=device)
             self.assert_says(alice.send(answer.header("Location")), 200, "device-revoked")
+
+    def test_an_outdated_page_says_what_it_has_not_done(self):
+        self.serve()
+        alice = self.signed_in("alice")
+        device = alice.add()
+        alice.cookies = self.signed_in("alice").cookies
+        self.assert_says(alice.submit("sign-out"), 403, "not-signed-out")
+        self.assert_says(alice.submit("revoke", device=device), 403, "not-revoked")
+
+    def test_the_link_of_a_blocked_user_does_not_lead_to_her_devices(self):
+        self.serve()
+        page = f"/t/{self.signed_in('alice').link()}"
+        self.world.jeton("user", "block", "alice")
+        text = text_of(self.world.get(page, headers=BROWSER))
+        self.assertIn("Ask your administrator", text)
+        self.assertNotIn("devices", text)
 
     def test_a_user_above_the_limit_is_not_told_to_revoke_one_device(self):
         self.serve(devices=1)

@@ -8,6 +8,7 @@ welcome-button = Mit Firmenkonto anmelden
 session-ended = Ihre Sitzung ist beendet. Melden Sie sich erneut an, um fortzufahren.
 not-revoked = Das Gerät wurde NICHT widerrufen und kann sich noch verbinden.
 signed-out = Sie sind hier abgemeldet. Melden Sie sich an einem gemeinsam genutzten Computer auch von Ihrem Firmenkonto ab.
+not-signed-out = Sie sind NICHT abgemeldet. Zeigen Sie Ihre Geräte an und melden Sie sich dort ab.
 paste-instead = Oder fügen Sie einen Link ein, den Sie erhalten haben
 sign-in-at = Melden Sie sich im Browser unter { $address } an, um Ihr VPN-Profil zu erhalten. Dieser Server nimmt kein Passwort an.
 

@@ -8,6 +8,7 @@ welcome-button = Sign in with your company account
 session-ended = Your session has ended. Sign in again to continue.
 not-revoked = The device was NOT revoked, and can still connect.
 signed-out = You are signed out here. On a shared computer, also sign out of your company account.
+not-signed-out = You are NOT signed out. Show your devices, and sign out there.
 paste-instead = Or paste a link that you received
 sign-in-at = Sign in at { $address } in a browser to get your VPN profile. This server does not accept passwords.
 

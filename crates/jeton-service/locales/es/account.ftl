@@ -8,6 +8,7 @@ welcome-button = Iniciar sesión con la cuenta de empresa
 session-ended = Su sesión ha terminado. Vuelva a iniciar sesión para continuar.
 not-revoked = El dispositivo NO se ha revocado y todavía puede conectarse.
 signed-out = Ha cerrado la sesión aquí. En un equipo compartido, cierre también la sesión de su cuenta de empresa.
+not-signed-out = NO ha cerrado la sesión. Abra la página de sus dispositivos y ciérrela allí.
 paste-instead = O pegue un enlace que haya recibido
 sign-in-at = Inicie sesión en { $address } con un navegador para obtener su perfil VPN. Este servidor no acepta contraseñas.
 

@@ -8,6 +8,7 @@ welcome-button = Se connecter avec le compte d’entreprise
 session-ended = Votre session est terminée. Reconnectez-vous pour continuer.
 not-revoked = L’appareil n’a PAS été révoqué et peut encore se connecter.
 signed-out = Votre session est fermée ici. Sur un ordinateur partagé, déconnectez-vous aussi de votre compte d’entreprise.
+not-signed-out = Votre session n’est PAS fermée. Affichez vos appareils et déconnectez-vous sur cette page-là.
 paste-instead = Ou collez un lien que vous avez reçu
 sign-in-at = Connectez-vous sur { $address } dans un navigateur pour obtenir votre profil VPN. Ce serveur n’accepte aucun mot de passe.
 

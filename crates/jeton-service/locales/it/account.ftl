@@ -8,6 +8,7 @@ welcome-button = Accedi con l’account aziendale
 session-ended = La sessione è terminata. Acceda di nuovo per continuare.
 not-revoked = Il dispositivo NON è stato revocato e può ancora connettersi.
 signed-out = La sessione qui è chiusa. Su un computer condiviso, esca anche dall’account aziendale.
+not-signed-out = La sessione NON è stata chiusa. Apra la pagina dei suoi dispositivi ed esca da lì.
 paste-instead = Oppure incolli un link che ha ricevuto
 sign-in-at = Acceda a { $address } con un browser per ottenere il suo profilo VPN. Questo server non accetta password.
 

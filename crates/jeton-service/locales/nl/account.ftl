@@ -8,6 +8,7 @@ welcome-button = Aanmelden met uw bedrijfsaccount
 session-ended = Uw sessie is beëindigd. Meld u opnieuw aan om door te gaan.
 not-revoked = Het apparaat is NIET ingetrokken en kan nog verbinding maken.
 signed-out = U bent hier afgemeld. Meld u op een gedeelde computer ook af bij uw bedrijfsaccount.
+not-signed-out = U bent NIET afgemeld. Open de pagina met uw apparaten en meld u daar af.
 paste-instead = Of plak een link die u hebt ontvangen
 sign-in-at = Meld u in een browser aan op { $address } om uw VPN-profiel te krijgen. Deze server accepteert geen wachtwoord.
 

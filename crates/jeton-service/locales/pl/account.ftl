@@ -8,6 +8,7 @@ welcome-button = Zaloguj się kontem firmowym
 session-ended = Sesja dobiegła końca. Zaloguj się ponownie, aby kontynuować.
 not-revoked = Urządzenie NIE zostało unieważnione i nadal może się łączyć.
 signed-out = Wylogowano z tej strony. Na wspólnym komputerze wyloguj się też z konta firmowego.
+not-signed-out = NIE wylogowano. Otwórz stronę swoich urządzeń i wyloguj się tam.
 paste-instead = Lub wklej otrzymany link
 sign-in-at = Zaloguj się w przeglądarce pod adresem { $address } i pobierz swój profil VPN. Ten serwer nie przyjmuje haseł.
 

@@ -8,6 +8,7 @@ welcome-button = Entrar com a conta da empresa
 session-ended = Sua sessão terminou. Entre de novo para continuar.
 not-revoked = O dispositivo NÃO foi revogado e ainda pode se conectar.
 signed-out = Você saiu deste site. Em um computador compartilhado, saia também da conta da empresa.
+not-signed-out = Você NÃO saiu. Abra a página dos seus dispositivos e saia por lá.
 paste-instead = Ou cole um link que você recebeu
 sign-in-at = Entre em { $address } pelo navegador para obter seu perfil de VPN. Este servidor não aceita senha.
 

@@ -8,6 +8,7 @@ welcome-button = Şirket hesabıyla giriş yap
 session-ended = Oturumunuz sona erdi. Devam etmek için yeniden giriş yapın.
 not-revoked = Cihaz iptal EDİLMEDİ ve hâlâ bağlanabilir.
 signed-out = Buradan çıkış yaptınız. Ortak bir bilgisayardaysanız şirket hesabınızdan da çıkış yapın.
+not-signed-out = Çıkış YAPILMADI. Cihazlarınızın sayfasını açın ve oradan çıkış yapın.
 paste-instead = Ya da aldığınız bir bağlantıyı yapıştırın
 sign-in-at = VPN profilinizi almak için tarayıcıda { $address } adresinden giriş yapın. Bu sunucu parola kabul etmez.
 

@@ -8,6 +8,7 @@ welcome-button = 使用公司账号登录
 session-ended = 会话已结束。请重新登录以继续。
 not-revoked = 该设备未被撤销，仍然可以连接。
 signed-out = 您已退出本站。如果使用的是公用电脑，请同时退出公司账号。
+not-signed-out = 您尚未退出登录。请打开您的设备页面，并在那里退出登录。
 paste-instead = 或粘贴您收到的链接
 sign-in-at = 请在浏览器中登录 { $address } 以获取 VPN 配置文件。此服务器不接受密码。
 

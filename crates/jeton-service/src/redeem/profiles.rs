@@ -66,6 +66,12 @@ impl ProfileStore {
         self.rendered.load().source.serves_any_user()
     }
 
+    /// Returns `true` if each download of a profile of `kind` gets a new certificate.
+    pub(super) fn issues_certificates(&self, kind: ProfileKind) -> bool {
+        // Only a source that issues certificates needs no files for a user.
+        self.serves_any_user() && kind != ProfileKind::ServerLocked
+    }
+
     /// Returns `true` if links deliver the certificates of the PKI.
     pub(crate) fn is_from_pki(&self) -> bool {
         self.rendered.load().source.delivers_from_pki()

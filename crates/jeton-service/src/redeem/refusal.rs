@@ -89,7 +89,8 @@ pub enum Refusal {
     /// A use was spent, and its certificate could not be issued.
     #[error("the certificate was not issued")]
     NotIssued(#[source] IssuingError),
-    /// The key of a repeated download is gone, as after a restart. The link allows a new download.
+    /// The device of a repeated download is revoked, or its key is gone, as after a restart. The
+    /// link allows a new download.
     #[error("the download cannot be repeated")]
     NotRepeatable {
         /// The uses that remain; `None` if they are unlimited.
@@ -133,11 +134,15 @@ impl Refusal {
     /// Returns the refusal for a use that is spent and has no certificate.
     pub(super) fn from_issuer(error: IssuingError, uses_left: Option<u32>) -> Self {
         // No retry brings the key back.
-        match (matches!(error, IssuingError::KeyGone), uses_left) {
-            (true, Some(0)) => Self::UsedUp,
-            (true, _) => Self::NotRepeatable { uses_left },
-            (false, _) => Self::NotIssued(error),
+        if matches!(error, IssuingError::KeyGone) {
+            return Self::not_repeatable(uses_left);
         }
+        Self::NotIssued(error)
+    }
+
+    /// Returns the refusal for a download that cannot be repeated, of a link with `uses_left`.
+    pub(super) const fn not_repeatable(uses_left: Option<u32>) -> Self {
+        if matches!(uses_left, Some(0)) { Self::UsedUp } else { Self::NotRepeatable { uses_left } }
     }
 
     /// Returns the refusal for one of the ledger.

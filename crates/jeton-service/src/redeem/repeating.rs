@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use jeton_core::profile::Profile;
-use jeton_core::token::{Purpose, TokenId, VerifiedToken};
+use jeton_core::token::{Purpose, VerifiedToken};
 use jeton_ledger::{DownloadId, RequestId};
 
 use super::stages::{CheckedAttempt, PreparedProfile};
@@ -16,8 +16,10 @@ pub(crate) enum RepeatState {
     NotCounted,
     /// Its use was counted, and a request with its ID gets the same profile.
     Free,
-    /// Its use was counted, but its device is revoked, or this node made its key and has lost it.
+    /// Its use was counted, but this node made its key and has lost it.
     Lost,
+    /// Its use was counted, but its device is revoked.
+    Revoked,
 }
 
 impl Redeemer {
@@ -28,7 +30,7 @@ impl Redeemer {
         let Purpose::Profile(kind) = claims.purpose else { return RepeatState::NotCounted };
         let profiles = self.profiles.rendered.load_full();
         match profiles.load(&claims.user, kind, self.ledger.now(), Instant::now()) {
-            Ok(rendered) => self.repeat_state_with(&rendered.profile, token.id(), id),
+            Ok(rendered) => self.repeat_state_with(&rendered.profile, token, id),
             Err(_) => RepeatState::NotCounted,
         }
     }
@@ -41,30 +43,40 @@ impl Redeemer {
         prepared: &PreparedProfile,
         id: RequestId,
     ) -> Result<(), Refusal> {
-        let state = self.repeat_state_with(&prepared.rendered.profile, checked.token.id(), id);
-        match (state, checked.uses_left()) {
-            (RepeatState::Free, _) => Ok(()),
-            (RepeatState::NotCounted | RepeatState::Lost, Some(0)) => Err(Refusal::UsedUp),
-            (RepeatState::NotCounted | RepeatState::Lost, uses_left) => {
-                Err(Refusal::NotRepeatable { uses_left })
+        match self.repeat_state_with(&prepared.rendered.profile, checked.token, id) {
+            RepeatState::Free => Ok(()),
+            RepeatState::NotCounted | RepeatState::Lost | RepeatState::Revoked => {
+                Err(Refusal::not_repeatable(checked.uses_left()))
             }
         }
     }
 
-    fn repeat_state_with(&self, profile: &Profile, token: TokenId, id: RequestId) -> RepeatState {
+    fn repeat_state_with(
+        &self,
+        profile: &Profile,
+        token: &VerifiedToken,
+        id: RequestId,
+    ) -> RepeatState {
         let state = self.ledger.copy().state;
+        let (claims, token) = (token.claims(), token.id());
         if profile.authority().is_none() {
-            let counted = state.counted_use(id.for_content(profile.text()), token);
-            return if counted.is_some() { RepeatState::Free } else { RepeatState::NotCounted };
+            let Some(number) = state.counted_use(id.for_content(profile.text()), token) else {
+                return RepeatState::NotCounted;
+            };
+            // A device without its own certificate is revoked by its TLS key, if it has one.
+            let begun_at = id.made_at().unwrap_or(claims.issued_at);
+            let is_revoked = profile.has_download_keys()
+                && state.download_rules().cover(token, number, &claims.user, begun_at);
+            return if is_revoked { RepeatState::Revoked } else { RepeatState::Free };
         }
 
         let Some(number) = state.counted_use(id, token) else { return RepeatState::NotCounted };
-        let is_deliverable =
-            state.downloads().get(DownloadId { token, number }).is_some_and(|device| {
-                // Only the request itself shows whether another node still has the key.
-                let is_elsewhere = device.made_by != self.ledger.status().node_id;
-                device.ended_at.is_none() && (is_elsewhere || self.issuing.has_key(id, device))
-            });
-        if is_deliverable { RepeatState::Free } else { RepeatState::Lost }
+        match state.downloads().get(DownloadId { token, number }) {
+            Some(device) if device.ended_at.is_some() => RepeatState::Revoked,
+            // Only the request itself shows whether another node still has the key.
+            Some(device) if device.made_by != self.ledger.status().node_id => RepeatState::Free,
+            Some(device) if self.issuing.has_key(id, device) => RepeatState::Free,
+            Some(_) | None => RepeatState::Lost,
+        }
     }
 }

@@ -234,7 +234,7 @@ mod tests {
         assert_eq!(html.matches("<p class=\"site\">vpn.example.com</p>").count(), 2);
         assert!(html.find("Scan the code") < html.find("As a last resort, type"));
         assert!(html.contains("VPN for <bdi>alice</bdi>"));
-        assert!(html.contains("Valid until</dt><dd>23 November 2026, "));
+        assert!(html.contains("Link expires</dt><dd>23 November 2026, "));
         assert!(html.contains("one import or download"));
         assert!(!html.contains("<b>&\"bob") && !html.contains("<script"));
         assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o600);

@@ -38,7 +38,7 @@ use crate::certificates::ca::{
     CertificateAuthority, CertificateChain, NewAuthority, certificate_request,
 };
 use crate::redeem::cache::CacheSizes;
-use crate::redeem::{Attempt, Delivery, Intent, Redeemer, Refusal};
+use crate::redeem::{Attempt, Delivery, Intent, Redeemer, Refusal, RepeatState};
 
 const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
 const DAY: u64 = 24 * 60 * 60;
@@ -167,6 +167,27 @@ async fn a_client_that_repeats_its_request_gets_the_same_file_from_each_node() {
     let third = redeem(issuer, &token, request(3)).await.unwrap();
     assert_eq!(redeem(second, &token, request(3)).await.unwrap().profile, third.profile);
     assert_eq!(issued(&world).len(), 3);
+}
+
+/// The node still has the key, so only the ledger shows that the profile is worthless.
+#[tokio::test(flavor = "local")]
+async fn the_download_of_a_revoked_device_is_neither_offered_nor_delivered_again() {
+    let (world, text) = (world(), token(1, 3));
+    let node = &world.nodes[0];
+    let token = node.keys.verify(&text).unwrap();
+    let states = || [1, 2].map(|number| node.repeat_state(&token, request(number)));
+    for number in [1, 2] {
+        assert!(redeem(node, &text, request(number)).await.is_ok());
+    }
+    assert_eq!(states(), [RepeatState::Free; 2]);
+
+    let rule = DownloadRule::Download { token: token.id().nonce, number: 1 };
+    world.ledger.end_downloads(rule).await.unwrap();
+    assert_eq!(states(), [RepeatState::Revoked, RepeatState::Free]);
+    let repeated = redeem(node, &text, request(1)).await;
+    assert!(matches!(repeated, Err(Refusal::NotRepeatable { uses_left: Some(1) })));
+    assert!(redeem(node, &text, request(3)).await.is_ok());
+    assert!(matches!(redeem(node, &text, request(1)).await, Err(Refusal::UsedUp)));
 }
 
 /// A node that does not lead applies a spend a round trip after the leader has confirmed it.

@@ -37,7 +37,7 @@ const USES_LEFT: HeaderName = HeaderName::from_static("jeton-uses-left");
 const EXPIRES: HeaderName = HeaderName::from_static("jeton-expires");
 
 /// Returns the response to a request for a profile.
-pub(super) fn respond(
+pub(super) async fn respond(
     request: &HttpRequest,
     listener: &PublicListener,
     decision: Result<Delivery, Denial>,
@@ -47,7 +47,7 @@ pub(super) fn respond(
         Ok(delivery) => {
             profile_head(&delivery).body(Bytes::from_owner(ProfileBytes(delivery.profile)))
         }
-        Err(denial) => response::refusal(request, listener, &denial),
+        Err(denial) => response::refusal(request, listener, &denial).await,
     }
 }
 

@@ -29,6 +29,9 @@ const CLOCKS_DIFFER: u64 = 10;
 /// The file of a download, below its ID.
 pub(super) const FILE: &str = "/profile.ovpn";
 
+/// The query with which the file of a download is only repeated.
+pub(super) const AGAIN: &str = "again";
+
 /// Returns for how many more seconds the download with this `id` can be repeated; `None` if it cannot
 /// at `now`.
 pub(super) fn seconds_left(id: RequestId, now: UnixSeconds) -> Option<u64> {

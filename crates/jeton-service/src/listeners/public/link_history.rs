@@ -1,34 +1,116 @@
-//! What the ledger knows about a link that its pages tell the reader. Pure.
+//! What jeton knows about a link that its pages tell the reader. Pure.
 
-use jeton_core::token::{TokenId, UnixSeconds};
+use jeton_core::token::{ProfileKind, Purpose, TokenId, UnixSeconds, VerifiedToken};
 use jeton_ledger::{DeviceId, DownloadId, State};
 
-/// What has become of a link that is refused.
-#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+use crate::people::Device;
+
+/// What has become of a link that is refused for good.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) struct LinkHistory {
-    pub(super) is_used: bool,
-    /// Whether a file that it has delivered is not known to be revoked or expired.
-    pub(super) has_working_file: bool,
-    /// Whether its user got it by signing in, and so can get another.
+    /// The state of the files that it has delivered; `None` if it was never used.
+    pub(super) files: Option<DeliveredFiles>,
+    /// Whether its user got it by signing in.
     pub(super) is_from_account: bool,
+    /// Whether its user is neither blocked nor past the last day.
+    pub(super) has_access: bool,
+}
+
+/// Whether the files that a link has delivered still work. The reader may have any of them.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum DeliveredFiles {
+    /// All are known to work.
+    Working,
+    /// jeton cannot tell, for example because they are exports of another server.
+    Unknown,
+    /// At least one is revoked, expired or outdated.
+    Broken,
 }
 
 impl LinkHistory {
-    pub(super) fn of(state: &State, token: TokenId, now: UnixSeconds) -> Self {
-        let used = state.token(token).map_or(0, |link| link.used);
-        // The ledger forgets a link a day or two after its expiry, but keeps its devices.
-        let mut devices = (1..)
-            .map_while(|number| state.downloads().get(DownloadId { token, number }))
-            .peekable();
-        let has_devices = devices.peek().is_some();
-        let has_working_file = if has_devices {
-            devices.any(|device| device.ended_at.is_none() && now < device.not_after)
-        } else {
-            used > 0
+    /// Returns the history of `token`. `devices` are those of its user, as far as they are known.
+    pub(super) fn of(
+        state: &State,
+        token: &VerifiedToken,
+        devices: &[Device],
+        now: UnixSeconds,
+    ) -> Self {
+        let (user, id) = (&token.claims().user, token.id());
+        let has_access = !state.is_name_blocked(user)
+            && state.registry().access_until(user).is_none_or(|until| now < until);
+        let files = match use_count(state, id) {
+            0 => None,
+            used if !has_access || has_revoked_tls_key(state, token, used) => {
+                Some(DeliveredFiles::Broken)
+            }
+            // Such a profile has no certificate, so it belongs to no device.
+            _ if token.claims().purpose == Purpose::Profile(ProfileKind::ServerLocked) => {
+                Some(DeliveredFiles::Unknown)
+            }
+            used => Some(DeliveredFiles::judge(id, used, devices)),
         };
-        let is_from_account = state.registry().is_from_account(token);
-        Self { is_used: used > 0 || has_devices, has_working_file, is_from_account }
+        Self { files, is_from_account: state.registry().is_from_account(id), has_access }
     }
+}
+
+impl DeliveredFiles {
+    /// Judges the files of the link `token`, which was `used` so often, by its user's `devices`.
+    fn judge(token: TokenId, used: u32, devices: &[Device]) -> Self {
+        let is_own =
+            |device: &&Device| matches!(device.id, DeviceId::Jeton(id) if id.token == token);
+        let own = devices.iter().filter(is_own);
+        if !own.clone().all(can_connect) {
+            return Self::Broken;
+        }
+        if own.count() >= used as usize {
+            return Self::Working;
+        }
+
+        // The ledger does not record which certificate of the PKI a link has delivered, so all
+        // that any link has delivered to the user must agree.
+        let mut states = devices.iter().filter_map(Self::of_pki_device);
+        let first = states.next().unwrap_or(Self::Unknown);
+        if states.all(|state| state == first) { first } else { Self::Unknown }
+    }
+
+    /// Returns the state of `device`, if jeton has delivered it with a certificate of the PKI.
+    fn of_pki_device(device: &Device) -> Option<Self> {
+        if !matches!(device.id, DeviceId::Pki(_)) || !device.is_from_jeton() {
+            return None;
+        }
+        Some(if !can_connect(device) {
+            Self::Broken
+        } else if device.pki_dir.is_some() || device.is_fingerprint {
+            Self::Working
+        } else {
+            // Only the ledger has the certificate, so jeton would not see its revocation.
+            Self::Unknown
+        })
+    }
+}
+
+fn can_connect(device: &Device) -> bool {
+    device.is_working() && device.outdated_by.is_none() && device.revocation_request.is_none()
+}
+
+/// Returns how often the link `token` is known to have been used.
+pub(super) fn use_count(state: &State, token: TokenId) -> u32 {
+    // The ledger forgets a link a day or two after its expiry, but keeps its devices.
+    let by_devices = || u32::from(has_certificate(state, token, 1));
+    state.token(token).map_or_else(by_devices, |link| link.used)
+}
+
+/// Returns `true` if a download without its own certificate may be revoked by its TLS key.
+fn has_revoked_tls_key(state: &State, token: &VerifiedToken, used: u32) -> bool {
+    let (claims, token) = (token.claims(), token.id());
+    (1..=used).any(|number| {
+        state.download_rules().cover(token, number, &claims.user, claims.issued_at)
+            && !has_certificate(state, token, number)
+    })
+}
+
+fn has_certificate(state: &State, token: TokenId, number: u32) -> bool {
+    state.downloads().get(DownloadId { token, number }).is_some()
 }
 
 /// Returns the label and the name of the device that a download with the link `token` revokes.
@@ -40,4 +122,67 @@ pub(super) fn replaced_device(state: &State, token: TokenId) -> Option<String> {
         Some(details) => format!("{} ({name})", details.label.as_str()),
         None => name,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use jeton_core::token::{KeyId, Nonce, UserName};
+    use jeton_ledger::{
+        DeviceOrigin, DownloadRecord, NodeId, PkiSerial, Platform, ProfileChange, PublicKeyHash,
+    };
+
+    use super::*;
+    use crate::api::people::DeviceState;
+
+    const LINK: TokenId = TokenId { key_id: KeyId([1; 4]), nonce: Nonce([1; 16]) };
+
+    /// Returns a device that is described by its source and its state, such as `pki revoked`.
+    fn device(words: &str) -> Device {
+        let (at, kind) = (UnixSeconds::new(1), ProfileKind::UserLocked);
+        let nonce = if words.contains("other-link") { Nonce([2; 16]) } else { LINK.nonce };
+        let record = DownloadRecord {
+            id: DownloadId { token: TokenId { nonce, ..LINK }, number: 1 },
+            kind,
+            user: UserName::new("alice").unwrap(),
+            made_at: at,
+            not_after: at,
+            public_key: PublicKeyHash::default(),
+            made_by: NodeId::default(),
+            ended_at: None,
+        };
+        let mut device = Device::issued(&record, &State::new(at));
+        let origin = DeviceOrigin { platform: Platform::Unknown, kind, network: None, basis: None };
+        device.details.origin = (!words.contains("by-hand")).then_some(origin);
+        if words.contains("pki") {
+            device.id = DeviceId::Pki(PkiSerial::from_bytes(&[1]).unwrap());
+            device.pki_dir = (!words.contains("export")).then(|| Path::new("pki").into());
+        }
+        if words.contains("revoked") {
+            device.state = DeviceState::Revoked;
+        }
+        device.outdated_by = words.contains("outdated").then_some(ProfileChange::Address);
+        device
+    }
+
+    #[test]
+    fn the_files_of_a_link_work_only_if_all_of_its_devices_are_known_to() {
+        use DeliveredFiles::{Broken, Unknown, Working};
+        for (used, devices, expected) in [
+            (2, &["issued", "issued"][..], Working),
+            (2, &["issued", "issued revoked"], Broken),
+            (1, &["issued outdated"], Broken),
+            (1, &["issued", "other-link revoked", "pki revoked"], Working),
+            (2, &["issued", "pki revoked"], Broken),
+            (1, &["pki", "pki by-hand revoked"], Working),
+            (1, &["pki revoked", "other-link"], Broken),
+            (1, &["pki revoked", "pki"], Unknown),
+            (1, &["pki export"], Unknown),
+            (1, &[], Unknown),
+        ] {
+            let known: Vec<_> = devices.iter().copied().map(device).collect();
+            assert_eq!(DeliveredFiles::judge(LINK, used, &known), expected, "{devices:?}");
+        }
+    }
 }

@@ -13,9 +13,11 @@ use jeton_core::text::percent;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyPurpose, UnixSeconds, UserName, VerifiedToken};
 use jeton_ledger::{Ledger, LedgerError, OutcomeUnknown, Platform, RequestId, State};
+use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
 use super::limits::PublicLimits;
+use super::link_history::{self, LinkHistory};
 use super::redemption_log::{RedemptionLog, RequestContext};
 use super::refusal::Denial;
 use super::request_id::RequestIds;
@@ -26,6 +28,7 @@ use crate::certificates::issuing::IssuingError;
 use crate::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
 use crate::net::presence::Presence;
 use crate::net::rate_limit::{Subnet, SubnetRates};
+use crate::people::{ViewOf, ViewScope};
 use crate::redeem::cache::QrCodes;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt, RepeatState};
 use crate::service::Service;
@@ -42,6 +45,8 @@ pub struct PublicListener {
     public_url: PublicUrl,
     pub(super) sender: Sender,
     service: Option<Arc<Service>>,
+    /// Held while a page reads a user's devices, so that dead links occupy at most one thread.
+    device_reader: Mutex<()>,
     unserved: UnservedLog,
     pub(super) proxies: TrustedProxies,
     pub(super) qr_codes: QrCodes,
@@ -77,6 +82,7 @@ impl PublicListener {
             public_url,
             sender: Sender::default(),
             service: None,
+            device_reader: Mutex::default(),
             unserved: UnservedLog::default(),
             proxies,
             qr_codes: QrCodes::new(),
@@ -108,6 +114,22 @@ impl PublicListener {
         name: &str,
     ) -> Option<OwnDeviceVerdict> {
         self.service.as_ref()?.access.own_device_verdict(user, name).await
+    }
+
+    /// Returns what has become of a link that is refused for good.
+    pub(super) async fn link_history(&self, token: &VerifiedToken) -> LinkHistory {
+        let user = &token.claims().user;
+        let people = match &self.service {
+            Some(service) if link_history::use_count(&self.state(), token.id()) > 0 => {
+                let _turn = self.device_reader.lock().await;
+                // Without the devices, the page only promises less.
+                service.people_of(ViewScope::Devices, ViewOf::users([user])).await.ok()
+            }
+            Some(_) | None => None,
+        };
+        let person = people.as_ref().and_then(|people| people.user(user));
+        let devices = person.map(|person| person.devices.as_slice()).unwrap_or_default();
+        LinkHistory::of(&self.state(), token, devices, self.now())
     }
 
     /// Returns what answers `route`, if `[sign_in]` gives the listener that route. Where only

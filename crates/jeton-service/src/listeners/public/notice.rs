@@ -5,7 +5,7 @@
 
 use jeton_core::token::UnixSeconds;
 
-use super::link_history::LinkHistory;
+use super::link_history::{DeliveredFiles, LinkHistory};
 use super::platform::ClientSystem;
 use super::refusal::Denial;
 use crate::activity::Reason;
@@ -27,8 +27,8 @@ pub(super) struct Notice {
     pub(super) button: Option<(String, &'static str)>,
     /// The address at which the reader signs in with another account.
     pub(super) other_account: Option<String>,
-    /// The system for which the page explains how to import a file that was downloaded before.
-    pub(super) import_on: Option<ClientSystem>,
+    /// The message about a file that was downloaded before, and the system on which to import it.
+    pub(super) import: Option<(&'static str, ClientSystem)>,
     pub(super) is_refusal: bool,
 }
 
@@ -45,7 +45,7 @@ impl Notice {
             code: None,
             button: None,
             other_account: None,
-            import_on: None,
+            import: None,
             is_refusal: true,
         }
     }
@@ -90,17 +90,28 @@ impl Notice {
         history: LinkHistory,
         system: ClientSystem,
     ) -> Self {
-        let was_delivered = history.is_used && matches!(reason, Reason::Expired | Reason::UsedUp);
-        let text = match (was_delivered, history.is_from_account) {
-            (true, true) if history.has_working_file => self.language.text("account-used-text"),
-            (_, true) => self.language.text("account-new-link"),
-            (true, false) if reason == Reason::Expired => {
-                format!("{} {}", self.text, self.language.text("expired-used-text"))
+        let language = self.language;
+        let can_sign_in = history.is_from_account && history.has_access;
+        let text = match (history.files, reason) {
+            (Some(DeliveredFiles::Working), _) if can_sign_in => language.text("account-used-text"),
+            _ if can_sign_in => language.text("account-new-link"),
+            (Some(DeliveredFiles::Working), Reason::Revoked) => language.text("revoked-used-text"),
+            (Some(_), Reason::Expired) => {
+                format!("{} {}", self.text, language.text("expired-used-text"))
             }
-            (_, false) => self.text,
+            _ => self.text,
         };
-        let import_on = (was_delivered && history.has_working_file).then_some(system);
-        Self { text, import_on, ..self }
+        let import = match history.files {
+            Some(DeliveredFiles::Working) => Some(("file-still-works", system)),
+            Some(DeliveredFiles::Unknown) => Some(("file-import", system)),
+            Some(DeliveredFiles::Broken) | None => None,
+        };
+        Self { text, import, ..self }
+    }
+
+    /// Puts the message `id` before the text.
+    pub(super) fn beginning_with(self, id: &str) -> Self {
+        Self { text: format!("{} {}", self.language.text(id), self.text), ..self }
     }
 
     /// Adds that the download can be repeated for so many more seconds.

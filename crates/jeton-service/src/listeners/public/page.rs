@@ -94,6 +94,8 @@ pub(super) struct SharePage<'a> {
     pub(super) action: &'a str,
     /// The download that this browser has begun, if it was counted and can be repeated.
     pub(super) repeat: Option<FreeRepeat>,
+    /// Whether the button gives another key than the download that can be repeated.
+    pub(super) is_for_another_device: bool,
     /// The device that a download revokes.
     pub(super) replaces: Option<String>,
     pub(super) qr: Option<Arc<QrCode>>,
@@ -158,7 +160,8 @@ struct NoticePage<'a> {
     site: Site<'a>,
     language: Language,
     notice: &'a Notice,
-    steps: Option<ImportSteps>,
+    /// The message about a file that was downloaded before, and how to import that file.
+    import: Option<(&'static str, ImportSteps)>,
 }
 
 impl<'a> Site<'a> {
@@ -209,8 +212,8 @@ impl<'a> Site<'a> {
     /// Returns a page with a notice. `head` has its status.
     pub(super) fn notice(self, head: HttpResponseBuilder, notice: &Notice) -> HttpResponse {
         let language = self.language;
-        let steps = notice.import_on.map(|system| ImportSteps { language, system });
-        self.render(head, &NoticePage { site: self, language, notice, steps })
+        let import = notice.import.map(|(lead, system)| (lead, ImportSteps { language, system }));
+        self.render(head, &NoticePage { site: self, language, notice, import })
     }
 
     pub(super) fn render(

@@ -31,11 +31,8 @@ pub(super) async fn get(
     }
     let is_head = request.method() == Method::HEAD;
     let intent = if is_head { Intent::Look } else { Intent::Spend(id) };
-    attachment::respond(
-        request,
-        listener,
-        attempt::redeem(request, listener, id, intent, token).await,
-    )
+    let decision = attempt::redeem(request, listener, id, intent, token).await;
+    attachment::respond(request, listener, decision).await
 }
 
 /// Returns the token in the request target as it was sent. actix's copy of the path is

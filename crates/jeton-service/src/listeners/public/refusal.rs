@@ -177,6 +177,13 @@ impl Denial {
         refused.token.as_deref()
     }
 
+    /// Returns the token if its link is expired, revoked or used up.
+    pub(super) fn dead_token(&self) -> Option<&VerifiedToken> {
+        let Self::Redemption(RefusedAttempt { refusal, token }) = self else { return None };
+        let is_dead = matches!(refusal, Refusal::Expired(_) | Refusal::Revoked | Refusal::UsedUp);
+        token.as_deref().filter(|_| is_dead)
+    }
+
     /// Returns the cause, for the log only.
     pub(super) fn cause(&self) -> Option<String> {
         match self {

@@ -7,7 +7,7 @@ use actix_web::http::{StatusCode, header};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 
 use super::agent::UserAgent;
-use super::begun_download;
+use super::begun_download::{self, AGAIN};
 use super::link_history::LinkHistory;
 use super::listener::PublicListener;
 use super::notice::Notice;
@@ -16,15 +16,23 @@ use super::platform::ClientSystem;
 use super::refusal::Denial;
 use crate::activity::Reason;
 use crate::net::http_server::Unserved;
+use crate::redeem::RepeatState;
 use crate::sign_in::ACCOUNT_PATH;
 use crate::texts::share::Language;
 
 /// Returns the response to a request that is refused.
-pub(super) fn refusal(
+pub(super) async fn refusal(
     request: &HttpRequest,
     listener: &PublicListener,
     denial: &Denial,
 ) -> HttpResponse {
+    let history = match denial.dead_token() {
+        // Boxed, so that the future of a download does not grow.
+        Some(token) if UserAgent::from_request(request).reads_pages() => {
+            Some(Box::pin(listener.link_history(token)).await)
+        }
+        Some(_) | None => None,
+    };
     let mut row = denial.row();
     let mut head = HttpResponse::build(row.status);
     if let Some(seconds) = row.retry_after_s {
@@ -42,7 +50,7 @@ pub(super) fn refusal(
     if row.text.is_empty() {
         return head.finish();
     }
-    let notice = |language| refusal_notice(request, listener, denial, language);
+    let notice = |language| refusal_notice(request, listener, denial, history, language);
     explain(request, listener, (head, row.status), &row.text, notice)
 }
 
@@ -51,6 +59,7 @@ fn refusal_notice(
     request: &HttpRequest,
     listener: &PublicListener,
     denial: &Denial,
+    history: Option<LinkHistory>,
     language: Language,
 ) -> Notice {
     let (reason, now) = (denial.row().reason, listener.now());
@@ -62,16 +71,36 @@ fn refusal_notice(
         return notice.repeatable_for(seconds);
     }
 
-    let is_over = matches!(reason, Reason::Expired | Reason::Revoked | Reason::UsedUp);
-    if let Some(token) = denial.token().filter(|_| is_over) {
-        let mut history = LinkHistory::of(&listener.state(), token.id(), now);
+    if let Some(mut history) = history {
         history.is_from_account &= listener.admits_users();
         notice = notice.with_history(reason, history, ClientSystem::from_request(request));
     }
-    if (is_over || reason == Reason::DeviceLimit) && listener.admits_users() {
+    if matches!(reason, Reason::NotRepeatable | Reason::UsedUp)
+        && let Some(cause) = why_not_repeated(request, listener, denial)
+    {
+        notice = notice.beginning_with(cause);
+    }
+    let may_help = reason == Reason::DeviceLimit || history.is_some_and(|it| it.has_access);
+    if may_help && listener.admits_users() {
         notice = notice.leading_to(listener.public_path(ACCOUNT_PATH), "my-devices");
     }
     notice
+}
+
+/// Returns the message that says why a download is not repeated, if `request` asks for a repeat.
+fn why_not_repeated(
+    request: &HttpRequest,
+    listener: &PublicListener,
+    denial: &Denial,
+) -> Option<&'static str> {
+    let (_, id) = begun_download::split_path(listener.own_path(request))?;
+    let is_late = begun_download::seconds_left(id, listener.now()).is_none();
+    match listener.repeat_state(denial.token()?, id) {
+        RepeatState::Revoked => Some("repeat-revoked"),
+        // This is a first attempt, which another download has beaten to the last use.
+        RepeatState::NotCounted if !is_late && request.query_string() != AGAIN => None,
+        RepeatState::NotCounted | RepeatState::Free | RepeatState::Lost => Some("repeat-ended"),
+    }
 }
 
 /// Returns the response for a route that does not exist.

@@ -8,15 +8,15 @@
 //!   key, for one use
 //! - `GET /t/T/R`: in a browser, a page that begins the download and says what to do with the file
 //! - `GET /t/T/R/profile.ovpn`: the profile, for one use; programs get it from `/t/T/R`, too
-//! - `GET /t/T/R/profile.ovpn?again`: the profile if R was counted before, and otherwise the way back to
-//!   `/t/T`; spends nothing
+//! - `GET /t/T/R/profile.ovpn?again`: the profile if R was counted before; spends nothing
 //! - `HEAD` of these: the headers of the profile; spends nothing
 //!
 //! R is the id of the download. Browsers hand downloads to other programs, which ask again, and
 //! transfers break: who asks again with R within two minutes gets the same download, and no further
-//! use is spent, on any node. After that, R leads back to the page. For those two minutes, the button
-//! leads to the same R in the browser that has pressed it, unless it is sent to `/t/T?new`. If the
-//! ledger has counted R, the page offers `?again` and `?new` as separate buttons.
+//! use is spent, on any node. If R cannot be repeated, a browser that asks for the file is told
+//! why, and other requests lead back to `/t/T`. For those two minutes, the button leads to the same
+//! R in the browser that has pressed it, unless it is sent to `/t/T?new`. If the ledger has counted
+//! R, and another download would get another key, the page offers both `?again` and `?new`.
 //!
 //! R needs no secret that all nodes share: anyone who invents an R has the link, and gets no more
 //! by it than by the button.
@@ -32,7 +32,7 @@ use jeton_core::token::url::{REST_PATH, SHARE_PATH, token_in_path};
 use jeton_ledger::{Platform, RequestId};
 
 use super::agent::UserAgent;
-use super::begun_download::FILE;
+use super::begun_download::{AGAIN, FILE};
 use super::link_history;
 use super::listener::{PublicListener, WorkerListener};
 use super::page::{DownloadStart, FreeRepeat, KindTexts, SharePage, Site};
@@ -42,14 +42,11 @@ use crate::certificates::ca::{ClientPublicKey, REQUEST_LEN_MAX};
 use crate::listeners::public::{attachment, attempt, begun_download, intent, request_id, response};
 use crate::net::http_server::body;
 use crate::net::web_security::{SEC_FETCH_SITE, set_cookie, values};
-use crate::redeem::{Delivery, Intent, RepeatState};
+use crate::redeem::{Delivery, Intent, Refusal, RefusedAttempt, RepeatState};
 use crate::texts::share::Language;
 
 /// The maximum size of the form in bytes. It has no fields, but some browsers send a few bytes.
 const BODY_LEN_MAX: usize = 1024;
-
-/// The query with which the file of a download is only repeated.
-const AGAIN: &str = "again";
 
 /// The query with which the button begins a download although the browser remembers one.
 const NEW: &str = "new";
@@ -94,7 +91,10 @@ pub(super) async fn show(
             None => Err(denial),
         },
     };
-    page.unwrap_or_else(|denial| response::refusal(request, listener, &denial))
+    match page {
+        Ok(page) => page,
+        Err(denial) => response::refusal(request, listener, &denial).await,
+    }
 }
 
 /// The download that a browser remembers, and what the ledger says about it.
@@ -152,13 +152,13 @@ pub(super) async fn press(
     let resumed = begun.filter(|begun| match begun.state {
         _ if request.query_string() == NEW => false,
         RepeatState::Free => true,
-        RepeatState::NotCounted | RepeatState::Lost => looked.is_ok(),
+        RepeatState::NotCounted | RepeatState::Lost | RepeatState::Revoked => looked.is_ok(),
     });
     if let Some(begun) = resumed {
         return response::see_other(&download_path(listener, text, begun.id));
     }
     if let Err(denial) = looked {
-        return response::refusal(request, listener, &denial);
+        return response::refusal(request, listener, &denial).await;
     }
 
     // The address of the download is a secret, and the id of this request is in the log.
@@ -195,7 +195,7 @@ async fn sign(
         Ok((parts(request, listener).0?, Some(key)))
     };
     let delivery = attempt::redeem_for_key(request, listener, id, Intent::Spend(id), asked).await;
-    attachment::respond(request, listener, delivery)
+    attachment::respond(request, listener, delivery).await
 }
 
 /// Delivers the download that the button began.
@@ -208,17 +208,22 @@ async fn download(
 ) -> HttpResponse {
     let link =
         token.as_ref().map_or_else(|_| "/".to_owned(), |text| format!("{SHARE_PATH}/{text}"));
+    let agent = UserAgent::from_request(request);
+    let is_file = listener.own_path(request).ends_with(FILE);
+    let is_browser = *request.method() == Method::GET && agent.reads_pages();
     let Some(seconds_left) = begun_download::seconds_left(begun, listener.now()) else {
+        if is_browser && is_file {
+            return refuse_late_repeat(request, listener, id, token).await;
+        }
         return response::see_other(&listener.public_path(&link));
     };
     // Show the page to a preview bot, because a person may paste this address into a chat. A request
     // from our own page is no preview, although the browser in an app may send a bot's name.
-    let agent = UserAgent::from_request(request);
     if agent.is_bot() && values(request.headers(), SEC_FETCH_SITE) != [Some("same-origin")] {
         return show(request, listener, id, token).await;
     }
-    let path = listener.public_path(listener.own_path(request));
-    if !path.ends_with(FILE) && *request.method() == Method::GET && agent.reads_pages() {
+    if is_browser && !is_file {
+        let path = listener.public_path(listener.own_path(request));
         let repeat = FreeRepeat { file: format!("{path}{FILE}"), seconds_left };
         return instructions(request, listener, &repeat, DownloadStart::AtOnce);
     }
@@ -236,15 +241,32 @@ async fn download(
         delivery = attempt::redeem(request, listener, id, Intent::Repeat(begun), token).await;
     }
     let is_over = delivery.as_ref().is_err_and(Denial::ends_download);
-    let mut response = if is_over && intent == Intent::Repeat(begun) {
+    let mut response = if is_over && intent == Intent::Repeat(begun) && !is_browser {
         response::see_other(&listener.public_path(&link))
     } else {
-        attachment::respond(request, listener, delivery)
+        attachment::respond(request, listener, delivery).await
     };
     if is_over && begun_download::find(request.headers(), text, listener.now()) == Some(begun) {
         set_cookie(&mut response, &begun_download::forget(text));
     }
     response
+}
+
+/// Tells a browser that the time for a repeat is over, and what the link still allows.
+async fn refuse_late_repeat(
+    request: &HttpRequest,
+    listener: &WorkerListener,
+    id: RequestId,
+    token: Result<&str, Denial>,
+) -> HttpResponse {
+    let denial = match attempt::redeem(request, listener, id, Intent::Look, token).await {
+        Ok(Delivery { token, uses_left, .. }) => {
+            let refusal = Refusal::NotRepeatable { uses_left };
+            Denial::Redemption(RefusedAttempt { refusal, token: Some(token) })
+        }
+        Err(denial) => denial,
+    };
+    response::refusal(request, listener, &denial).await
 }
 
 /// Returns the page that says what to do with the file of `repeat`.
@@ -302,8 +324,12 @@ fn render(
     let uses = delivery.uses_left.unwrap_or_default().into();
     let system = ClientSystem::from_request(request);
     let app = ClientApp::for_system(system, import.is_some()).filter(|_| !fits_no_usual_app);
-    let is_counted = begun.is_some_and(|begun| begun.state != RepeatState::NotCounted);
-    let query = if is_counted { format!("?{NEW}") } else { String::new() };
+    let repeat = begun.and_then(|begun| begun.free_repeat(listener, token));
+    // If all downloads have the same key, the button repeats the download instead of spending a use.
+    let is_for_another_device = repeat.is_some() && delivery.profile.authority().is_some();
+    let is_over =
+        begun.is_some_and(|it| matches!(it.state, RepeatState::Lost | RepeatState::Revoked));
+    let query = if is_for_another_device || is_over { format!("?{NEW}") } else { String::new() };
     let page = SharePage {
         site,
         language,
@@ -327,7 +353,8 @@ fn render(
         import,
         address: pieces.filter_map(|piece| str::from_utf8(piece).ok()).collect(),
         action: &listener.public_path(&format!("{SHARE_PATH}/{token}{query}")),
-        repeat: begun.and_then(|begun| begun.free_repeat(listener, token)),
+        repeat,
+        is_for_another_device,
         replaces: delivery
             .is_from_account
             .then(|| link_history::replaced_device(&listener.state(), delivery.token.id()))

@@ -20,7 +20,8 @@ use actix_web::http::{Method, StatusCode, header};
 use actix_web::web::Query;
 use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::text::percent;
-use jeton_ledger::Note;
+use jeton_core::text::plain_text::steers;
+use jeton_ledger::{Note, NoteError};
 use serde::Deserialize;
 
 use self::pages::AccountPages;
@@ -95,7 +96,7 @@ pub(super) async fn answer(
     };
     let client = match admit(request, listener) {
         Ok(client) => client,
-        Err(denial) => return response::refusal(request, listener, &denial),
+        Err(denial) => return response::refusal(request, listener, &denial).await,
     };
     let pages = AccountPages::new(request, listener);
     let visit = AccountVisit { request, listener, sign_in, client, pages };
@@ -146,7 +147,7 @@ impl AccountVisit<'_> {
             }
             Some(FormAction::Add | FormAction::Replace | FormAction::SignOut) | None => None,
         };
-        let label = Note::new(label).unwrap_or_default();
+        let label = parse_label(&label).unwrap_or_default();
         Ok(self.pages.devices(&view, &form_token, label.as_str(), remark, &older))
     }
 
@@ -209,11 +210,11 @@ impl AccountVisit<'_> {
     /// So the form must also come from this origin, and have the session's token.
     async fn change(&self, body: Payload) -> Result<HttpResponse, SignInRefusal> {
         if intent::check(self.request, self.listener.public_url()).is_err() {
-            return Ok(self.pages.foreign_form(StatusCode::FORBIDDEN));
+            return Ok(self.pages.foreign_form(StatusCode::FORBIDDEN, None));
         }
         let form: AccountForm = match read_form(self.request, body).await {
             Ok(form) => form,
-            Err(status) => return Ok(self.pages.foreign_form(status)),
+            Err(status) => return Ok(self.pages.foreign_form(status, None)),
         };
         let action = form.action;
         match self.submit(form).await {
@@ -226,9 +227,15 @@ impl AccountVisit<'_> {
         let session = SessionText::find(self.request.headers());
         let session = session.ok_or(SignInRefusal::SessionEnded)?;
         if !session.has_form_token(&form.form_token) {
-            return Ok(self.pages.foreign_form(StatusCode::FORBIDDEN));
+            // Signing in again, in another tab, outdates the page. Its reader may walk away now.
+            let consequence = match form.action {
+                FormAction::Revoke => Some("not-revoked"),
+                FormAction::SignOut => Some("not-signed-out"),
+                FormAction::Add | FormAction::Replace | FormAction::Rename => None,
+            };
+            return Ok(self.pages.foreign_form(StatusCode::FORBIDDEN, consequence));
         }
-        let Ok(label) = Note::new(form.label.trim()) else { return Ok(self.pages.bad_label()) };
+        let Ok(label) = parse_label(&form.label) else { return Ok(self.pages.bad_label()) };
 
         let device = form.device;
         let revoked = format!("revoke&device={}", percent::encode(&device));
@@ -281,6 +288,13 @@ impl AccountVisit<'_> {
     }
 }
 
+/// Returns the name of a device without the characters that a note must not contain. Phones add
+/// direction marks to text that is copied, and the user can neither see nor remove them.
+fn parse_label(text: &str) -> Result<Note, NoteError> {
+    let one_line = text.replace(|c: char| steers(c) && c.is_whitespace(), " ");
+    Note::new(one_line.replace(steers, "").trim())
+}
+
 fn with_cookies(mut response: HttpResponse, cookies: &[Cookie<'static>]) -> HttpResponse {
     for cookie in cookies {
         set_cookie(&mut response, cookie);
@@ -290,4 +304,22 @@ fn with_cookies(mut response: HttpResponse, cookies: &[Cookie<'static>]) -> Http
 
 fn other_answer() -> SignInRefusal {
     SignInRefusal::Unavailable("a node has answered another request".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_label_loses_its_direction_marks_and_is_refused_only_for_its_length() {
+        for (text, label) in [
+            ("\u{200f} phone\u{200e}", "phone"),
+            ("\u{2068}Mira\u{2069}'s\tiPad", "Mira's iPad"),
+            // Persian needs the zero-width non-joiner.
+            ("\u{644}\u{67e}\u{200c}\u{62a}", "\u{644}\u{67e}\u{200c}\u{62a}"),
+        ] {
+            assert_eq!(parse_label(text).unwrap().as_str(), label);
+        }
+        assert_eq!(parse_label(&"x".repeat(201)), Err(NoteError::TooLong(201)));
+    }
 }

@@ -111,8 +111,16 @@ impl<'a> AccountPages<'a> {
         self.show(StatusCode::OK, &self.notice("test-finished", "test-finished-text").good_news())
     }
 
-    pub(super) fn foreign_form(&self, status: StatusCode) -> HttpResponse {
-        self.show(status, &self.about_devices("change-refused", "other-site-text"))
+    /// Returns the page for a form that is not the user's, or is out of date. `consequence` is the
+    /// message that says what therefore remains as it was.
+    pub(super) fn foreign_form(
+        &self,
+        status: StatusCode,
+        consequence: Option<&str>,
+    ) -> HttpResponse {
+        let mut notice = self.about_devices("change-refused", "other-site-text");
+        notice.when = consequence.map(|id| self.site.language.html(id));
+        self.show(status, &notice)
     }
 
     pub(super) fn bad_label(&self) -> HttpResponse {

@@ -1,10 +1,12 @@
 //! A browser that comes back to a link's page gets the download that it has begun.
 
 use jeton_core::token::Token;
-use jeton_ledger::{Ledger, Revocation};
+use jeton_ledger::{DownloadRule, Ledger, Revocation};
 
 use super::fixture::{Fixture, NOW, Server, wait_for};
 use super::share::{BROWSER, page_of};
+
+const REPEAT_ENDED: &str = "The offer to repeat the download has ended.";
 
 /// Presses the button. Returns the path of the file, and the header with the browser's cookie.
 fn begin(server: &Server, token: &Token) -> (String, String) {
@@ -58,40 +60,58 @@ fn a_download_that_was_not_counted_is_neither_offered_nor_spent_as_a_repeat() {
         let pressed = server.ask("POST", &page_of(&token), &[BROWSER, &cookie]);
         assert_eq!(pressed.status, if uses == 1 { 410 } else { 303 });
         let again = server.ask("GET", &format!("{cut}?again"), &[BROWSER, &cookie]);
-        assert_eq!(again.header("location"), Some(&*page_of(&token)));
+        assert_eq!((again.status, again.body.contains(REPEAT_ENDED)), (410, true));
         assert_eq!(fixture.used(&token), 1);
     }
 }
 
 #[test]
-fn a_late_repeat_leads_back_and_only_the_other_button_spends_a_use() {
-    let (fixture, server, token) = Fixture::with_token(3);
-    let (file, cookie) = begin(&server, &token);
-    assert_eq!(server.get(&file).status, 200);
-    let for_another = format!("{}?new", page_of(&token));
-    let page = server.ask("GET", &page_of(&token), &[BROWSER, &cookie]);
-    assert!(page.body.contains(&format!("action=\"{for_another}\"")), "{}", page.body);
-    let pressed = server.ask("POST", &for_another, &[BROWSER, &cookie]);
-    assert_eq!(server.get(pressed.header("location").unwrap()).status, 200);
-    assert_eq!(fixture.used(&token), 2);
+fn a_late_repeat_says_that_it_has_ended_and_spends_nothing() {
+    for (uses, left) in [(1, "This link is used up"), (3, "Uses left: 2")] {
+        let (fixture, server, token) = Fixture::with_token(uses);
+        let (file, _) = begin(&server, &token);
+        assert_eq!(server.get(&file).status, 200);
 
-    fixture.clock.set(NOW.plus(120));
-    let late = server.ask("GET", &format!("{file}?again"), &[BROWSER, &cookie]);
-    assert_eq!((late.header("location"), fixture.used(&token)), (Some(&*page_of(&token)), 2));
+        fixture.clock.set(NOW.plus(120));
+        for repeat in [format!("{file}?again"), file] {
+            let page = server.ask("GET", &repeat, &[BROWSER]);
+            assert_eq!(page.status, 410);
+            assert!(page.body.contains(REPEAT_ENDED) && page.body.contains(left), "{}", page.body);
+            assert_eq!(server.get(&repeat).header("location"), Some(&*page_of(&token)));
+        }
+        assert_eq!(fixture.used(&token), 1);
+    }
 }
 
 #[test]
-fn only_the_page_of_a_link_that_was_used_speaks_of_its_file() {
+fn the_page_offers_no_download_for_another_device_that_would_get_the_same_key() {
+    let (fixture, server, token) = Fixture::with_token(3);
+    let (file, cookie) = begin(&server, &token);
+    assert_eq!(server.get(&file).status, 200);
+    let page = server.ask("GET", &page_of(&token), &[BROWSER, &cookie]).body;
+    assert!(!page.contains("another device") && !page.contains("?new"), "{page}");
+
+    let pressed = server.ask("POST", &format!("{}?new", page_of(&token)), &[BROWSER, &cookie]);
+    assert_eq!(server.get(pressed.header("location").unwrap()).status, 200);
+    assert_eq!(fixture.used(&token), 2);
+}
+
+/// These profiles have no certificate, so jeton cannot tell whether they work.
+#[test]
+fn only_the_page_of_a_used_link_speaks_of_its_file_and_it_promises_nothing_unknown() {
     let (fixture, server, used) = Fixture::with_token(1);
     let unused = fixture.mint(1);
     assert_eq!(server.get(&begin(&server, &used).0).status, 200);
     let says = |token: &Token| {
         let page = server.ask("GET", &page_of(token), &[BROWSER]).body;
-        ["If you did not download it", "it still works", ".ovpn"].map(|text| page.contains(text))
+        ["If you did not download it", ".ovpn", "it still works"].map(|text| page.contains(text))
     };
-    assert_eq!(says(&used), [true; 3]);
+    assert_eq!(says(&used), [true, true, false]);
     fixture.clock.set(NOW.plus(3_600));
-    assert_eq!((says(&used), says(&unused)), ([true; 3], [false; 3]));
+    assert_eq!((says(&used), says(&unused)), ([true, true, false], [false; 3]));
+
+    wait_for(fixture.ledger.end_downloads(DownloadRule::Token(used.id().nonce))).unwrap();
+    assert_eq!(says(&used), [true, false, false]);
 }
 
 #[test]
@@ -114,7 +134,7 @@ fn a_browser_forgets_a_download_that_another_has_beaten_to_the_last_use() {
     let ((file, cookie), (faster, _)) = (begin(&server, &token), begin(&server, &token));
     assert_eq!(server.get(&faster).header("set-cookie"), None);
     let refused = server.ask("GET", &file, &[BROWSER, &cookie]);
-    assert_eq!(refused.status, 410);
+    assert_eq!((refused.status, refused.body.contains(REPEAT_ENDED)), (410, false));
     assert!(refused.header("set-cookie").unwrap().contains("Max-Age=0"));
 }
 

@@ -253,7 +253,7 @@ fn a_browser_shows_what_to_do_with_the_file_while_it_is_downloaded() {
     );
     assert_eq!((server.ask("GET", &file, &[]).status, fixture.used(&token)), (200, 1));
     fixture.clock.set(NOW.plus(120));
-    let late = server.ask("GET", &file, &[BROWSER]);
+    let late = server.ask("GET", download, &[BROWSER]);
     assert_eq!((late.status, late.header("location")), (303, Some(&*page_of(&token))));
 }
 
