@@ -61,7 +61,7 @@ missing_packages() {
         lacking wget aria2c:aria2 axel lftp haproxy faketime ip:iproute2 prometheus xz:xz-utils
         lacking chromium zbarimg:zbar-tools node:nodejs npm
     fi
-    if wants e2e; then lacking nginx:nginx-core caddy valgrind; fi
+    if wants e2e; then lacking nginx:nginx-core caddy valgrind WebKitWebDriver:webkit2gtk-driver Xvfb:xvfb; fi
     if wants system; then lacking_for_lemonldap; fi
     if wants system; then
         lacking iptables lintian mmdebstrap rpmbuild:rpm pgrep:procps nbdkit nbdfuse:libnbd-bin

@@ -15,7 +15,7 @@ import forge
 from processes import TIMEOUT_S
 
 ROLES = {"viewer": 0, "operator": 1, "admin": 2}
-COOKIE = "__Host-jeton"
+COOKIE = "jeton"
 
 
 def admin_token(world, role="admin", name="root", **options):

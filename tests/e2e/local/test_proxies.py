@@ -148,7 +148,7 @@ class SpareConnections(Front):
         world.change("head_time_s = 30", "head_time_s = 1\nstop_time_s = 600")
         world.serve()
         proxy, _unused = self.connect(world), self.connect(world)
-        self.assertEqual(Response.read(self.connect(world, "127.0.0.9")).status, 408)
+        self.assertEqual(self.connect(world, "127.0.0.9").recv(1), b"")
         proxy.sendall(READY)
         self.assertEqual(Response.read(proxy).status, 200)
         self.stop(world)

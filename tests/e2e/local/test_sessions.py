@@ -29,7 +29,7 @@ class Sessions(Case):
         self.assertEqual((reply.status, reply.body), (303, b""), reply)
         self.assertRegex(reply.header("Location"), r"\A/(sign-in)?(\?|\Z)")
 
-    def test_the_cookie_is_secure_and_contains_no_token(self):
+    def test_the_cookie_is_hidden_from_scripts_and_contains_no_token(self):
         operator = Operator(self.world)
         reply = operator.sign_in()
         self.assertEqual(reply.status, 303, reply)
@@ -37,7 +37,7 @@ class Sessions(Case):
         self.assertTrue(value.startswith(f"{COOKIE}="), value)
         self.assertGreaterEqual(len(value.partition("=")[2]), 43, "256 bits")
         self.assertNotIn(operator.token[:20], value)
-        self.assertLessEqual({"Secure", "HttpOnly", "SameSite=Strict", "Path=/"}, set(attributes))
+        self.assertLessEqual({"HttpOnly", "SameSite=Strict", "Path=/"}, set(attributes))
         self.assertFalse(any(word.startswith("Domain") for word in attributes))
         self.assertNotEqual(operator.sign_in().header("Set-Cookie"), reply.header("Set-Cookie"))
 

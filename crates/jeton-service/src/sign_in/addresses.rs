@@ -29,11 +29,15 @@ pub(crate) fn is_alias(host: &str, public_url: &PublicUrl) -> bool {
     })
 }
 
+/// Returns `true` if `host`, which may have a port, is `localhost` or a loopback address.
+pub(crate) fn is_loopback_authority(host: &str) -> bool {
+    host.parse::<Authority>().is_ok_and(|host| is_loopback(host.host()))
+}
+
 /// Returns the redirect address for operators who reach the admin listener at `host`, which may
 /// have a port. A listener without TLS is on loopback, so another name is that of a proxy with TLS.
 pub fn operator_callback(host: &str, has_tls: bool) -> String {
-    let is_local = host.parse::<Authority>().is_ok_and(|host| is_loopback(host.host()));
-    let scheme = if is_local && !has_tls { "http" } else { "https" };
+    let scheme = if is_loopback_authority(host) && !has_tls { "http" } else { "https" };
     format!("{scheme}://{host}{OPERATOR_CALLBACK_PATH}")
 }
 

@@ -39,7 +39,9 @@ mod trial;
 
 pub(crate) use accounts::{AccountSources, OperatorAccount};
 pub use addresses::{ACCOUNT_PATH, operator_callback, user_callback};
-pub(crate) use addresses::{OPERATOR_CALLBACK_PATH, USER_CALLBACK_PATH, is_alias};
+pub(crate) use addresses::{
+    OPERATOR_CALLBACK_PATH, USER_CALLBACK_PATH, is_alias, is_loopback_authority,
+};
 pub(crate) use attempt::{SignInAttempt, SignInTarget};
 pub use code::AccountCode;
 pub use dispatch::SignIn;

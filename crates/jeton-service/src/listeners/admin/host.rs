@@ -21,6 +21,10 @@ use crate::net::web_security::values;
 #[derive(Clone, Debug, Default)]
 pub(super) struct OwnHosts(pub(super) Vec<String>);
 
+/// In the data of an application that has TLS, so that other machines can reach it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Exposed;
+
 /// Rejects a request for a host that this listener does not have.
 pub(super) async fn check_host(
     names: Data<OwnHosts>,

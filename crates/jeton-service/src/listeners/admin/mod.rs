@@ -2,13 +2,14 @@
 //!
 //! It listens on an address of its own, by default on loopback, and on a Unix socket for the
 //! command line. It never delivers a profile. `listener` decides who may enter, with the help of
-//! `session` (signed-in browsers), `same_origin` (which site a request comes from) and `host`
-//! (which names this listener has). `error` and `request_fault` say why a request failed. `api`, for
+//! `session` and `cookies` (signed-in browsers), `same_origin` (which site a request comes from) and
+//! `host` (which names this listener has). `error` and `request_fault` say why a request failed. `api`, for
 //! programs, and `pages`, for people, translate requests into calls of the
 //! [`Service`](crate::service::Service), or of `links`, which mints, records and emails links.
 //! `enforcement` has the routes of `jeton enforce`, and `sign_in_test` that of `jeton sign-in test`.
 
 mod api;
+mod cookies;
 mod enforcement;
 mod error;
 mod field_error;
@@ -33,18 +34,15 @@ use std::os::unix::net::UnixListener;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actix_web::App;
 use actix_web::middleware::from_fn;
 use actix_web::web::{Data, ServiceConfig, scope};
 use rustls::ServerConfig;
 
-use crate::net::http_server::{HttpServer, LAST_REQUEST_TIME, TrustedProxies, run_until};
-use crate::net::web_security::security_headers;
+use crate::net::http_server::{HttpServer, LAST_REQUEST_TIME, TrustedProxies, unix_socket};
 pub use api::fuzzing;
 use error::AdminError;
 pub use error::NoInvitation;
-use host::{OwnHosts, check_host};
-use listener::Exposed;
+use host::{Exposed, OwnHosts, check_host};
 pub use listener::{AdminListener, Inviter, Operator};
 use session::Sessions;
 
@@ -115,7 +113,7 @@ pub async fn run(
             server(METRICS_CONNECTIONS_MAX, None).run(socket, routes, shutdown).await
         }
         AdminSocket::Local(socket) | AdminSocket::Tunnels(socket) => {
-            serve_socket(socket, routes, shutdown).await
+            unix_socket::run(socket, SOCKET_CONNECTIONS_MAX, HEAD_TIME, routes, shutdown).await
         }
     }
 }
@@ -135,24 +133,6 @@ fn server(connections: NonZeroUsize, tls: Option<Arc<ServerConfig>>) -> HttpServ
         last_request_time: LAST_REQUEST_TIME,
         stop_time: HEAD_TIME,
     }
-}
-
-/// Serves the routes that `configure` adds on a Unix socket.
-async fn serve_socket(
-    socket: UnixListener,
-    configure: impl Fn(&mut ServiceConfig) + Clone + Send + 'static,
-    shutdown: impl Future<Output = ()> + Send + 'static,
-) -> io::Result<()> {
-    let app = move || App::new().wrap_fn(security_headers).configure(configure.clone());
-    let server = actix_web::HttpServer::new(app)
-        .workers(1)
-        .max_connections(SOCKET_CONNECTIONS_MAX)
-        .client_request_timeout(HEAD_TIME)
-        .disable_signals()
-        .shutdown_timeout(HEAD_TIME.as_secs())
-        .listen_uds(socket)?
-        .run();
-    run_until(server, shutdown).await
 }
 
 /// Adds the routes of the admin listener to an application.

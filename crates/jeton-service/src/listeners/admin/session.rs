@@ -9,8 +9,8 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actix_web::HttpRequest;
 use actix_web::cookie::{Cookie, SameSite};
+use actix_web::{HttpRequest, HttpResponse};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jeton_core::os::random::NoRandomness;
@@ -18,11 +18,11 @@ use jeton_core::token::{TrustedKey, UnixSeconds, VerifiedToken};
 use parking_lot::Mutex;
 use thiserror::Error;
 
+use super::cookies::CookieForm;
 use crate::digest_cache::{DigestCache, KeyDigest};
+use crate::net::web_security::{host_cookie, request_cookies};
 use crate::sign_in::OperatorAccount;
 
-/// The prefix makes browsers reject the cookie unless it is secure and limited to this host, with
-/// the path `/`.
 const COOKIE: &str = "__Host-jeton";
 
 /// The most sessions that are kept. The least recently used one is dropped first.
@@ -48,7 +48,8 @@ pub(super) enum SessionError {
 }
 
 /// The sessions of this node, in memory only. The keys are the SHA-256 of the session ids, so that
-/// a copy of the memory signs no one in.
+/// a copy of the memory signs no one in. They include the form of the cookie, so that an id works
+/// only in the form in which it was set.
 #[derive(Debug)]
 pub(super) struct Sessions {
     kept: DigestCache<Session>,
@@ -94,10 +95,12 @@ impl Default for Sessions {
 }
 
 impl Sessions {
-    /// Opens a session at `now` and returns its cookie. `random` must return fresh random bytes.
+    /// Opens a session at `now` and returns its cookie, which must be set in this `form`. `random`
+    /// must return fresh random bytes.
     pub(super) fn open(
         &self,
         session: Session,
+        form: CookieForm,
         now: UnixSeconds,
         random: impl FnOnce() -> Result<[u8; 32], NoRandomness>,
     ) -> Result<Cookie<'static>, SessionError> {
@@ -114,15 +117,16 @@ impl Sessions {
             opened.pop_front();
         }
         let id = BASE64_URL_SAFE_NO_PAD.encode(random()?);
-        opened.push_back((now, KeyDigest::from_key(&id)));
-        self.kept.insert(KeyDigest::from_key(&id), Arc::new(session));
+        let hash = KeyDigest::from_key((form, id.as_str()));
+        opened.push_back((now, hash));
+        self.kept.insert(hash, Arc::new(session));
         Ok(cookie(id))
     }
 
     /// Returns the session in the cookie of a request, unless it has expired at `now`.
     pub(super) fn find(&self, request: &HttpRequest, now: UnixSeconds) -> Option<Session> {
-        let hash = KeyDigest::from_key(request.cookie(COOKIE)?.value());
-        let session = self.kept.get(hash)?;
+        let (hash, session) =
+            presented(request).into_iter().find_map(|hash| Some((hash, self.kept.get(hash)?)))?;
         if now < session.expires_at() {
             return Some(Session::clone(&session));
         }
@@ -132,40 +136,39 @@ impl Sessions {
 
     /// Returns `true` if a request has a session cookie, valid or not.
     pub(super) fn has_cookie(request: &HttpRequest) -> bool {
-        request.cookie(COOKIE).is_some()
+        !presented(request).is_empty()
     }
 
-    /// Ends the session in the cookie of a request and returns the cookie that makes the browser
-    /// forget it.
-    pub(super) fn end(&self, request: &HttpRequest) -> Cookie<'static> {
-        if let Some(id) = request.cookie(COOKIE) {
-            self.kept.remove(KeyDigest::from_key(id.value()));
+    /// Ends the session in the cookie of a request, and has `response` make the browser forget it.
+    pub(super) fn end(&self, request: &HttpRequest, response: &mut HttpResponse) {
+        for hash in presented(request) {
+            self.kept.remove(hash);
         }
         let mut gone = cookie(String::new());
         gone.make_removal();
-        gone
+        CookieForm::of(request).set(response, gone);
     }
+}
+
+/// Returns the keys of the sessions that the cookies of a request name.
+fn presented(request: &HttpRequest) -> Vec<KeyDigest> {
+    // A secure cookie counts everywhere, because a proxy with TLS may be visible only at the sign-in.
+    let forms: &[_] = match CookieForm::of(request) {
+        CookieForm::Secure => &[CookieForm::Secure],
+        CookieForm::Loopback => &[CookieForm::Loopback, CookieForm::Secure],
+    };
+    let mut keys = Vec::new();
+    for &form in forms {
+        if let Some((_, id)) = request_cookies(&form.received(request)).find(|it| it.0 == COOKIE) {
+            keys.push(KeyDigest::from_key((form, id)));
+        }
+    }
+    keys
 }
 
 /// Builds the cookie. It has no lifetime, so it ends with the browser at the latest.
 fn cookie(id: String) -> Cookie<'static> {
-    Cookie::build(COOKIE, id)
-        .path("/")
-        .secure(true)
-        .http_only(true)
-        .same_site(SameSite::Strict)
-        .finish()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_cookie_is_limited_to_this_host_and_hidden_from_scripts() {
-        assert_eq!(
-            cookie("ID".to_owned()).to_string(),
-            "__Host-jeton=ID; HttpOnly; SameSite=Strict; Secure; Path=/"
-        );
-    }
+    let mut cookie = host_cookie(COOKIE.to_owned(), id);
+    cookie.set_same_site(SameSite::Strict);
+    cookie
 }

@@ -157,6 +157,11 @@ impl Progress {
         }
     }
 
+    /// Returns `true` if the client has not begun any request.
+    fn is_silent(&self) -> bool {
+        !self.is_used.get() && self.unserved.get().is_none()
+    }
+
     fn has_unread_body(&self) -> bool {
         self.body.get() != UnreadBody::Nothing
     }
@@ -365,6 +370,11 @@ impl AsyncWrite for Connection {
         if self.refusal.is_some() {
             // The request has had its response.
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
+        }
+        if self.progress.is_silent() {
+            // Close without actix's 408. Firefox keeps spare connections, and would take that for
+            // the response to the request that it sends next.
+            return Poll::Ready(Ok(bytes.len()));
         }
         if let sent_ahead @ 1.. = self.early.take(bytes.len()) {
             return Poll::Ready(Ok(sent_ahead));

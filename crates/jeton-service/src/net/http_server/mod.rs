@@ -15,6 +15,7 @@ mod pacer;
 mod proxy_header;
 mod shared_port;
 mod shedding;
+pub(crate) mod unix_socket;
 mod unread_body;
 mod unserved;
 
@@ -139,7 +140,7 @@ pub(crate) fn note_health_check(request: &HttpRequest) {
 }
 
 /// Runs a server until `shutdown` completes and the requests under way are finished.
-pub(crate) async fn run_until(
+async fn run_until(
     server: Server,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {

@@ -15,6 +15,7 @@ use jeton_ledger::{LedgerError, TimeRange};
 use super::AdminListener;
 use super::operator::{Holder, Operator, StaleViewer};
 use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::host::Exposed;
 use crate::listeners::admin::request_fault::RequestFault;
 use crate::listeners::admin::same_origin::{self, Sender};
 use crate::listeners::admin::session::Session;
@@ -31,10 +32,6 @@ pub(in crate::listeners::admin) const LOGIN_PREFIX: &str = "SESS_TOKEN_";
 /// The longest lifetime of an admin token that is accepted by a clock that may be wrong. The
 /// command line makes a token for each request, which lives no longer.
 const SHORT_LIFETIME_S: u32 = 60;
-
-/// In the data of an application that other machines reach, where metrics need a token, too.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::listeners::admin) struct Exposed;
 
 /// How current the known revocations have to be.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

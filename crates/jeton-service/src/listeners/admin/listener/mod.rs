@@ -17,7 +17,7 @@ use crate::service::Service;
 
 pub(super) use audit::Changeable;
 pub(super) use authentication::{
-    Exposed, LOGIN_PREFIX, TokenFault, client_address, is_logged_in, token_in_headers,
+    LOGIN_PREFIX, TokenFault, client_address, is_logged_in, token_in_headers,
 };
 pub use operator::Operator;
 pub(super) use operator::{Holder, StaleViewer};

@@ -4,7 +4,7 @@
 //! - `GET /sign-in/callback`: where the provider leads back; opens the session
 
 use actix_web::http::StatusCode;
-use actix_web::http::header::HOST;
+use actix_web::http::header::{HOST, HeaderMap};
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
@@ -16,8 +16,9 @@ use super::query::parse_query;
 use super::response::{html, see_other};
 use super::sign_in::{SignInProblem, SignInQuery, after_sign_in, form_page};
 use crate::listeners::admin::AdminListener;
-use crate::listeners::admin::listener::{Exposed, client_address};
-use crate::net::web_security::set_cookie;
+use crate::listeners::admin::cookies::CookieForm;
+use crate::listeners::admin::host::Exposed;
+use crate::listeners::admin::listener::client_address;
 use crate::sign_in::{
     AccountCode, Callback, RefusedSignIn, SignInAttempt, SignInRefusal, SignInTarget,
     operator_callback,
@@ -38,17 +39,18 @@ pub(super) async fn begin(
     let redirect = redirect_address(&request, &listener)?;
     let query: SignInQuery = parse_query(&request)?;
     let next = own_address(&query.next).unwrap_or_default();
+    let form = CookieForm::of(&request);
     let mut attempt = match SignInAttempt::begin(next) {
         Ok(attempt) => attempt,
-        Err(error) => return refused(&listener, next, SignInRefusal::from(error).into()),
+        Err(error) => return refused(&listener, form, next, SignInRefusal::from(error).into()),
     };
     attempt.asks_for_account = query.other;
     let mut response = match listener.service.sign_in.begin_operator(&attempt, redirect).await {
         Ok(provider) => see_other(&provider),
-        Err(refusal) => return refused(&listener, next, refusal.into()),
+        Err(refusal) => return refused(&listener, form, next, refusal.into()),
     };
-    for cookie in attempt.cookies(request.headers()) {
-        set_cookie(&mut response, &cookie);
+    for cookie in attempt.cookies(&form.received(&request)) {
+        form.set(&mut response, cookie);
     }
     Ok(response)
 }
@@ -58,12 +60,14 @@ pub(super) async fn finish(
     listener: Data<AdminListener>,
 ) -> Result<HttpResponse, PageError> {
     let redirect = redirect_address(&request, &listener)?;
-    let Some((attempt, callback)) = find_attempt(&request) else {
-        return match SignInAttempt::last_code(request.headers()) {
+    let form = CookieForm::of(&request);
+    let cookies = form.received(&request);
+    let Some((attempt, callback)) = find_attempt(&request, &cookies) else {
+        return match SignInAttempt::last_code(&cookies) {
             Some(code) => {
                 form_page(&listener, StatusCode::FORBIDDEN, "", Some(needs_approval("", code)))
             }
-            None => refused(&listener, "", SignInRefusal::AttemptLost.into()),
+            None => refused(&listener, form, "", SignInRefusal::AttemptLost.into()),
         };
     };
     let removal = attempt.removal();
@@ -75,22 +79,23 @@ pub(super) async fn finish(
     let mut response = match finished {
         Ok(account) => {
             let (operator, session) = listener.sign_in_account(&request, account)?;
-            let cookie = listener.sessions.open(session, listener.service.now(), random::bytes)?;
+            let now = listener.service.now();
+            let cookie = listener.sessions.open(session, form, now, random::bytes)?;
             operator.did("signed in with a company account");
             let mut response = html(StatusCode::OK, &SignedInPage { next: after_sign_in(&next) })?;
-            set_cookie(&mut response, &cookie);
+            form.set(&mut response, cookie);
             response
         }
-        Err(refusal) => refused(&listener, &next, refusal)?,
+        Err(refusal) => refused(&listener, form, &next, refusal)?,
     };
-    set_cookie(&mut response, &removal);
+    form.set(&mut response, removal);
     Ok(response)
 }
 
-fn find_attempt(request: &HttpRequest) -> Option<(SignInAttempt, Callback)> {
+fn find_attempt(request: &HttpRequest, cookies: &HeaderMap) -> Option<(SignInAttempt, Callback)> {
     let callback = Callback::parse(request.query_string())?;
     let target = SignInTarget::AdminPages;
-    Some((SignInAttempt::find(request.headers(), target, &callback.state)?, callback))
+    Some((SignInAttempt::find(cookies, target, &callback.state)?, callback))
 }
 
 /// Returns where the provider leads back to: the host at which the browser has its cookies. The
@@ -107,6 +112,7 @@ fn redirect_address(request: &HttpRequest, listener: &AdminListener) -> Result<S
 
 fn refused(
     listener: &AdminListener,
+    form: CookieForm,
     next: &str,
     refused: RefusedSignIn,
 ) -> Result<HttpResponse, PageError> {
@@ -128,7 +134,7 @@ fn refused(
 
     let mut response = form_page(listener, refused.refusal.status(), next, Some(problem))?;
     if let Some(code) = code {
-        set_cookie(&mut response, &SignInAttempt::code_cookie(code));
+        form.set(&mut response, SignInAttempt::code_cookie(code));
     }
     Ok(response)
 }

@@ -17,11 +17,12 @@ use super::error::PageError;
 use super::link::{FIRST, PROVIDER, SIGN_IN, link, own_address};
 use super::query::parse_query;
 use super::response::{html, see_other};
+use crate::listeners::admin::cookies::CookieForm;
 use crate::listeners::admin::listener::TokenFault;
 use crate::listeners::admin::same_origin::{self, Sender};
 use crate::listeners::admin::{AdminError, AdminListener};
 use crate::net::http_server::body::read_form;
-use crate::net::web_security::{clear_cache, set_cookie};
+use crate::net::web_security::clear_cache;
 use crate::texts::humanize::Moment;
 
 /// The fragment of redirects. Without one, a browser keeps the fragment of the address that was
@@ -132,10 +133,11 @@ pub(super) async fn submit(
     let next = own_address(&form.next).unwrap_or_default();
     let (status, problem) = match listener.sign_in(&request, &token_in(&form.token)) {
         Ok((viewer, session)) => {
-            let cookie = listener.sessions.open(session, listener.service.now(), random::bytes)?;
+            let (cookie_form, now) = (CookieForm::of(&request), listener.service.now());
+            let cookie = listener.sessions.open(session, cookie_form, now, random::bytes)?;
             viewer.did("signed in");
             let mut response = see_other(&after_sign_in(next));
-            set_cookie(&mut response, &cookie);
+            cookie_form.set(&mut response, cookie);
             return Ok(response);
         }
         Err(TokenFault::Ledger(error)) => return Err(PageError::Listener(error.into())),
@@ -160,9 +162,8 @@ pub(super) async fn sign_out(
     {
         viewer.did("signed out");
     }
-    let removal = listener.sessions.end(&request);
     let mut response = see_other(SIGN_IN);
-    set_cookie(&mut response, &removal);
+    listener.sessions.end(&request, &mut response);
     clear_cache(&mut response);
     Ok(response)
 }
@@ -203,10 +204,8 @@ impl SignInProblem {
     fn cookie() -> Self {
         Self::new(
             "Your browser did not keep the session",
-            "The token is valid, but this browser accepts secure cookies only over https, or it \
-             has cookies turned off. Chromium and Firefox make an exception for 127.0.0.1 and \
-             localhost; Safari does not. Use one of those browsers, or serve this address over \
-             https.",
+            "The token is valid, but this browser has cookies turned off, or this address needs \
+             https. Plain http works only for 127.0.0.1 and localhost.",
         )
     }
 

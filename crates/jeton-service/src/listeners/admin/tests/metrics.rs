@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::*;
 use crate::api::connections::{ConnectionReport, Tunnel};
-use crate::listeners::admin::listener::Exposed;
+use crate::listeners::admin::host::Exposed;
 use crate::people::sources::{PeopleSummary, ViewWatch};
 
 /// Returns the names of all metrics in a text. The parts of a histogram have one name.

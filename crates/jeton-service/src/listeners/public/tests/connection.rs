@@ -109,7 +109,9 @@ fn disconnects_a_client_that_sends_its_head_slowly() {
             break;
         }
     }
-    for stream in [&mut silent, &mut partial, &mut trickle] {
+    // Firefox would take a response on its spare connection for the answer to its next request.
+    assert_eq!(silent.read(&mut [0]).unwrap(), 0);
+    for stream in [&mut partial, &mut trickle] {
         let mut response = Vec::new();
         // The connection may be reset.
         let _ = stream.read_to_end(&mut response);

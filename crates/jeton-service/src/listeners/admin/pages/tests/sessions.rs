@@ -15,8 +15,8 @@ async fn a_sign_in_opens_a_session_and_a_sign_out_ends_it() {
         assert_eq!(answer.status, StatusCode::SEE_OTHER);
         assert_eq!(answer.header("location"), "/?signed-in=1#top");
         let set = answer.header("set-cookie");
-        assert!(set.starts_with("__Host-jeton="), "{set}");
-        assert!(set.ends_with("; HttpOnly; SameSite=Strict; Secure; Path=/"), "{set}");
+        assert!(set.starts_with("jeton="), "{set}");
+        assert!(set.ends_with("; HttpOnly; SameSite=Strict; Path=/"), "{set}");
         let cookie = answer.cookie();
         assert!(!cookie.contains(&admin(AdminRole::Viewer)));
         assert_eq!(world.page("/?signed-in=1", &cookie).await.header("location"), "/overview#top");
@@ -30,6 +30,29 @@ async fn a_sign_in_opens_a_session_and_a_sign_out_ends_it() {
         assert!(answer.header("set-cookie").contains("Max-Age=0"));
         let answer = world.page("/api/v1/status", &cookie).await;
         assert_eq!(answer.status, StatusCode::UNAUTHORIZED);
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn a_session_that_was_opened_over_plain_http_works_nowhere_else() {
+    let (world, plain) = signed_in(AdminRole::Viewer).await;
+    let own = [("Sec-Fetch-Site", "same-origin"), ("Origin", "https://admin.example.com")];
+    let form = [("token", &*admin(AdminRole::Viewer))];
+    let answer = world.request(Method::POST, "/sign-in", &own, Some(&form)).await;
+    let set = answer.header("set-cookie");
+    assert!(set.starts_with("__Host-jeton="), "{set}");
+    assert!(set.ends_with("; HttpOnly; SameSite=Strict; Secure; Path=/"), "{set}");
+
+    for (cookie, scheme, status) in [
+        (answer.cookie(), "https", StatusCode::OK),
+        (answer.cookie(), "http", StatusCode::OK),
+        (format!("__Host-jeton=gone; malformed; {plain}"), "http", StatusCode::OK),
+        (format!("__Host-{plain}"), "https", StatusCode::UNAUTHORIZED),
+        (plain, "https", StatusCode::UNAUTHORIZED),
+    ] {
+        let headers = [("Cookie", cookie.as_str()), ("X-Forwarded-Proto", scheme)];
+        let answer = world.request(Method::GET, "/api/v1/status", &headers, None).await;
+        assert_eq!(answer.status, status, "{cookie} by {scheme}");
     }
 }
 
