@@ -31,11 +31,20 @@ impl Node {
 
     /// Returns a single node with its own CA. It does not listen for other nodes yet.
     fn single() -> Self {
+        let node = Self::with_pki();
+        node.set("openvpn.config", None);
+        node
+    }
+
+    /// Returns such a node that also reads the demo's PKI, in which alice and bob have certificates.
+    fn with_pki() -> Self {
         let node = Self::empty();
         node.succeeds("init --demo --dir demo");
         let url = format!("https://{}", free_address());
         node.succeeds(&format!("init --dir . --openvpn demo/openvpn --issue --public-url {url}"));
-        node.set("openvpn.config", None);
+        let settings =
+            node.read("jeton.toml").replace("\n[openvpn]\n", "\n[openvpn]\nprobe = false\n");
+        fs::write(node.path("jeton.toml"), settings).unwrap();
         node.set("admin.listen", Some(&free_address()));
         node
     }
@@ -168,6 +177,18 @@ fn a_new_member_follows_the_inviting_node_and_tests_a_download() {
     assert!(!second.path("test-link").exists() && !retired.exists());
     assert!(second.path("keys/signing").exists());
     assert_eq!(second.read("client-template.txt"), template);
+}
+
+#[test]
+fn a_block_fails_for_a_typo_of_a_user_whom_only_the_other_node_knows() {
+    let first = Node::with_pki();
+    first.set("cluster.listen", Some(&first.address));
+    let _running = first.serve();
+    let second = joined(&first.succeeds("cluster invite"));
+    let _running = second.serve();
+
+    assert!(second.exits_with(1, "user block alcie").contains("did you mean alice?"));
+    second.succeeds("user block elice");
 }
 
 #[test]

@@ -74,8 +74,12 @@ impl MailingServer {
     }
 
     fn add_device(&self, user: &str) {
-        let link = link_in(&self.run(&format!("mint --user {user}"), 0).0);
-        assert_eq!(fetch(&self.0.node(), &link).0, 200);
+        self.download(&self.run(&format!("mint --user {user}"), 0).0);
+    }
+
+    /// Uses the first link in the `output` of a command.
+    pub(crate) fn download(&self, output: &str) {
+        assert_eq!(fetch(&self.0.node(), &link_in(output)).0, 200);
     }
 
     pub(crate) fn store_addresses(&self, users: &[&str]) {
@@ -102,14 +106,14 @@ fn every_way_to_mint_warns_of_a_name_that_is_nearly_a_known_one() {
     for (command, typed) in [
         ("mint --csv staff.csv --dry-run", "alcie"),
         ("mint --user alce", "alce"),
-        ("mint --user alicia --save alicia.ovpn", "alicia"),
+        ("mint --user alixe --save alixe.ovpn", "alixe"),
         ("sacli --user palice AddProfileToken", "palice"),
     ] {
         let (links, notes) = server.run(command, 0);
         assert!(notes.contains(&format!("{typed} is not the user alice")), "{command}: {notes}");
         assert!(!links.contains("is not the user"), "{command}: {links}");
     }
-    for user in ["alice", "alce", "pc1", "pc2"] {
+    for user in ["alice", "elice", "pc1", "pc2"] {
         let (_, notes) = server.run(&format!("mint --user {user}"), 0);
         assert!(!notes.contains("similar name"), "{user}: {notes}");
     }

@@ -10,7 +10,6 @@ use crate::names::{NamePurpose, NameSource, ResolvedName};
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NameQuery {
-    /// If there are more than 20, they are compared as the cells of a table are.
     #[schema(min_items = 1, max_items = 200_000)]
     pub names: Vec<UserName>,
     pub purpose: NamePurpose,

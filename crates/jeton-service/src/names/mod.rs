@@ -6,7 +6,9 @@
 //!
 //! Whatever takes a name from a person, a table or a program asks [`KnownUsers::resolve`].
 
+mod candidates;
 mod cleaning;
+mod parsed_name;
 mod resolution;
 mod resolver;
 mod spelling;
@@ -15,21 +17,21 @@ mod typos;
 mod words;
 
 use std::collections::{BTreeMap, HashMap};
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use icu_normalizer::ComposingNormalizerBorrowed;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UserName;
 
+use self::candidates::{CandidateKey, Candidates};
 pub use self::cleaning::{cleaned, given_name};
+use self::parsed_name::ParsedName;
 pub use self::resolution::{
     NameHistory, NamePurpose, NameQuestion, NameSource, NameState, NearUser, ResolvedName,
 };
 pub use self::resolver::{KnownUser, KnownUsers};
+use self::spelling::Spelling;
 pub(crate) use self::spelling::plain_letters;
-use self::spelling::{NameKey, Spelling};
-pub(crate) use self::typo_index::{TypoIndex, TypoRule};
-pub use self::typos::typo_distance;
+pub(crate) use self::typo_index::TypoIndex;
 pub(crate) use self::words::NamesByWords;
 
 /// What stands between a name and its suffix.
@@ -77,9 +79,9 @@ pub struct RelatedUser<'a> {
 /// The known users. Build it once: the cost of a question does not grow with their number.
 #[derive(Debug, Default)]
 pub struct NameIndex {
-    names: Vec<KnownName>,
-    /// Positions in `names`. Related names share a key, but so may others.
-    by_key: HashMap<(NamePart, NameKey), Vec<usize>>,
+    names: Candidates<KnownName>,
+    /// The stored addresses, by the names of their users.
+    addresses: HashMap<String, Vec<MailAddress>>,
 }
 
 /// The name or the stored address of a user.
@@ -100,6 +102,7 @@ impl NameIndex {
             index.add(user, user.as_str(), false);
             if let Some(address) = address {
                 index.add(user, address.as_str(), true);
+                index.addresses.entry(user.as_str().to_owned()).or_default().push(address.clone());
             }
         }
         index
@@ -112,10 +115,8 @@ impl NameIndex {
 
     fn add(&mut self, user: &UserName, text: &str, is_address: bool) {
         let name = ParsedName::new(text);
-        for key in name.filing_keys() {
-            self.by_key.entry(key).or_default().push(self.names.len());
-        }
-        self.names.push(KnownName { user: user.clone(), name, is_address });
+        let keys = name.filing_keys();
+        self.names.add(KnownName { user: user.clone(), name, is_address }, keys);
     }
 
     /// Returns each user who is related to `name` in any way, the closest first.
@@ -127,7 +128,7 @@ impl NameIndex {
             *closest = relation.min(*closest);
         };
 
-        for known in self.candidates(&asked) {
+        for known in self.names.find(&asked.search_keys()) {
             if !known.is_address {
                 if let Some(relation) = asked.relation(&known.name) {
                     note(&known.user, relation);
@@ -136,9 +137,10 @@ impl NameIndex {
                 note(&known.user, NameRelation::Address);
             }
         }
-        for address in self.addresses_of(name, &asked) {
-            for known in self.candidates(address) {
-                if !known.is_address && known.name.is_address(address) {
+        for address in self.addresses.get(name).into_iter().flatten() {
+            let address = ParsedName::new(address.as_str());
+            for known in self.names.find(&address.search_keys()) {
+                if !known.is_address && known.name.is_address(&address) {
                     note(&known.user, NameRelation::Address);
                 }
             }
@@ -178,54 +180,42 @@ impl NameIndex {
             _ => None,
         }
     }
-
-    /// Returns the names that share a key with `name`. Some occur more than once.
-    fn candidates(&self, name: &ParsedName) -> impl Iterator<Item = &KnownName> {
-        let positions = name.search_keys().into_iter().filter_map(|key| self.by_key.get(&key));
-        positions.flatten().filter_map(|position| self.names.get(*position))
-    }
-
-    /// Returns the stored addresses of the user who is called `text`, which is parsed as `name`.
-    fn addresses_of(&self, text: &str, name: &ParsedName) -> Vec<&ParsedName> {
-        let keys = name.account.keys(NameKey::Lost, NameKey::Losable).into_iter();
-        let positions = keys.filter_map(|key| self.by_key.get(&(NamePart::Account, key))).take(1);
-        // An address follows its user's name.
-        let next = positions.flatten().filter_map(|position| self.names.get(position + 1));
-        let own = next.filter(|known| known.is_address && known.user.as_str() == text);
-        own.map(|known| &known.name).collect()
-    }
 }
 
-/// Values that are filed under names. It has only the hashes of their keys, so it is small, and a
-/// search may find values of unrelated names, too. A [`NameIndex`] of the results sorts them out.
+/// Values that are filed under names. A search may find values of unrelated names, too, which a
+/// [`NameIndex`] of the results sorts out.
 #[derive(Debug)]
-pub(crate) struct NameCandidates<T>(HashMap<u64, Vec<T>>);
+pub(crate) struct NameCandidates<T>(Candidates<T>);
+
+/// A name to search for. Parsing it costs more than a search, so use it for several.
+pub(crate) struct NameSearch(Vec<CandidateKey>);
 
 impl<T> Default for NameCandidates<T> {
     fn default() -> Self {
-        Self(HashMap::new())
+        Self(Candidates::default())
     }
 }
 
 impl<T: Clone> NameCandidates<T> {
     pub(crate) fn add(&mut self, name: &str, value: &T) {
-        for key in ParsedName::new(name).filing_keys() {
-            let values = self.0.entry(hash(&key)).or_insert_with(|| Vec::with_capacity(1));
-            values.push(value.clone());
-        }
+        self.0.add(value.clone(), ParsedName::new(name).filing_keys());
     }
 
-    /// Returns the values of `name` and of all related names. Some occur more than once.
-    pub(crate) fn find(&self, name: &str) -> Vec<T> {
-        let keys = ParsedName::new(name).search_keys();
-        keys.iter().filter_map(|key| self.0.get(&hash(key))).flatten().cloned().collect()
+    /// Returns the values of a name and of all related names.
+    pub(crate) fn find(&self, NameSearch(keys): &NameSearch) -> Vec<T> {
+        self.0.find(keys).into_iter().cloned().collect()
     }
 }
 
-fn hash(key: &(NamePart, NameKey)) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    key.hash(&mut hasher);
-    hasher.finish()
+impl NameSearch {
+    pub(crate) fn new(name: &str) -> Self {
+        Self(ParsedName::new(name).search_keys())
+    }
+}
+
+/// Returns `true` if `name` contains `*` or `?`, which stand for other characters in a pattern.
+pub fn has_wildcard(name: &UserName) -> bool {
+    name.as_str().contains(['*', '?'])
 }
 
 /// Returns a text that is the same for all names that differ only in letter case, or in whether an
@@ -273,86 +263,10 @@ enum NameDomain {
     Mail(String),
 }
 
-#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-enum NamePart {
-    Account,
-    Stem,
-}
-
-#[derive(Debug)]
-struct ParsedName {
-    text: String,
-    /// The name without its domain.
-    account: Spelling,
-    /// What stands before each separator of the account.
-    stems: Vec<Spelling>,
-    domain: Option<NameDomain>,
-}
-
-impl ParsedName {
-    fn new(text: &str) -> Self {
-        let (account, domain) = split_domain(text.trim());
-        let ends = account.match_indices(SEPARATORS).map(|(end, _)| end).filter(|end| *end > 0);
-        let stems = ends.filter_map(|end| account.get(..end)).map(Spelling::new).collect();
-        Self { text: text.to_owned(), account: Spelling::new(account), stems, domain }
-    }
-
-    /// Returns the keys under which an index has this name.
-    fn filing_keys(&self) -> Vec<(NamePart, NameKey)> {
-        let stems = self.stems.iter().map(|stem| (NamePart::Stem, stem));
-        let mut keys = Vec::new();
-        for (part, spelling) in stems.chain([(NamePart::Account, &self.account)]) {
-            let own = spelling.keys(NameKey::Lost, NameKey::Losable);
-            keys.extend(own.into_iter().map(|key| (part, key)));
-        }
-        keys
-    }
-
-    /// Returns the keys under which an index has the names that are related to this one.
-    fn search_keys(&self) -> Vec<(NamePart, NameKey)> {
-        let stems = self.stems.iter().map(|stem| (NamePart::Account, stem));
-        let whole = [NamePart::Account, NamePart::Stem].map(|part| (part, &self.account));
-        let mut keys = Vec::new();
-        for (part, spelling) in stems.chain(whole) {
-            // A name that has lost a character finds the names that could lose one, and vice versa.
-            let others = spelling.keys(NameKey::Losable, NameKey::Lost);
-            keys.extend(others.into_iter().map(|key| (part, key)));
-        }
-        keys
-    }
-
-    fn relation(&self, other: &Self) -> Option<NameRelation> {
-        if self.text == other.text {
-            return Some(NameRelation::Identical);
-        }
-        if self.text.to_lowercase() == other.text.to_lowercase() {
-            return Some(NameRelation::LetterCase);
-        }
-        if let Some((left, right)) = differing_domains(self.domain.as_ref(), other.domain.as_ref())
-        {
-            let is_imitation = self.account.imitates(&other.account) && left.imitates(&right);
-            return is_imitation.then_some(NameRelation::Imitation);
-        }
-
-        if self.account.fits(&other.account) {
-            let kind = |name: &Self| name.domain.as_ref().map(std::mem::discriminant);
-            let has_same_domain = kind(self) == kind(other);
-            Some(if has_same_domain { NameRelation::Spelling } else { NameRelation::Domain })
-        } else if self.account.imitates(&other.account) {
-            Some(NameRelation::Imitation)
-        } else {
-            (self.extends(other) || other.extends(self)).then_some(NameRelation::Suffix)
-        }
-    }
-
-    /// Returns `true` if this account is that of `short` with a suffix.
-    fn extends(&self, short: &Self) -> bool {
-        self.stems.iter().any(|stem| stem.fits(&short.account))
-    }
-
-    /// Returns `true` if this name is all of `address`, in any spelling.
-    fn is_address(&self, address: &Self) -> bool {
-        self.relation(address).is_some_and(|relation| relation <= NameRelation::Spelling)
+impl NameDomain {
+    fn as_str(&self) -> &str {
+        let (Self::Windows(text) | Self::Mail(text)) = self;
+        text
     }
 }
 

@@ -4,7 +4,9 @@ use jeton_core::token::{UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{cleaned, in_any_case};
+use super::parsed_name::ParsedName;
+use super::typo_index::SplitLogin;
+use super::{NameRelation, cleaned, has_wildcard, in_any_case};
 
 /// What the caller is about to do with a name.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
@@ -20,9 +22,9 @@ pub enum NamePurpose {
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum NameSource {
-    /// A person has typed or pasted it, so up to two edits count as a typo.
+    /// A person has typed or pasted it, so `mira-laptop` may be a mistake for `mira`.
     Typed,
-    /// A table lists it, among many people who are no users. Only a strict typo counts.
+    /// A table lists it, among many people who are no users. A suffix makes it another name.
     Cell,
     /// A program has sent it to the API or to `sacli`. Only the exact name is the user.
     Program,
@@ -113,6 +115,20 @@ impl NameSource {
             Self::Program => "program",
         }
     }
+
+    /// Returns `true` if a `name` from this source may mean a user who is `near` it for a program.
+    pub(crate) fn admits(self, name: &UserName, near: &UserName) -> bool {
+        let (name, near) = (name.as_str(), near.as_str());
+        let relation = ParsedName::new(name).relation(&ParsedName::new(near));
+        self.counts_resemblance()
+            || relation.is_none_or(NameRelation::is_same_login)
+            || SplitLogin::new(name).is_typo_of(&SplitLogin::new(near))
+    }
+
+    /// Returns `true` if a suffix or an imitation counts as a typo.
+    pub(super) const fn counts_resemblance(self) -> bool {
+        !matches!(self, Self::Cell)
+    }
 }
 
 impl NameQuestion {
@@ -173,6 +189,11 @@ impl ResolvedName {
     /// Returns `true` if jeton knows more of `user` than a block.
     pub const fn is_user(&self) -> bool {
         matches!(self.history, Some(NameHistory::NoDevice | NameHistory::HadDevice))
+    }
+
+    /// Returns `true` if the name has a wildcard, and is no user's.
+    pub fn is_pattern(&self) -> bool {
+        !self.is_user() && has_wildcard(&self.user)
     }
 
     /// Returns the near users who have access, the most likely first.

@@ -1,15 +1,15 @@
 //! Decides which user a name means. Every command, route and page asks this. Pure.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::OnceLock;
 
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{UnixSeconds, UserName};
 
 use super::resolution::{
-    NameHistory, NamePurpose, NameQuestion, NameSource, NameState, NearUser, ResolvedName,
+    NameHistory, NamePurpose, NameQuestion, NameState, NearUser, ResolvedName,
 };
-use super::typo_index::{TypoIndex, TypoRule};
+use super::typo_index::TypoIndex;
 use super::{NameIndex, RelatedUser, cleaned, in_any_case};
 
 /// The most users whom an answer names as typos.
@@ -45,21 +45,6 @@ impl KnownUsers {
 
     /// Returns whom `given` means.
     pub fn resolve(&self, given: &UserName, question: NameQuestion) -> ResolvedName {
-        self.resolve_among(1, given, question)
-    }
-
-    /// Returns whom each of `names` means. A long list is compared as a table is.
-    pub fn resolve_all(&self, names: &[UserName], question: NameQuestion) -> Vec<ResolvedName> {
-        names.iter().map(|given| self.resolve_among(names.len(), given, question)).collect()
-    }
-
-    /// Returns whom `given` means, which is one of `count` names.
-    pub(crate) fn resolve_among(
-        &self,
-        count: usize,
-        given: &UserName,
-        question: NameQuestion,
-    ) -> ResolvedName {
         let mut resolved = ResolvedName::unknown(given, question);
         let known = self.meant(given, &resolved.user, question);
         if let Some(known) = known {
@@ -70,14 +55,24 @@ impl KnownUsers {
             resolved.until = known.until;
         }
 
-        let rule = match resolved.history {
-            Some(NameHistory::HadDevice) => return resolved,
-            Some(NameHistory::NoDevice) => TypoRule::Strict,
-            _ if question.source == NameSource::Cell => TypoRule::Strict,
-            Some(NameHistory::OnlyBlocked) | None => TypoRule::for_typed(count),
-        };
-        resolved.near = self.near(given, &resolved.user, question.purpose, rule);
+        if resolved.history != Some(NameHistory::HadDevice) {
+            resolved.near = self.near(&resolved, question);
+        }
         resolved
+    }
+
+    pub(crate) fn resolve_among(
+        &self,
+        _: usize,
+        given: &UserName,
+        question: NameQuestion,
+    ) -> ResolvedName {
+        self.resolve(given, question)
+    }
+
+    /// Returns whom each of `names` means.
+    pub fn resolve_all(&self, names: &[UserName], question: NameQuestion) -> Vec<ResolvedName> {
+        names.iter().map(|given| self.resolve(given, question)).collect()
     }
 
     /// Returns each user whose name or address `name` may be, however certain another match is. A
@@ -107,32 +102,25 @@ impl KnownUsers {
         if let [only] = fitting.as_slice() { Some(only) } else { self.users.get(name) }
     }
 
-    /// Returns the users other than `user` whom `given` may mean.
-    fn near(
-        &self,
-        given: &UserName,
-        user: &UserName,
-        purpose: NamePurpose,
-        rule: TypoRule,
-    ) -> Vec<NearUser> {
-        let other = |name: &UserName| self.users.get(name).filter(|_| name != user);
+    /// Returns the other users whom the given name of `resolved` may mean.
+    fn near(&self, resolved: &ResolvedName, question: NameQuestion) -> Vec<NearUser> {
+        let other = |name: &UserName| self.users.get(name).filter(|_| *name != resolved.user);
         let is_user = |known: &&KnownUser| known.history != NameHistory::OnlyBlocked;
-        let name = cleaned(given.as_str());
+        let name = cleaned(resolved.given.as_str());
         let (logins, resembling): (Vec<_>, Vec<_>) =
             self.index.find(name).into_iter().partition(|one| one.relation.is_same_login());
 
         let mut logins: Vec<_> = logins.iter().filter_map(|one| other(one.user)).collect();
         // A name that has only a block is no suggestion, but a new spelling must not bypass it.
-        logins.retain(|known| purpose == NamePurpose::Give || is_user(known));
+        logins.retain(|known| question.purpose == NamePurpose::Give || is_user(known));
         let mut typos = Vec::new();
         if !logins.iter().any(is_user) {
-            let resembling = resembling.iter().map(|one| one.user);
-            let resembling = resembling.filter(|_| rule == TypoRule::Typed);
-            for known in resembling.chain(self.typos().find(name, rule)).filter_map(other) {
-                if is_user(&known) && !typos.iter().any(|it: &&KnownUser| it.name == known.name) {
-                    typos.push(known);
-                }
-            }
+            // `mira-laptop` is probably a mistake for `mira` only if it is no user.
+            let counts = question.source.counts_resemblance() && !resolved.is_user();
+            let resembling = resembling.iter().map(|one| one.user).filter(|_| counts);
+            let mut seen = HashSet::new();
+            let names = resembling.chain(self.typos().find(name)).filter(|it| seen.insert(*it));
+            typos.extend(names.filter_map(other).filter(is_user));
             // The limit must not hide a user with access behind closer ones who have left.
             typos.sort_by_key(|known| known.state != NameState::Active);
             typos.truncate(TYPOS_NAMED_MAX);

@@ -28,24 +28,32 @@ const PLAIN_LETTERS: [(char, &str); 9] = [
 const DIGRAPHS: [(char, &str); 5] =
     [('\u{e4}', "ae"), ('\u{e5}', "aa"), ('\u{f6}', "oe"), ('\u{f8}', "oe"), ('\u{fc}', "ue")];
 
-/// Texts that readers confuse, each with the text that stands for both.
-const CONFUSED: [(&str, &str); 4] = [("0", "o"), ("1", "l"), ("rn", "m"), ("vv", "w")];
+/// Characters that readers confuse with another text, which stands for both.
+const CONFUSED: [(char, &str); 4] = [('0', "o"), ('1', "l"), ('m', "rn"), ('w', "vv")];
 
-#[derive(Debug, Eq, Hash, PartialEq)]
-pub(super) enum NameKey {
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+pub(super) enum NameKey<'a> {
     /// A plain form, with one text for the texts that readers confuse.
-    Outline(String),
+    Outline(&'a str),
     /// The mask of a name that has lost a character.
-    Lost(String),
+    Lost(&'a str),
     /// The mask of a name that has a character to lose.
-    Losable(String),
+    Losable(&'a str),
+}
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum KeyUse {
+    Filing,
+    Search,
 }
 
 /// The forms of a text in which it is compared, all in lower case and without blanks.
-#[derive(Debug)]
+#[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct Spelling {
     /// The text without accents, and with [`DIGRAPHS`] if that is another text.
     pub(super) plain: Vec<String>,
+    /// The `plain` forms with [`CONFUSED`].
+    outlines: Vec<String>,
     /// The text with one `?` for each run of characters that ASCII lacks, if it has any.
     pub(super) mask: Option<String>,
     has_lost_characters: bool,
@@ -54,20 +62,46 @@ pub(super) struct Spelling {
 impl Spelling {
     pub(super) fn new(text: &str) -> Self {
         if text.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'?') {
-            let plain = vec![text.to_ascii_lowercase()];
-            return Self { plain, mask: None, has_lost_characters: false };
+            return Self::of_forms(vec![text.to_ascii_lowercase()], None, false);
         }
 
         let composed = ComposingNormalizerBorrowed::new_nfkc().normalize(text);
         let shown = composed.chars().filter(|c| *c != ' ' && !is_invisible(*c) && !steers(*c));
         let shown: String = shown.flat_map(char::to_lowercase).collect();
-        let mut plain = vec![plain_letters(&replaced(&shown, &DIGRAPHS)), plain_letters(&shown)];
-        plain.dedup();
+        let mut forms = vec![replaced(&shown, &DIGRAPHS), shown.clone()];
+        forms.dedup();
+        let plain = forms.iter().map(|form| plain_letters(form)).collect();
 
         let mut mask: Vec<_> = shown.chars().map(|c| if c.is_ascii() { c } else { '?' }).collect();
         mask.dedup_by(|left, right| *left == '?' && *right == '?');
         let mask = mask.contains(&'?').then(|| String::from_iter(mask));
-        Self { plain, mask, has_lost_characters: shown.contains(LOST) }
+        Self::of_forms(plain, mask, shown.contains(LOST))
+    }
+
+    fn of_forms(plain: Vec<String>, mask: Option<String>, has_lost_characters: bool) -> Self {
+        let outlines = plain.iter().map(|form| replaced(form, &CONFUSED)).collect();
+        Self { plain, outlines, mask, has_lost_characters }
+    }
+
+    /// Returns the spelling of this text followed by `next`, without normalizing either again. `next`
+    /// must begin with a separator, so that no accent combines with this text.
+    pub(super) fn followed_by(&self, next: &Self) -> Self {
+        let mask = (self.mask.is_some() || next.mask.is_some()).then(|| {
+            // A blank between two runs is dropped, so they share one `?`.
+            let (start, end) = (self.masked(), next.masked());
+            [start, end.strip_prefix('?').filter(|_| start.ends_with('?')).unwrap_or(end)].concat()
+        });
+        Self {
+            plain: joined(&self.plain, &next.plain),
+            outlines: joined(&self.outlines, &next.outlines),
+            mask,
+            has_lost_characters: self.has_lost_characters || next.has_lost_characters,
+        }
+    }
+
+    /// Returns the mask, or the text itself if it is all ASCII.
+    fn masked(&self) -> &str {
+        self.mask.as_ref().or_else(|| self.plain.first()).map_or("", String::as_str)
     }
 
     /// Returns `true` if both may be spellings of one text.
@@ -77,24 +111,23 @@ impl Spelling {
     }
 
     pub(super) fn imitates(&self, other: &Self) -> bool {
-        self.outlines().any(|own| other.outlines().any(|outline| outline == own))
+        self.outlines.iter().any(|outline| other.outlines.contains(outline))
     }
 
-    fn outlines(&self) -> impl Iterator<Item = String> {
-        self.plain.iter().map(|plain| {
-            CONFUSED.into_iter().fold(plain.clone(), |text, (from, to)| text.replace(from, to))
-        })
+    /// Returns the keys under which an index has this text, or else those of the texts that it fits.
+    pub(super) fn keys(&self, purpose: KeyUse) -> impl Iterator<Item = NameKey<'_>> {
+        // A name that has lost a character finds the names that could lose one, and vice versa.
+        let is_lost = self.has_lost_characters == (purpose == KeyUse::Filing);
+        let mask = self.mask.as_deref();
+        let mask = mask.map(|it| if is_lost { NameKey::Lost(it) } else { NameKey::Losable(it) });
+        self.outlines.iter().map(|outline| NameKey::Outline(outline)).chain(mask)
     }
+}
 
-    /// Returns the outlines, and then the mask as the key `if_lost` or `if_whole`.
-    pub(super) fn keys(
-        &self,
-        if_lost: fn(String) -> NameKey,
-        if_whole: fn(String) -> NameKey,
-    ) -> Vec<NameKey> {
-        let mask = self.mask.clone().map(if self.has_lost_characters { if_lost } else { if_whole });
-        self.outlines().map(NameKey::Outline).chain(mask).collect()
-    }
+/// Joins the forms of two texts: those with [`DIGRAPHS`], and those without.
+fn joined(start: &[String], end: &[String]) -> Vec<String> {
+    let pairs = start.iter().cycle().zip(end.iter().cycle()).take(start.len().max(end.len()));
+    pairs.map(|(start, end)| [start.as_str(), end].concat()).collect()
 }
 
 /// Returns `text`, which is in lower case, without accents and with [`PLAIN_LETTERS`].
@@ -105,4 +138,24 @@ pub(crate) fn plain_letters(text: &str) -> String {
 
 fn replaced(text: &str, letters: &[(char, &str)]) -> String {
     letters.iter().fold(text.to_owned(), |text, (from, to)| text.replace(*from, to))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn joining_two_spellings_gives_the_spelling_of_the_joined_text(
+            texts in prop::array::uniform2("[aMrn0?\u{e4}\u{df}\u{308}\u{200b}\u{fb01}\u{fdfa}]{0,3}"),
+            separator in "[. ]",
+        ) {
+            let [start, end] = texts;
+            let end = separator + &end;
+            let joined = Spelling::new(&start).followed_by(&Spelling::new(&end));
+            prop_assert_eq!(joined, Spelling::new(&(start + &end)));
+        }
+    }
 }

@@ -3,8 +3,8 @@ use jeton_core::token::UserName;
 
 use super::NameRelation::{Address, Domain, Identical, Imitation, LetterCase, Spelling, Suffix};
 use super::{
-    KnownUser, KnownUsers, NameHistory, NameIndex, NameQuestion, NameSource, NameState,
-    NamesByWords, without_domain,
+    KnownUser, KnownUsers, NameCandidates, NameHistory, NameIndex, NameQuestion, NameSearch,
+    NameSource, NameState, NamesByWords, without_domain,
 };
 
 fn user(name: &str) -> UserName {
@@ -43,6 +43,8 @@ fn relates_two_names_in_both_directions() {
         ("CORP\\mira", "mira@example.com", Some(Domain)),
         ("j?rg@example.com", "j\u{f6}rg", Some(Domain)),
         ("mira@example.com", "mira@example.org", None),
+        ("mira@m?ller.test", "mira@m\u{fc}ller.test", Some(Spelling)),
+        ("mira@mueller.test", "mira@m\u{fc}ller.test", Some(Spelling)),
         ("mira-laptop", "mira", Some(Suffix)),
         ("Mira_Phone.2", "mira", Some(Suffix)),
         ("mira.holt-laptop", "mira.holt@example.com", Some(Suffix)),
@@ -58,6 +60,18 @@ fn relates_two_names_in_both_directions() {
             assert_eq!(relation(known, name), expected, "{known} {name}");
         }
     }
+}
+
+#[test]
+fn a_search_does_not_look_at_the_same_account_in_other_domains() {
+    let mut names = NameCandidates::default();
+    let others = (0..300).flat_map(|it| [format!("admin@c{it}.test"), format!("it-{it}@c7.test")]);
+    for name in others.chain(["admin", "C7\\admin", "C8\\admin"].map(str::to_owned)) {
+        names.add(&name, &name);
+    }
+    let found = names.find(&NameSearch::new("admin@c7.test"));
+    assert_eq!(found, ["admin@c7.test", "admin", "C7\\admin", "C8\\admin"]);
+    assert_eq!(names.find(&NameSearch::new("C7\\admin")).len(), 302);
 }
 
 fn contains(name: &str, asked: &str) -> bool {
@@ -162,8 +176,8 @@ fn a_new_name_resembles_a_known_one_unless_only_digits_differ() {
         ("Rosa.Bainchi", "rosa.bianchi", Some("rosa.bianchi")),
         ("rnira", "mira", Some("mira")),
         ("Mira", "mina,mira", Some("mira")),
-        ("anne", "anna", Some("anna")),
-        ("anne", "anna,anne", None),
+        ("anja", "anna", Some("anna")),
+        ("anja", "anna,anja", None),
         ("pc2", "pc1", None),
         ("pc10", "pc1,pc", None),
         ("till-07-b", "till-12-b", None),

@@ -16,10 +16,7 @@ use serde::Serialize;
 pub use self::leaver_list::ListedLeaver;
 use crate::api::users::BlockInfo;
 use crate::api::ways_in::WayInKind;
-use crate::names::{
-    KnownUser, KnownUsers, NameHistory, NameQuestion, NameSource, NameState, ResolvedName,
-    in_any_case, without_domain,
-};
+use crate::names::{NameSource, ResolvedName, in_any_case, without_domain};
 
 const KEPT: &str = "matches --keep";
 
@@ -117,20 +114,13 @@ impl EndingPlan {
         }
         self.undone.retain(|undone| undone.near_name().is_none_or(|name| !settled.contains(name)));
 
-        for info in blocks.iter().filter(|info| !settled.contains(&info.user)) {
-            let Some(meant) = &info.did_you_mean else { continue };
-            // The service does not know the source, and so may have used the rule for typed names.
-            let other = KnownUsers::new([KnownUser {
-                name: meant.clone(),
-                address: None,
-                state: NameState::Active,
-                history: NameHistory::HadDevice,
-                devices: 0,
-                until: None,
-            }]);
-            let name = other.resolve(&info.user, NameQuestion::to_end(source));
-            if name.suggestion().is_some() || name.user == *meant {
-                self.undone.push(UndoneEnd::near(&info.user, false, meant, None));
+        // The plan already has the near users of the names that this node knows.
+        let unknown: HashSet<_> =
+            self.now.iter().filter(|end| !end.known).map(|end| &end.user).collect();
+        for BlockInfo { user: name, near, .. } in blocks {
+            if unknown.contains(name) && !settled.contains(name) {
+                let meant = near.iter().filter(|user| source.admits(name, user));
+                self.undone.extend(meant.map(|user| UndoneEnd::near(name, false, user, None)));
             }
         }
         self.settle();

@@ -18,7 +18,7 @@ use jeton_openvpn::pki::{PkiByUser, PkiIndex};
 use super::device::DAY_S;
 use super::evidence::{ClientNames, SelectedUsers, ViewOf, ViewScope};
 use super::older::{OlderCertificates, with_owners};
-use crate::names::{NameCandidates, NamesByWords, TypoIndex, TypoRule, cleaned};
+use crate::names::{NameCandidates, NameSearch, NamesByWords, TypoIndex, cleaned};
 
 const FIRST_TOKEN: TokenId = TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) };
 
@@ -169,21 +169,25 @@ impl UserIndex {
     ) -> Option<ViewSelection> {
         let mut selected = SelectedUsers::default();
         for name in &self.names_of(of, &mut selected.users)? {
-            selected.users.extend(self.users.around(name));
+            let search = NameSearch::new(name);
+            selected.users.extend(self.users.around(name, &search));
             selected.users.extend(self.owners_around(name));
-            selected.logins.extend(self.logins.find(name));
+            selected.logins.extend(self.logins.find(&search));
             for user in named_users(name) {
-                selected.logins.extend(self.logins.find(user.as_str()));
+                if user.as_str() != name {
+                    selected.logins.extend(self.logins.find(&NameSearch::new(user.as_str())));
+                }
                 let settings = sources.state.registry().user(&user);
                 if let Some(address) = settings.and_then(|settings| settings.email.as_ref()) {
-                    selected.users.extend(self.users.by_name.find(address.as_str()));
-                    selected.logins.extend(self.logins.find(address.as_str()));
+                    let search = NameSearch::new(address.as_str());
+                    selected.users.extend(self.users.by_name.find(&search));
+                    selected.logins.extend(self.logins.find(&search));
                 }
             }
         }
         // A login counts for a user only if it fits no other user.
         for login in &selected.logins {
-            selected.users.extend(self.users.around(login));
+            selected.users.extend(self.users.around(login, &NameSearch::new(login)));
         }
 
         for user in &selected.users {
@@ -225,9 +229,8 @@ impl UserIndex {
             }
             ViewOf::AndNear(inner, given) => {
                 let mut names = self.names_of(inner, besides)?;
-                let rule = TypoRule::for_typed(given.len());
                 for name in given.iter().map(|name| cleaned(name.as_str())) {
-                    besides.extend(self.users.typos().find(name, rule).into_iter().cloned());
+                    besides.extend(self.users.typos().find(name).into_iter().cloned());
                     names.push(name.to_owned());
                 }
                 names.sort_unstable();
@@ -303,9 +306,9 @@ impl FiledUsers {
         })
     }
 
-    /// Returns the users whom `name` may mean.
-    fn around(&self, name: &str) -> Vec<UserName> {
-        [named_users(name), self.by_name.find(name), self.by_address.find(name)].concat()
+    /// Returns the users whom `name` may mean. `search` is for that name.
+    fn around(&self, name: &str, search: &NameSearch) -> Vec<UserName> {
+        [named_users(name), self.by_name.find(search), self.by_address.find(search)].concat()
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use jeton_core::token::UserName;
 
-use crate::names::{NameIndex, NameState, ResolvedName, in_any_case};
+use crate::names::{NameIndex, NameState, ResolvedName, has_wildcard, in_any_case};
 
 /// The patterns of users whose access is not to end. Letter case does not matter.
 #[derive(Debug, Default)]
@@ -21,7 +21,7 @@ pub struct KeepRules {
 impl KeepRules {
     /// Returns those of `patterns` that [`Self::new`] needs to have resolved as cells.
     pub fn names_among(patterns: &[UserName]) -> Vec<UserName> {
-        patterns.iter().filter(|it| !it.as_str().contains(['*', '?'])).cloned().collect()
+        patterns.iter().filter(|it| !has_wildcard(it)).cloned().collect()
     }
 
     pub fn new(patterns: &[UserName], names: &[ResolvedName]) -> Self {
@@ -34,7 +34,8 @@ impl KeepRules {
             for near in name.near.iter().filter(|near| !near.is_typo) {
                 rules.addressed.insert(near.user.clone(), name.given.clone());
             }
-            for user in mistyped_users(name) {
+            // A pattern that keeps a user with access is no typo.
+            for user in mistyped_users(name).filter(|_| name.state != Some(NameState::Active)) {
                 rules.mistyped.insert(user.clone(), name.given.clone());
             }
         }
@@ -69,11 +70,10 @@ impl KeepRules {
     }
 }
 
-/// Returns the users whom a `cell` spares as a typo. A cell that is somebody's name spares nobody else,
-/// but a name that has only a block or a last day may be the typo itself.
+/// Returns the users whom a `cell` spares as a typo. A name that has never had a device may be a typo
+/// even if it has a link, because `mint` may just have read the same table.
 pub(super) fn mistyped_users(cell: &ResolvedName) -> impl Iterator<Item = &UserName> {
-    let matches_nobody = cell.state != Some(NameState::Active);
-    cell.near.iter().filter(move |near| matches_nobody && near.is_typo).map(|near| &near.user)
+    cell.near.iter().filter(|near| near.is_typo).map(|near| &near.user)
 }
 
 /// Returns `true` if `pattern` matches all of `name`. `*` stands for any characters, `?` for one.

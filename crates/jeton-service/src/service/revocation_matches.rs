@@ -5,20 +5,25 @@ use jeton_core::token::{Nonce, TokenId, TrustedKeys as _, UserName};
 use jeton_ledger::{
     DownloadRecord, DownloadRule, State, StateFilter, TokenQuery, TokenRecord, TokenUse,
 };
+use strsim::damerau_levenshtein;
 use tokio::task::spawn_blocking;
 
 use super::Service;
 use crate::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
-use crate::names::{ResolvedName, typo_distance};
+use crate::names::ResolvedName;
 
 /// Among how many links, and how many downloads, a similar id is looked for.
 const CANDIDATES_MAX: usize = 1_000;
 
+/// The most typos in an id. Ids are random, so two of them are hardly ever that close.
+const TYPOS_MAX: usize = 2;
+
 /// Returns the candidate that is nearest to `typed`, if a typo explains the difference.
 fn nearest(typed: &str, candidates: impl Iterator<Item = String>) -> Option<String> {
-    candidates.filter_map(|one| Some((typo_distance(typed, &one)?, one))).min().map(|(_, one)| one)
+    let distances = candidates.map(|one| (damerau_levenshtein(typed, &one), one));
+    distances.filter(|(typos, _)| (1..=TYPOS_MAX).contains(typos)).min().map(|(_, one)| one)
 }
 
 impl Service {
@@ -187,12 +192,15 @@ mod tests {
 
     #[test]
     fn suggests_only_what_a_slip_explains() {
-        let near =
-            |typed| nearest(typed, ["alice", "bob", "alicia"].map(str::to_owned).into_iter());
-        let expected = [Some("alice"), Some("alice"), Some("bob"), None, None];
-        assert_eq!(
-            ["alcie", "ALICE", "bop", "tom", "carol"].map(near),
-            expected.map(|one| one.map(str::to_owned))
-        );
+        let ids = ["7f3a91c4", "7f3a91d5", "02be66e8"];
+        for (typed, expected) in [
+            ("7f3a19c4", Some("7f3a91c4")),
+            ("7f3a91d6", Some("7f3a91d5")),
+            ("02be6600", Some("02be66e8")),
+            ("02be6000", None),
+            ("02be66e8", None),
+        ] {
+            assert_eq!(nearest(typed, ids.map(str::to_owned).into_iter()).as_deref(), expected);
+        }
     }
 }

@@ -64,7 +64,7 @@ async fn a_block_of_an_unknown_name_suggests_the_user_who_was_meant() {
         (info.verdict, info.known, info.did_you_mean),
         (Some(Open), Some(false), Some(user("mira")))
     );
-    assert!(node.block("mirs").await.doubts[0].contains("; did you mean "));
+    assert!(node.block("mirra").await.doubts[0].contains("; did you mean "));
 }
 
 #[tokio::test]

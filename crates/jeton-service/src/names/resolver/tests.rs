@@ -1,7 +1,7 @@
 use super::NameHistory::{HadDevice, NoDevice, OnlyBlocked};
-use super::NameSource::{Cell, Program, Typed};
 use super::NameState::{Active, Blocked, Idle, PastLastDay};
 use super::*;
+use crate::names::NameSource::{self, Cell, Program, Typed};
 
 fn user(name: &str) -> UserName {
     UserName::new(name).unwrap()
@@ -21,7 +21,9 @@ fn office() -> KnownUsers {
         ("lars", Blocked, HadDevice, None),
         ("intern", PastLastDay, HadDevice, None),
         ("nadai.roth", Idle, NoDevice, None),
-        ("jsmit", Active, NoDevice, None),
+        ("lars-tablet", Active, NoDevice, None),
+        ("j?rg", Active, HadDevice, None),
+        ("temp*", Blocked, OnlyBlocked, None),
         ("MIRA", Blocked, OnlyBlocked, None),
         ("offline", Blocked, OnlyBlocked, None),
     ];
@@ -109,29 +111,30 @@ fn a_program_names_a_user_only_exactly() {
 }
 
 #[test]
-fn a_cell_needs_a_stricter_typo_than_a_typed_name() {
+fn a_typo_is_the_same_for_every_source() {
     let office = office();
-    for (given, if_typed, if_cell) in [
-        ("mria", "mira", "mira"),
-        ("mara", "mira", ""),
-        ("asmith", "jsmith", ""),
-        ("mira-laptop", "mira", ""),
-        ("nadia.rth", "nadia.roth", "nadia.roth"),
-        ("nadia.rooth", "nadia.roth", "nadia.roth"),
-        ("madia.roth", "nadia.roth", "nadia.roth"),
-        ("mrodriguez", "wrodriguez", ""),
-        ("wrodrigues", "wrodriguez", "wrodriguez"),
-        ("nadja.rot", "nadia.roth", ""),
-        ("workstation13", "", ""),
-        ("workstation21", "", ""),
-        ("tmo@example.com", "tom@example.com", "tom@example.com"),
-        ("tam@example.com", "tom@example.com", ""),
-        ("tom@exmple.com", "tom@example.com", "tom@example.com"),
-        ("tmo@example.org", "", ""),
-        ("m.hlot@example.com", "mira", "mira"),
-        ("jsmiht@example.com", "jsmith", "jsmith"),
+    for (given, expected) in [
+        ("mria", "mira"),
+        ("Mara", "mira"),
+        ("jsmth", "jsmith"),
+        ("asmith", ""),
+        ("ASmith@example.com", ""),
+        ("nadia.rth", "nadia.roth"),
+        ("madia.roth", "nadia.roth"),
+        ("nadja.rot", ""),
+        ("mrodriguez", ""),
+        ("workstation13", ""),
+        ("tam@example.com", ""),
+        ("tom@exmple.com", "tom@example.com"),
+        ("tom@example.con", "tom@example.com"),
+        ("tomexample.com", "tom@example.com"),
+        ("tom2example.com", "tom@example.com"),
+        ("tomm@example.com", "tom@example.com"),
+        ("tomm@example.org", ""),
+        ("m.hlot@example.com", "mira"),
+        ("jsmiht@example.com", "jsmith"),
     ] {
-        for (source, expected) in [(Typed, if_typed), (Cell, if_cell)] {
+        for source in NameSource::ALL {
             let resolved = office.resolve(&user(given), NameQuestion::to_end(source));
             let meant = resolved.suggestion().map_or("", UserName::as_str);
             assert_eq!(meant, expected, "{given}, {source:?}");
@@ -140,21 +143,46 @@ fn a_cell_needs_a_stricter_typo_than_a_typed_name() {
 }
 
 #[test]
-fn a_name_that_never_had_a_device_is_compared_by_the_strict_rule() {
+fn a_suffix_or_an_imitation_does_not_count_in_a_cell() {
+    for name in ["mira-laptop", "rnira"] {
+        check(NameQuestion::to_end(Typed), &[(name, &format!("{name}? ~mira"))]);
+        check(NameQuestion::to_end(Cell), &[(name, &format!("{name}?"))]);
+    }
+}
+
+#[test]
+fn a_user_who_never_had_a_device_may_be_a_typo_but_has_a_suffix_on_purpose() {
     let table = [
         ("nadai.roth", "nadai.roth ~nadia.roth"),
         ("nadia.roth", "nadia.roth"),
-        ("jsmit", "jsmit"),
+        ("lars-tablet", "lars-tablet"),
     ];
     check(NameQuestion::to_end(Typed), &table);
 }
 
 #[test]
-fn a_long_list_is_compared_as_a_table_is() {
-    let question = NameQuestion::to_end(Program);
-    for (count, expected) in [(20, "mara? ~mira"), (21, "mara?")] {
-        let resolved = office().resolve_all(&vec![user("mara"); count], question);
-        assert_eq!(shown(&resolved[0]), expected);
+fn names_of_people_who_have_left_do_not_hide_the_user_who_has_access() {
+    let users = [("dana", Blocked), ("dena", PastLastDay), ("dina", Idle), ("duna", Active)];
+    let users = KnownUsers::new(users.map(|(name, state)| KnownUser {
+        name: user(name),
+        address: None,
+        state,
+        history: HadDevice,
+        devices: 0,
+        until: None,
+    }));
+    let resolved = users.resolve(&user("dona"), NameQuestion::to_end(Typed));
+    assert_eq!(shown(&resolved), "dona? ~duna ~dana ~dena");
+}
+
+#[test]
+fn a_name_with_a_wildcard_is_a_pattern_unless_it_is_a_user() {
+    let office = office();
+    for (given, expected) in
+        [("guest-*", true), ("mir?", true), ("temp*", true), ("J?RG", false), ("guest", false)]
+    {
+        let resolved = office.resolve(&user(given), NameQuestion::to_end(Typed));
+        assert_eq!(resolved.is_pattern(), expected, "{given}");
     }
 }
 

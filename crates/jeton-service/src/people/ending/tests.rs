@@ -3,6 +3,7 @@ use serde_json::json;
 
 use super::*;
 use crate::api::staff::{LeavingRow, StaffCell};
+use crate::names::{KnownUsers, NameQuestion};
 use crate::people::keeping::KeepRules;
 use crate::people::staff::LeavingRows;
 use crate::people::tests::{Office, day, user};
@@ -101,14 +102,17 @@ fn another_node_may_know_the_name_or_the_user_who_was_meant() {
         ("mria", None, NameSource::Typed, "mria?"),
         ("olag", Some("olga"), NameSource::Cell, "olag? olga!"),
         ("Olga", Some("olga"), NameSource::Cell, "Olga? olga!"),
-        ("elga", Some("olga"), NameSource::Typed, "elga? olga!"),
-        ("elga", Some("olga"), NameSource::Cell, "elga?"),
+        ("o1ga", Some("olga"), NameSource::Cell, "o1ga? olga!"),
+        ("olga-pc", Some("olga"), NameSource::Typed, "olga-pc? olga!"),
+        ("olga-pc", Some("olga"), NameSource::Cell, "olga-pc?"),
+        ("mira", Some("mara"), NameSource::Cell, "mira"),
     ] {
         let resolved = known_users().resolve(&user(name), NameQuestion::to_end(source));
         let mut plan = EndingPlan::of_names(&[resolved], None);
         let info = BlockInfo {
             known: Some(meant.is_none()),
             did_you_mean: meant.map(user),
+            near: Vec::from_iter(meant.map(user)),
             ..BlockInfo::unblocked(user(name), false)
         };
         plan.learn_from(&[info], source);

@@ -278,9 +278,9 @@ fn a_name_is_judged_by_the_users_who_resemble_it() {
     for (name, expected, summary, detail) in [
         ("Olga", Open, "olga can STILL connect", "`jeton user block olga`"),
         (
-            "olgs",
+            "ogla",
             Unchecked,
-            "jeton knows no user olgs, and has blocked the name anyway",
+            "jeton knows no user ogla, and has blocked the name anyway",
             "mean olga?",
         ),
     ] {
