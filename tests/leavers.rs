@@ -136,6 +136,29 @@ fn each_command_that_ends_access_fails_for_a_typo_and_names_the_command_for_the_
 }
 
 #[test]
+fn each_command_that_ends_access_refuses_a_pattern_unless_it_is_a_user() {
+    let server = MailingServer::new();
+    server.run("mint --user guest-ann --user kim --user j?rg", 0);
+    let before = json(&server, "user list");
+    for command in [
+        "user block kim guest-*",
+        "user block guest-a?n --yes",
+        "user set guest-* --until 9d",
+        "revoke --user guest-*",
+        "revoke --downloads --user *",
+        "user deny-autologin guest-*",
+        "sacli -u guest-* -k prop_autologin UserPropDel",
+    ] {
+        let (_, notes) = server.run(command, 1);
+        assert!(notes.contains("accepts no patterns"), "{command}: {notes}");
+    }
+    assert_eq!(json(&server, "user list"), before);
+
+    server.run("user block j?rg --yes", 0);
+    assert_eq!(blocked(&server), "j?rg");
+}
+
+#[test]
 fn a_table_of_leavers_sets_a_future_last_day_but_never_postpones_one() {
     let server = MailingServer::new();
     server.run("mint --user gil --user jose --user kim --user router", 0);

@@ -41,7 +41,8 @@ pub(super) enum WithoutYes<'a> {
 }
 
 /// Returns whom `names` mean. If the service refuses to say, they mean themselves, because a failed
-/// check must not keep anybody's access from ending.
+/// check must not keep anybody's access from ending. Rejects a pattern, because the command would
+/// succeed without a change for the users who match it.
 pub(super) fn resolve(
     node: &AdminClient,
     names: &[UserName],
@@ -54,8 +55,20 @@ pub(super) fn resolve(
             output::warn(format!("jeton could not check the names for typos: {error}"));
             Ok(names.iter().map(|name| ResolvedName::unknown(name, question)).collect())
         }
-        resolved => Ok(resolved?),
+        resolved => {
+            let names = resolved?;
+            let pattern = names.iter().find(|name| name.is_pattern());
+            pattern.map(pattern_failure).map_or(Ok(names), Err)
+        }
     }
+}
+
+fn pattern_failure(name: &ResolvedName) -> Failure {
+    let meant = name.suggestion().map(|user| format!("did you mean {user}? ")).unwrap_or_default();
+    Failure::say(
+        format!("{} is no user, and this command accepts no patterns", name.user),
+        format!("{meant}`jeton user list` lists the exact names; nothing was changed"),
+    )
 }
 
 /// Runs `command` for one typed name, now or at `until`. `change` makes the change for the name to

@@ -50,14 +50,15 @@ Examples:
 /// Until you run `jeton user unblock`, jeton also refuses new links for these users, including
 /// links that are minted offline. The revoked links and devices stay revoked even then.
 ///
-/// On a terminal and without --format, jeton asks before it blocks an unknown name that resembles a
-/// known one. Otherwise it blocks that name, and says so if the known user still has access.
+/// On a terminal and without --yes or --format, jeton asks before it blocks an unknown name that
+/// resembles a known one. Otherwise it blocks that name, and says so if the known user still has
+/// access.
 #[derive(clap::Args)]
 #[command(after_help = BLOCK_EXAMPLES)]
 pub(super) struct BlockArgs {
     /// Names of the users
     #[arg(required_unless_present = "csv", value_parser = checked_name)]
-    #[arg(conflicts_with_all = ["csv", "yes", "at_most", "KeepArgs", "TableArgs", "LeaverArgs"])]
+    #[arg(conflicts_with_all = ["csv", "at_most", "KeepArgs", "TableArgs", "LeaverArgs"])]
     user: Vec<String>,
 
     /// Instead, block the leavers in this table, in any form that `jeton mint --csv` reads. A
@@ -66,7 +67,7 @@ pub(super) struct BlockArgs {
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(super) csv: Option<PathBuf>,
 
-    /// Carry out the plan of --csv
+    /// Ask nothing, and carry out the plan of --csv
     #[arg(long)]
     pub(super) yes: bool,
 
@@ -133,7 +134,8 @@ pub(super) fn block(args: &BlockArgs, node: &AdminClient, config: &Config) -> Re
     };
     let files: Vec<_> = args.user.iter().filter(is_file).collect();
 
-    let consent = if args.format.is_none() { Consent::TypedOrConfirmed } else { Consent::Typed };
+    let may_ask = args.format.is_none() && !args.yes;
+    let consent = if may_ask { Consent::TypedOrConfirmed } else { Consent::Typed };
     let mut plan = EndingPlan::of_names(&names, None);
     let blocked = ending::run(&mut plan, EndingCommand::Block, consent, |plan| {
         let outcome = block_users(plan, NameSource::Typed, args.wait, node, config)?;
