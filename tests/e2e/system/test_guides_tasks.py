@@ -258,30 +258,62 @@ class KeysAndCa(Tasks):
         self.assert_connects(self.profile_of("alice"))
 
 
+def without_chain(profile: str) -> str:
+    """Returns what an app uses that sends only its own certificate."""
+    return re.sub(r"(?s)<extra-certs>.*</extra-certs>\n", "", profile)
+
+
 class NewRoot(Tasks):
-    def test_old_and_new_profiles_connect_until_the_old_root_is_retired(self) -> None:
-        old = self.profile_of("alice")
+    def verdict(self, user: str) -> str:
+        done = self.machine.run(f"jeton user block {user} --format json")
+        return str(re.findall(r'"verdict": ?"(\w+)', done.stdout)[0])
+
+    def renewed(self, user: str) -> str:
+        [token] = re.findall(r"/t/([\w-]+)", self.must(f"jeton device renew --all --user {user}"))
+        status, profile, _ = self.get(f"/rest/GetProfileViaToken?token={token}", "127.0.0.1")
+        self.assertEqual(status, 200, profile)
+        return str(profile)
+
+    def with_older_certificate(self, profile: str) -> str:
+        """Returns the profile with the certificate that mira has had since before jeton."""
+        for block, file in ("cert", "issued/mira.crt"), ("key", "private/mira.key"):
+            pem = self.file(f"{PKI}/{file}").read_text()
+            profile = re.sub(rf"(?s)<{block}>.*</{block}>", f"<{block}>\n{pem}</{block}>", profile)
+        return without_chain(profile)
+
+    def test_profiles_connect_and_verdicts_are_true_throughout_the_move(self) -> None:
+        self.must("jeton device assign --as-named --yes")
+        old, early, _ = map(self.profile_of, ("alice", "erin", "frank"))
+        self.assertEqual(self.verdict("erin"), "out")
+        self.assert_connects(without_chain(old))
+
         self.follow("ca.md", "Add the new root")
         self.must(r"sed -i '/^ca_\(cert\|key\)/s|ca/|ca2/|' /etc/jeton/jeton.toml")
         self.must("systemctl reload jeton")
         wait_until("the new CA", lambda: self.profile_of("carol").count("BEGIN CERTIFICATE") > 3)
-        new, lost = self.profile_of("alice"), self.profile_of("bob")
-        # The verdict is not `out` while the server trusts the former CA.
-        self.assertIn("former CA", self.must("jeton user block bob 2>&1 || true"))
-        for profile in old, new:
+        new, miras, lost = self.renewed("alice"), self.renewed("mira"), self.profile_of("bob")
+        older = self.with_older_certificate(new)
+        # No verdict is `out` while the server trusts the former CA, for which jeton signs no CRL.
+        self.assertNotEqual(self.verdict("bob"), "out")
+        self.assertEqual(self.verdict("frank"), "open")
+        for profile in old, older, without_chain(new):
             self.assert_connects(profile)
-        self.assert_is_refused(lost)
+        self.assert_is_refused(early)
 
         conf = self.file("/etc/openvpn/server/server.conf")
         name = re.findall(r"(?m)^verify-x509-name (\S+)", new)[0]
         text = re.sub(r"(?m)^cert .*", f"cert ca2/pki/issued/{name}.crt", conf.read_text())
         conf.write_text(re.sub(r"(?m)^key .*", f"key ca2/pki/private/{name}.key", text))
         self.follow("ca.md", "Retire the old root", **{"full server": f"full {name}"})
-        self.assert_connects(new)
-        self.assert_connects(self.profile_of("dave"))
-        self.assert_is_refused(lost)
+        for profile in without_chain(new), miras, self.profile_of("dave"):
+            self.assert_connects(profile)
+        self.assertEqual([self.verdict(user) for user in ("mira", "frank", "bob")], ["out"] * 3)
+        self.assertEqual(self.states("mira"), ["revoked", "revoked"])
+        for profile in older, lost:
+            self.assert_is_refused(profile)
         self.file("/root/device.ovpn").write_text(old)
         self.must(vpn.SOURCE + vpn.fails("device.ovpn", "VERIFY ERROR"))
+        self.assertNotIn("way-in-open", self.machine.run("jeton status").stdout)
 
 
 class OtherCas(Tasks):
