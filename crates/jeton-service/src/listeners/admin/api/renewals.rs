@@ -14,7 +14,7 @@ use crate::api::renewals::{NewReminder, ReminderReport, RenewalPlan, RenewalQuer
 use crate::api::tokens::MailReport;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::links::mailing::MailRequest;
-use crate::listeners::admin::links::renewed::signs_in;
+use crate::listeners::admin::links::renewed::{check_renewable, signs_in};
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::people::renewal::{self, NextProfile};
 use crate::people::{Device, PeopleError, Person, ViewOf, ViewScope, name_rules};
@@ -123,6 +123,7 @@ async fn mail_reminder(
     if !person.has_access(listener.service.ledger.now()) {
         return Err(PeopleError::NoAccess(person.name.clone()).into());
     }
+    check_renewable(device)?;
     let to = person.settings.email.clone();
     let to = to.ok_or_else(|| PeopleError::NoAddress(person.name.clone()))?;
     let page = listener.service.account_page().ok_or(AdminError::NoSigningKey)?;

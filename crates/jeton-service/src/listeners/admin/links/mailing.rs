@@ -59,9 +59,6 @@ impl MailRequest {
         };
         store_email(ledger, begun.clone()).await?;
 
-        // Each notice speaks of a profile that works until it expires.
-        let renewed =
-            renewed.filter(|it| it.revoked_at.is_none() && it.revocation_request.is_none());
         let language =
             language.or_else(|| ledger.copy().state.emails().language(user)?.parse().ok());
         let destination =
@@ -70,9 +67,10 @@ impl MailRequest {
         let error = web::block(move || letter.and_then(|letter| mailer.send(&letter))).await?.err();
         match &error {
             None => tracing::info!(%id, "link mailed"),
-            Some(error) => tracing::warn!(
-                %id, error = error.what.as_str(), "link not mailed"
-            ),
+            Some(MailError { is_in_doubt: true, what, .. }) => {
+                tracing::warn!(%id, error = what.as_str(), "link perhaps mailed");
+            }
+            Some(error) => tracing::warn!(%id, error = error.what.as_str(), "link not mailed"),
         }
 
         let (outcome, problem) = error
@@ -99,11 +97,9 @@ impl MailRequest {
         let send = move || mailer.send(&mailer.write_reminder(&page, &destination, now)?);
         let error = web::block(send).await?.err();
         if let Some(error) = &error {
-            tracing::warn!(
-                device = device.name(),
-                error = error.what.as_str(),
-                "reminder not mailed"
-            );
+            let fate = if error.is_in_doubt { "perhaps" } else { "not" };
+            let (device, error) = (device.name(), error.what.as_str());
+            tracing::warn!(device, error, "reminder {fate} mailed");
         }
         Ok(report(to, error))
     }

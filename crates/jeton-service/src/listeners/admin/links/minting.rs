@@ -12,7 +12,7 @@ use jeton_ledger::{LedgerError, Note, Platform};
 
 use super::corrections::{correct_address, end_links, stored_address};
 use super::mailing::MailRequest;
-use super::renewed::{renewed_device, rule_effects};
+use super::renewed::{check_renewable, renewed_device, rule_effects};
 use crate::activity::{EmailFacts, LinkAction, LinkStep};
 use crate::api::tokens::{MintedToken, NewToken, RecordedToken};
 use crate::listeners::admin::error::AdminError;
@@ -46,6 +46,7 @@ pub(in crate::listeners::admin) async fn mint_new(
         (Some(people), Some(name)) => Some(renewed_device(listener, people, &user, name)?),
         _ => None,
     };
+    renewed.map_or(Ok(()), check_renewable)?;
     if let Some(device) = renewed.filter(|device| device.is_temporary && !new.include_guests) {
         return Err(PeopleError::Guest(device.user.clone()).into());
     }

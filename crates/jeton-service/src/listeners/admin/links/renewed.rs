@@ -2,6 +2,7 @@
 
 use jeton_core::token::UserName;
 
+use crate::api::people::DeviceState;
 use crate::listeners::admin::listener::AdminListener;
 use crate::people::name_rules::RuleEffects;
 use crate::people::{Device, People, PeopleError, Person};
@@ -9,6 +10,16 @@ use crate::people::{Device, People, PeopleError, Person};
 /// Returns `true` if `person` replaces devices by signing in.
 pub(in crate::listeners::admin) fn signs_in(listener: &AdminListener, person: &Person) -> bool {
     listener.service.sign_in.admits_users() && person.is_self_service()
+}
+
+/// Rejects a `device` that is revoked or replaced. An outdated page still offers to renew it, and the
+/// mailbox of a lost device must get no link.
+pub(in crate::listeners::admin) fn check_renewable(device: &Device) -> Result<(), PeopleError> {
+    let is_revoked = device.revoked_at.is_some() || device.revocation_request.is_some();
+    // If only its CA is revoked, the device needs a successor.
+    let has_ended = matches!(device.state, DeviceState::Revoked | DeviceState::Replaced)
+        && !(device.is_ca_refused && device.is_in_use());
+    if is_revoked || has_ended { Err(PeopleError::NeedlessRenewal) } else { Ok(()) }
 }
 
 /// Returns the device that a link for `user` is to renew. It must be a device of that user, and

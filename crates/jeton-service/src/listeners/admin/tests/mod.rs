@@ -13,6 +13,7 @@ mod metrics;
 mod minting;
 mod people;
 mod reading;
+mod renewing;
 mod revoking;
 mod roles;
 
