@@ -31,7 +31,8 @@ async function correctWithoutMailServer({ page, dialog, sendAgain, emailTo, work
   await sendAgain('ida');
   await emailTo('down@example.com');
   await dialog.getByText('was not emailed').waitFor();
-  await dialog.getByText('Revoked 1 earlier link. Emailed to ida@exmaple.com').waitFor();
+  assert.match(await dialog.innerText(), /not emailed to down@[^]*Revoked 1 earlier link, which had gone to ida@exmaple.com/);
+  assert.equal(await dialog.locator('.good:visible').count(), 0);
   await dialog.getByText('The address is stored').waitFor();
   assert.equal(await dialog.getByText('Not revoked').count(), 0);
   await auditState(page, options, 'corrected-without-mail-server');

@@ -86,7 +86,7 @@ async function correctAnAddress(page, options) {
   await dialog.getByRole('link', { name: 'Change the stored address' }).click();
   await dialog.getByLabel('Email address').fill('maria@example.com');
   await dialog.getByRole('button', { name: 'Save' }).click();
-  await dialog.getByText('Revoked 1 earlier link. Emailed to mario@example.com').waitFor();
+  await dialog.getByText('Revoked 1 earlier link, which had gone to mario@example.com').waitFor();
   await auditState(page, options, 'replaced-address');
   await close(dialog);
 
@@ -124,7 +124,7 @@ async function editAnAddress(page, options) {
   await page.locator('#toasts').getByText('Saved the settings').waitFor();
 
   await save('');
-  await dialog.getByText('Revoked 1 earlier link. Emailed to carol@example.com').waitFor();
+  await dialog.getByText('Revoked 1 earlier link, which had gone to carol@example.com').waitFor();
   await close(dialog);
 }
 

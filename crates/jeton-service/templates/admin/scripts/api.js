@@ -13,6 +13,15 @@ const HINTS = {
   role: "ask an admin",
 };
 
+/** How long jeton gets to finish a request whose answer was lost. */
+const LOST_ANSWER_MS = 1_000;
+
+/** The routes that create a link or send an email each time. */
+const NOT_REPEATABLE = ["tokens", "renewals/reminders"];
+
+/** The routes that take a POST, but change nothing. */
+const READ_ONLY = ["staff-plans", "verdicts"];
+
 export class ApiError extends Error {
   constructor(message, hint, code) {
     super(message);
@@ -29,30 +38,51 @@ export class FieldError extends ApiError {
   }
 }
 
+/** Resolves when jeton should have finished a request whose answer was lost. */
+export const afterLostAnswer = () => new Promise((resolve) => setTimeout(resolve, LOST_ANSWER_MS));
+
 /** Sends a request to the API. If the session has ended, goes to the sign-in page, which leads back
- * here. While a dialog is open, it throws instead, so that the dialog keeps its input. */
+ * here. While a dialog is open, it throws instead, so that the dialog keeps its input.
+ *
+ * A request whose answer is lost is repeated once, unless a repeat would do something twice. An error
+ * `isInDoubt` if jeton may have made the change. */
 export async function api(method, path, body) {
-  let response;
   try {
-    response = await fetch(`/api/v1/${path}`, {
-      method,
-      headers: body ? { "Content-Type": "application/json" } : {},
-      body: body && JSON.stringify(body),
+    return await sendOnce(method, path, body);
+  } catch (error) {
+    if (!error.isInDoubt || NOT_REPEATABLE.includes(path)) throw error;
+    await afterLostAnswer();
+    // A refusal of the repeat does not say what the first request has done.
+    return sendOnce(method, path, body).catch((refusal) => {
+      throw Object.assign(refusal, { isInDoubt: true });
     });
-  } catch {
-    throw new ApiError("jeton is not responding", "is it running, and are you connected?");
   }
-  const result = await response.json().catch(() => ({}));
-  if (response.status === 401) {
+}
+
+async function sendOnce(method, path, body) {
+  const response = await fetch(`/api/v1/${path}`, {
+    method,
+    headers: body ? { "Content-Type": "application/json" } : {},
+    body: body && JSON.stringify(body),
+  }).catch(() => undefined);
+  const result = await response?.json().catch(() => undefined);
+  if (response?.status === 401) {
     if (!document.querySelector("dialog[open]")) return signIn();
     throw new ApiError("your session has ended", "open these pages in another tab and sign in there. Then try again here");
   }
-  if (response.ok) return result;
-  const error = result.error ?? {};
-  const failure = error.field
-    ? new FieldError(error.field.name, error.field.message, undefined, error.code)
-    : new ApiError(error.message ?? `jeton returned status ${response.status}`, HINTS[error.code] ?? error.hint, error.code);
-  throw Object.assign(failure, { concernsOneUser: error.concerns_one_user === true });
+  if (response?.ok && result) return result;
+  if (result?.error) throw refusalOf(result.error);
+  if (response && !response.ok && response.status < 500) throw new ApiError(`jeton returned status ${response.status}`);
+
+  // The answer is missing, cut off, or that of a proxy.
+  const isInDoubt = method !== "GET" && !READ_ONLY.includes(path) && !body?.dry_run;
+  const text = `jeton is not responding${isInDoubt ? ", so it may or may not have done this" : ""}`;
+  throw Object.assign(new ApiError(text, "is it running, and are you connected?"), { isInDoubt });
+}
+
+function refusalOf({ code, message, hint, field, concerns_one_user: concernsOneUser = false }) {
+  const error = field ? new FieldError(field.name, field.message, undefined, code) : new ApiError(message, HINTS[code] ?? hint, code);
+  return Object.assign(error, { concernsOneUser, isInDoubt: code === "outcome_unknown" });
 }
 
 /** Goes to the sign-in page. The promise never settles, so callers stop there. */

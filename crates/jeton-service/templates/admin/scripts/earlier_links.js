@@ -57,13 +57,13 @@ export function usedLink(user, { mailed_to: to, devices = [] }) {
 export const mailboxOf = ({ email }) => (email?.outcome === "failed" ? undefined : email?.to);
 
 /** Returns paragraphs about the `earlier_links` in a response of the API, the used links first. */
-export function describeEarlier({ user, earlier_links: links = [] }) {
+export function describeEarlier({ user, mail, earlier_links: links = [] }) {
   const having = (fate) => links.filter((link) => link.fate === fate);
   const revoked = having("revoked");
   const addresses = [...new Set(revoked.map(({ mailed_to: to }) => to).filter(Boolean))];
-  const hint = addresses.length ? `Emailed to ${addresses.join(", ")}.` : "";
-  const done = message("p", "good", `Revoked ${withUnit(revoked.length, "earlier link")}. `);
-  done.append(hint);
+  const origin = addresses.length ? `, which had gone to ${addresses.join(", ")}` : "";
+  // Without the new email, the user has no link, which is no success.
+  const done = plain("p", mail?.sent === false ? "soft" : "good", `Revoked ${withUnit(revoked.length, "earlier link")}${origin}.`);
   const stillWorks = ({ id, mailed_to: to }) => {
     const warning = plain("p", "remark", `The link ${id}${toWhom(to)} still works.`, to ? "jeton could not revoke it." : "jeton did not record where it went.");
     warning.append(taskButton("Revoke the link", { task: "revokeLink", id, user, shown: user }));

@@ -7,11 +7,12 @@ import { compareStaff } from "./bulk.js";
 import { open } from "./dialogs.js";
 import { $, busy, errorLines, showToast } from "./dom.js";
 import { refresh, swapAfter } from "./lists.js";
-import { addUser, chooseUser, closeLinks, copy, discardLinks, newLink, renew, sendAgain } from "./new_link.js";
+import { addUser, chooseUser, newLink, renew, sendAgain } from "./new_link.js";
 import * as owners from "./owners.js";
 import { mailRenewals, remind } from "./renewals.js";
 import * as revoking from "./revoking.js";
 import * as settings from "./settings.js";
+import { closeLinks, copy, discardLinks } from "./shown_link.js";
 import { MINUTE_MS, updateTimes } from "./times.js";
 
 /** What a button does, by its `data-task`. */

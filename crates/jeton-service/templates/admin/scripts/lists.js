@@ -14,25 +14,42 @@ const loadedDialogs = dialogsOf(document);
 /** The request for the page that was made last. */
 let latest;
 
-/** Shows the present state of the page at `address`, and keeps the focus. Returns `true` on success.
+/** The fields of a search whose result is not shown yet, so that the address does not have them. */
+let pendingSearch;
+
+/** Shows the present state of the page, or the result of a `search`, and keeps the focus. Returns
+ * `true` on success.
  *
  * This is the only way in which a page changes, so call it after every action. */
-export function swap(address = location.href) {
-  const mine = fetchPage(address).then((page) => {
+export function swap(search = pendingSearch) {
+  pendingSearch = search;
+  const mine = fetchPage(search).then((found) => {
     // A later request may know of a later change.
     if (latest !== mine) return latest;
-    if (page) show(page);
-    return page !== undefined;
+    pendingSearch = undefined;
+    if (!found) return false;
+    if (search) adopt(search, found.address);
+    show(found.page);
+    return true;
   });
   latest = mine;
   return mine;
 }
 
-/** Returns the page at `address`. If there is none to show, tells the reader why, or leaves. */
-async function fetchPage(address) {
+/** Makes `address`, to which `search` has led, that of the page. */
+function adopt(search, address) {
+  // The service replaces a pasted link with its ID, which also has to appear in the form.
+  if ((address.searchParams.get("q") ?? "") === search.get("q").trim()) history.replaceState(null, "", address);
+  else location.replace(address);
+}
+
+/** Returns the page and its address. If there is none to show, tells the reader why, or leaves. */
+async function fetchPage(search) {
   let response, text;
   try {
-    response = await fetch(address, { headers: { Accept: "text/html" } });
+    // A search is posted, because it may contain a link, which must not appear in an address.
+    const [url, method] = search ? [location.pathname, "POST"] : [location.href, "GET"];
+    response = await fetch(url, { method, body: search, headers: { Accept: "text/html" } });
     text = await response.text();
   } catch {
     return showToast("jeton is not responding, so this page may be out of date.", "Is it running, and are you connected?", true);
@@ -42,7 +59,7 @@ async function fetchPage(address) {
   if (response.status === 404) return afterDialogs(() => location.assign("/users"));
 
   const page = new DOMParser().parseFromString(text, "text/html");
-  if (response.ok) return page;
+  if (response.ok) return { page, address: new URL(response.url) };
   return showToast("This page may be out of date.", $("main p", page)?.textContent ?? `jeton returned status ${response.status}.`, true);
 }
 
@@ -86,9 +103,10 @@ export function finder(element) {
   return () => $$("[data-task], a[href]").find((candidate) => key(candidate) === wanted);
 }
 
-/** Reloads the page after an action that jeton has refused, because an outdated page may have offered it. */
+/** Reloads the page after an action that jeton may have carried out. It also does so after a refusal,
+ * because an outdated page may have offered the action. */
 export function swapAfter(error) {
-  if (error.code && !error.field) swap();
+  if (error.isInDoubt || (error.code && !error.field)) swap();
 }
 
 export async function refresh() {
@@ -102,11 +120,7 @@ for (const form of $$("form[data-live]")) {
   let timer;
   const load = () => {
     clearTimeout(timer);
-    const query = new URLSearchParams(new FormData(form));
-    for (const [key, value] of [...query]) if (!value.trim()) query.delete(key);
-    const address = query.size ? `${form.getAttribute("action")}?${query}` : form.action;
-    history.replaceState(null, "", address);
-    return swap(address);
+    return swap(new URLSearchParams(new FormData(form)));
   };
   form.addEventListener("input", ({ target }) => {
     clearTimeout(timer);

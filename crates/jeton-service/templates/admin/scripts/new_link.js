@@ -1,21 +1,23 @@
-// The dialogs that create a link, for a user, a new user or a renewal, and show it once.
+// The dialogs that create a link, for a user, a new user or a renewal.
 import { api, ApiError, FieldError, userPath } from "./api.js";
-import { open, openForm, showOutcome } from "./dialogs.js";
-import { $, $$, deviceName, message, showError, showToast, subject, withUnit } from "./dom.js";
-import { describeEarlier, mailboxOf, usedLink } from "./earlier_links.js";
+import { openForm, showOutcome } from "./dialogs.js";
+import { $, $$, deviceName, message, showToast, subject, withUnit } from "./dom.js";
+import { mailboxOf, usedLink } from "./earlier_links.js";
+import { LinkRequest, linksOf } from "./link_request.js";
 import { finder, swap } from "./lists.js";
+import { addRemark, hasPasswords, showLinks } from "./shown_link.js";
 import { formatDate, MINUTE_MS, untilFrom, updateTimes } from "./times.js";
+import { checkNewName, findTypedUser, presentUser } from "./user_names.js";
 
 /** How long a link is valid if its user does not expect it, in hours. */
 export const INVITATION_HOURS = 7 * 24;
 
-const linksDialog = $("#new-links");
 const createDialog = $("#new-token");
 const createForm = $("#new-token form");
 
-export function newLink(button) {
-  const { user, shown, email, autologin } = subject(button);
-  openForUser(button, { user, shown, email, mayAutologin: autologin === "true" });
+export async function newLink(button) {
+  const { user, shown } = subject(button);
+  openForUser(button, await presentUser(user), shown);
 }
 
 /** Asks whom a link is for. Accepts only existing users, so that a typo does not add one. */
@@ -26,23 +28,18 @@ export async function chooseUser(button) {
   suggestions.replaceChildren();
   for (const { user, blocked } of users) if (!blocked) suggestions.append(new Option("", user));
 
-  openForm(dialog, button, (form) => {
-    const name = form.user.value.trim();
-    const known = users.find(({ user }) => user === name);
-    if (!known) throw new FieldError("user", `There is no user ${name}`, "Choose a name from the list, or use Add user on the Users page");
-    dialog.close();
-    openForUser(button, { user: name, shown: name, email: known.email ?? "", mayAutologin: known.autologin });
+  openForm(dialog, button, async (form, opening) => {
+    const known = await findTypedUser(form.user.value.trim());
+    if (!opening.isOpen()) return;
+    opening.close();
+    openForUser(button, known, known.user);
   });
 }
 
-function openForUser(button, { user, shown, email, mayAutologin }) {
-  const title = `New Token URL for ${shown}`;
-  const parts = hasPasswords() || mayAutologin ? ["email", "kind"] : ["email"];
-  openCreateDialog(button, { title, user, email, parts, mayAutologin }, { identify: () => ({ user }) });
+function openForUser(button, known, shown) {
+  const parts = hasPasswords() || known.autologin ? ["email", "kind"] : ["email"];
+  openCreateDialog(button, { title: `New Token URL for ${shown}`, known, parts }, { identify: () => ({ user: known.user }) });
 }
-
-/** Returns `false` if the server asks for no password, so that all kinds of profile work alike. */
-const hasPasswords = () => $("[data-part=kind]", createDialog).dataset.passwords === "true";
 
 /** Replaces a user's invitations. The dialog always comes first, because an email is often missing
  * for the reason that the stored address is wrong. */
@@ -56,15 +53,17 @@ export async function sendAgain(pressed) {
     return;
   }
 
-  const { user, shown, email } = subject(button);
-  const { kind, kindTitle, lostAutologin, network, uses, note } = button.dataset;
+  const { user, shown } = subject(button);
+  const known = await presentUser(user);
+  const { kind, kindTitle, lostAutologin, network, uses, note, failure = "" } = button.dataset;
+  Object.assign($("[data-failure]", createDialog), { textContent: failure, hidden: !failure });
   const earlier = $$("li", $("template", button).content.cloneNode(true));
   const replaces = earlier.length
     ? `The new link replaces ${earlier.length === 1 ? "this unused link" : "these unused links"}, which jeton then revokes:`
     : "The new link replaces the one that no longer works.";
   const sentences = [
     lostAutologin === undefined ? kindTitle && `The profile type stays ${kindTitle}.` : `${shown} may no longer have autologin, so the profile type is now User-locked.`,
-    createForm.email && email && "Another address corrects the stored one at once, even if the email fails.",
+    createForm.email && known.email && "Another address corrects the stored one at once, even if the email fails.",
     replaces,
   ];
   $("[data-replaces]", createDialog).textContent = sentences.filter(Boolean).join(" ");
@@ -72,7 +71,7 @@ export async function sendAgain(pressed) {
   updateTimes(createDialog);
 
   const parts = ["email", "resending", ...(network === undefined ? ["unknown-network"] : [])];
-  const settings = { title: `Send again to ${shown}`, user, email, parts, hours: INVITATION_HOURS };
+  const settings = { title: `Send again to ${shown}`, known, parts, hours: INVITATION_HOURS };
   const identify = () => {
     if (network === undefined && !createForm.network.value.trim() && !createForm.anywhere.checked) {
       throw new FieldError("network", "The earlier link may have had a network limit", "Enter the network, or select Works from anywhere");
@@ -107,11 +106,11 @@ async function explainEndedInvitation(pressed) {
   else showToast(`${title}.`, "The page is now up to date.");
 }
 
-export function renew(button) {
+export async function renew(button) {
   const device = subject(button);
   const isGuest = button.dataset.isGuest === "true";
   const parts = ["email", "renewal", ...(isGuest ? ["guest"] : [])];
-  const settings = { title: `Renew ${deviceName(device)}`, user: device.user, email: device.email, parts, hours: INVITATION_HOURS };
+  const settings = { title: `Renew ${deviceName(device)}`, known: await presentUser(device.user), parts, hours: INVITATION_HOURS };
   const identify = () => {
     const { lasting } = createForm;
     if (isGuest && !lasting.checked) throw new FieldError("lasting", "This is a guest's device", "Set a last day first, or select Renew for the full lifetime");
@@ -126,16 +125,20 @@ export function addUser(button) {
   // The address in the form, and the existing user whose name is nearly the new one.
   let address, similar;
   const parts = hasPasswords() ? ["user", "kind"] : ["user"];
-  const identify = async () => {
+  const identify = async (attempted) => {
     let user = createForm.user.value.trim();
     const until = createForm.until ? untilFrom(createForm.until) : null;
     address = createForm.address?.value.trim() || null;
-    if (user !== added) ({ user, similar } = await checkNewName(user));
+    // An earlier attempt whose answer was lost may have added the user.
+    if (user !== added && user !== attempted) ({ user, similar } = await checkNewName(user, createForm.user));
 
     // No link may exist before the last day is stored. Emailing a link stores the address.
     const email = createForm.email ? null : address;
     if (until || email || user === added) {
-      await api("POST", userPath(user, "settings"), { until, email });
+      await api("POST", userPath(user, "settings"), { until, email }).catch((error) => {
+        if (error.isInDoubt) added = user;
+        throw error;
+      });
       added = user;
     }
     return { user };
@@ -187,54 +190,41 @@ function similarNameWarning(user, similar) {
   return message("p", "remark", text, `If that is the same person, choose Revoke all links on the page of ${user}, and use New Token URL for ${similar}.`);
 }
 
-/** Keeps a new colleague from getting the identity of an existing user. Returns the name of the new
- * `user`, and the `similar` user whom a typo may have turned into it, if any. */
-async function checkNewName(name) {
-  const { users, did_you_mean: meant, pasted_address: pasted } = await api("GET", `users?${new URLSearchParams({ related: name })}`).catch((error) => {
-    // The request that adds the user says what is wrong with the name.
-    if (error.code !== "request") throw error;
-    return { users: [] };
-  });
-  if (pasted) {
-    createForm.user.value = pasted;
-    return checkNewName(pasted);
-  }
-  const known = users.find(({ user }) => user.toLowerCase() === name.toLowerCase());
-  if (!known) return { user: name, similar: meant?.user };
-  const hint = "Choose another name. If this is the same person, use New Token URL in the list of users";
-  throw new FieldError("user", `The user ${known.user} already exists`, hint);
-}
-
 // The lifetime of a link that is not emailed; `undefined` once the reader has entered a lifetime.
 let usualHours;
 
-/** Opens the form with the optional `parts`. `identify` returns the fields that say whose link it is, and
+// When the access of the dialog's user ends, which also ends the link.
+let lastDay;
+
+/** Opens the form with the optional `parts`, for a `known` user or else a new one. `identify` returns the fields that say whose link it is, and
  * `undo` takes back what it has stored, and a link that came too late. `finish` runs once the link is shown, and
  * may return a paragraph to show with it. */
-function openCreateDialog(opener, { title, user, parts, email = "", hours = 1, mayAutologin = false }, { identify, undo = withdraw, finish }) {
+function openCreateDialog(opener, { title, known = {}, parts, hours = 1 }, { identify, undo = withdraw, finish }) {
   $("h2", createDialog).textContent = title;
   for (const part of $$("[data-part]", createDialog)) {
     part.hidden = !parts.includes(part.dataset.part);
     part.disabled = part.hidden;
   }
   $("details", createDialog).open = !parts.includes("user");
-  $("[data-permission]", createDialog).disabled = !mayAutologin;
-  $("#why-not").hidden = mayAutologin;
+  $("[data-permission]", createDialog).disabled = !known.autologin;
+  $("#why-not").hidden = known.autologin === true;
 
-  openForm(createDialog, opener, async (_, { isOpen }) => {
-    const token = await createLink(identify, undo, isOpen);
-    if (token) {
+  const request = new LinkRequest();
+  openForm(createDialog, opener, async (_, { isOpen, close }) => {
+    const token = await createLink(request, identify, undo, isOpen);
+    if (token?.isLost) {
+      close();
+      reportLostLink(opener, token);
+    } else if (token) {
       showLinks(token, opener);
       const remark = await finish?.(token);
-      if (remark && $("[data-link]", linksDialog).value === token.share_url) $("[data-remarks]", linksDialog).append(remark);
-      // The reader has closed the dialog already.
-      else if (remark) showToast(remark.firstChild.textContent, "", remark.className !== "good");
+      if (remark) addRemark(token, remark);
     }
     swap();
   });
   usualHours = hours;
-  lookUpLastDay(user);
-  if (createForm.email) createForm.email.value = email;
+  lastDay = known.until;
+  if (createForm.email) createForm.email.value = known.email ?? "";
   updateForm();
   createForm.hours.focus();
   createForm.hours.select();
@@ -245,16 +235,17 @@ let underWay = 0;
 
 /** Creates the link that the form describes, and returns it. Returns nothing, and leaves no new link,
  * if the reader has canceled meanwhile. */
-async function createLink(identify, undo, isWanted) {
+async function createLink(request, identify, undo, isWanted) {
   const fields = readForm();
   underWay += 1;
   try {
     let token;
     try {
-      const request = { ...fields, ...(await identify()) };
-      if (isWanted()) token = await api("POST", "tokens", request);
+      const whose = await identify(request.attemptedUser);
+      if (isWanted()) token = await request.send({ ...fields, ...whose });
     } catch (error) {
-      await undo();
+      // A link that may exist needs the last day of its user.
+      if (!error.isInDoubt) await undo();
       throw error;
     }
     if (isWanted()) return token;
@@ -263,6 +254,14 @@ async function createLink(identify, undo, isWanted) {
   } finally {
     underWay -= 1;
   }
+}
+
+/** Says that jeton has created and emailed a link, although its answer was lost. */
+function reportLostLink(opener, { user, mail }) {
+  const fate = mail.sent
+    ? message("p", "good", `The mail server has accepted the email to ${mail.to}.`)
+    : message("p", "remark", `The link may or may not have been emailed to ${mail.to}.`, "The user's page shows what has become of the email.");
+  showOutcome(opener, `Created a link for ${user}`, [fate, message("p", "", "jeton's answer was lost, so this page cannot show the link.")]);
 }
 
 /** Revokes the link of a dialog that was canceled too late to stop it, if there is one, and says so. */
@@ -296,40 +295,17 @@ async function revokeCanceled(token) {
   }
 }
 
-/** Returns the recorded links of `user`, in any state. */
-async function linksOf(user) {
-  const { tokens } = await api("GET", `tokens?${new URLSearchParams({ user, state: "all" })}`).catch((error) => {
-    // The request that creates the link says what is wrong with the name.
-    if (error.code !== "request") throw error;
-    return { tokens: [] };
-  });
-  return tokens;
-}
-
 /** Returns the address to email the link to, if any. The form shows only one of the two fields. */
 function recipient() {
   const { email, address } = createForm;
   return (email && (email.value || address.value).trim()) || undefined;
 }
 
-// The last day of the dialog's user. Its `until` is `undefined` while unknown, and `null` if there is none.
-let lastDay;
-
-/** Finds out when the access of `user` ends, because no link works longer. A new user has no stored day. */
-async function lookUpLastDay(user) {
-  const asked = { until: user ? undefined : null };
-  lastDay = asked;
-  if (!user) return;
-  const limits = await api("GET", "access-limits").catch(() => undefined);
-  if (limits) asked.until = limits.last_days.find((end) => end.user === user)?.until ?? null;
-  updateForm();
-}
-
 /** Returns the words for when the link in the form would stop working. */
 function describeEnd() {
   const { hours, until: field } = createForm;
-  const until = field?.value && field.checkValidity() ? untilFrom(field) : lastDay.until;
-  if (!hours.validity.valid || until === undefined) return "";
+  const until = field?.value && field.checkValidity() ? untilFrom(field) : lastDay;
+  if (!hours.validity.valid) return "";
   const expiry = new Date(Date.now() + hours.valueAsNumber * 60 * MINUTE_MS);
   return until && new Date(until) < expiry ? `Until ${formatDate(new Date(until))}, when the user's last day ends` : `Until ${formatDate(expiry)}`;
 }
@@ -371,67 +347,6 @@ function readForm() {
   };
 }
 
-// Whether any of the shown links was copied.
-let isCopied = false;
-
-/** Closes the links, which cannot be shown again. Asks first if none was copied. */
-export function closeLinks() {
-  if (isCopied) linksDialog.close();
-  else $("#leave").showModal();
-}
-
-/** Shows the links of a new token. They are not shown again. */
-function showLinks(token, opener) {
-  const fact = (name, text) => {
-    $(`[data-fact=${name}]`, linksDialog).textContent = text;
-  };
-  $("[data-name]", linksDialog).textContent = token.user;
-  for (const input of $$("[data-link]", linksDialog)) {
-    input.value = token[input.dataset.link];
-    input.scrollLeft = 0;
-  }
-  fact("kind", $(`[value="${token.profile_type}"]`, createDialog).parentElement.querySelector("strong").textContent);
-  $("[data-fact=kind]", linksDialog).parentElement.hidden = !hasPasswords() && token.profile_type === "user-locked";
-  fact("uses", token.uses === 1 ? "once" : `${token.uses ?? "any number of"} times`);
-  fact("expires", formatDate(new Date(token.ends_at)));
-  fact("profile", token.profile_valid_until ? formatDate(new Date(token.profile_valid_until)) : "Unknown");
-  fact("id", token.id);
-  const image = new DOMParser().parseFromString(token.qr_svg, "image/svg+xml").documentElement;
-  image.setAttribute("role", "img");
-  image.setAttribute("aria-label", "QR code that imports this profile into OpenVPN Connect");
-  $("[data-qr]", linksDialog).replaceChildren(document.adoptNode(image));
-  $("details", linksDialog).open = false;
-  $("[data-lost-key]", linksDialog).hidden = !token.delivers_lost_key;
-  const address = token.changes_address ? [message("p", "remark", "The VPN address changes with the new profile, because PiVPN's fixed address belongs to the old certificate's name.")] : [];
-  $("[data-remarks]", linksDialog).replaceChildren(...address, ...describeEarlier(token));
-  showMail(token);
-  // A link that was mailed is not lost when the dialog closes.
-  isCopied = token.mail?.sent === true;
-  createDialog.close();
-  open(linksDialog, opener);
-  $("h2", linksDialog).focus();
-}
-
-/** Says what became of the mail of a new token, if there was one. */
-function showMail({ user, mail, stored_email: stored }) {
-  const mailed = $("[data-mailed]", linksDialog);
-  const problem = $("[data-not-mailed]", linksDialog);
-  mailed.hidden = !mail?.sent;
-  $("[data-unsent]", linksDialog).hidden = !mailed.hidden;
-  const isStored = stored?.toLowerCase() === mail?.to.toLowerCase();
-  const warning = $("[data-other-address]", linksDialog);
-  warning.hidden = !stored || isStored;
-  $("[data-fact=stored]", warning).textContent = stored ?? "";
-  $("a", warning).href = `/users/${encodeURIComponent(user)}?settings`;
-  const renewals = isStored ? " Renewal emails go there, too." : "";
-  mailed.textContent = mail?.sent ? `The mail server has accepted the email to ${mail.to}.${renewals}` : "";
-  problem.hidden = true;
-  if (mail && !mail.sent) {
-    showError(problem, { message: `The link works, but was not emailed: ${mail.problem}`, hint: mail.hint });
-    if (isStored) $("[data-remarks]", linksDialog).append(message("p", "good", "The address is stored:", stored));
-  }
-}
-
 if (createForm) {
   const names = new Intl.DisplayNames("en", { type: "language" });
   for (const option of $$("#language option")) {
@@ -439,54 +354,6 @@ if (createForm) {
   }
   createForm.addEventListener("input", updateForm);
   addEventListener("beforeunload", (event) => {
-    if (underWay > 0 || (linksDialog.open && !isCopied)) event.preventDefault();
+    if (underWay > 0) event.preventDefault();
   });
-  linksDialog.addEventListener("copy", () => {
-    isCopied = true;
-  });
-  // Chromium fires a cancelable `cancel` event only once in a row, so handle the key too.
-  linksDialog.addEventListener("keydown", (event) => {
-    if (event.key !== "Escape") return;
-    event.preventDefault();
-    closeLinks();
-  });
-  linksDialog.addEventListener("cancel", (event) => {
-    if (event.target !== linksDialog) return;
-    event.preventDefault();
-    closeLinks();
-  });
-  linksDialog.addEventListener("close", () => {
-    for (const input of $$("[data-link]", linksDialog)) input.value = "";
-    $("[data-qr]", linksDialog).replaceChildren();
-    $("[data-copy-status]", linksDialog).textContent = "";
-    for (const button of $$("[data-copy]", linksDialog)) button.textContent = "Copy";
-  });
-}
-
-export function discardLinks() {
-  $("#leave").close();
-  linksDialog.close();
-}
-
-export async function copy(button) {
-  const input = document.getElementById(button.dataset.copy);
-  const name = button.getAttribute("aria-label").replace("Copy ", "");
-  const status = $("[data-copy-status]", linksDialog);
-  status.textContent = "";
-  const isWritten = await navigator.clipboard?.writeText(input.value).then(
-    () => true,
-    () => false,
-  );
-  if (!isWritten) {
-    input.focus();
-    input.select();
-    status.textContent = `This browser does not let the page copy. The ${name} is selected, so you can copy it yourself.`;
-    return;
-  }
-  isCopied = true;
-  button.textContent = "Copied";
-  status.textContent = `Copied the ${name}.`;
-  setTimeout(() => {
-    button.textContent = "Copy";
-  }, 2_500);
 }

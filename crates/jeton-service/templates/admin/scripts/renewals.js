@@ -137,8 +137,10 @@ export function remind(button) {
     isHarmless: true,
     send: async () => {
       const mail = await mailReminder({ device: id });
-      if (!mail.sent) throw new ApiError(`the email to ${mail.to} failed: ${mail.problem}`, mail.hint);
+      if (mail.sent) return mail;
+      const fate = mail.failure.may_arrive ? "may or may not have gone out" : "failed";
+      throw new ApiError(`the email to ${mail.to} ${fate}: ${mail.problem}`, mail.hint);
     },
-    report: () => showToast(`Emailed a reminder to ${email}.`),
+    report: ({ to }) => showToast(`Emailed a reminder to ${to}.`),
   });
 }

@@ -6,6 +6,7 @@ import { linksLeft, listLinks, mailboxOf, renewWarnings, usedLink } from "./earl
 import { swap } from "./lists.js";
 import { reportRevocation } from "./outcome.js";
 import { formatDate } from "./times.js";
+import { presentUser } from "./user_names.js";
 
 function revokeLinks(button, { revocation, done, user, ...question }) {
   ask(button, {
@@ -92,7 +93,10 @@ export async function revokeDevice(button) {
     send: async () => {
       // The links come first, so that none can add a device after the verdict.
       if (also.checked) await revokeEach(working.map((link) => link.id));
-      return api("POST", "devices/revocations", { device: id });
+      return api("POST", "devices/revocations", { device: id }).catch((error) => {
+        if (also.checked) error.message = `the links are revoked, but for the device, ${error.message}`;
+        throw error;
+      });
     },
     report: (result) => {
       renewWarnings();
@@ -133,9 +137,16 @@ export function block(button) {
       ? `jeton refuses all links of ${shown}. It cannot revoke an exported profile, so it then tells you what to revoke at your VPN server.`
       : `jeton refuses all links of ${shown} and revokes their devices. Unblocking does not restore the devices. jeton then checks whether ${shown} has any remaining access.`,
     action: "Block",
-    send: () => api("PUT", userPath(user, "blocked"), { blocked: true }),
+    send: () => api("PUT", userPath(user, "blocked"), { blocked: true }).catch((error) => verdictAfter(error, user)),
     report: (result) => reportRevocation(button, { users: [user], remarks: nearUsers(result) }, [result]),
   });
+}
+
+/** Returns the verdict about `user` if the block has taken effect despite its `error`, or else throws that. */
+async function verdictAfter(error, user) {
+  const known = error.isInDoubt && (await presentUser(user).catch(() => undefined));
+  if (!known?.blocked) throw error;
+  return (await api("POST", "verdicts", { users: [user], wait: 0 })).verdicts[0];
 }
 
 export function unblock(button) {
@@ -164,6 +175,9 @@ export function confirmLastDay(button) {
     text: `The server's clock jumped past this date. If you confirm, jeton ${hasAppliance() ? "lists what you have to revoke for" : "revokes the devices of"} ${shown}. This cannot be undone.`,
     action: hasAppliance() ? "Confirm" : "Revoke the devices",
     send: () => api("POST", "last-days/confirmations", { users: [user] }),
-    report: ({ users: [access], since }) => access && reportRevocation(button, { users: [user] }, [{ ...access, since }]),
+    report: ({ users: [access], since }) => {
+      if (access) reportRevocation(button, { users: [user] }, [{ ...access, since }]);
+      else showToast(`The last day of ${shown} no longer waits for a confirmation.`);
+    },
   });
 }

@@ -12,8 +12,9 @@ export async function permit(button) {
   const near = nearUsers(await api("PUT", userPath(user, "autologin"), { allowed }));
   await swap();
   const done = `${shown} may ${allowed ? "now" : "no longer"} download autologin profiles`;
-  if (near.length) showOutcome(button, done, near);
-  else showToast(`${done}.`);
+  const remains = allowed ? "" : "Profiles that were downloaded before keep working until you revoke them.";
+  if (near.length) showOutcome(button, done, [...near, message("p", "", remains)]);
+  else showToast(`${done}.`, remains);
 }
 
 export async function editSettings(pressed) {

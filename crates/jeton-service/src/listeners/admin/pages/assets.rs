@@ -33,6 +33,7 @@ const ASSETS: &[(&str, &str, &str)] = &[
     script!("dom.js"),
     script!("earlier_links.js"),
     script!("jeton.js"),
+    script!("link_request.js"),
     script!("lists.js"),
     script!("new_link.js"),
     script!("outcome.js"),
@@ -42,10 +43,12 @@ const ASSETS: &[(&str, &str, &str)] = &[
     script!("renewals.js"),
     script!("revoking.js"),
     script!("settings.js"),
+    script!("shown_link.js"),
     script!("sign_in.js"),
     script!("staff_table.js"),
     script!("steps.js"),
     script!("times.js"),
+    script!("user_names.js"),
     ("/assets/mark.svg", "image/svg+xml", include_str!("../../../../templates/admin/mark.svg")),
 ];
 

@@ -9,13 +9,10 @@ use serde::Deserialize;
 use super::error::PageError;
 use super::link::{Section, link};
 use super::query::{parse_optional, parse_query};
-use super::search::{Search, folded};
+use super::search::{Search, check_length, folded, instead_of_link};
 
 /// The most rows of a table on one page.
 pub(super) const ROWS: usize = 50;
-
-/// The most characters of a search.
-const SEARCH_MAX: usize = 128;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -107,10 +104,8 @@ impl Listing {
         columns: &[SortColumn<T>],
     ) -> Result<Self, PageError> {
         let ListingQuery { q, sort, page } = parse_query(request)?;
-        if q.chars().count() > SEARCH_MAX {
-            let what = format!("search: expected at most {SEARCH_MAX} characters");
-            return Err(PageError::query(what, section));
-        }
+        let q = instead_of_link(&q).unwrap_or(q);
+        check_length(&q, section)?;
         let page: Option<NonZeroUsize> = parse_optional(&page, "page", section)?;
 
         let orders: Vec<_> = columns.iter().map(|column| column.usual).collect();

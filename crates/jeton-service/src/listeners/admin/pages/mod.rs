@@ -6,9 +6,9 @@
 //!
 //! `sign_in`, `overview`, `users`, `user`, `tokens`, `devices`, `activity` and `nodes` are one page
 //! each. They share `frame` (the header of each page), `rows` (users, devices and problems in
-//! words), `listing` and `search` (what all lists can do), `link_form`, `query`, `error`, `response`,
-//! `link` (addresses) and `assets`. `provider` signs a company account in, and `event_text` words
-//! the events of `activity`.
+//! words), `listing`, `search` and `search_form` (what all lists can do), `link_form`, `query`,
+//! `error`, `response`, `link` (addresses) and `assets`. `provider` signs a company account in, and
+//! `event_text` words the events of `activity`.
 
 mod activity;
 mod assets;
@@ -28,6 +28,7 @@ mod resending;
 mod response;
 mod rows;
 mod search;
+mod search_form;
 mod shown_links;
 mod sign_in;
 mod tokens;
@@ -49,6 +50,7 @@ use link::{ACTIVITY, DEVICES, NODES, OVERVIEW, PROVIDER, SERVER, SIGN_IN, TOKENS
 /// Adds the pages to the admin listener.
 pub(super) fn configure(app: &mut ServiceConfig) {
     assets::configure(app);
+    let search = || web::post().to(search_form::submit);
     app.service(page("/", sign_in::start))
         .service(
             web::resource(SIGN_IN)
@@ -59,11 +61,11 @@ pub(super) fn configure(app: &mut ServiceConfig) {
         .route(OPERATOR_CALLBACK_PATH, web::get().to(provider::finish))
         .route("/sign-out", web::post().to(sign_in::sign_out))
         .service(page(OVERVIEW.path, overview::show))
-        .service(page(USERS.path, users::show))
+        .service(page(USERS.path, users::show).route(search()))
         .service(page("/users/{name}", user::show))
-        .service(page(TOKENS.path, tokens::show))
-        .service(page(DEVICES.path, devices::show))
-        .service(page(ACTIVITY.path, activity::show))
+        .service(page(TOKENS.path, tokens::show).route(search()))
+        .service(page(DEVICES.path, devices::show).route(search()))
+        .service(page(ACTIVITY.path, activity::show).route(search()))
         .service(page(NODES.path, nodes::show))
         .service(page(SERVER.path, nodes::show))
         .service(

@@ -1,6 +1,19 @@
 //! Finds the rows of a list by parts of their texts. Pure.
 
+use jeton_core::token::{UntrustedToken, pasted};
+
+use super::error::PageError;
+use super::link::Section;
 use crate::names::plain_letters;
+
+/// The most characters of a search.
+const SEARCH_MAX: usize = 128;
+
+/// A longer word of base64 is no ID and no serial number, but may be most of a token.
+const WORD_MAX: usize = 64;
+
+/// What is searched for in place of a link that is cut off or altered.
+const DAMAGED_LINK: &str = "(not one complete link)";
 
 /// An ID is random, so that fewer of its characters would match by chance.
 const ID_START_MIN: usize = 4;
@@ -42,6 +55,24 @@ impl Search {
                 || (word.len() >= ID_START_MIN && ids.iter().any(|id| id.starts_with(word)))
         })
     }
+}
+
+/// Returns what to search for if `text` contains a link, which is a secret: the ID of that link.
+pub(super) fn instead_of_link(text: &str) -> Option<String> {
+    let token = pasted::find(text).ok().and_then(|link| UntrustedToken::parse(&link.token).ok());
+    if let Some(claims) = token.and_then(|token| token.untrusted_claims().ok()) {
+        return Some(claims.nonce.to_string());
+    }
+    let mut words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-' && c != '_');
+    words.any(|word| word.len() > WORD_MAX).then(|| DAMAGED_LINK.to_owned())
+}
+
+/// Rejects a search of the list of `section` that is too long.
+pub(super) fn check_length(text: &str, section: Section) -> Result<(), PageError> {
+    if text.chars().count() <= SEARCH_MAX {
+        return Ok(());
+    }
+    Err(PageError::query(format!("search: expected at most {SEARCH_MAX} characters"), section))
 }
 
 /// Returns `text` in lower case, without accents, and with the quotation marks of ASCII, which a

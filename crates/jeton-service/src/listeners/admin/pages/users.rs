@@ -112,7 +112,12 @@ fn searched(person: &Person, frame: &Frame) -> SearchedRow {
     // An address is stored only once an email to it has been sent.
     let unsent = person.unsent_link(frame.now).filter(|_| frame.is_operator());
     texts.extend(unsent.and_then(|link| Some(link.email.as_ref()?.to.to_string())));
-    SearchedRow { texts, ids: Vec::new() }
+    for device in &person.devices {
+        texts.extend(device.older_common_name().map(str::to_owned));
+        texts.extend(device.older.file_name.clone());
+    }
+    let ids = person.links.iter().map(|link| link.token.record.token.nonce.to_string()).collect();
+    SearchedRow { texts, ids }
 }
 
 impl ShownUsers {

@@ -1,6 +1,7 @@
 //! Searching, sorting and turning the pages of the lists.
 
 use jeton_ledger::{EmailOutcome, EmailUpdate, RegistryChange};
+use serde_json::json;
 
 use super::*;
 use crate::activity::{EmailFacts, LinkAction, LinkStep};
@@ -47,7 +48,8 @@ async fn each_list_is_searched_by_a_part_and_sorted() {
         let body = world.page(uri, &cookie).await.body;
         assert_eq!(users_in(&body).join(" "), expected, "{uri}");
     }
-    let too_long = world.page(&format!("/users?q={}", "a".repeat(129)), &cookie).await;
+    let too_long =
+        world.page(&format!("/users?q={}", "a ".repeat(65).replace(' ', "+")), &cookie).await;
     assert_eq!(too_long.status, StatusCode::BAD_REQUEST);
 }
 
@@ -178,4 +180,44 @@ async fn the_list_of_links_offers_a_new_one_to_those_who_can_mint() {
         assert_eq!(body.contains(r#"<dialog id="new-token""#), can_mint, "{role}");
         assert_eq!(body.contains("admin.signing_key"), says_why_not, "{role}");
     }
+}
+
+/// Posts the search form of the list at `path`, and returns the address to which it leads.
+async fn search(world: &World, path: &str, typed: &str) -> String {
+    let form = [("q", typed), ("state", "live"), ("sort", ""), ("a&b", "c")];
+    world.request(Method::POST, path, &[], Some(&form)).await.header("location").to_owned()
+}
+
+#[tokio::test(flavor = "local")]
+async fn a_pasted_link_is_found_in_any_state_and_reaches_no_address() {
+    let (world, bearer) = (minting_world(), admin(AdminRole::Admin));
+    world.record("bob", "").await;
+    let (_, link) = world.post("/api/v1/tokens", &bearer, json!({ "user": "alice" })).await;
+    world.post("/api/v1/revocations", &bearer, json!({ "token": link["id"] })).await;
+    let text = |field: &str| link[field].as_str().unwrap();
+    let cookie = world.signed_in(AdminRole::Viewer).await;
+
+    let quoted = format!("It says \"revoked\": <{}>.", text("share_url"));
+    for typed in [text("token"), text("import_url"), text("download_url"), &quoted] {
+        for list in ["/tokens", "/users"] {
+            let address = search(&world, list, typed).await;
+            assert_eq!(address, format!("{list}?state=all&q={}", text("id")));
+            assert_eq!(users_in(&world.page(&address, &cookie).await.body), ["alice"], "{list}");
+        }
+    }
+
+    let cut_off = &text("share_url")[..text("share_url").len() - 1];
+    for list in ["/tokens", "/users", "/downloads", "/activity"] {
+        let address = search(&world, list, cut_off).await;
+        assert!(address.contains("complete") && !address.contains(&text("token")[..20]));
+        let page = world.page(&format!("{list}?state=all&q={}", text("token")), &cookie).await;
+        assert!(page.status.is_success() && !page.body.contains(text("token")), "{list}");
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn an_ordinary_search_leads_to_an_address_with_the_fields_of_its_form() {
+    let world = world();
+    assert_eq!(search(&world, "/tokens", " a&n ").await, "/tokens?q=a%26n&state=live");
+    assert_eq!(search(&world, "/tokens", &"long ".repeat(30)).await, "");
 }
