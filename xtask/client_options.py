@@ -25,7 +25,7 @@ HEAD = """\
 
 # What distributions leave out when they build OpenVPN, and what only Windows has.
 NOT_BUILT = ("ENABLE_IPROUTE", "ENABLE_SELINUX", "ENABLE_PREDICTION_RESISTANCE")
-WINDOWS = r"ifdef _WIN32|if defined\((_WIN32\)$|ENABLE_CRYPTOAPI)"
+WINDOWS = r"ifdef _WIN32|if defined\((_WIN32\)( \|\| defined\(TARGET_ANDROID\))?$|ENABLE_CRYPTOAPI)"
 
 # Options that openvpn3 accepts, but that OpenVPN 2 has removed or never had.
 ONLY_IN_CORE = {"allow-password-save", "block-ipv4", "key-method", "remote-cache-lifetime", "sni", "tls-remote"}
@@ -79,6 +79,9 @@ def openvpn2(text):
     """Returns the column of OpenVPN 2 by option."""
     found = {}
     for condition, body, is_windows in handlers(text):
+        # `setenv opt` is a prefix of other options.
+        if 'streq(p[1], "opt")' in condition:
+            continue
         names = re.findall(r'streq\(p\[0\], "([^"]+)"\)', condition)
         plain = re.sub(r"streq\([^)]*\)", "", condition)
         needed = [int(at) for at in re.findall(r"(?<!!)p\[([1-9])\]", plain)]
@@ -102,6 +105,8 @@ def openvpn2(text):
         if None in forms:
             columns[name] = "server"
             continue
+        # The form for Windows may count its arguments later, in its body.
+        forms = [form for form in forms if not form[3]] or forms
         least = min(form[0] for form in forms)
         most = max((99 if form[1] is None else form[1]) for form in forms)
         count = f"{least}+" if most == 99 else f"{least}-{most}" if most > least else str(least)

@@ -117,6 +117,17 @@ fn a_pki_lists_users_with_a_valid_client_certificate() {
 }
 
 #[test]
+fn a_line_that_some_clients_reject_is_named_by_its_number_in_the_template() {
+    let pki = Pki::new();
+    pki.edit("../client-template.txt", |text| {
+        format!("\ndhcp-option DNS 10.0.0.1 10.0.0.2\n{text}")
+    });
+    let [problem] = &check_all(&pki.open(), NOW)[..] else { panic!() };
+    let text = problem.to_string();
+    assert!(problem.is_warning() && text.contains("template.txt: line 2: `dhcp-option`"), "{text}");
+}
+
+#[test]
 fn a_key_of_another_certificate_is_not_delivered() {
     let pki = Pki::new();
     fs::copy(pki.path("private/alice.key"), pki.path("private/bob.key")).unwrap();

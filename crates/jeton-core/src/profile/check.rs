@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::{iter, slice};
 
-use super::{Findings, ProfileError, ProfileSource};
+use super::{Finding, Findings, ProfileError, ProfileSource, Subject, file, lint};
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// A stand-in for any other user, because a [`ProfileSource`] answers only questions about a name.
@@ -54,10 +54,38 @@ pub fn check_all(source: &dyn ProfileSource, now: UnixSeconds) -> Vec<ProfileErr
                 let newcomer = OtherUser::than(&users);
                 users.extend(newcomer.map(|OtherUser(name)| name));
             }
-            users.iter().filter_map(first_problem).chain(source.warnings(now)).collect()
+            let problems = users.iter().filter_map(first_problem);
+            let located = problems.flat_map(|error| attribute_to_template(error, source));
+            located.chain(source.warnings(now)).collect()
         }
         Err(error) => vec![error],
     }
+}
+
+/// Splits the findings that the template causes off `error`, and gives them the line numbers of that
+/// file. Nobody can edit the rendered profile, whose lines have other numbers.
+fn attribute_to_template(error: ProfileError, source: &dyn ProfileSource) -> Vec<ProfileError> {
+    let (ProfileError::Limited { user, findings }, Some(path)) = (&error, source.template()) else {
+        return vec![error];
+    };
+    let Ok(text) = file::read_options(path) else { return vec![error] };
+    let is_among = |one: &Finding, all: &Findings| {
+        all.0.iter().any(|other| other.name == one.name && other.rule == one.rule)
+    };
+    let mut shared = lint(&text, Subject::Template);
+    // Rendering drops some lines, and then their findings do not matter.
+    shared.0.retain(|finding| is_among(finding, findings));
+    let mut own = findings.clone();
+    own.0.retain(|finding| !is_among(finding, &shared));
+
+    let mut errors = Vec::new();
+    if !shared.0.is_empty() {
+        errors.push(ProfileError::LimitedTemplate { path: path.to_owned(), findings: shared });
+    }
+    if !own.0.is_empty() {
+        errors.push(ProfileError::Limited { user: user.clone(), findings: own });
+    }
+    errors
 }
 
 /// Returns `error` as a warning if it is about a file that only the profiles of `user` need.

@@ -1,6 +1,6 @@
 //! Profiles rendered from an easy-rsa PKI and a client template.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use zeroize::Zeroizing;
@@ -325,6 +325,10 @@ impl EasyRsa {
 }
 
 impl ProfileSource for EasyRsa {
+    fn template(&self) -> Option<&Path> {
+        Some(&self.files.shared.template)
+    }
+
     fn delivers_from_pki(&self) -> bool {
         true
     }

@@ -190,6 +190,14 @@ pub enum ProfileError {
         /// The rules it breaks.
         findings: Findings,
     },
+    /// Some clients would reject every profile rendered from this template, or it could be better.
+    #[error("the template {path}: {findings}")]
+    LimitedTemplate {
+        /// The file.
+        path: PathBuf,
+        /// The rules it breaks.
+        findings: Findings,
+    },
     /// Clients would reject every profile rendered from this template.
     #[error("clients would reject the template {path}: {findings}")]
     Template {
@@ -293,6 +301,7 @@ impl ProfileError {
                 | Self::Certificate { .. }
                 | Self::CrlExpired { .. }
                 | Self::Limited { .. }
+                | Self::LimitedTemplate { .. }
                 | Self::Misnamed { .. }
                 | Self::Rejected { .. }
         )

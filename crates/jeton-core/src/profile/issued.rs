@@ -1,7 +1,7 @@
 //! Profiles whose certificates are issued for each download. No file has a key of a user, and every
 //! user can have a profile.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::certificate::Certificate;
@@ -94,6 +94,10 @@ impl IssuedProfiles {
 }
 
 impl ProfileSource for IssuedProfiles {
+    fn template(&self) -> Option<&Path> {
+        Some(&self.shared.template)
+    }
+
     /// Returns none: the files name no user.
     fn users(&self) -> Result<Vec<UserName>, ProfileError> {
         Ok(Vec::new())

@@ -13,7 +13,7 @@ use super::clients::Clients;
 use super::document::{Directive, Item, ItemKind, META_PREFIX, OvpnDocument, SyntaxFault};
 use super::file::PROFILE_LEN_MAX;
 use super::finding::{Finding, Findings, Rule};
-use super::pem::{self, Pem};
+use super::pem;
 use super::render::TLS_KEYS;
 use super::{
     Passwords, Profile, ProfileError, kind, network_manager, options, pem_damage, typing, values,
@@ -63,7 +63,7 @@ pub(super) fn lint_document(
     document: &OvpnDocument<'_>,
     subject: Subject<'_>,
 ) -> Findings {
-    let mut lint = Lint { findings: Vec::new(), ignorable: ignorable(document) };
+    let mut lint = Lint { ignorable: ignorable(document), ..Lint::default() };
     lint.characters(text);
     lint.items(document);
     lint.blocks(document);
@@ -106,7 +106,7 @@ pub(super) fn lint_part(
     user: &UserName,
 ) -> Findings {
     let document = OvpnDocument::parse(text);
-    let mut lint = Lint { findings: Vec::new(), ignorable: HashSet::new() };
+    let mut lint = Lint::default();
     lint.characters(text);
     lint.items(&document);
     lint.kind(&document, kind, passwords, user);
@@ -141,9 +141,12 @@ fn ignorable(document: &OvpnDocument<'_>) -> HashSet<String> {
         .collect()
 }
 
+#[derive(Default)]
 struct Lint {
     findings: Vec<Finding>,
     ignorable: HashSet<String>,
+    /// Whether an earlier line was `setenv FORWARD_COMPATIBLE 1`.
+    is_forward_compatible: bool,
 }
 
 impl Lint {
@@ -239,7 +242,10 @@ impl Lint {
             self.report(at, name, Rule::Dashes);
         }
         let is_ignorable = directive.optional || self.ignorable.contains(name);
-        if let Some((rule, clients)) = options::refusal(directive, is_ignorable) {
+        let refusal = options::refusal(directive, is_ignorable, self.is_forward_compatible);
+        self.is_forward_compatible |=
+            directive.is_setenv("FORWARD_COMPATIBLE") && directive.arg(1) == Some("1");
+        if let Some((rule, clients)) = refusal {
             // The clients that know the option may still reject its value.
             self.report_for(at, name, rule, clients.and(values::refusal(directive)));
         } else if name == "mode" && directive.arg(0) != Some("p2p") {
@@ -399,7 +405,7 @@ pub(super) fn has_fingerprint(document: &OvpnDocument<'_>) -> bool {
 
 pub(super) fn is_encrypted_key(item: &Item<'_>) -> bool {
     let ItemKind::Block { name: "key", body } = item.kind else { return false };
-    pem::blocks(body).iter().any(Pem::is_encrypted)
+    pem::has_encrypted_key(body)
 }
 
 /// Returns `true` if a block contains the PEM that clients expect in it, and no other PEM: clients
@@ -669,5 +675,14 @@ mod tests {
         }
         assert_eq!(without_secrets("nobnid"), "nobnid");
         assert_eq!(without_secrets("AUTOLOGIN"), "AUTOLOGIN");
+    }
+
+    #[test]
+    fn an_extra_word_is_harmless_only_below_the_line_for_forward_compatibility() {
+        let (extra, lenient) = ("dhcp-option DNS 10.0.0.1 10.0.0.2", "setenv FORWARD_COMPATIBLE 1");
+        for ([first, second], is_refused) in [([extra, lenient], true), ([lenient, extra], false)] {
+            let findings = lint(&format!("{first}\n{second}\n"), Subject::Template).0;
+            assert_eq!(findings.iter().any(|it| it.rule == Rule::Arguments), is_refused, "{first}");
+        }
     }
 }

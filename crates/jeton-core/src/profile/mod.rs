@@ -39,6 +39,7 @@ mod check;
 mod client;
 mod clients;
 mod directory;
+mod dns_option;
 mod document;
 mod download;
 mod easy_rsa;
@@ -78,7 +79,7 @@ mod values;
 
 use std::fmt::{self, Write as _};
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use zeroize::Zeroizing;
@@ -167,6 +168,12 @@ pub trait ProfileSource: fmt::Debug + Send + Sync {
     /// not return.
     fn serves_any_user(&self) -> bool {
         false
+    }
+
+    /// Returns the file from which all profiles are rendered, if there is one.
+    #[doc(hidden)]
+    fn template(&self) -> Option<&Path> {
+        None
     }
 
     /// Returns what an operator should know although it stops no profile: certificates that no user

@@ -96,8 +96,13 @@ impl Version2 {
 }
 
 /// Returns which clients refuse a directive because of its name or the number of its arguments, and
-/// why. `setenv opt` and `ignore-unknown-option` make it ignorable.
-pub(super) fn refusal(directive: &Directive, is_ignorable: bool) -> Option<(Rule, Clients)> {
+/// why. `setenv opt` and `ignore-unknown-option` make it ignorable. OpenVPN 2 also skips a line with
+/// a wrong number of arguments if the profile `is_forward_compatible`.
+pub(super) fn refusal(
+    directive: &Directive,
+    is_ignorable: bool,
+    is_forward_compatible: bool,
+) -> Option<(Rule, Clients)> {
     let name = directive.name();
     if is_meta_key(name) {
         return Some((Rule::MetaAsDirective, Clients::ALL));
@@ -115,12 +120,17 @@ pub(super) fn refusal(directive: &Directive, is_ignorable: bool) -> Option<(Rule
     let count = directive.args().count();
     // Names that it does not know are ignorable.
     let connect = option.connect.filter(|rule| !(is_ignorable && *rule == Rule::Unsupported));
+    // On other systems, OpenVPN 2.7 loads such a line, and ignores its last words.
+    let has_extra_word = name == "dhcp-option" && count > 2 && !is_ignorable;
+    let on_windows = Clients::V2_7.without(Clients::V2_7.except_on_windows());
     let refusals = [
         connect.map(|rule| (rule, Clients::CONNECT)),
         option.v2_6.refusal(Clients::V2_6, count, is_ignorable),
         option.v2_7.refusal(Clients::V2_7, count, is_ignorable),
+        has_extra_word.then_some((Rule::Arguments, on_windows)),
     ];
     let all = refusals.into_iter().flatten();
+    let all = all.filter(|(rule, _)| !(is_forward_compatible && *rule == Rule::Arguments));
     // `Unsupported` says the least.
     all.reduce(|(rule, clients), (other, others)| {
         (if rule == Rule::Unsupported { other } else { rule }, clients.and(others))
@@ -204,7 +214,7 @@ mod tests {
     fn refused(line: &str) -> Option<(Rule, Clients)> {
         let document = OvpnDocument::parse(line);
         let (_, directive) = document.directives().next().unwrap();
-        refusal(directive, directive.optional)
+        refusal(directive, directive.optional, false)
     }
 
     #[test]
@@ -217,12 +227,20 @@ mod tests {
     #[test]
     fn says_which_clients_refuse_an_option() {
         let others = Clients::V2.except_on_windows();
+        let all_but_one = Clients::V2.without(Clients::V2_7.except_on_windows());
         for (line, refusal) in [
             ("verb 3", None),
             ("ping 10", None),
             ("nobind yes", Some((Rule::Arguments, Clients::V2))),
             ("verb", Some((Rule::Arguments, Clients::V2))),
             ("static-challenge x 1 concat", Some((Rule::Arguments, Clients::V2_6))),
+            ("dhcp-option DNS 10.0.0.1", None),
+            ("dhcp-option DISABLE-NBT", None),
+            ("dhcp-option DNS 10.0.0.1 10.0.0.2", Some((Rule::Arguments, all_but_one))),
+            ("setenv opt dhcp-option PROXY_HTTP proxy 8080", None),
+            ("setenv UV_NAME \"a b\"", None),
+            ("setenv UV_NAME a b", Some((Rule::Arguments, Clients::V2))),
+            ("setenv opt route 10.0.0.0 255.0.0.0 net_gateway 5", None),
             ("block-outside-dns", Some((Rule::Windows, others))),
             ("register-dns", Some((Rule::Windows, others.and(Clients::CONNECT)))),
             ("allow-password-save 0", Some((Rule::Unsupported, Clients::V2))),

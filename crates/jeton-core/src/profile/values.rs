@@ -7,8 +7,8 @@ use std::ops::RangeInclusive;
 
 use super::clients::Clients;
 use super::document::{Directive, OvpnDocument};
-use super::groups;
 use super::kind::USERNAME_ONLY;
+use super::{dns_option, groups};
 
 const PROTOCOLS: &[&str] = &[
     "tcp",
@@ -33,6 +33,7 @@ const WORDS: &[(&str, usize, &[&str], Clients)] = &[
     ("auth-retry", 0, &["interact", "nointeract", "none"], Clients::V2),
     ("comp-lzo", 0, &["adaptive", "no", "yes"], Clients::V2),
     ("compress", 0, &["lz4", "lz4-v2", "lzo", "migrate", "stub", "stub-v2"], Clients::ALL),
+    ("key-derivation", 0, &["tls-ekm"], Clients::V2),
     ("key-direction", 0, &["0", "1"], Clients::ALL),
     ("key-method", 0, &["2"], Clients::CONNECT),
     ("ns-cert-type", 0, &["client", "server"], Clients::ALL),
@@ -41,7 +42,6 @@ const WORDS: &[(&str, usize, &[&str], Clients)] = &[
     ("remap-usr1", 0, &["SIGHUP", "SIGTERM"], Clients::V2),
     ("remote", 2, PROTOCOLS, Clients::ALL),
     ("remote-cert-tls", 0, &["client", "server"], Clients::ALL),
-    ("socket-flags", 0, &["TCP_NODELAY"], Clients::V2),
     ("tls-cert-profile", 0, &["insecure", "legacy", "preferred", "suiteb"], Clients::ALL),
     ("tls-version-max", 0, VERSIONS, Clients::V2),
     ("tls-version-min", 0, VERSIONS, Clients::ALL),
@@ -52,6 +52,14 @@ const WORDS: &[(&str, usize, &[&str], Clients)] = &[
 /// The arguments of `redirect-gateway`.
 const REDIRECT_FLAGS: &[&str] =
     &["!ipv4", "autolocal", "block-local", "bypass-dhcp", "bypass-dns", "def1", "ipv6", "local"];
+
+/// Options with any number of arguments, each of which OpenVPN 2 must know.
+const FLAGS: &[(&str, &[&str])] = &[
+    ("management-external-key", &["digest", "nopadding", "pkcs1", "pss"]),
+    ("redirect-gateway", REDIRECT_FLAGS),
+    ("redirect-private", REDIRECT_FLAGS),
+    ("socket-flags", &["TCP_NODELAY"]),
+];
 
 /// Options whose first argument must be a whole number. OpenVPN 2.6 takes the digits at its start.
 const NUMBERS: &[&str] = &[
@@ -114,6 +122,10 @@ pub(super) fn refusal(directive: &Directive) -> Clients {
         let is_known = directive.arg(*at).is_none_or(|word| words.contains(&word));
         return if is_known { Clients::NONE } else { *clients };
     }
+    if let Some((_, flags)) = FLAGS.iter().find(|(option, _)| *option == name) {
+        let are_known = directive.args().all(|flag| flags.contains(&flag));
+        return if are_known { Clients::NONE } else { Clients::V2 };
+    }
     let upper = first.to_ascii_uppercase();
     let among = |names: &[&str], word: &str| names.iter().any(|name| word.starts_with(name));
     let (is_known, clients) = match name {
@@ -128,8 +140,16 @@ pub(super) fn refusal(directive: &Directive) -> Clients {
             (is_known && !is_new, if is_known { Clients::V2_6 } else { Clients::V2 })
         }
         "tls-groups" => return groups::refusal(first),
-        "redirect-gateway" | "redirect-private" => {
-            (directive.args().all(|flag| REDIRECT_FLAGS.contains(&flag)), Clients::V2)
+        "dns" => (dns_option::is_valid(directive), Clients::V2),
+        "keying-material-exporter" => {
+            let length = directive.arg(1).and_then(|length| length.parse::<u32>().ok());
+            let fits = length.is_none_or(|length| (16..=4095).contains(&length));
+            (first.starts_with("EXPORTER") && fits, Clients::V2)
+        }
+        "msg-channel" => (false, Clients::V2.except_on_windows()),
+        "protocol-flags" => {
+            let flags = ["cc-exit", "dyn-tls-crypt", "tls-ekm"];
+            (directive.args().all(|flag| flags.contains(&flag)), Clients::V2_6)
         }
         // It asks for a name, and no password. Others look for a file.
         "auth-user-pass" => (first != USERNAME_ONLY, Clients::V2_6),
@@ -170,6 +190,7 @@ pub(super) fn contradictions(document: &OvpnDocument<'_>) -> Vec<(usize, &'stati
     {
         found.push((at, "http-proxy", Clients::ALL));
     }
+    found.extend(dns_option::server_without_address(document).map(|at| (at, "dns", Clients::V2)));
     let keepalive = |at| value("keepalive", at).and_then(|text| text.parse::<u32>().ok());
     if let (Some(interval), Some(limit)) = (keepalive(0), keepalive(1))
         && limit / 2 < interval
@@ -209,6 +230,21 @@ mod tests {
             ("tls-groups nosuch", Clients::ALL),
             ("redirect-gateway def1 bypass-dhcp", Clients::NONE),
             ("redirect-gateway def2", Clients::V2),
+            ("socket-flags TCP_NODELAY", Clients::NONE),
+            ("socket-flags TCP_NODELAY SO_KEEPALIVE", Clients::V2),
+            ("keying-material-exporter EXPORTER-vpn 32", Clients::NONE),
+            ("keying-material-exporter EXPORTER-vpn 8", Clients::V2),
+            ("protocol-flags cc-exit nosuch", Clients::V2_6),
+            ("dns search-domains a.test b.test", Clients::NONE),
+            ("dns search-domains", Clients::V2),
+            ("dns 10.0.0.1", Clients::V2),
+            ("dns server -1 address 10.0.0.1:53 [fd00::1]:53 10.1", Clients::NONE),
+            ("dns server 128 address 10.0.0.1", Clients::V2),
+            ("dns server 1 address 10.0.0.1,10.0.0.2", Clients::V2),
+            ("dns server 1 address 1 2 3 4 5 6 7 8 9", Clients::V2),
+            ("dns server 1 dnssec yes", Clients::NONE),
+            ("dns server 1 dnssec yes please", Clients::V2),
+            ("dns server 1 transport DoT DoH", Clients::V2),
             ("remote h 1194 tcp-client", Clients::NONE),
             ("remote h 1194 //", Clients::ALL),
             ("remote-cert-tls server", Clients::NONE),
@@ -232,6 +268,8 @@ mod tests {
             ("http-proxy h 80\nremote h 1 tcp", None),
             ("keepalive 10 15", Some((1, "keepalive", Clients::V2))),
             ("keepalive 10 20", None),
+            ("dns server 1 sni a\ndns server 2 address ::1", Some((1, "dns", Clients::V2))),
+            ("dns server 1 sni a\ndns server 1 address ::1", None),
             ("client\ntls-server", Some((2, "tls-server", Clients::ALL))),
         ] {
             let document = OvpnDocument::parse(text);

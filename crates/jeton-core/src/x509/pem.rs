@@ -146,6 +146,12 @@ impl Pem<'_> {
     }
 }
 
+/// Returns `true` if `text` contains a private key that has a passphrase.
+#[must_use]
+pub fn has_encrypted_key(text: &str) -> bool {
+    blocks(text).iter().any(Pem::is_encrypted)
+}
+
 /// Returns the PEM blocks of `text` in their order. Blocks that are not closed or that contain
 /// anything but PEM are left out.
 pub(crate) fn blocks(text: &str) -> Vec<Pem<'_>> {
