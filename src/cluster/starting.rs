@@ -271,7 +271,7 @@ impl<'a> NodeStart<'a> {
             && public.listen.ip().is_loopback()
         {
             let program = proxy::program_on(url.port());
-            let lines = proxy::lines_for(program.as_deref(), url, public.listen);
+            let lines = proxy::lines_for(program.as_deref(), url, public.listen, None);
             next.push(PlanStep::new(TaskKind::ConfigureProxy, lines).due(Due::Later));
         }
 

@@ -19,6 +19,9 @@ const EXAMPLES: [(&str, &str); 4] = [
     ("traefik", include_str!("proxy_examples/traefik.txt")),
 ];
 
+/// The port in those files.
+const HTTPS_PORT: u16 = 443;
+
 /// The reverse proxies for which the guide has no example.
 const OTHER_PROXIES: [&str; 5] = ["apache2", "envoy", "httpd", "lighttpd", "openresty"];
 
@@ -55,23 +58,54 @@ pub(crate) fn classify(program: Option<&str>) -> PortHolder {
     if known.any(|proxy| proxy == name) { PortHolder::Proxy(name) } else { PortHolder::Other(name) }
 }
 
-/// Returns what to tell `program`, so that it passes the links at `url` on to `listen`.
-pub(crate) fn lines_for(program: Option<&str>, url: &PublicUrl, listen: SocketAddr) -> String {
+/// Returns what to tell `program`, so that it passes the links at `url` on to `listen`. If OpenVPN has
+/// the port of `url`, its `port-share` passes the requests on to `shared`.
+pub(crate) fn lines_for(
+    program: Option<&str>,
+    url: &PublicUrl,
+    listen: SocketAddr,
+    shared: Option<SocketAddr>,
+) -> String {
     let name = program.unwrap_or("the web server");
+    let remark = shared.map(|shared| {
+        format!(
+            "OpenVPN has port {} and shares it, so {name} must listen on port {}. It sees only \
+             OpenVPN's address there: all recipients share one rate limit, and a link that is \
+             limited to a network cannot tell them apart.\n",
+            url.port(),
+            shared.port()
+        )
+    });
+    let front = shared.unwrap_or_else(|| (Ipv4Addr::UNSPECIFIED, url.port()).into());
+    remark.unwrap_or_default() + &instructions(name, url, front, listen)
+}
+
+/// Returns the configuration for the proxy `name`, which gets its requests at `front`.
+fn instructions(name: &str, url: &PublicUrl, front: SocketAddr, listen: SocketAddr) -> String {
     if CONTAINER_PROGRAMS.contains(&name) && listen.ip().is_loopback() {
         return lines_for_container(name, url, listen.port(), network::docker_bridge());
     }
-    let host = url.host();
+    let (host, port) = (url.host(), front.port());
     let Some((_, example)) = EXAMPLES.iter().find(|(proxy, _)| *proxy == name) else {
         return format!(
             "Let {name} pass {url} on to http://{listen}, with X-Forwarded-For, without a cache and \
              without paths in its logs. \"HTTPS\" in the manual explains why."
         );
     };
+    let mut example = example.replace(":443", &format!(":{port}"));
+    example = if front.ip().is_unspecified() {
+        example.replace("listen 443", &format!("listen {port}"))
+    } else {
+        // nginx gives a connection only to the servers that name its address, if there are any.
+        let without_ipv6 = example.replace(&format!("    listen [::]:{port} ssl;\n"), "");
+        without_ipv6.replace("listen 443", &format!("listen {front}"))
+    };
+    // Caddy takes the port from the name of the site.
+    if port != HTTPS_PORT {
+        example = example.replace("\nvpn.example.com {", &format!("\nvpn.example.com:{port} {{"));
+    }
     let example =
         example.replace("127.0.0.1:8080", &listen.to_string()).replace("vpn.example.com", host);
-    let example = example.replace("listen 443", &format!("listen {}", url.port()));
-    let example = example.replace(":443", &format!(":{}", url.port()));
     format!("Give {name} these lines and a certificate for {host}, and reload it:\n\n{example}")
 }
 
@@ -99,11 +133,30 @@ mod tests {
         let url = "https://vpn.test".parse().unwrap();
         let listen = "127.0.0.1:8081".parse().unwrap();
         for (program, _) in EXAMPLES {
-            let lines = lines_for(Some(program), &url, listen);
+            let lines = lines_for(Some(program), &url, listen, None);
             assert!(lines.contains(&format!("# /etc/{program}/")), "{lines}");
             assert!(lines.contains("127.0.0.1:8081") && !lines.contains("example.com"), "{lines}");
         }
-        assert!(lines_for(Some("apache2"), &url, listen).starts_with("Let apache2 pass"));
+        assert!(lines_for(Some("apache2"), &url, listen, None).starts_with("Let apache2 pass"));
+    }
+
+    #[test]
+    fn no_proxy_gets_the_port_that_openvpn_shares() {
+        let url = "https://vpn.test".parse().unwrap();
+        let listen = "127.0.0.1:8081".parse().unwrap();
+        for (program, shared, expected) in [
+            ("nginx", "0.0.0.0:9000", "listen 9000 ssl;\n    listen [::]:9000 ssl;"),
+            ("nginx", "127.0.0.1:9000", "listen 127.0.0.1:9000 ssl;\n    server_name"),
+            ("caddy", "[::]:9000", "vpn.test:9000 {"),
+            ("haproxy", "0.0.0.0:9000", "bind :9000 ssl"),
+            ("traefik", "[::]:9000", "address: \":9000\""),
+            ("apache2", "0.0.0.0:9000", "Let apache2 pass"),
+        ] {
+            let text = lines_for(Some(program), &url, listen, shared.parse().ok());
+            let (remark, lines) = text.split_once('\n').unwrap();
+            assert!(remark.contains("port 9000") && remark.contains("OpenVPN's address"), "{text}");
+            assert!(lines.contains(expected) && !lines.contains("443"), "{text}");
+        }
     }
 
     #[test]
@@ -120,14 +173,14 @@ mod tests {
     #[test]
     fn never_sends_a_container_to_the_loopback_address() {
         let url = "https://vpn.test".parse().unwrap();
-        let lines = lines_for(Some("docker-proxy"), &url, "127.0.0.1:8081".parse().unwrap());
+        let lines = lines_for(Some("docker-proxy"), &url, "127.0.0.1:8081".parse().unwrap(), None);
         assert!(
             lines.contains("trusted_proxies")
                 && lines.contains(":8081")
                 && !lines.contains("127.0.0.1"),
             "{lines}"
         );
-        let lines = lines_for(Some("docker-proxy"), &url, "172.18.0.1:8081".parse().unwrap());
+        let lines = lines_for(Some("docker-proxy"), &url, "172.18.0.1:8081".parse().unwrap(), None);
         assert!(
             lines.contains("http://172.18.0.1:8081") && !lines.contains("trusted_proxies"),
             "{lines}"

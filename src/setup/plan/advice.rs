@@ -1,5 +1,7 @@
 //! What `jeton setup` cannot do itself: the router, a proxy, a firewall, and the declined offers.
 
+use std::net::{Ipv4Addr, SocketAddr};
+
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::text::shell;
 use jeton_openvpn::client::is_private;
@@ -168,8 +170,8 @@ impl SetupPlan<'_> {
         let url = &self.node.url;
         let mut tasks = Vec::new();
         if config.public.plain_http && !self.surroundings.is_reached(url) {
-            let program = self.proxy_program();
-            let lines = proxy::lines_for(program.as_deref(), url, config.public.listen);
+            let (program, shared) = self.find_proxy();
+            let lines = proxy::lines_for(program.as_deref(), url, config.public.listen, shared);
             tasks.push(
                 PlanStep::new(TaskKind::ConfigureProxy, lines).fixing(ProblemName::ProxyMissing),
             );
@@ -190,14 +192,18 @@ impl SetupPlan<'_> {
     }
 
     /// Returns the name of the program that gets the requests for the public URL. If a VPN server has
-    /// that port, this is the program to which its `port-share` passes them.
-    fn proxy_program(&self) -> Option<String> {
+    /// that port, this is the program to which its `port-share` passes them, and the result
+    /// also says where that program listens.
+    fn find_proxy(&self) -> (Option<String>, Option<SocketAddr>) {
         let url_port = self.node.url.port();
         let mut sharing = self.state.servers.iter().filter(|server| server.has_tcp_port(url_port));
         let shared = sharing.find_map(|server| port_number(&server.port_share.as_ref()?.value.1));
         let port = shared.unwrap_or(url_port);
         let mut sockets = self.surroundings.listening_sockets().into_iter();
-        sockets.find(|socket| socket.address.port() == port)?.program
+        match sockets.find(|socket| socket.address.port() == port) {
+            Some(socket) => (socket.program, shared.map(|_| socket.address)),
+            None => (None, shared.map(|port| (Ipv4Addr::UNSPECIFIED, port).into())),
+        }
     }
 }
 
