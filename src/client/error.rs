@@ -13,6 +13,9 @@ use super::endpoint::Endpoint;
 pub(crate) const START_HINT: &str =
     "start it: `systemctl start jeton`, or `jeton serve` without the package";
 
+const UPGRADE_HINT: &str = "install this version of jeton on the service's machine, and restart the \
+                            service: `systemctl restart jeton`";
+
 /// Why a request to a node failed.
 #[derive(Debug, Error)]
 pub(crate) enum ClientError {
@@ -82,7 +85,16 @@ impl ClientError {
     /// [`serde_json::Error`] if the response has none.
     pub(super) fn refusal(status: u16, body: &[u8]) -> Result<Self, serde_json::Error> {
         let ErrorBody { error, .. } = serde_json::from_slice(body)?;
-        Ok(Self::Refused { status, message: error.message, hint: error.hint })
+        let unknown = match error.code.as_str() {
+            "not_found" | "method" => "route",
+            // The service names the field if a value is wrong, and commands send well-formed requests.
+            "request" if error.field.is_none() => "field",
+            _ => return Ok(Self::Refused { status, message: error.message, hint: error.hint }),
+        };
+        let message = format!(
+            "the service is older than this command: it does not know a {unknown} of the request"
+        );
+        Ok(Self::Refused { status, message, hint: UPGRADE_HINT.to_owned() })
     }
 }
 
@@ -104,4 +116,29 @@ fn is_unreachable(error: &ureq::Error) -> bool {
             | ureq::Error::HostNotFound
             | ureq::Error::Timeout(ureq::Timeout::Connect)
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_unknown_route_or_field_means_that_the_service_is_older() {
+        let field = json!({ "name": "until", "message": "this is no time" });
+        for (status, code, field, is_older) in [
+            (404, "not_found", None, true),
+            (405, "method", None, true),
+            (400, "request", None, true),
+            (400, "request", Some(field), false),
+            (404, "no_user", None, false),
+        ] {
+            let error = json!({ "code": code, "message": "no", "hint": "ask", "field": field });
+            let body = json!({ "error": error }).to_string();
+            let failure = Failure::from(ClientError::refusal(status, body.as_bytes()).unwrap());
+            assert_eq!(failure.reason().contains("older than this command"), is_older, "{code}");
+            assert_eq!(failure.hint(), if is_older { UPGRADE_HINT } else { "ask" }, "{code}");
+        }
+    }
 }
