@@ -93,7 +93,7 @@ fn a_lost_device_stays_open_until_its_user_has_another_certificate() {
     assert!(machine.run("revoke --downloads --user alice").1.contains("cannot revoke exported"));
     let (has_succeeded, said) = machine.run(&revoke);
     assert!(!has_succeeded && said.contains("--profiles FILE --user alice"), "{said}");
-    assert!(!said.contains("--closed-elsewhere"), "{said}");
+    assert!(!said.contains("--closed-elsewhere") && !said.contains("repeat"), "{said}");
     assert_eq!(machine.json(&revoke)["verdict"], "open");
     assert!(machine.run("status").1.contains("error: way-in-open: a revoked device of alice"));
     let minted = machine.must("mint --user bob --user alice");
@@ -129,14 +129,12 @@ fn an_earlier_link_never_delivers_the_key_of_a_later_user_of_its_name() {
     assert_eq!([first, other].map(|link| fetch(&machine.path("node"), &link).0), [410, 200]);
     machine.download("alice");
 
-    // Without the service, only a name that shows no earlier user gets its profile.
+    // An offline link leaves no trace, so not even a new name gets its profile without the service.
     machine.service = None;
     machine.export("carol", "exports/carol.ovpn");
-    machine.must(import);
-    fs::remove_file(machine.path("node/profiles/alice.ovpn")).unwrap();
     let (has_succeeded, said) = machine.run(import);
-    assert!(!has_succeeded && said.contains("earlier links of alice, but does not run"), "{said}");
-    assert!(!machine.path("node/profiles/alice.ovpn").exists());
+    assert!(!has_succeeded && said.contains("earlier links of carol, but does not run"), "{said}");
+    assert!(!machine.path("node/profiles/carol.ovpn").exists());
 }
 
 #[test]
@@ -256,7 +254,8 @@ fn a_key_moves_only_from_a_user_who_has_neither_a_device_nor_a_link() {
 
     machine.must("revoke --user bob");
     machine.service = None;
-    assert!(!machine.run(&give("alice")).0);
+    assert!(machine.run(&give("alice")).1.contains("has a device or a link"));
+    machine.service = Some(Running::serve(&machine.path("node")));
     machine.must(&give("bob"));
     assert!(!machine.path("node/profiles/bob.ovpn").exists());
     assert!(machine.path("node/profiles/mira.ovpn").exists());

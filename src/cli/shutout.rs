@@ -39,6 +39,9 @@ pub(super) struct Shutout<'a> {
 pub(super) struct ShutoutResult {
     list: VerdictList,
     warnings: Vec<Problem>,
+    /// Whether the profiles are exports, which leave no work for a repeated command. A repeat could
+    /// even revoke a new export, because a router may give it the serial number of the lost one.
+    has_exports: bool,
 }
 
 impl<'a> Shutout<'a> {
@@ -55,6 +58,7 @@ impl<'a> Shutout<'a> {
         }
         let mut result = recorded.judge(self.node, self.wait)?;
         result.warnings = obstacle_warnings(&outcome);
+        result.has_exports = self.config.has_appliance();
 
         // Without `jeton enforce`, only this command may reach the management socket. The verdict
         // says already that a tunnel may remain.
@@ -87,7 +91,7 @@ impl RecordedChanges {
                 "`jeton status` lists the VPN servers; it is safe to repeat this command",
             )
         })?;
-        Ok(ShutoutResult { list, warnings: Vec::new() })
+        Ok(ShutoutResult { list, warnings: Vec::new(), has_exports: false })
     }
 }
 
@@ -163,10 +167,14 @@ impl ShutoutResult {
         };
         self.warnings.iter().for_each(output::report);
         let is = if way.kind == WayInKind::Unlisted { "may be" } else { "is" };
+        let repeat = if self.has_exports {
+            ""
+        } else {
+            ". Then repeat this command, which finishes what is left"
+        };
         Err(Failure::say(
             format!("access {is} only partly revoked: {}", way.cause),
-            "the output says how to remove the remaining access. Then repeat this command, which finishes \
-             what is left",
+            format!("the output says how to remove the remaining access{repeat}"),
         ))
     }
 }
@@ -189,7 +197,7 @@ mod tests {
 
     fn result(verdicts: Vec<AccessVerdict>) -> ShutoutResult {
         let list = VerdictList { verdicts, ..VerdictList::default() };
-        ShutoutResult { list, warnings: Vec::new() }
+        ShutoutResult { list, warnings: Vec::new(), has_exports: false }
     }
 
     #[test]
@@ -208,6 +216,8 @@ mod tests {
             "d can connect: cause\n  to fix it: remedy\n  also: cause\n  to fix it: \
              remedy\n  not checked: doubt\nb is blocked:\nc is blocked:\n  doubt\na is out.\n"
         );
-        assert_eq!(result.conclude().unwrap_err().reason(), "access is only partly revoked: cause");
+        let failure = result.conclude().unwrap_err();
+        assert_eq!(failure.reason(), "access is only partly revoked: cause");
+        assert!(failure.hint().contains("repeat this command"));
     }
 }

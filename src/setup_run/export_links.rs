@@ -44,16 +44,11 @@ pub(super) fn revoke_earlier(
         match node.revoke(&NewRevocation::user(user.clone())) {
             Ok(info) => last_second = info.issued_until,
             Err(ClientError::Unreachable { .. }) => {
-                // Adding users must also work before the service has started.
-                if exports.has_other_copy(user) || is_in_use(config, passphrase, user)? {
-                    return Err(Failure::say(
-                        format!(
-                            "the service has to revoke the earlier links of {user}, but does not \
-                             run; no profile was copied"
-                        ),
-                        START_HINT,
-                    ));
-                }
+                let what = format!(
+                    "the service has to revoke the earlier links of {user}, but does not run; no \
+                     profile was copied"
+                );
+                return Err(Failure::say(what, START_HINT));
             }
             Err(error) => return Err(error.into()),
         }

@@ -188,12 +188,6 @@ impl ExportPlan {
         copies.filter(|(_, found)| **found != ExportMatch::Updated).map(|(export, _)| &export.user)
     }
 
-    /// Returns `true` if `user` has, or has had, a copy with another key.
-    pub(crate) fn has_other_copy(&self, user: &UserName) -> bool {
-        let file = store::file(&self.root, user);
-        file.exists() || store::replaced(&file).exists()
-    }
-
     /// Says which files are left out, and which clients cannot use the others.
     pub(crate) fn remarks(&self) -> RunPlan {
         let mut remarks = RunPlan { problems: self.skipped.clone(), ..RunPlan::default() };

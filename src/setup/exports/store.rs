@@ -62,7 +62,7 @@ pub(super) fn file(root: &Path, user: &UserName) -> PathBuf {
 }
 
 /// Returns where the copy `file` stays once it is replaced or withdrawn.
-pub(super) fn replaced(file: &Path) -> PathBuf {
+fn replaced(file: &Path) -> PathBuf {
     durable::with_suffix(file, ".old")
 }
 

@@ -8,19 +8,19 @@ use crate::host::plan::{ChangeKind, Due};
 fn a_run_that_changes_the_exports_and_the_url_gives_the_other_nodes_both_tasks() {
     let model = ModelMachine::new();
     let [dir, exports] = ["node", "in"].map(|name| model.machine.path(name));
-    let copy = |user: &str, url: &str| {
-        let text = crate::setup::tests::exports::lasting_export(user);
-        model.machine.write(&format!("in/{user}.ovpn"), &text);
+    let export = crate::setup::tests::exports::lasting_export("ann");
+    let copy = |first_line: &str, url: &str| {
+        model.machine.write("in/ann.ovpn", &format!("{first_line}\n{export}"));
         let (dir, exports) = (dir.display(), exports.display());
         let line = format!("--yes --no-acme --public-url {url} --dir {dir} --profiles {exports}");
         run_setup(&model, &line, pipe()).succeeded()
     };
-    assert!(copy("ann", "https://links.test").step(SetUpOtherNodes).is_none());
+    assert!(copy("mute 10", "https://links.test").step(SetUpOtherNodes).is_none());
 
     model
         .machine
         .append("node/jeton.toml", "[cluster]\nlisten = '127.0.0.1:1'\naddress = '127.0.0.1:1'");
-    let run = copy("bob", "https://new.test");
+    let run = copy("mute 20", "https://new.test");
     assert_eq!(run.tasks(Due::Later), [SetUpOtherNodes; 2]);
     for words in ["does not share exports", "node: jeton setup --public-url https://new.test"] {
         assert!(run.screen.contains(words), "{}", run.screen);
