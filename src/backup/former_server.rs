@@ -4,16 +4,23 @@
 //! that name itself, nothing shows it. A mark then keeps verdicts from saying `out`, until the
 //! administrator confirms that the server is stopped.
 
+use std::net::IpAddr;
 use std::path::Path;
+use std::time::UNIX_EPOCH;
 use std::{fs, io};
 
 use jeton_core::failure::{Failure, SUDO};
 use jeton_core::os::durable;
 use jeton_core::text::shell;
 use jeton_openvpn::findings::former_server_mark;
+use jeton_service::enforce::{instance_names, progress_files};
+use jeton_service::node::config::Config;
 
+use super::old_address::is_answered_here;
 use crate::dialog::Dialog;
 use crate::host::plan::{Due, PlanStep, TaskKind};
+use crate::setup::Surroundings;
+use crate::setup::observe::address;
 
 const MARK_TEXT: &str = "Delete this file once the VPN server of the former machine is stopped.\n";
 
@@ -37,6 +44,43 @@ pub(super) fn record(config: &Path, is_stopped: bool) -> Result<(), Failure> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         result => result.map_err(Failure::cannot("remove", &mark, SUDO)),
     }
+}
+
+/// Writes the mark if the administrator may have copied the VPN servers of `config` from a machine that
+/// jeton cannot see. Returns the task to confirm in that case.
+pub(crate) fn record_copied(
+    config: &Config,
+    surroundings: &dyn Surroundings,
+) -> Result<Option<PlanStep>, Failure> {
+    let Some(file) = &config.file else { return Ok(None) };
+    let is_unseen =
+        |host: &str| host.parse::<IpAddr>().is_err() && is_answered_here(host, surroundings);
+    // Further hosts may belong to standby servers.
+    if have_servers_run_here(config)
+        || !address::in_template(config).first().is_some_and(|first| is_unseen(&first.host))
+    {
+        return Ok(None);
+    }
+    record(file, false)?;
+    Ok(task(file))
+}
+
+/// Returns `true` if jeton has written the progress of each server on this machine, so that at most
+/// the ledger has moved, for example to another disk.
+fn have_servers_run_here(config: &Config) -> bool {
+    let servers = &config.openvpn.config;
+    instance_names(servers).iter().zip(servers).all(|(name, server)| {
+        let paths = progress_files(name, server, config.gate_rules.as_deref());
+        let files: Vec<_> = paths.iter().filter_map(|path| path.symlink_metadata().ok()).collect();
+        !files.is_empty() && files.iter().all(is_original)
+    })
+}
+
+/// Returns `false` if a file may be a copy. tar, rsync and `cp -a` create a file now, but keep the
+/// earlier time of its content. Some file systems store no time of creation.
+fn is_original(file: &fs::Metadata) -> bool {
+    let times = file.created().ok().zip(file.modified().ok());
+    times.is_some_and(|(created, modified)| UNIX_EPOCH < created && created <= modified)
 }
 
 /// Returns the task to confirm, if there is a mark beside `config`.

@@ -27,7 +27,7 @@ mod certbot;
 mod changes;
 mod collecting;
 mod conflict;
-mod former_server;
+pub(crate) mod former_server;
 mod impact;
 mod memory;
 mod merging;

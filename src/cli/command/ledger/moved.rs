@@ -6,11 +6,13 @@ use jeton_ledger::raft;
 use jeton_service::node::opening;
 use serde_json::json;
 
+use crate::backup::former_server;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::recovery::ledger::become_owner_above;
 use crate::recovery::moved::OutsideCheckpoints;
+use crate::setup::RealSurroundings;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -56,6 +58,8 @@ pub(super) fn run(args: &MovedArgs, global: &Global) -> Result<(), Failure> {
         ));
     }
     let checkpoints = OutsideCheckpoints::read(&config)?;
+    // Only root may be able to write the mark.
+    let former = former_server::record_copied(&config, &RealSurroundings)?;
     become_owner_above(dir)?;
     checkpoints.check_ledger_is_newest(&config)?;
     let needed = raft::accept_clone(dir).map_err(|error| opening::explain_ledger(&error))?;
@@ -67,5 +71,8 @@ pub(super) fn run(args: &MovedArgs, global: &Global) -> Result<(), Failure> {
     } else {
         "The ledger was not copied. Nothing was changed."
     });
+    if let Some(task) = former {
+        output::remark(task.text());
+    }
     Ok(())
 }

@@ -12,7 +12,7 @@ use jeton_service::node::config::Config;
 use jeton_service::people::binding;
 use serde_json::{Value, json};
 
-use crate::backup::services;
+use crate::backup::{former_server, services};
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
@@ -21,6 +21,7 @@ use crate::host::plan;
 use crate::recovery::damaged_ledger;
 use crate::recovery::restore::{Restored, restore, restore_in_place};
 use crate::recovery::takeover::Takeover;
+use crate::setup::RealSurroundings;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -78,6 +79,12 @@ pub(super) struct RestoreArgs {
 pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
     check_no_other_ledger(global.config.as_deref(), args.others_are_gone)?;
     let config = global.load()?;
+    // A machine that has a ledger is the one to repair, and not the target of a move.
+    let former = if args.dir.is_some() && !config.ledger.dir.exists() {
+        former_server::record_copied(&config, &RealSurroundings)?
+    } else {
+        None
+    };
     let restored = match &args.dir {
         Some(copy) => restore(&config, copy, args.others_are_gone, args.trust_clock)?,
         None => repair(args, &config)?,
@@ -86,6 +93,9 @@ pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
     let dir = &config.ledger.dir;
     output::show_change(args.format, dir.display(), &for_programs(dir, copy, *born_at, takeover))?;
     report_restored(&restored);
+    if let Some(task) = former {
+        output::remark(task.text());
+    }
     let is_started = args.dir.is_none() && !restored.is_set_back && services::restart(&config)?;
     output::remark(if is_started { "The service runs again." } else { "Now start the service." });
     Ok(())

@@ -2,12 +2,13 @@
 
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_ledger::raft::LedgerCopy;
+use jeton_service::enforce::{instance_names, progress_files};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use super::super::restore::MachineRestoreArgs;
 use super::joining::RunningService;
 use super::*;
-use crate::backup::MachineBackup;
+use crate::backup::{MachineBackup, former_server};
 use crate::host::plan::ChangeKind::*;
 use crate::host::plan::TaskKind::*;
 use crate::host::plan::{Due, NoteKind};
@@ -150,6 +151,33 @@ fn marks_a_former_server_that_it_cannot_see_unless_that_is_confirmed_to_be_stopp
         let is_marked = model.machine.path("node/former-server").exists();
         let has_task = run.step(ConfirmFormerServer).is_some();
         assert_eq!([is_marked, has_task], [expected; 2], "{}", run.screen);
+    }
+}
+
+#[test]
+fn a_move_by_copying_marks_the_former_server_but_a_move_of_the_ledger_alone_does_not() {
+    for (is_in_hosts_file, progress_age_s, expected) in [
+        (true, Some(60), true),
+        (true, None, true),
+        (true, Some(0), false),
+        (false, Some(60), false),
+    ] {
+        let mut model = installed(&format!("--vpn-host {HOST}"));
+        model.names.insert(HOST, ADDRESS.parse().unwrap());
+        model.hosts_file = Vec::from_iter(is_in_hosts_file.then_some(HOST));
+        let config = model.config().unwrap();
+        let servers = &config.openvpn.config;
+        let files = progress_files(&instance_names(servers)[0], &servers[0], None);
+        let file = files.iter().find(|it| it.starts_with(model.machine.path("vpn"))).unwrap();
+        if let Some(age) = progress_age_s {
+            let file = fs::File::create(file).unwrap();
+            let written_at = file.metadata().unwrap().modified().unwrap();
+            file.set_modified(written_at - std::time::Duration::from_secs(age)).unwrap();
+        }
+
+        let task = former_server::record_copied(&config, &model).unwrap();
+        let is_marked = model.machine.path("node/former-server").exists();
+        assert_eq!([is_marked, task.is_some()], [expected; 2], "{progress_age_s:?}");
     }
 }
 
