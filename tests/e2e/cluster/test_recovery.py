@@ -644,6 +644,12 @@ class Impostors(ClusterCase):
         voter.start()
         self.assert_shut_out(voter, "restored from an old disk")
         self.assertEqual(voter.download(token).status, 503)
+        # The advice also works if only the learner, and no audit log, has shown the rollback.
+        self.stop(voter)
+        (ledger / "rolled-back").unlink(missing_ok=True)
+        voter.must("ledger", "restore", "--others-are-gone")
+        voter.serve()
+        self.assertEqual(voter.download(token).status, 410)
 
     def test_a_copy_of_a_running_node_is_refused(self):
         worlds = self.three_voters()

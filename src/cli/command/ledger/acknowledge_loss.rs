@@ -15,8 +15,8 @@ Examples:
   jeton revoke --downloads QmF0Y2hFeGFtcGxlSWQwMQ/1   # for each device that is not in the backup
   jeton ledger acknowledge-loss
 
-jeton does not list the devices that were added after the backup. You can revoke them only
-by their names, which are in the audit log.";
+jeton lists a device that was added after the backup once it connects, and revokes it if its
+user is blocked. To revoke it earlier, use its name, which is in the audit log.";
 
 /// Confirm that you have dealt with the devices that are missing after a restore
 ///

@@ -39,6 +39,10 @@ impl MovedLedger {
         })
     }
 
+    pub(super) const fn is_of_sole_voter(&self) -> bool {
+        self.end.is_some()
+    }
+
     /// Returns `true` if the node would take `checkpoint` as proof of a rollback.
     #[must_use]
     pub fn is_behind(&self, checkpoint: Checkpoint) -> bool {

@@ -7,6 +7,7 @@
 use std::path::Path;
 
 use super::daily::{DailyBackup, DailyBackups};
+use super::moved::MovedLedger;
 use super::restore::LedgerCopy;
 use crate::State;
 use crate::log::{FileDisk, readable_entries};
@@ -21,12 +22,15 @@ use crate::raft::store::{
 /// The [`OpenError`] that prevents the node from starting, or from serving links.
 pub fn check_ledger(dir: &Path) -> Result<(), OpenError> {
     LedgerCopy::read_directory(dir, &DailyBackups::beside(dir))?;
-    Incarnations::check_file(&FileDisk::new(dir))?;
+    let is_old = Incarnations::read_is_old(&FileDisk::new(dir))?;
     check_clone_guard(dir)?;
-    match RollbackGuard::stored_finding(dir) {
-        Some(_) => Err(OpenError::RolledBack(dir.to_owned())),
-        None => Ok(()),
+    // Any other node with an old directory joins its cluster again, and needs no restore.
+    if RollbackGuard::stored_finding(dir).is_some()
+        || is_old && MovedLedger::read(dir)?.is_of_sole_voter()
+    {
+        return Err(OpenError::RolledBack(dir.to_owned()));
     }
+    Ok(())
 }
 
 /// A daily backup that has been read.

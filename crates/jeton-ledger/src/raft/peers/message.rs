@@ -234,7 +234,8 @@ pub(crate) enum PeerRefusal {
         "this directory was restored from an old disk, or is a copy of one that runs elsewhere: \
          it may have forgotten what it acknowledged. Never start it again: join with a fresh \
          directory, then `jeton cluster replace` the old node with the new one. If it was the \
-         only voter, run `jeton ledger restore` on another node"
+         only voter, stop all nodes instead, and run `jeton ledger restore --others-are-gone`; or \
+         restore the newer ledger of another node, if that keeps one"
     )]
     OldDirectory,
     /// The sender does not know the rules by which the members apply the log.

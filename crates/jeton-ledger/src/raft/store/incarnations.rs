@@ -146,10 +146,12 @@ impl Incarnations {
         Ok(incarnations)
     }
 
-    /// Fails if the file is damaged or has a newer format.
-    pub(crate) fn check_file(disk: &dyn Disk) -> Result<(), OpenError> {
+    /// Returns `true` if another node has shown that the directory is old. Fails if the file is damaged
+    /// or has a newer format.
+    pub(crate) fn read_is_old(disk: &dyn Disk) -> Result<bool, OpenError> {
         Self::check_format(disk)?;
-        IncarnationFile::read(disk).map(drop).map_err(OpenError::io("read", &disk.path(FILE)))
+        let file = IncarnationFile::read(disk).map_err(OpenError::io("read", &disk.path(FILE)))?;
+        Ok(file.is_old)
     }
 
     /// Returns the current incarnation, and stores it first. A lone node never calls this.

@@ -7,11 +7,19 @@ use jeton_ledger::{Integrity, Loss, Unready};
 
 use crate::api::ways_in::{REVOKE_UNLISTED, unlisted_certificates};
 
-/// Returns the problems of a ledger with this `integrity`. A node that `has_cluster_listener` cannot
-/// know whether other voters have joined during the lost time.
+/// What a node can do after a rollback.
+#[derive(Clone, Copy, Default)]
+pub(super) struct NodeAbilities {
+    /// Such a node cannot know whether other voters have joined during the lost time.
+    pub(super) has_cluster_listener: bool,
+    /// `false` once another node has refused this one, for example.
+    pub(super) can_revoke: bool,
+}
+
+/// Returns the problems of a ledger with this `integrity`.
 pub(super) fn problems(
     integrity: Integrity,
-    has_cluster_listener: bool,
+    node: NodeAbilities,
     now: UnixSeconds,
 ) -> Vec<Problem> {
     match integrity {
@@ -19,22 +27,25 @@ pub(super) fn problems(
         Integrity::LostEntries(loss) => {
             set_back(loss).into_iter().chain(unlisted_devices(loss, now)).collect()
         }
-        Integrity::RolledBack { .. } => vec![rolled_back(has_cluster_listener)],
+        Integrity::RolledBack { .. } => vec![rolled_back(node)],
     }
 }
 
-fn rolled_back(has_cluster_listener: bool) -> Problem {
-    let repair = if has_cluster_listener {
+fn rolled_back(node: NodeAbilities) -> Problem {
+    let repair = if node.has_cluster_listener {
         "if no other voter has joined since that copy, stop all other nodes, run `jeton ledger \
          restore --others-are-gone`, and let them join again. Then send new links"
     } else {
         "run `jeton ledger restore`, and then send new links"
     };
+    let revoking = if node.can_revoke {
+        "blocks and revocations work for the devices that jeton lists"
+    } else {
+        "this node cannot block or revoke either"
+    };
     Problem::fault(Unready::RolledBack.to_string())
         .named(ProblemName::LedgerRolledBack)
-        .with_remedy(format!(
-            "{repair}. Until then, blocks and revocations work for the devices that jeton lists"
-        ))
+        .with_remedy(format!("{repair}. Until then, {revoking}"))
 }
 
 /// Returns the error for revocations that a VPN server had and the ledger was missing.
@@ -65,9 +76,15 @@ mod tests {
 
     #[test]
     fn a_ledger_is_set_back_once_it_has_adopted_a_revocation() {
-        assert_eq!(problems(Integrity::LostEntries(Loss::default()), false, NOW), []);
+        assert_eq!(
+            problems(Integrity::LostEntries(Loss::default()), NodeAbilities::default(), NOW),
+            []
+        );
         let loss = Loss { adopted: 2, adopted_at: Some(NOW), ..Loss::default() };
-        let [problem] = &problems(Integrity::LostEntries(loss), false, NOW)[..] else { panic!() };
+        let [problem] = &problems(Integrity::LostEntries(loss), NodeAbilities::default(), NOW)[..]
+        else {
+            panic!()
+        };
         assert!(problem.is_fault() && problem.cause.contains("recovered 2 revocations"));
     }
 
@@ -77,9 +94,19 @@ mod tests {
             [(false, "`jeton ledger restore`"), (true, "`jeton ledger restore --others-are-gone`")]
         {
             let integrity = Integrity::RolledBack { complete_until: NOW };
-            let [problem] = &problems(integrity, has_cluster_listener, NOW)[..] else { panic!() };
+            let node = NodeAbilities { has_cluster_listener, can_revoke: true };
+            let [problem] = &problems(integrity, node, NOW)[..] else { panic!() };
             assert!(problem.is_named(ProblemName::LedgerRolledBack));
             assert!(problem.remedy.as_ref().unwrap().contains(command), "{problem:?}");
+        }
+    }
+
+    #[test]
+    fn promises_blocks_only_if_the_node_can_record_them() {
+        for can_revoke in [true, false] {
+            let remedy =
+                rolled_back(NodeAbilities { has_cluster_listener: true, can_revoke }).remedy;
+            assert_eq!(remedy.unwrap().contains("blocks and revocations work"), can_revoke);
         }
     }
 }

@@ -37,6 +37,7 @@ use jeton_ledger::MemberList;
 use jeton_openvpn::findings::VpnFinding;
 
 pub use self::certificate::CertificateState;
+pub(crate) use self::node::caught_up_at;
 use self::survey::Survey;
 pub use self::test_device::server_not_running;
 use super::Service;
@@ -58,8 +59,11 @@ impl Service {
         let state = self.ledger.copy().state;
         let mut problems = node::ledger_problems(&status, members, self.cluster.wanted_voters());
         problems.extend(self.stall_problems(members));
-        let has_listener = self.nodes.has_cluster_listener();
-        problems.extend(integrity::problems(status.integrity, has_listener, self.now()));
+        let abilities = integrity::NodeAbilities {
+            has_cluster_listener: self.nodes.has_cluster_listener(),
+            can_revoke: status.can_revoke(),
+        };
+        problems.extend(integrity::problems(status.integrity, abilities, self.now()));
         problems.extend(self.cluster.peer_errors());
         problems.extend(differences::problems(&self.comparisons.known.lock(), members));
         problems.extend(self.ability_problems(members));

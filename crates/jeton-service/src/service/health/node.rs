@@ -39,7 +39,7 @@ pub(super) fn ledger_problems(
         let cause = "no leader is known: counted links wait until a majority of the voters runs";
         problems.push(fault(ProblemName::NoMajority, cause, START_VOTERS));
     }
-    problems.extend(status.clock_fault.map(clock));
+    problems.extend(status.clock_fault.map(|wrong| clock(wrong, status)));
     problems.extend(voters(list));
     problems.extend(
         list.members.iter().filter_map(|one| member_problem(one, list, status.node_id, wanted)),
@@ -76,14 +76,21 @@ fn readiness(status: &LedgerStatus) -> Option<Problem> {
     Some(fault(name, why.to_string(), remedy))
 }
 
-fn clock(wrong: ClockFault) -> Problem {
+fn clock(wrong: ClockFault, status: &LedgerStatus) -> Problem {
+    const OR_TRUST: &str = "correct it and run NTP, or, if it is right, `jeton ledger trust-clock`";
     let remedy = match wrong {
-        ClockFault::OtherClocks(_) => "correct it and run NTP",
-        ClockFault::Ledger(_) | ClockFault::Uptime(_) => {
-            "correct it and run NTP, or, if it is right, `jeton ledger trust-clock`"
+        ClockFault::OtherClocks(_) => "correct it and run NTP".to_owned(),
+        ClockFault::Uptime(_) => OR_TRUST.to_owned(),
+        ClockFault::Ledger(_) => {
+            format!("{OR_TRUST}. Otherwise, links work again at {}", caught_up_at(status))
         }
     };
     fault(ProblemName::ClockWrong, wrong.to_string(), remedy)
+}
+
+/// Returns when a clock that is behind the ledger catches up, so that new links work again.
+pub(crate) fn caught_up_at(status: &LedgerStatus) -> UnixSeconds {
+    status.log_time.max(status.born_at)
 }
 
 fn voters(list: &MemberList) -> Option<Problem> {
@@ -359,6 +366,14 @@ mod tests {
             assert_eq!(Vec::from_iter(problems.iter().map(|it| it.name)), [Some(name)]);
             assert!(problems[0].remedy.as_ref().unwrap().contains(remedy), "{problems:?}");
         }
+    }
+
+    #[test]
+    fn says_when_a_clock_reaches_a_ledger_that_began_in_the_future() {
+        let born_at = UnixSeconds::new(1_790_018_000);
+        let status = LedgerStatus { born_at, ..status(0, Some(1)) };
+        let remedy = clock(ClockFault::Ledger(-18_000), &status).remedy.unwrap();
+        assert!(remedy.ends_with(&format!("links work again at {born_at}")), "{remedy}");
     }
 
     #[test]

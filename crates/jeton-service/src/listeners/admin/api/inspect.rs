@@ -58,10 +58,14 @@ pub(super) async fn inspect(
     Ok(Json(forecast))
 }
 
-/// Describes a refusal. Only the ledger's own error tells a short outage from a rollback.
+/// Describes a refusal for an administrator, who needs the cause that recipients are not told. For
+/// example, only the ledger's own error tells a short outage from a rollback.
 fn cause_of(refusal: &Refusal) -> String {
     if let Refusal::LedgerUnavailable(error) = refusal {
         return error.to_string();
+    }
+    if let Refusal::NoProfile(error) | Refusal::ProfileUnreadable(error) = refusal {
+        return format!("{refusal}: {error}");
     }
     refusal.to_string()
 }
