@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jeton_core::token::UserName;
-use jeton_ledger::{PkiSerial, RevocationPosition, WatchTopic};
+use jeton_ledger::{RevocationPosition, WatchTopic};
 use tokio::time::{Instant, sleep};
 
 use crate::access::decide::cases::{Case, Judged};
@@ -15,6 +15,7 @@ use crate::access::decide::due::{in_effect_since, is_alert, shut_out_users};
 use crate::access::decide::files::FileEvidence;
 use crate::access::decide::intrusions::Intrusions;
 use crate::access::decide::owners::possible_owners;
+use crate::access::decide::revoked_tunnels::CrlArrivals;
 use crate::access::decide::servers::may_still_answer;
 use crate::access::decide::survey::{SurveyedTunnel, TunnelScope, TunnelSurvey};
 use crate::access::state::{Access, NoteFile};
@@ -50,8 +51,9 @@ struct IntruderWatch {
     judged_at: Option<Instant>,
     /// The version of the lists and the position of the revocations that were last looked at.
     seen: Option<(u64, RevocationPosition)>,
-    /// The certificates of the PKIs that the servers then refused.
-    pki_revocations: Arc<[BTreeSet<PkiSerial>]>,
+    crl_arrivals: CrlArrivals,
+    /// Whether the servers have not been asked for their lists since the last arrival.
+    has_new_crl: bool,
 }
 
 /// Returns `true` and restarts the period if `every` has passed since `last`.
@@ -92,13 +94,17 @@ impl Access {
     /// Makes one round. Returns how long it has worked, and how long to wait for an event.
     async fn look_for_intruders(&self, watch: &mut IntruderWatch) -> (Duration, Duration) {
         let connections = &self.people.connections;
+        // This comes before any return, or a later round would record too late a time.
+        let in_pkis = Arc::clone(&self.machine.watch().borrow().pki_revocations);
+        if watch.crl_arrivals.follow(Arc::clone(&in_pkis), self.ledger.now()) {
+            (watch.has_new_crl, watch.seen) = (true, None);
+        }
         if self.is_stale() {
             return (Duration::ZERO, wake::RECHECK);
         }
         let state = self.state();
         let mut users = shut_out_users(&state);
         self.intrusions.lock().retain(|user| users.contains(user));
-        let in_pkis = Arc::clone(&self.machine.watch().borrow().pki_revocations);
         let has_revocations = state.access().last_real_position() != RevocationPosition::default()
             || in_pkis.iter().any(|revoked| !revoked.is_empty());
         if (users.is_empty() && !has_revocations) || connections.tunnels(None).is_empty() {
@@ -106,10 +112,7 @@ impl Access {
         }
         let is_alert = is_alert(&state, &self.intrusions.lock(), self.ledger.now());
         // Another tool may have revoked a client that has connected since the last list.
-        let has_new_crl = watch.pki_revocations != in_pkis;
-        if has_new_crl {
-            (watch.pki_revocations, watch.seen) = (in_pkis, None);
-        }
+        let has_new_crl = std::mem::take(&mut watch.has_new_crl);
         if (is_alert && is_due(&mut watch.asked_at, ASK_EVERY)) || has_new_crl {
             connections.refresh().await;
         }
@@ -132,7 +135,8 @@ impl Access {
         {
             watch.seen = version;
             let survey = TunnelSurvey::new(&owners, &lists);
-            closing = self.close_tunnels(&survey, &[]) + self.close_revoked(&survey).await;
+            closing = self.close_tunnels(&survey, &[])
+                + self.close_revoked(&survey, &watch.crl_arrivals).await;
         }
         let took = began.elapsed();
         if closing > 0 {
@@ -142,15 +146,15 @@ impl Access {
             if let Ok(owners) = self.view(ViewScope::Devices, possible_owners(&lists)).await {
                 let survey = TunnelSurvey::new(&owners, &lists);
                 self.close_tunnels(&survey, &[]);
-                self.close_revoked(&survey).await;
+                self.close_revoked(&survey, &watch.crl_arrivals).await;
             }
         }
         (took, if is_alert || is_waiting { judge_every } else { Duration::MAX })
     }
 
     /// Orders the closing of the tunnels that revoked devices have got, and returns their number.
-    async fn close_revoked(&self, survey: &TunnelSurvey<'_>) -> usize {
-        let suspects = survey.suspects(self.last_plain_name());
+    async fn close_revoked(&self, survey: &TunnelSurvey<'_>, arrivals: &CrlArrivals) -> usize {
+        let suspects = survey.suspects(self.last_plain_name(), arrivals);
         if suspects.is_empty() {
             return 0;
         }

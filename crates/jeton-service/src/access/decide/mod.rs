@@ -44,7 +44,7 @@ pub(crate) mod owners;
 pub(crate) mod problems;
 pub(super) mod reasons;
 mod remedy;
-mod revoked_tunnels;
+pub(super) mod revoked_tunnels;
 mod roots;
 pub(super) mod servers;
 mod steps;

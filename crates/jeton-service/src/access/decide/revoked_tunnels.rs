@@ -4,7 +4,11 @@
 //! it was connected. A tunnel shows only a common name, which a working device may have as well. The
 //! client then has to connect again, and the CRL decides.
 
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
 use jeton_core::token::UnixSeconds;
+use jeton_ledger::{DeviceId, PkiSerial};
 use jeton_openvpn::findings::{Acceptance, FormerCa, ServerTrust};
 
 use super::facts::AccessFacts;
@@ -15,6 +19,38 @@ use crate::people::{Device, Person};
 /// For how many seconds after a revocation its own disconnection takes care of older tunnels, and
 /// counts them for the verdict.
 const DISCONNECTING_S: u64 = 30;
+
+/// The certificates of the PKIs that the servers refuse, and since when. A server may get its CRL long
+/// after the PKI has revoked a certificate.
+#[derive(Default)]
+pub(crate) struct CrlArrivals {
+    /// The refused certificates, for each PKI of each server.
+    refused: Arc<[BTreeSet<PkiSerial>]>,
+    /// When the service first saw each of them refused; missing if that was so from the start.
+    since: HashMap<PkiSerial, UnixSeconds>,
+}
+
+impl CrlArrivals {
+    /// Records which certificates are `refused` now. Returns `true` if that is a change.
+    pub(crate) fn follow(&mut self, refused: Arc<[BTreeSet<PkiSerial>]>, now: UnixSeconds) -> bool {
+        if self.refused == refused {
+            return false;
+        }
+        // With another number of PKIs, as at the start, the lists cannot be paired.
+        if self.refused.len() == refused.len() {
+            for (before, after) in self.refused.iter().zip(refused.iter()) {
+                self.since.extend(after.difference(before).map(|serial| (*serial, now)));
+            }
+        }
+        self.refused = refused;
+        true
+    }
+
+    fn is_later(&self, device: &Device, than: UnixSeconds) -> bool {
+        let DeviceId::Pki(serial) = device.id else { return false };
+        self.since.get(&serial).is_some_and(|since| than <= *since)
+    }
+}
 
 /// A tunnel that may be that of a revoked device.
 pub(crate) struct SuspectTunnel<'s, 'a> {
@@ -28,6 +64,7 @@ pub(crate) struct SuspectTunnel<'s, 'a> {
     is_unique: bool,
     /// Whether no unrevoked device that jeton knows may have its name.
     is_unshared: bool,
+    /// Whether the server's CRL lacked a revocation when the tunnel began.
     began_in_gap: bool,
 }
 
@@ -37,6 +74,7 @@ impl<'a> TunnelSurvey<'a> {
     pub(crate) fn suspects(
         &self,
         plain_names_until: Option<UnixSeconds>,
+        arrivals: &CrlArrivals,
     ) -> Vec<SuspectTunnel<'_, 'a>> {
         let now = self.people.now;
         let plain_until = if self.people.has_plain_names { Some(now) } else { plain_names_until };
@@ -50,7 +88,7 @@ impl<'a> TunnelSurvey<'a> {
             let older = self.people.older.called(found.tunnel.name.as_deref().unwrap_or_default());
             let holders = older.filter_map(|one| self.people.user(&one.certificate.user));
             let persons: Vec<_> = found.owners().iter().copied().chain(holders).collect();
-            suspects.extend(suspect(found, &persons, plain_until, now));
+            suspects.extend(suspect(found, &persons, plain_until, arrivals, now));
         }
         suspects
     }
@@ -60,6 +98,7 @@ fn suspect<'s, 'a>(
     found: &'s SurveyedTunnel<'a>,
     persons: &[&'a Person],
     plain_until: Option<UnixSeconds>,
+    arrivals: &CrlArrivals,
     now: UnixSeconds,
 ) -> Option<SuspectTunnel<'s, 'a>> {
     let (name, began_at) = (found.tunnel.name.as_deref()?, found.tunnel.since?);
@@ -88,7 +127,8 @@ fn suspect<'s, 'a>(
         is_unique: !is_login && own.is_some_and(|it| it.created_at.is_some() && it.name() == name),
         is_unshared: !is_login
             && !others.any(|other| other.may_have_name(name, Some(UnixSeconds::new(u64::MAX)))),
-        began_in_gap: gaps.any(|gap| (gap.from..=gap.until).contains(&began_at.get())),
+        began_in_gap: gaps.any(|gap| (gap.from..=gap.until).contains(&began_at.get()))
+            || foreign.iter().any(|device| arrivals.is_later(device, began_at)),
         foreign,
     };
     // Most names that were issued again need no look at the servers' files.

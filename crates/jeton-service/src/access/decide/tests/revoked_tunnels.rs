@@ -1,9 +1,12 @@
 //! The tunnel of a revoked device whose user still has access.
 
+use std::collections::BTreeSet;
+
 use jeton_openvpn::findings::PkiAcceptance;
 use jeton_openvpn::server::TunnelNames::Login;
 
 use super::scene::{Change, Scene, tunnel, unusable};
+use crate::access::decide::revoked_tunnels::CrlArrivals;
 use crate::api::connections::{CrlGap, Tunnel};
 use crate::people::connections::Farewell::{self, Reconnect, Stop};
 use crate::people::tests::{day, user};
@@ -22,7 +25,11 @@ const OTHER_GAPS: Change = |it| {
 };
 
 fn farewell(scene: &Scene) -> Option<Farewell> {
-    scene.with_evidence(|it| it.survey.suspects(None).pop()?.farewell(&it.files.facts))
+    farewell_with(scene, &CrlArrivals::default())
+}
+
+fn farewell_with(scene: &Scene, arrivals: &CrlArrivals) -> Option<Farewell> {
+    scene.with_evidence(|it| it.survey.suspects(None, arrivals).pop()?.farewell(&it.files.facts))
 }
 
 /// Returns what the client with this `name` is told. `DEVICE` stands for olga's first device.
@@ -115,5 +122,26 @@ fn closes_the_tunnel_of_a_certificate_that_another_tool_has_revoked_at_the_serve
     ];
     for (row, (changes, expected)) in table.iter().enumerate() {
         assert_eq!(farewell_after(changes, "nina"), *expected, "row {row}");
+    }
+}
+
+#[test]
+fn a_name_that_was_issued_again_reconnects_if_its_tunnel_is_older_than_the_servers_crl() {
+    let mut scene = Scene::after_all(&[|it| revoke_elsewhere(it, Some(0), true)]);
+    scene.office.pki("nina", 100, None);
+    scene.office.now = day(2);
+    scene.connect(Tunnel { since: Some(BEGAN_AT), ..tunnel("nina") });
+    let refused = scene.facts.servers[0].trust.revoked_mut().clone();
+
+    for (is_there_at_start, arrives_at, expected) in
+        [(false, day(1), Some(Reconnect)), (false, day(1).minus(1), None), (true, day(2), None)]
+    {
+        let mut arrivals = CrlArrivals::default();
+        if !is_there_at_start {
+            arrivals.follow([BTreeSet::new()].into(), day(0));
+        }
+        assert!(arrivals.follow([refused.clone()].into(), arrives_at));
+        assert!(!arrivals.follow([refused.clone()].into(), day(2)));
+        assert_eq!(farewell_with(&scene, &arrivals), expected, "{arrives_at}");
     }
 }
