@@ -193,6 +193,21 @@ impl UserRules {
         }
     }
 
+    /// Returns how serious it is that the device with the common name `new` does not get the file of the
+    /// name `old`, which it has replaced; `None` if it misses nothing.
+    pub fn successor_escape_level(&self, old: &str, new: &str) -> Option<Level> {
+        let is_missing_nothing = self.refusal(new).is_some() || self.keeps_options(old, new);
+        self.escape_level(old, new).filter(|_| !is_missing_nothing)
+    }
+
+    /// Returns `true` if the file that applies to the name `new` has all options of the file of `old`.
+    fn keeps_options(&self, old: &str, new: &str) -> bool {
+        let Some(old) = self.rule(old) else { return true };
+        let new = self.file(new).or_else(|| self.file(DEFAULT_FILE));
+        let kept = new.and_then(|file| file.options.clone()).unwrap_or_default();
+        old.options.as_ref().is_some_and(|options| options.is_subset(&kept))
+    }
+
     /// Returns why `user` must not get a device with a name of its own, and the ways out.
     pub(super) fn bypass(&self, user: &str) -> Option<Problem> {
         if !self.has_rule_for(user) {
@@ -237,10 +252,7 @@ impl UserRules {
             return Some(bypass);
         }
 
-        let old = self.rule(change.old)?;
-        let new = self.file(&change.new_name()).or_else(|| self.file(DEFAULT_FILE));
-        let kept = new.and_then(|file| file.options.clone()).unwrap_or_default();
-        if old.options.as_ref().is_some_and(|options| options.is_subset(&kept)) {
+        if self.keeps_options(change.old, &change.new_name()) {
             return None;
         }
 

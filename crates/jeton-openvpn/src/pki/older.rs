@@ -1,8 +1,12 @@
 //! What jeton knows of a certificate that it did not issue.
 
+use std::path::Path;
+
+use jeton_core::os::input;
+use jeton_core::profile::PkiLayout;
 use jeton_core::token::UserName;
-use jeton_core::x509::CertificateKey;
 use jeton_core::x509::openssl::tunnel_name;
+use jeton_core::x509::{CertificateKey, pem};
 use serde::{Deserialize, Serialize};
 
 /// What identifies a certificate that jeton did not issue, besides its serial number and name.
@@ -24,6 +28,9 @@ pub struct OlderDetails {
     /// Whether it is marked as a CA, although a server accepts it from a client.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_ca: bool,
+    /// Whether its PKI has its key, with a passphrase. Only root may be able to see that.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_passphrase: bool,
     /// Its own listed name, once the service has put the name of its owner in that place.
     #[serde(skip)]
     pub own_name: Option<UserName>,
@@ -41,6 +48,15 @@ impl OlderDetails {
         let tunnel_name = (listed != common_name).then_some(listed);
         let odd_name = UserName::check(common_name).is_err().then(|| common_name.to_owned());
         Self { key, odd_name, tunnel_name, ..Self::default() }
+    }
+
+    /// Returns `true` if the PKI in `dir` has the key of this certificate, with a passphrase.
+    pub(super) fn has_encrypted_key(&self, dir: &Path, common_name: &str) -> bool {
+        // A common name that is no user name may contain a path.
+        let own = self.odd_name.is_none().then_some(common_name);
+        let Some(name) = self.file_name.as_deref().or(own) else { return false };
+        let key = input::regular(&PkiLayout::new(dir).key(name), input::KEY_MAX);
+        key.is_ok_and(|key| str::from_utf8(&key).is_ok_and(pem::has_encrypted_key))
     }
 
     /// Returns the name of the certificate itself, if it is listed under `user`.

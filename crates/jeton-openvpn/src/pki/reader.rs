@@ -239,11 +239,12 @@ impl PkiReader {
                 continue;
             }
             let key = ca.as_ref().map(|ca| CertificateKey::issued_by(ca, serial));
-            let older = OlderDetails {
+            let mut older = OlderDetails {
                 file_name: survey.file_names.remove(&serial).filter(|file| *file != name),
                 is_ca: opened.is_some_and(|opened| opened.is_ca),
                 ..OlderDetails::new(key, &name, opened.and_then(|it| it.tunnel_name.clone()))
             };
+            older.has_passphrase = revoked_at.is_none() && older.has_encrypted_key(dir, &name);
             let certificate = PkiDevice { serial, user: serial.listed_name(&name), not_after };
             let not_before = opened.map(|opened| opened.not_before);
             index.clients.push(PkiClient { certificate, revoked_at, not_before, older });

@@ -210,6 +210,18 @@ fn reads_a_certificate_once_for_each_ca_and_state() {
 }
 
 #[test]
+fn notes_whether_the_key_of_a_certificate_has_a_passphrase() {
+    for (label, expected) in [("ENCRYPTED PRIVATE KEY", true), ("PRIVATE KEY", false)] {
+        let machine = Machine::new();
+        machine.add_copy("a", &machine.root, "V01", 1);
+        let key = format!("-----BEGIN {label}-----\nAAAA\n-----END {label}-----\n");
+        machine.write("etc/server/a/pki/private/mira.key", &key);
+        let indexes = PkiReader::default().read(&machine.places(&[]));
+        assert_eq!(indexes[0].clients[0].older.has_passphrase, expected, "{label}");
+    }
+}
+
+#[test]
 fn notices_that_the_administrator_goes_on_with_another_copy() {
     let machine = Machine::new();
     let first = machine.add_copy("a", &machine.root, "V01", 1);

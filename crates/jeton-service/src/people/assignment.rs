@@ -116,6 +116,8 @@ pub(crate) fn plan<'a>(
 ) -> Result<Vec<PlannedOwner<'a>>, AssignmentError> {
     let (finder, users) = (DeviceFinder::new(people), people.known_users());
     let mut owners = HashMap::new();
+    // The working certificates that this request gives to each owner, by serial number.
+    let mut given = HashMap::new();
     let mut planned = Vec::new();
     for (number, new) in (1..).zip(wanted) {
         let at = |fault| {
@@ -132,7 +134,14 @@ pub(crate) fn plan<'a>(
             continue;
         }
         let user = owner_name(&users, &new.user).map_err(at)?;
-        if let Some(twin) = twin_at_risk(people, device, &user) {
+        let mut twin = twin_at_risk(people, device, &user);
+        if device.is_working() && !people.user(&user).is_some_and(Person::must_be_out) {
+            let earlier = given.insert((device.id, user.clone()), device);
+            // Certificates that already share an owner may still be confirmed.
+            twin =
+                twin.or(earlier.filter(|it| it.older.key != Some(key) && it.user != device.user));
+        }
+        if let Some(twin) = twin {
             return Err(at(AssignmentFault::SharedSerial(device.described(), twin.described())));
         }
         match owners.insert(key, user.clone()) {
@@ -154,15 +163,23 @@ fn twin_at_risk<'a>(people: &'a People, device: &Device, owner: &UserName) -> Op
     if device.user == *owner {
         return None;
     }
+    let is_twin = |twin: &&Device| twin.id == device.id && twin.older.key != device.older.key;
+    let shares_request = |twin: &Device| {
+        (twin.revocation_request.is_some() || device.revocation_request.is_some())
+            && (twin.is_working() || device.is_working())
+    };
+    let former = people.user(&device.user).into_iter().flat_map(|person| &person.devices);
     // All certificates of an owner who must be out are revoked anyway.
     let new = people.user(owner).filter(|person| !person.must_be_out());
-    let persons = people.user(&device.user).into_iter().chain(new);
-    persons.flat_map(|person| &person.devices).find(|twin| {
-        twin.id == device.id
-            && twin.older.key != device.older.key
-            && (twin.revocation_request.is_some() || device.revocation_request.is_some())
-            && (twin.is_working() || device.is_working())
-    })
+    let new = new.into_iter().flat_map(|person| &person.devices);
+    let mut joined =
+        new.filter(is_twin).filter(|it| shares_request(it) || are_both_live(it, device));
+    former.filter(is_twin).find(|it| shares_request(it)).or_else(|| joined.next())
+}
+
+/// Returns `true` if two certificates from PKIs work, so that either may be revoked later.
+fn are_both_live(one: &Device, other: &Device) -> bool {
+    [one, other].iter().all(|it| it.older.key.is_some() && it.is_working())
 }
 
 /// Returns the user whom `given` means, or else the name that a link for a new user would have.

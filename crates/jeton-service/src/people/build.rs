@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use jeton_core::token::UserName;
 use jeton_ledger::{
-    DeviceDetails, DeviceId, PkiDevice, PkiRecord, PkiSerial, ProfileChange, State,
-    SuccessorSource, TokenRecord, TokenUse, UserSettings,
+    DeviceDetails, DeviceId, PkiDevice, PkiRecord, PkiSerial, ProfileChange, RevocationCause,
+    State, SuccessorSource, TokenRecord, TokenUse, UserSettings,
 };
 use jeton_openvpn::findings::Acceptance;
 use jeton_openvpn::pki::{OlderDetails, PkiClient, PkiIndex};
@@ -58,6 +58,7 @@ impl People {
             index_bypasses: pkis.iter().filter_map(|pki| pki.bypassed_by.clone()).collect(),
             intermediates: pkis.iter().flat_map(intermediates).collect(),
             server_node: None,
+            successions: evidence.state.successions().clone(),
             older: Arc::clone(&evidence.older),
             unindexed: pkis.iter().flat_map(|pki| pki.unindexed.clone()).collect(),
             serves_any_user: evidence.serves_any_user,
@@ -202,7 +203,11 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
     };
     for record in evidence.pki_records().filter(is_device) {
         if !known.contains(&(record.certificate.serial, &record.certificate.user)) {
-            devices.push(pki_device(&record.certificate, OlderDetails::default(), evidence.state));
+            let device = pki_device(&record.certificate, OlderDetails::default(), evidence.state);
+            // A node without the PKI knows of a revocation only from the node that has seen it.
+            let done = record.revocation.filter(|it| it.cause == RevocationCause::CarriedOut);
+            let revoked_at = done.filter(|_| evidence.pkis.is_empty()).map(|it| it.requested_at);
+            devices.push(Device { revoked_at, ..device });
         }
     }
     devices

@@ -24,6 +24,7 @@ pub(crate) fn check_people(people: &People, settings: &PeopleSettings) -> Vec<Vp
     found.extend(outdated(&changed));
     found.extend(old_root(&with_old_root, people.now));
     found.extend(escaped_rules(people, &settings.user_rules));
+    found.extend(escaped_successors(people, &settings.user_rules));
     found.retain(|finding| !finding.is_among(&settings.ignore));
     found
 }
@@ -92,6 +93,49 @@ fn escaped_rules(people: &People, rules: &[UserRules]) -> Option<VpnFinding> {
          user\" in the manual shows",
         shell::option("--user", first.user.as_str()),
         shell::operand(&first.name())
+    );
+    Some(VpnFinding::about_devices(FindingName::NameRulesBypassed, level, cause, remedy))
+}
+
+/// Reports the renewed devices to which a server does not apply the file of their predecessor. A renewal
+/// checks that when it mints the link, but the administrator may write the file later.
+fn escaped_successors(people: &People, rules: &[UserRules]) -> Option<VpnFinding> {
+    let mut escaping = Vec::new();
+    for person in people.users() {
+        // A file with the user's own name is reported by `escaped_rules`.
+        for old in person.devices.iter().filter(|it| it.is_working() && it.has_other_name()) {
+            let Some(old_name) = old.older_common_name() else { continue };
+            let successors = people.successions.descendants(old.id);
+            for new in
+                person.devices.iter().filter(|it| it.is_working() && successors.contains(&it.id))
+            {
+                let name = match new.older_common_name() {
+                    Some(name) => name.to_owned(),
+                    None if people.has_plain_names => new.user.to_string(),
+                    None => new.name(),
+                };
+                let levels =
+                    rules.iter().filter_map(|it| it.successor_escape_level(old_name, &name));
+                escaping.extend(levels.min().map(|level| (level, old, new)));
+            }
+        }
+    }
+    escaping.sort_by_key(|(level, ..)| *level);
+    let (level, old, new) = *escaping.first()?;
+
+    let even = if level == Level::Fault { ", not even `disable`" } else { "" };
+    let pairs =
+        escaping.iter().map(|(_, old, new)| format!("{} for {}", new.name(), old.described()));
+    let cause = format!(
+        "the files of older certificates in `client-config-dir` do not apply to the devices that have \
+         replaced them{even}: {}",
+        some_of(pairs)
+    );
+    let remedy = format!(
+        "if a file is meant only for the old certificate, run `jeton device revoke {}`. Otherwise, \
+         copy it to the new common name, or run `jeton device revoke {}`",
+        shell::operand(&old.name()),
+        shell::operand(&new.name())
     );
     Some(VpnFinding::about_devices(FindingName::NameRulesBypassed, level, cause, remedy))
 }
@@ -310,6 +354,42 @@ mod tests {
         let (token, number) = (id.token.nonce, id.number);
         office.apply(Command::EndDownloads(DownloadRule::Download { token, number }));
         assert_eq!(level(&office, &disabled), None);
+    }
+
+    #[test]
+    fn a_renewed_device_escapes_a_later_file_of_the_certificate_that_it_replaces() {
+        use Level::{Fault, Warning};
+        let mut office = Office::new();
+        let old = office.pki("client1", 900, None);
+        office.assign(&old, "anna");
+        let level = |office: &Office, files: &[(&str, &str)]| {
+            let rules = [UserRules::from_files(files.iter().copied())];
+            let settings = PeopleSettings { user_rules: rules.into(), ..PeopleSettings::default() };
+            let found = check_people(&office.view(), &settings);
+            found.iter().find(|it| it.cause.contains("client1")).map(|it| it.level)
+        };
+        let disabled = ("client1", "disable");
+        office.issue("anna", 900);
+        assert_eq!(level(&office, &[disabled]), None, "another device is no successor");
+
+        let owned = PkiDevice { user: user("anna"), ..old };
+        let link = office.link("anna", Some(DeviceRef::Pki(owned)));
+        let new = DeviceId::Jeton(office.download(link, 900)).name(&user("anna"));
+        for (has_plain_names, files, expected) in [
+            (false, &[][..], None),
+            (false, &[disabled], Some(Fault)),
+            (false, &[disabled, (&new, "disable")], None),
+            (false, &[("client1", "push x")], Some(Warning)),
+            (false, &[("client1", "push x"), ("DEFAULT", "push x")], None),
+            (true, &[disabled, ("anna", "push x")], Some(Fault)),
+            (true, &[("client1", "push x"), ("anna", "push y")], None),
+        ] {
+            office.has_plain_names = has_plain_names;
+            assert_eq!(level(&office, files), expected, "{files:?}");
+        }
+
+        office.index.clients[0].revoked_at = Some(day(0));
+        assert_eq!(level(&office, &[disabled]), None, "the old certificate is revoked");
     }
 
     #[test]

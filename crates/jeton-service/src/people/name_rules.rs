@@ -1,6 +1,7 @@
 //! Keeps a renewal from escaping a VPN server's rules for a common name. Pure.
 
 use jeton_core::problem::Problem;
+use jeton_core::text::counted;
 use jeton_openvpn::findings::{NameChange, UserRules, some_of};
 
 use super::device::Device;
@@ -42,7 +43,7 @@ impl RuleEffects {
 /// Skips each device of `plan` whose renewal a rule of `servers` forbids, and warns of what changes
 /// for the others.
 pub(crate) fn apply(plan: &mut RenewalPlan, people: &People, servers: &[UserRules]) {
-    let (mut readdressed, mut renamed) = (Vec::new(), Vec::new());
+    let (mut readdressed, mut renamed, mut unprotected) = (Vec::new(), Vec::new(), Vec::new());
     let mut unread_rule = None;
     for renewal in plan.devices.iter_mut().chain(&mut plan.reminders) {
         // The redeemer has no profile for a name that the servers refuse, and does not say why.
@@ -60,10 +61,20 @@ pub(crate) fn apply(plan: &mut RenewalPlan, people: &People, servers: &[UserRule
         } else if renewal.skipped.is_none() {
             readdressed.extend(effects.changes_address.then(|| device.name()));
             renamed.extend(effects.unread_rule.is_some().then(|| device.name()));
+            // A profile from the PKI contains the key as it is.
+            let loses_passphrase = device.older.has_passphrase && people.serves_any_user;
+            unprotected.extend(loses_passphrase.then(|| device.name()));
             unread_rule = unread_rule.or(effects.unread_rule);
         }
     }
 
+    if !unprotected.is_empty() {
+        plan.warnings.push(format!(
+            "the key in a new profile has no passphrase, so this renewal removes it from {}: {}",
+            counted(unprotected.len(), "key"),
+            some_of(unprotected)
+        ));
+    }
     if !readdressed.is_empty() {
         plan.warnings.push(format!(
             "the VPN address changes with the new profile, because PiVPN's fixed address belongs to \
@@ -113,5 +124,25 @@ mod tests {
             assert_eq!(skipped, Vec::from_iter(expected.iter().map(|user| (*user, true))));
             assert_eq!((plan.devices.len(), plan.warnings.len()), (4, 0));
         }
+    }
+
+    #[test]
+    fn counts_the_keys_that_lose_their_passphrase() {
+        let mut office = Office::new();
+        for (name, has_passphrase) in [("anna", true), ("bert", false), ("olga", true)] {
+            office.pki(name, 900, None);
+            office.index.clients.last_mut().unwrap().older.has_passphrase = has_passphrase;
+        }
+        let people = office.view();
+        let query = RenewalQuery { reason: RenewalReason::Pki, ..RenewalQuery::default() };
+        let next = NextProfile { expires_at: None, is_issued: true, is_export: false };
+        let mut plan = plan(&people, &query, false, |_, _| Some(next));
+        apply(&mut plan, &people, &[]);
+
+        let [warning] = &plan.warnings[..] else { panic!("{plan:?}") };
+        assert!(
+            warning.contains("no passphrase") && warning.contains("2 keys: anna."),
+            "{warning}"
+        );
     }
 }

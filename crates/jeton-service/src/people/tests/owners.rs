@@ -113,7 +113,15 @@ fn a_revocation_does_not_reach_the_same_serial_number_of_another_pki() {
     second.clients[0].certificate.user = user("laptop");
     office.other_pkis.push(second);
     let to_anna = wanted(&[("laptop", "anna")]);
-    assert!(plan(&office.view(), &to_anna).is_ok());
+    for (assignments, is_refused) in [
+        (&[("laptop", "anna")][..], true),
+        (&[("laptop", "paul"), ("anna", "paul")], true),
+        (&[("laptop", "paul"), ("laptop", "paul")], false),
+        (&[("laptop", "paul"), ("anna", "anna")], false),
+    ] {
+        let is_error = plan(&office.view(), &wanted(assignments)).is_err();
+        assert_eq!(is_error, is_refused, "{assignments:?}");
+    }
 
     office.register(RegistryChange::RevokeInPki {
         certificate: lost,
@@ -122,6 +130,19 @@ fn a_revocation_does_not_reach_the_same_serial_number_of_another_pki() {
     let error = plan(&office.view(), &to_anna).unwrap_err().to_string();
     assert!(error.contains("has the serial number of anna.pki-01"), "{error}");
     assert!(plan(&office.view(), &wanted(&[("laptop", "bert")])).is_ok());
+}
+
+#[test]
+fn a_node_without_the_pki_lists_a_certificate_as_revoked_once_the_pki_has_done_that() {
+    let mut office = Office::new();
+    let certificate = office.pki("olga", 100, None);
+    let cause = RevocationCause::Block;
+    office.register(RegistryChange::RevokeInPki { certificate: certificate.clone(), cause });
+    let is_working = |office: &Office| office.view_with(&[]).devices().next().unwrap().is_working();
+    assert!(is_working(&office));
+
+    office.register(RegistryChange::RevokedInPki(certificate));
+    assert!(!is_working(&office));
 }
 
 #[test]
@@ -312,9 +333,9 @@ fn asks_before_it_makes_a_new_user_who_is_near_another() {
         // A name that has only a block is asked about, but not offered.
         (&[("client1", "Lars")], false, &[""]),
         (&[("client1", "Olga")], false, &["olga"]),
-        // A cell is held to the strict rule.
-        (&[("client1", "bertran")], false, &["bertram"]),
-        (&[("client1", "bertran")], true, &[]),
+        // A suffix counts only in a typed name.
+        (&[("client1", "bertram-pc")], false, &["bertram"]),
+        (&[("client1", "bertram-pc")], true, &[]),
         (&[("client1", "zoe.lang"), ("client2", "zoe.lnag")], true, &["zoe.lnag", "zoe.lang"]),
         // These are near only to the names of certificates, or to the owner who is being corrected.
         (&[("olga", "olga@example.com")], false, &[]),
