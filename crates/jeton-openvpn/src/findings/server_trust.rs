@@ -29,6 +29,8 @@ pub struct ServerTrust {
     /// The certificates of jeton's present and former CAs, and of the CAs above them.
     pub(super) own_chains: Vec<Certificate>,
     pub(super) retired: RetiredCas,
+    /// The revoked certificates that another CRL in the server's file will admit again.
+    pub(super) lapsing: BTreeSet<PkiSerial>,
     pub(super) now: UnixSeconds,
 }
 
@@ -171,7 +173,8 @@ impl ServerTrust {
     /// PKI in `pki` if that is known. Only a revocation or a retired root counts, and no refusal that
     /// can pass, such as that of an expired CRL.
     pub fn refuses(&self, serial: PkiSerial, pki: Option<&Path>) -> bool {
-        let has_revoked = |ca: &TrustedCa| ca.revoked.contains(&serial);
+        let has_revoked =
+            |ca: &TrustedCa| ca.revoked.contains(&serial) && !self.lapsing.contains(&serial);
         if let Some(ca) = pki.and_then(|dir| self.ca_of(dir)) {
             return has_revoked(ca);
         }
@@ -237,8 +240,21 @@ impl ServerTrust {
         let is_valid = |ca: &Certificate| self.now < ca.not_after();
         let are_all_expired = !certificates.iter().any(is_valid);
         let usable = certificates.iter().filter(|ca| are_all_expired || is_valid(ca));
-        let each = usable.map(|ca| self.crls_of(ca).lastingly_revoked());
+        let each = usable.map(|ca| self.crls_of(ca).certainly_revoked());
         each.reduce(|all, more| &all & &more).unwrap_or_default()
+    }
+
+    /// Returns the revocations that hold now, and that end without any change to the server's files.
+    pub(super) fn find_lapsing(&self) -> BTreeSet<PkiSerial> {
+        let mut lapsing = BTreeSet::new();
+        for ca in self.cas.iter().flat_map(|ca| &ca.certificates) {
+            // Most CAs have one CRL, which may be too long to read again for nothing.
+            if self.crls.iter().filter(|crl| crl.names_issuer(ca)).count() > 1 {
+                let crls = self.crls_of(ca);
+                lapsing.extend(crls.certainly_revoked().difference(&crls.lastingly_revoked()));
+            }
+        }
+        lapsing
     }
 }
 

@@ -66,6 +66,7 @@ impl ServerTrust {
             replaced_crls: Crl::decode(&inspection.replaced_crls),
             own_chains: own.chains.iter().chain(&own.present).cloned().collect(),
             retired: RetiredCas::find(readable, &own.chains, &inspection.untrusted_pkis),
+            lapsing: BTreeSet::new(),
             now,
         };
 
@@ -90,6 +91,7 @@ impl ServerTrust {
         }
         trust.add_renewed(own, &accepted);
         trust.add_others(&accepted);
+        trust.lapsing = trust.find_lapsing();
         if in_files.is_none() {
             trust.add("in a file that jeton cannot read".to_owned(), CaKind::Unlisted, Vec::new());
         }
