@@ -61,15 +61,6 @@ impl KnownUsers {
         resolved
     }
 
-    pub(crate) fn resolve_among(
-        &self,
-        _: usize,
-        given: &UserName,
-        question: NameQuestion,
-    ) -> ResolvedName {
-        self.resolve(given, question)
-    }
-
     /// Returns whom each of `names` means.
     pub fn resolve_all(&self, names: &[UserName], question: NameQuestion) -> Vec<ResolvedName> {
         names.iter().map(|given| self.resolve(given, question)).collect()

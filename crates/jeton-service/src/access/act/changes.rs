@@ -73,7 +73,7 @@ impl Access {
         let people = self.view_near(users, ViewOf::users(users)).await.ok();
         let state = self.state();
         let at = self.ledger.now();
-        let names = people.as_ref().map(|people| OtherNames::new(people, users.len()));
+        let names = people.as_ref().map(OtherNames::new);
 
         let mut blocks = Vec::new();
         for user in users {

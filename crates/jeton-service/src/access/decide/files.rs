@@ -176,21 +176,13 @@ pub(crate) struct OtherNames<'a> {
     people: &'a People,
     index: OnceLock<NameIndex>,
     known: OnceLock<KnownUsers>,
-    /// How many names the request has.
-    count: usize,
     /// How many older certificates work without an owner.
     unassigned: OnceLock<usize>,
 }
 
 impl<'a> OtherNames<'a> {
-    pub(crate) const fn new(people: &'a People, count: usize) -> Self {
-        Self {
-            people,
-            index: OnceLock::new(),
-            known: OnceLock::new(),
-            count,
-            unassigned: OnceLock::new(),
-        }
+    pub(crate) const fn new(people: &'a People) -> Self {
+        Self { people, index: OnceLock::new(), known: OnceLock::new(), unassigned: OnceLock::new() }
     }
 
     /// Returns the doubts about the older certificates that may be those of `user`.
@@ -219,7 +211,7 @@ impl<'a> OtherNames<'a> {
     /// Returns whom `user` means as the name in a request.
     pub(crate) fn resolve(&self, user: &UserName) -> ResolvedName {
         let known = self.known.get_or_init(|| self.people.known_users());
-        known.resolve_among(self.count, user, NameQuestion::to_end(NameSource::Program))
+        known.resolve(user, NameQuestion::to_end(NameSource::Program))
     }
 
     fn related_with_access(&self, user: &UserName) -> Vec<UserName> {

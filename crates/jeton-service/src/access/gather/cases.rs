@@ -76,7 +76,7 @@ impl Access {
         files: &FileEvidence<'_>,
         unreadable: Option<&WayIn>,
     ) -> Vec<Case> {
-        let names = OtherNames::new(files.people, judged.len());
+        let names = OtherNames::new(files.people);
         let mut cases = Vec::new();
         for one in judged {
             let mut case = Case::new(one, files, &names);

@@ -268,7 +268,7 @@ impl Scene {
 
     pub(super) fn cases(&self, judged: &[Judged]) -> Vec<Case> {
         self.with_evidence(|evidence| {
-            let names = OtherNames::new(evidence.files.people, 1);
+            let names = OtherNames::new(evidence.files.people);
             let mut cases: Vec<_> =
                 judged.iter().map(|it| Case::new(it, evidence.files, &names)).collect();
             complete_all(&mut cases, evidence, self.swept);
