@@ -7,6 +7,7 @@ use thiserror::Error;
 
 use super::person::are_links_revoked;
 use crate::certificates::ca::COMMON_NAME_LEN_MAX;
+use crate::names::in_any_case;
 
 /// The name of the command line in the audit log, if it has no login name.
 pub const COMMAND_LINE_USER: &str = "cli";
@@ -117,8 +118,8 @@ pub(crate) fn former_address_removal(state: &State, user: &UserName) -> Option<R
 
 /// Returns `user` in the letter case that `names` has.
 fn spelling<'a>(user: &'a UserName, mut names: impl Iterator<Item = &'a UserName>) -> UserName {
-    let lower_case = user.as_str().to_lowercase();
-    names.find(|name| name.as_str().to_lowercase() == lower_case).unwrap_or(user).clone()
+    let wanted = in_any_case(user);
+    names.find(|name| in_any_case(name) == wanted).unwrap_or(user).clone()
 }
 
 /// Returns the warning for a ledger that [holds new bindings](State::holds_bindings).

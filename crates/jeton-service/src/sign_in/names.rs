@@ -11,7 +11,7 @@ use jeton_openvpn::findings::{ServerNames, is_user_file};
 
 use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
-use crate::names::{NameIndex, NameRelation, plain_letters};
+use crate::names::{NameIndex, NameRelation, in_any_case, plain_letters};
 use crate::people::binding::{COMMAND_LINE_USER, NAME_LEN_MAX};
 
 /// The signs that a name may have after its first character.
@@ -43,7 +43,7 @@ pub(super) fn choose_name(
     let may_adopt = account.settings.adopt_existing;
     let is_adopted = |known: &UserName| {
         may_adopt
-            && known.as_str().to_lowercase() == name.as_str()
+            && in_any_case(known) == in_any_case(&name)
             && state.registry().access_until(known).is_none_or(|until| now < until)
     };
     let chosen = match Vec::from_iter(alike).as_slice() {

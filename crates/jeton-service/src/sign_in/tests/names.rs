@@ -37,7 +37,9 @@ async fn no_account_takes_a_known_name_by_case_or_looks() {
     let world = world();
     world.bind("other", "bound").await;
     world.block("Gone").await;
-    world.ledger.permit(user("kiosk"), true).await.unwrap();
+    for name in ["kiosk", "Rene\u{301}"] {
+        world.ledger.permit(user(name), true).await.unwrap();
+    }
 
     for (claimed, by_default, with_adoption) in [
         ("New.User@Example.com", "new.user@example.com", "new.user@example.com"),
@@ -45,6 +47,8 @@ async fn no_account_takes_a_known_name_by_case_or_looks() {
         ("o'neil+x#EXT#", "o'neil+x#ext#", "o'neil+x#ext#"),
         ("mira", "(Taken)", "Mira"),
         ("KIOSK", "(Taken)", "kiosk"),
+        ("ren\u{e9}", "(Taken)", "Rene\u{301}"),
+        ("rene", "(Taken)", "(Taken)"),
         ("Bound", "(Taken)", "(Taken)"),
         ("twin", "(Taken)", "(Taken)"),
         ("server", "(Taken)", "(Taken)"),
