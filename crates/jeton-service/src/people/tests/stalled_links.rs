@@ -23,7 +23,7 @@ fn a_failed_email_counts_until_the_user_has_got_a_link_or_needs_none() {
     type Sequel = fn(&mut Office, &TokenRecord);
     let cases: [(&str, Sequel, bool); 7] = [
         ("nothing", |_, _| {}, true),
-        ("the run revokes the link", revoke, true),
+        ("an operator revokes the link", revoke, false),
         ("a retry succeeds", |office, link| email(office, link, EmailOutcome::Sent), false),
         (
             "the link is passed on and used",
@@ -55,7 +55,7 @@ fn a_failed_email_counts_until_the_user_has_got_a_link_or_needs_none() {
         office.now = office.now.plus(1);
         sequel(&mut office, &link);
         let people = office.view();
-        let unsent = people.user(&user("carol")).unwrap().unsent_link(office.now);
+        let unsent = people.user(&user("carol")).unwrap().failed_email(&office.state, office.now);
         assert_eq!(unsent.is_some(), expected, "{case}");
     }
 }

@@ -66,6 +66,16 @@ fn read(fields: &mut Fields) -> Result<TokenQuery, AdminError> {
     })
 }
 
+impl EmailInfo {
+    pub(in crate::listeners::admin) fn new(email: LinkEmail, reader: AdminRole) -> Self {
+        let LinkEmail { to, at, outcome, problem } = email;
+        // The reply of a mail server often quotes the address.
+        let sees_address = reader > AdminRole::Viewer;
+        let problem = (sees_address && !problem.is_empty()).then(|| problem.to_string());
+        Self { to: sees_address.then_some(to), at, outcome, problem }
+    }
+}
+
 impl TokenInfo {
     pub(in crate::listeners::admin) fn from_link(link: &UserLink, reader: AdminRole) -> Self {
         let UserLink { token, state, answer, email, .. } = link.clone();
@@ -76,14 +86,7 @@ impl TokenInfo {
         ListedToken { token, state, answer, email }: ListedToken,
         reader: AdminRole,
     ) -> Self {
-        // The reply of a mail server often quotes the address.
-        let sees_address = reader > AdminRole::Viewer;
-        let email = email.map(|LinkEmail { to, at, outcome, problem }| EmailInfo {
-            to: sees_address.then_some(to),
-            at,
-            outcome,
-            problem: (sees_address && !problem.is_empty()).then(|| problem.to_string()),
-        });
+        let email = email.map(|email| EmailInfo::new(email, reader));
         let uses_left = token.uses_left();
         let record = token.record;
         Self {

@@ -5,6 +5,7 @@ use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::State;
 
 use super::devices::ShownDevices;
 use super::error::PageError;
@@ -98,11 +99,12 @@ pub(super) async fn show(
     problems.truncate(PROBLEMS);
 
     let tunnels = listener.service.people_sources.connections.tunnels(None);
+    let state = listener.service.ledger.copy().state;
     let mut cards = [
-        connected(&people, &tunnels, &frame),
-        invited(&people, &frame, &listener.service),
+        connected(&people, &state, &tunnels, &frame),
+        invited(&people, &state, &frame, &listener.service),
         due(&people),
-        leaving(&people, &frame),
+        leaving(&people, &state, &frame),
     ];
     for card in &mut cards {
         card.entries.sort_by_key(|entry| entry.at);
@@ -114,19 +116,19 @@ pub(super) async fn show(
         more_problems,
         sign_in,
         unassigned: listener.service.access.unassigned_task(&people).await?,
-        not_emailed: ShownUsers::NotEmailed.select(&people).count(),
+        not_emailed: ShownUsers::NotEmailed.select(&people, &state).count(),
         has_users: people.users().next().is_some(),
-        totals: totals(&people),
+        totals: totals(&people, &state),
         cards,
         form: LinkForm::new(&listener),
     };
     Ok(html(StatusCode::OK, &page)?)
 }
 
-fn totals(people: &People) -> [LinkedTotal; 4] {
+fn totals(people: &People, state: &State) -> [LinkedTotal; 4] {
     let users = |name, shown: ShownUsers| LinkedTotal {
         name,
-        count: shown.select(people).count(),
+        count: shown.select(people, state).count(),
         address: shown.address(),
     };
     let devices = ShownDevices::Valid;
@@ -142,8 +144,13 @@ fn totals(people: &People) -> [LinkedTotal; 4] {
     ]
 }
 
-fn connected(people: &People, tunnels: &[ServerTunnels], frame: &Frame) -> OverviewCard {
-    let entries = ShownUsers::Connected.select(people).enumerate().map(|(place, person)| {
+fn connected(
+    people: &People,
+    state: &State,
+    tunnels: &[ServerTunnels],
+    frame: &Frame,
+) -> OverviewCard {
+    let entries = ShownUsers::Connected.select(people, state).enumerate().map(|(place, person)| {
         // The other entries are only counted.
         let rows = if place < ENTRIES { ConnectionRow::all(person, tunnels) } else { Vec::new() };
         let lines =
@@ -167,11 +174,10 @@ fn connected(people: &People, tunnels: &[ServerTunnels], frame: &Frame) -> Overv
     }
 }
 
-fn invited(people: &People, frame: &Frame, service: &Service) -> OverviewCard {
-    let state = service.ledger.copy().state;
+fn invited(people: &People, state: &State, frame: &Frame, service: &Service) -> OverviewCard {
     let entries = people.users().filter_map(|person| {
         let invitation = person.invitation()?;
-        let (line, at) = if person.unsent_link(people.now).is_some() {
+        let (line, at) = if person.failed_email(state, people.now).is_some() {
             ("The email has failed", None)
         } else if person.may_have_revoked_invitation() {
             ("The link no longer works", None)
@@ -181,7 +187,8 @@ fn invited(people: &People, frame: &Frame, service: &Service) -> OverviewCard {
             ("The link expires", Some(invitation.expires_at))
         };
         let can_send = person.has_profile && person.has_access(people.now);
-        let resending = Resending::new(person, &state, &service.link_records).filter(|_| can_send);
+        let resending =
+            Resending::new(person, state, &service.link_records, people.now).filter(|_| can_send);
         Some(CardEntry {
             send_again_to: resending.map(|resending| (visible_email(person, frame), resending)),
             ..CardEntry::new(&person.name, line, at)
@@ -211,11 +218,11 @@ fn due(people: &People) -> OverviewCard {
     }
 }
 
-fn leaving(people: &People, frame: &Frame) -> OverviewCard {
+fn leaving(people: &People, state: &State, frame: &Frame) -> OverviewCard {
     let line =
         if frame.has_appliance { "Revoke the profile at your VPN server" } else { "Access ends" };
     let entries = ShownUsers::Leaving
-        .select(people)
+        .select(people, state)
         .map(|person| CardEntry::new(&person.name, line, person.until()));
     OverviewCard {
         title: "Last days of access",

@@ -1,7 +1,7 @@
 //! What *Send again* needs to know about the invitations that it replaces.
 
-use jeton_core::token::ProfileKind;
-use jeton_ledger::State;
+use jeton_core::token::{ProfileKind, UnixSeconds};
+use jeton_ledger::{LinkEmail, State};
 
 use crate::people::{Person, UserLink};
 use crate::service::link_records::{LinkNetwork, LinkRecords};
@@ -17,11 +17,18 @@ pub(super) struct Resending {
     pub(super) note: String,
     /// The unused links, which are to be revoked.
     pub(super) earlier: Vec<UserLink>,
+    /// The email that has failed, whose address the form may suggest again.
+    pub(super) failed_email: Option<LinkEmail>,
 }
 
 impl Resending {
     /// Returns `None` unless `person` has an invitation that a new link can replace.
-    pub(super) fn new(person: &Person, state: &State, records: &LinkRecords) -> Option<Self> {
+    pub(super) fn new(
+        person: &Person,
+        state: &State,
+        records: &LinkRecords,
+        now: UnixSeconds,
+    ) -> Option<Self> {
         let is_expired = person.invitation()?.expired;
         let earlier: Vec<_> = person.waiting_links().cloned().collect();
         let link = match earlier.iter().max_by_key(|link| link.token.record.expires_at) {
@@ -45,6 +52,7 @@ impl Resending {
             uses,
             note,
             earlier,
+            failed_email: person.failed_email(state, now).cloned(),
         })
     }
 }

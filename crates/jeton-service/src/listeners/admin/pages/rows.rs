@@ -5,8 +5,7 @@ use std::net::IpAddr;
 use jeton_core::problem::{Level, Problem};
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::CertificateKey;
-use jeton_ledger::ProfileChange;
+use jeton_ledger::{CertificateKey, ProfileChange, State};
 
 use super::frame::Frame;
 use super::listing::SortValue;
@@ -14,9 +13,10 @@ use super::remedies::{RemedyLink, remedy_link};
 use super::resending::Resending;
 use crate::api::owners;
 use crate::api::people::{DeviceSource, DeviceState, ProblemInfo};
-use crate::api::tokens::{EmailInfo, TokenInfo};
+use crate::api::tokens::EmailInfo;
 use crate::api::users::{Invitation, ProfileReadiness, UserConnection};
 use crate::listeners::admin::AdminListener;
+use crate::listeners::admin::links::renewed::check_renewable;
 use crate::people::connections::ServerTunnels;
 use crate::people::{Device, People, Person, Sighting};
 use crate::texts::humanize::{Moment, byte_size};
@@ -154,19 +154,27 @@ impl UserRow {
         let state = listener.service.ledger.copy().state;
         let rows = users.iter().zip(infos).map(|(person, info)| {
             let has_way_in = faults.iter().any(|(user, _)| user.as_ref() == Some(&person.name));
-            let row = Self::new(person, info.ready.unwrap_or_default(), has_way_in, frame);
-            let resending = Resending::new(person, &state, &listener.service.link_records);
+            let row = Self::new(person, &state, info.ready.unwrap_or_default(), has_way_in, frame);
+            let resending =
+                Resending::new(person, &state, &listener.service.link_records, frame.now);
             Self { resending: resending.filter(|_| row.can_download), ..row }
         });
         rows.collect()
     }
 
-    fn new(person: &Person, ready: ProfileReadiness, has_way_in: bool, frame: &Frame) -> Self {
+    fn new(
+        person: &Person,
+        state: &State,
+        ready: ProfileReadiness,
+        has_way_in: bool,
+        frame: &Frame,
+    ) -> Self {
         let has_profile = person.has_profile && ready.problem.is_none();
+        let failed_email = person.failed_email(state, frame.now);
         Self {
             name: person.name.clone(),
             email: visible_email(person, frame),
-            badge: user_badge(person, has_profile, has_way_in, frame.now),
+            badge: user_badge(person, state, has_profile, has_way_in, frame.now),
             remark: ready.problem.or_else(|| ready.needs.map(|needs| format!("Needs {needs}"))),
             until: person.until().map(|at| frame.moment(&at)),
             profile_expires: ready.expires_at.map(|at| frame.moment(&at)),
@@ -175,9 +183,7 @@ impl UserRow {
             may_autologin: person.may_autologin,
             is_blocked: person.is_blocked,
             has_access: person.has_access(frame.now),
-            failed_email: person
-                .unsent_link(frame.now)
-                .and_then(|link| TokenInfo::from_link(link, frame.role).email),
+            failed_email: failed_email.map(|email| EmailInfo::new(email.clone(), frame.role)),
             can_download: has_profile && person.has_access(frame.now),
             invitation: person.invitation(),
             may_have_revoked_invitation: person.may_have_revoked_invitation(),
@@ -242,7 +248,13 @@ impl ConnectionRow {
     }
 }
 
-fn user_badge(person: &Person, has_profile: bool, has_way_in: bool, now: UnixSeconds) -> Badge {
+fn user_badge(
+    person: &Person,
+    state: &State,
+    has_profile: bool,
+    has_way_in: bool,
+    now: UnixSeconds,
+) -> Badge {
     let has_device = person.working_devices().next().is_some();
     let (class, text) = if has_way_in && person.has_access(now) {
         ("revoked", "Revocation NOT in effect")
@@ -254,7 +266,7 @@ fn user_badge(person: &Person, has_profile: bool, has_way_in: bool, now: UnixSec
         ("", "Past the last day")
     } else if !has_profile {
         ("soon", "No profile to deliver")
-    } else if person.is_invited() && person.unsent_link(now).is_some() {
+    } else if person.is_invited() && person.failed_email(state, now).is_some() {
         ("soon", "Invitation not emailed")
     } else if person.may_have_revoked_invitation() {
         ("soon", "Invitation no longer works")
@@ -293,8 +305,6 @@ impl DeviceRow {
     pub(super) fn new(person: &Person, device: &Device, frame: &Frame) -> Self {
         let download = device.download_name().map(|name| format!(", download {name}"));
         let revoked_at = device.revoked_at.filter(|_| device.state == DeviceState::Revoked);
-        let is_renewable = (device.is_ca_refused && device.is_in_use())
-            || !matches!(device.state, DeviceState::Revoked | DeviceState::Replaced);
         // A tunnel outlasts its certificate until the next renegotiation.
         let has_tunnel = device.is_connected && device.revoked_at.is_none();
         Self {
@@ -317,8 +327,7 @@ impl DeviceRow {
             revoked: revoked_at.map(|at| frame.moment(&at)),
             last_connection: LastConnection::new(device.is_connected, device.last_seen, frame),
             is_working: device.is_working(),
-            can_renew: is_renewable
-                && device.revoked_at.is_none()
+            can_renew: check_renewable(device).is_ok()
                 && !device.older.is_nameless()
                 && person.has_profile
                 && person.has_access(frame.now),
@@ -451,7 +460,13 @@ mod tests {
         office.bind("bob");
         let people = office.view();
         for (name, class) in [("alice", "ready"), ("bob", "")] {
-            let badge = user_badge(people.user(&user(name)).unwrap(), true, false, people.now);
+            let badge = user_badge(
+                people.user(&user(name)).unwrap(),
+                &office.state,
+                true,
+                false,
+                people.now,
+            );
             assert_eq!(badge.class, class, "{name}: {}", badge.text);
         }
     }

@@ -7,6 +7,7 @@ use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::text::counted;
+use jeton_ledger::State;
 use serde::Deserialize;
 
 use super::error::PageError;
@@ -87,8 +88,9 @@ pub(super) async fn show(
     } else {
         listener.service.people().await?
     };
-    let is_found = |person: &&Person| listing.search.finds(|| searched(person, &frame));
-    let users: Vec<_> = filter.select(&people).filter(is_found).collect();
+    let state = listener.service.ledger.copy().state;
+    let is_found = |person: &&Person| listing.search.finds(|| searched(person, &state, &frame));
+    let users: Vec<_> = filter.select(&people, &state).filter(is_found).collect();
     let matching = counted(users.len(), "user");
     let users = listing.arrange(&COLUMNS, users);
 
@@ -98,7 +100,7 @@ pub(super) async fn show(
         matching,
         filter,
         is_filtered: listing.is_narrowed() || filter != ShownUsers::All,
-        not_emailed: ShownUsers::NotEmailed.select(&people).count(),
+        not_emailed: ShownUsers::NotEmailed.select(&people, &state).count(),
         problems: ProblemRow::pki_doubts(&people),
         form: LinkForm::new(&listener),
         listing,
@@ -107,11 +109,11 @@ pub(super) async fn show(
     Ok(html(StatusCode::OK, &page)?)
 }
 
-fn searched(person: &Person, frame: &Frame) -> SearchedRow {
+fn searched(person: &Person, state: &State, frame: &Frame) -> SearchedRow {
     let mut texts = vec![person.name.as_str().to_owned(), visible_email(person, frame)];
     // An address is stored only once an email to it has been sent.
-    let unsent = person.unsent_link(frame.now).filter(|_| frame.is_operator());
-    texts.extend(unsent.and_then(|link| Some(link.email.as_ref()?.to.to_string())));
+    let failed = person.failed_email(state, frame.now).filter(|_| frame.is_operator());
+    texts.extend(failed.map(|email| email.to.to_string()));
     for device in &person.devices {
         texts.extend(device.older_common_name().map(str::to_owned));
         texts.extend(device.older.file_name.clone());
@@ -163,12 +165,16 @@ impl ShownUsers {
         link(USERS.path, &[("state", self.as_str())])
     }
 
-    pub(super) fn select(self, people: &People) -> impl Iterator<Item = &Person> {
+    pub(super) fn select<'a>(
+        self,
+        people: &'a People,
+        state: &'a State,
+    ) -> impl Iterator<Item = &'a Person> {
         people.users().filter(move |person| match self {
             Self::All => true,
             Self::Connected => person.is_connected,
             Self::Invited => person.is_invited(),
-            Self::NotEmailed => person.unsent_link(people.now).is_some(),
+            Self::NotEmailed => person.failed_email(state, people.now).is_some(),
             Self::Leaving => person.has_access(people.now) && person.until().is_some(),
             Self::Left => person.until().is_some_and(|until| until <= people.now),
             Self::Idle => people.is_idle(person, IDLE_S),
@@ -199,8 +205,8 @@ mod tests {
         for (today, expected) in [(8, [1, 0]), (9, [0, 1])] {
             office.now = day(today);
             let people = office.view();
-            let counts =
-                [ShownUsers::Leaving, ShownUsers::Left].map(|it| it.select(&people).count());
+            let counts = [ShownUsers::Leaving, ShownUsers::Left]
+                .map(|it| it.select(&people, &office.state).count());
             assert_eq!(counts, expected, "{today}");
         }
     }

@@ -2,6 +2,7 @@
 
 mod activity;
 mod devices;
+mod failed_emails;
 mod lists;
 mod other_sites;
 mod safety;
