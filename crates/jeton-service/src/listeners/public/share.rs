@@ -29,7 +29,7 @@ use jeton_core::profile::{Clients, Passwords};
 use jeton_core::text::percent::{self, Plus};
 use jeton_core::token::VerifiedToken;
 use jeton_core::token::url::{REST_PATH, SHARE_PATH, token_in_path};
-use jeton_ledger::{Platform, RequestId};
+use jeton_ledger::{DeviceId, Platform, RequestId};
 
 use super::agent::UserAgent;
 use super::begun_download::{AGAIN, FILE};
@@ -326,7 +326,8 @@ fn render(
     let app = ClientApp::for_system(system, import.is_some()).filter(|_| !fits_no_usual_app);
     let repeat = begun.and_then(|begun| begun.free_repeat(listener, token));
     // If all downloads have the same key, the button repeats the download instead of spending a use.
-    let is_for_another_device = repeat.is_some() && delivery.profile.authority().is_some();
+    let is_for_another_device =
+        repeat.is_some() && matches!(delivery.device, Some(DeviceId::Jeton(_)));
     let is_over =
         begun.is_some_and(|it| matches!(it.state, RepeatState::Lost | RepeatState::Revoked));
     let query = if is_for_another_device || is_over { format!("?{NEW}") } else { String::new() };
