@@ -76,10 +76,20 @@ fn a_block_reads_a_table_only_on_request_and_takes_pasted_addresses() {
 }
 
 #[test]
-fn a_sync_blocks_the_others_but_fails_for_a_missing_contractor() {
+fn a_sync_fails_for_a_missing_user_with_a_last_day_only_if_an_earlier_sync_has_found_her() {
     let server = MailingServer::new();
     server.run("mint --user ann --user ben", 0);
     server.run("mint --user cleo --access-until 90d", 0);
+    server.write("staff.csv", "user\nann\nben\n");
+    server.write("more.csv", "user\nann\nben\ncleo\nnoor\n");
+    server.run("user sync more.csv", 0);
+    server.write("few.csv", "user\ncleo\n");
+    server.run("user sync few.csv --yes", 1);
+    let (plan, notes) = server.run("user sync staff.csv --yes", 0);
+    assert!(plan.contains("keep cleo: has never been in the list") && notes.is_empty(), "{notes}");
+
+    server.run("user sync more.csv --yes", 0);
+    server.run("user show noor", 1);
     server.write("staff.csv", "user\nann\n");
     let (plan, notes) = server.run("user sync staff.csv --yes", 1);
     assert!(plan.contains("keep cleo: not in the list, but has access until"), "{plan}");

@@ -103,8 +103,9 @@ pub(super) fn conclude(
         output::remark(&remark);
     }
 
-    let batches: BTreeSet<_> =
-        postings.iter().filter_map(Posting::mailed).map(|(id, _)| id.batch()).collect();
+    // A nightly table has a batch for each earlier night, and those runs have named theirs.
+    let own = postings.iter().filter(|it| !matches!(it.state, PostingState::SentBefore { .. }));
+    let batches: BTreeSet<_> = own.filter_map(Posting::mailed).map(|(id, _)| id.batch()).collect();
     for batch in batches {
         output::remark(&format!(
             "To revoke the links of batch {batch}: jeton revoke --batch {batch}"

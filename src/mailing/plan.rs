@@ -61,7 +61,8 @@ impl MailingPlan {
     /// Plans one email to an address from the command line. A user who has a device may only want
     /// a link at a second address, so this corrects only the address of a user without one.
     pub(crate) fn for_one((user, to): &EmailRow, known: &KnownLinks) -> Self {
-        let correction = PlannedCorrection::new(user, to, &AddressCorrection::to([to]), known, &[]);
+        let listed = AddressCorrection::to([to]);
+        let correction = PlannedCorrection::new(user, to, &listed, known, &[], true);
         let correction = correction.filter(|_| !known.has_device(user));
         Self {
             corrections: correction.map(|it| (user.clone(), it)).into_iter().collect(),
@@ -86,7 +87,7 @@ impl MailingPlan {
         if let Some(known) = known {
             plan.unrecorded = journaled.iter().filter_map(|it| unrecorded(it, known)).collect();
             plan.compare_addresses(rows, &listed, journal, known);
-            plan.forget_replaced(&listed, journal, known, starts_over);
+            plan.forget_replaced(rows, &listed, journal, known, starts_over);
         }
 
         let addressees = Addressee::of_rows(rows.iter().map(|(user, to)| (user, to)));
@@ -127,8 +128,10 @@ impl MailingPlan {
             {
                 let row = OutdatedRow { listed: (*first).clone(), stored: stored.clone() };
                 self.outdated.insert(user.clone(), row);
-            } else if let Some(it) = PlannedCorrection::new(user, first, listed, known, unknown) {
-                self.corrections.insert(user.clone(), it);
+            } else {
+                let is_news = addresses.iter().any(|to| !journal.has_tried(user, to));
+                let planned = PlannedCorrection::new(user, first, listed, known, unknown, is_news);
+                self.corrections.extend(planned.map(|planned| (user.clone(), planned)));
             }
         }
     }
@@ -136,13 +139,15 @@ impl MailingPlan {
     /// Drops from `journal` the links that this run replaces.
     fn forget_replaced(
         &self,
+        rows: &[EmailRow],
         listed: &ListedAddresses,
         journal: &mut Journal,
         known: &KnownLinks,
         starts_over: bool,
     ) {
+        let due: HashSet<_> = rows.iter().map(|(user, _)| user).collect();
         journal.forget(|user, id, is_sent| {
-            if self.outdated.contains_key(user) {
+            if self.outdated.contains_key(user) || !due.contains(user) {
                 return false;
             }
             let revoked = known.find(user, id).filter(|link| link.state == TokenState::Revoked);
@@ -160,15 +165,18 @@ impl MailingPlan {
 
 impl PlannedCorrection {
     /// Returns `None` if there is nothing to correct. `unknown` are the links of `user` that the
-    /// service does not have yet.
+    /// service does not have yet. A link that cannot deliver again counts only if an address
+    /// `is_news`, so that it is reported once.
     fn new(
         user: &UserName,
         right: &MailAddress,
         listed: &AddressCorrection,
         known: &KnownLinks,
         unknown: &[&JournaledLink],
+        is_news: bool,
     ) -> Option<Self> {
-        let open = known.of(user).filter(|link| link.state.has_uses() || link.used > 0);
+        let open =
+            known.of(user).filter(|link| link.state.has_uses() || (is_news && link.used > 0));
         let unknown = unknown.iter().filter(|link| listed.is_misdirected(&link.to, link.outcome));
         let former = known.stored_address(user).filter(|stored| !stored.is_same(right));
 

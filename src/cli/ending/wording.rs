@@ -9,10 +9,7 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_openvpn::findings::some_of;
 use jeton_service::mint::access_end::set_until_command;
 use jeton_service::people::ending::{EndingPlan, PlannedEnd, UndoneEnd, UndoneReason};
-use jeton_service::texts::humanize::local_time;
-
-/// The most undone users that an error repeats. The plan lists all of them.
-const NAMED_MAX: usize = 10;
+use jeton_service::texts::humanize::{NAMED_MAX, local_time};
 
 /// The command that runs a plan. A hint repeats it for the user who was meant.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -61,9 +58,20 @@ pub(super) fn undone(
     repeat: Option<String>,
 ) -> Option<Failure> {
     let named = undone.get(..NAMED_MAX).unwrap_or(undone);
-    let (near, others): (Vec<_>, Vec<_>) = named.iter().partition(|it| it.near_name().is_some());
-    let mut causes: Vec<_> = near.iter().map(|undone| undone.cause.clone()).collect();
+    let (withdrawn, in_doubt): (Vec<_>, Vec<_>) =
+        named.iter().partition(|it| it.reason == UndoneReason::Withdrawn);
+    let (near, others): (Vec<&UndoneEnd>, Vec<_>) =
+        in_doubt.iter().copied().partition(|it| it.near_name().is_some());
+    let mut causes = Vec::from_iter(withdrawn.iter().map(|it| format!("{} {}", it.user, it.cause)));
+    causes.extend(near.iter().map(|undone| undone.cause.clone()));
     let mut hints = Vec::new();
+    if !withdrawn.is_empty() {
+        hints.push(
+            "a table never postpones a last day. To keep one instead, set it again with `jeton user \
+             set NAME --until DAY`"
+                .to_owned(),
+        );
+    }
     if undone.iter().any(|it| matches!(it.reason, UndoneReason::Near { has_domain: true, .. })) {
         hints.extend(repeat.as_ref().map(|_| {
             "if the table has the users' names with a domain, add --drop-domain".to_owned()
@@ -92,8 +100,9 @@ pub(super) fn undone(
     if undone.iter().any(|undone| undone.reason == UndoneReason::Reissued) {
         hints.push("if a new certificate is someone else's, give it to that user with `jeton device assign`".to_owned());
     }
-    if let Some(repeat) = repeat {
-        let keep = Vec::from_iter(named.iter().map(|it| shell::option("--keep", it.user.as_str())));
+    if let Some(repeat) = repeat.filter(|_| !in_doubt.is_empty()) {
+        let keep =
+            Vec::from_iter(in_doubt.iter().map(|it| shell::option("--keep", it.user.as_str())));
         hints
             .push(format!("if they stay, correct the table, or run `{repeat} {}`", keep.join(" ")));
     }

@@ -1,9 +1,10 @@
 //! Writes results to stdout and remarks for people to stderr. Only terminals get colors, unless
 //! `NO_COLOR` is set.
 
+use std::cell::RefCell;
 use std::fmt::Display;
 use std::fs::File;
-use std::io;
+use std::io::{self, IsTerminal as _};
 use std::os::fd::AsFd as _;
 
 use jeton_core::failure::Failure;
@@ -17,6 +18,31 @@ use serde::Serialize;
 
 use super::format::ChangeFormat;
 use super::table;
+
+thread_local! {
+    /// The remarks that [`quiet_if_idle`] is holding back.
+    static HELD: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
+}
+
+/// Runs `command`. If it `may_be_nightly`, its remarks reach stderr only if it fails or calls
+/// [`speak_up`], because cron emails all output. A person at a terminal always gets them.
+pub(crate) fn quiet_if_idle(
+    may_be_nightly: bool,
+    command: impl FnOnce() -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    HELD.set((may_be_nightly && !io::stderr().is_terminal()).then(Vec::new));
+    let result = command().inspect_err(|_| speak_up());
+    HELD.set(None);
+    result
+}
+
+/// Writes the remarks that were held back, and lets all further ones through. Call this before a
+/// change, and before a warning that somebody has to act on.
+pub(crate) fn speak_up() {
+    for text in HELD.take().unwrap_or_default() {
+        output::remark(&text);
+    }
+}
 
 /// Returns `true` if stdout is a file. Progress would disturb a terminal, or a pager behind a pipe.
 pub(crate) fn is_to_file() -> bool {
@@ -66,5 +92,9 @@ pub(crate) fn log(remark: &Remark) {
 }
 
 fn write_to_stderr(priority: Priority, text: &str) {
-    output::remark(&priority.mark(text));
+    let text = priority.mark(text);
+    HELD.with_borrow_mut(|held| match held {
+        Some(held) => held.push(text.into_owned()),
+        None => output::remark(&text),
+    });
 }

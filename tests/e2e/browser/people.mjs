@@ -170,8 +170,12 @@ async function compareStaff(page, options) {
 
   await page.getByRole('button', { name: 'Compare with staff list' }).click();
   await compare('user\ndora\nerik\nfnin\n');
-  await dialog.getByText(/may be a typo of theirs:\s*finn \(as fnin\)$/).waitFor();
-  await dialog.getByText(/^May have left, but keep their access until you block them:\s*finn$/).waitFor();
+  await dialog.getByText(/^Unchanged until you decide:\s*finn: not in the list, but fnin may be a typo/).waitFor();
+  await page.keyboard.press('Escape');
+
+  await page.getByRole('button', { name: 'Compare with staff list' }).click();
+  await compare('user,team\ndora,IT\nerik,IT\n,Sales\n');
+  await dialog.getByText('finn: not in the list, but line 4 has no readable name').waitFor();
   await page.keyboard.press('Escape');
 
   await page.getByRole('button', { name: 'Compare with staff list' }).click();
@@ -182,8 +186,8 @@ async function compareStaff(page, options) {
   await auditState(page, options, 'staff-question');
   await dialog.getByRole('button', { name: 'Compare' }).click();
   await dialog.getByText(/^Blocked before, but not known to be out:\s*mira$/).waitFor();
-  await dialog.getByText('finn (Statut is "Sorti")').waitFor();
-  await dialog.getByText('erik (Statut is "Sorti", but Motif is "Congé")').waitFor();
+  await dialog.getByText('finn: Statut is Sorti (line 4)').waitFor();
+  await dialog.getByText('erik: Statut is Sorti, but Motif is Congé (line 3)').waitFor();
   await auditState(page, options, 'staff-plan');
   await dialog.getByRole('button', { name: 'Block 1 user' }).click();
   const result = await outcome(page);

@@ -414,7 +414,7 @@ class Runs(MailCase):
         self.assert_states(self.mail_table(), "failed", "unsent", "sent_before", "sent_before")
         server.script = lambda _: None
         self.assert_states(self.mail_table(), "sent", "sent", "sent_before", "sent_before")
-        self.assertIn(f"rm {self.journal}", self.mail_table().stderr)
+        self.assertIn(f"rm {self.journal}", self.mail_table("--verbose").stderr)
         self.assertEqual([mail["To"][0] for mail in server.mails], list("aadr"))
         self.assertEqual(len({link_in(mail) for mail in server.mails}), 4)
 

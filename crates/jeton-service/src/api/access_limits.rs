@@ -35,4 +35,7 @@ pub struct AccessEnd {
     pub user: UserName,
     /// The first second without access.
     pub until: UnixSeconds,
+    /// Whether `jeton mint` took the day from a column of leaving dates; missing if not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub from_leaving_date: bool,
 }

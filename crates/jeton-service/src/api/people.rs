@@ -217,6 +217,11 @@ pub struct NewLastDay {
     pub user: UserName,
     /// The first second without access.
     pub until: UnixSeconds,
+    /// Whether the day is a leaving date in a staff list. If a later list postpones or omits that
+    /// date, its plan asks for a decision.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub from_leaving_date: bool,
 }
 
 /// The settings of several users after a change.
@@ -252,7 +257,7 @@ pub struct ChangedUserSettings {
     /// For a last day: the users with access whom the name may have meant, and for whom nothing has changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub near: Vec<UserName>,
-    /// After an extension: the devices that expire on the former last day, and need a new link.
+    /// After a last day was moved or removed: the devices that stop working earlier.
     #[serde(deserialize_with = "plain")]
     pub ending_early: Vec<String>,
     /// The present devices that jeton will revoke when the last day ends.

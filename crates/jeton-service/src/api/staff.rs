@@ -13,6 +13,12 @@ pub const STAFF_MAX: usize = 200_000;
 /// The most bytes of a list: 200,000 names of the length of a mail address.
 pub const LIST_LEN_MAX: usize = 8 << 20;
 
+/// The most bytes of a request with a list and its rows.
+pub const REQUEST_LEN_MAX: usize = 32 << 20;
+
+/// The most characters of a row's cause, which a plan may repeat for many users.
+pub const CAUSE_LEN_MAX: usize = 500;
+
 /// The most patterns of users to keep.
 pub const KEEP_MAX: usize = 100;
 
@@ -33,6 +39,13 @@ pub struct StaffList {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 200_000, required = false)]
     pub addresses: Vec<UserName>,
+    /// The `rows` of a parsed table.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 200_000, required = false)]
+    pub rows: Vec<StaffRow>,
+    /// Whether the list has leaving dates, so that a name without one in `rows` has none.
+    #[schema(required = false)]
+    pub has_leaving_dates: bool,
     /// The users who are never blocked. `*` stands for any characters, and `?` for one. Letter case
     /// does not matter.
     #[schema(max_items = 100, required = false)]
@@ -43,6 +56,10 @@ pub struct StaffList {
     /// The most users to block; the default is a tenth of the users, but at least 3.
     #[schema(maximum = 1_000_000_000)]
     pub at_most: Option<u32>,
+    /// Whether to store who is on the list, unless the plan is refused. A missing user with a last day
+    /// needs a decision only if an earlier list has named that user.
+    #[schema(required = false)]
+    pub remember: bool,
 }
 
 /// A table of the staff, and what its columns mean. A column is given by its heading or its number.
@@ -73,6 +90,10 @@ pub struct NewStaffTable {
     /// Whether `anna@example.com` and `CORP\anna` are the user `anna`.
     #[schema(required = false)]
     pub drop_domain: bool,
+    /// Whether you send `rows` on to the plan. If not, a row without a name refuses the table,
+    /// because the plan would block its person as missing.
+    #[schema(required = false)]
+    pub with_rows: bool,
 }
 
 /// The accounts that a table lists, as a plan takes them.
@@ -81,8 +102,12 @@ pub struct StaffTable {
     pub staff: Vec<UserName>,
     pub disabled: Vec<UserName>,
     pub addresses: Vec<UserName>,
-    /// The row of each name in `disabled`. If the row contradicts itself, the name is also in
-    /// `staff`, so the plan spares that user as `listed_twice`.
+    /// The rows that say more than that a named person stays. If a row is in doubt, its name is in
+    /// both `staff` and `disabled`, so the plan spares that user.
+    pub rows: Vec<StaffRow>,
+    /// Whether a column was read as leaving dates.
+    pub has_leaving_dates: bool,
+    /// The cells of the rows that say that a person has left.
     pub leaving_rows: Vec<LeavingRow>,
     /// How the table was read.
     pub remarks: Vec<String>,
@@ -92,6 +117,62 @@ pub struct StaffTable {
     /// The questions whose answers remove the refusal. Those of the types `status` and
     /// `leaving_date` are alternatives, the most likely first: name one column, or ignore them all.
     pub questions: Vec<ColumnQuestion>,
+}
+
+/// What a row of a staff list says about its person.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct StaffRow {
+    /// `null` if the name is missing or unreadable.
+    pub user: Option<UserName>,
+    /// The email addresses of a person who has not clearly left.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 200_000, required = false)]
+    pub addresses: Vec<UserName>,
+    /// The line of the table.
+    #[schema(minimum = 1, maximum = 1_000_000_000)]
+    pub line: u64,
+    pub meaning: RowMeaning,
+    /// The first second after the leaving date; `null` if there is no clear date.
+    pub until: Option<UnixSeconds>,
+    /// The cells that decide, in words.
+    #[schema(max_length = 500)]
+    pub cause: String,
+}
+
+/// Whether the person in a row has left.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum RowMeaning {
+    /// The person is on the staff today. If the row has a name, it has a leaving date to come.
+    Stays,
+    Left,
+    /// The status says that the person has left, but the leaving date may still be to come.
+    Notice,
+    /// One cell says that the person has left, and another that the person stays or is on leave.
+    Contradicts,
+    /// No option names the status, or a cell is unreadable.
+    Unclear,
+}
+
+impl RowMeaning {
+    pub(crate) const ALL: [Self; 5] =
+        [Self::Stays, Self::Left, Self::Notice, Self::Contradicts, Self::Unclear];
+
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::Stays => "stays",
+            Self::Left => "left",
+            Self::Notice => "notice",
+            Self::Contradicts => "contradicts",
+            Self::Unclear => "unclear",
+        }
+    }
+
+    /// Returns `true` if the row does not show whether its person has left.
+    pub(crate) const fn is_doubtful(self) -> bool {
+        matches!(self, Self::Notice | Self::Contradicts | Self::Unclear)
+    }
 }
 
 /// A row with a cell that says that its person has left.
@@ -153,7 +234,7 @@ pub enum QuestionKind {
 #[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
 pub struct StaffPlan {
     /// The number of users who were compared: all but the blocked ones, the kept ones, those whose
-    /// invitation has expired, and those who are spared as `pki_only`, `assigned` or `last_day`.
+    /// invitation or access has ended, and those who are spared as `pki_only`, `assigned` or `last_day`.
     pub users: usize,
     /// How many of these users the list names, in any spelling.
     pub matched: usize,
@@ -172,12 +253,15 @@ pub struct StaffPlan {
     pub reissued: Vec<UserName>,
     /// The patterns of `keep` that match no user.
     pub unused_patterns: Vec<UserName>,
-    /// Why users of the PKI may be missing.
+    /// Why users of the PKI may be missing, or why the list was not remembered.
     #[serde(deserialize_with = "plain")]
     pub warnings: Vec<String>,
     /// Why the plan must not be carried out; `null` if it may be.
     #[schema(required = true)]
     pub refusal: Option<StaffRefusal>,
+    /// The users whom no earlier list has named.
+    #[serde(skip)]
+    pub(crate) newly_listed: Vec<UserName>,
 }
 
 /// A user to block.
@@ -188,21 +272,33 @@ pub struct Leaver {
     pub disabled: bool,
     /// The number of the user's devices that can connect.
     pub devices: usize,
+    /// The reason in words.
+    #[serde(deserialize_with = "plain")]
+    pub cause: String,
+    /// The line of the row that decides; missing if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line: Option<u64>,
 }
 
-/// A user who is not plainly on the staff, but keeps access.
+/// A user who keeps access, but is not plainly on the staff or has another last day than the list.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 pub struct SparedUser {
     pub user: UserName,
     pub reason: SparingReason,
+    /// The reason in words.
+    #[serde(deserialize_with = "plain")]
+    pub cause: String,
+    /// The line of the row that decides; missing if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line: Option<u64>,
     /// With `typo`, the name or the address that the list has. Also with `letter_case`, if more than
     /// the case differs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub listed_as: Option<UserName>,
-    /// With `last_day`, the first second without access.
+    /// With `last_day` and `earlier_last_day`, the first second without access.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<UnixSeconds>,
-    /// Whether the user may have left, so that an administrator has to decide.
+    /// Whether an administrator has to decide, for example because the user may have left.
     #[serde(default)]
     pub undone: bool,
 }
@@ -226,6 +322,12 @@ pub enum SparingReason {
     Typo,
     /// The list lacks the user, who has only certificates from before jeton and is their owner.
     Assigned,
+    /// The user's row has a status that no option names, or an unreadable cell.
+    UnclearRow,
+    /// The list lacks the user, but has a row without a name that may be the user's.
+    NamelessRow,
+    /// The user is on the staff, but has a last day that is earlier than the list says.
+    EarlierLastDay,
 }
 
 /// Why a plan must not be carried out.

@@ -44,8 +44,9 @@ impl AccessEnd {
     }
 
     /// Returns the first second without access if `day` is the last day, as if it had been typed.
-    pub(crate) fn after_day(day: Date, now: UnixSeconds) -> Result<UnixSeconds, AccessEndError> {
-        day.to_string().parse::<Self>()?.moment(now)
+    /// The day may have passed.
+    pub(crate) fn after_day(day: Date) -> Result<UnixSeconds, AccessEndError> {
+        day.to_string().parse::<Self>()?.moment(UnixSeconds::new(0))
     }
 
     /// Returns the first second without access, which is after `now`.

@@ -2,6 +2,7 @@
 //! the tokens.
 
 pub mod access_end;
+pub mod earlier_day;
 pub mod order_check;
 #[cfg(test)]
 #[path = "../../../jeton-mint/tests/support/samples.rs"]

@@ -18,8 +18,6 @@ use crate::api::users::BlockInfo;
 use crate::api::ways_in::WayInKind;
 use crate::names::{NameSource, ResolvedName, in_any_case, without_domain};
 
-const KEPT: &str = "matches --keep";
-
 /// What a command is about to do.
 #[derive(Debug, Default)]
 pub struct EndingPlan {
@@ -54,7 +52,7 @@ pub struct PlannedEnd {
     pub cause: Option<String>,
 }
 
-/// A user who keeps access, but may have been meant to lose it.
+/// A user who keeps access but may have been meant to lose it, or whose last day is in doubt.
 #[derive(Clone, Debug, Serialize)]
 pub struct UndoneEnd {
     pub user: UserName,
@@ -81,6 +79,8 @@ pub enum UndoneReason {
     Unclear,
     /// The name is blocked, and has got a certificate since.
     Reissued,
+    /// The user's last day is a leaving date that the list has since postponed or removed.
+    Withdrawn,
 }
 
 impl EndingPlan {

@@ -164,19 +164,26 @@ impl Person {
             || self.revoked_devices().next().is_some()
     }
 
-    /// Returns the devices that would need a new link if the last day moved to `new_until`: they
-    /// expire with the present last day, or were revoked because of it.
-    pub(crate) fn left_behind_by(&self, new_until: Option<UnixSeconds>) -> Vec<&Device> {
-        let Some(until) = self.until() else { return Vec::new() };
-        if new_until.is_some_and(|new_until| new_until <= until) {
+    /// Returns the devices that would stop working before the last day if it moved to `new_until`.
+    /// Without a last day, those are the devices that end before their `usual_end`.
+    pub(crate) fn left_behind_by(
+        &self,
+        new_until: Option<UnixSeconds>,
+        usual_end: impl Fn(&Device) -> Option<UnixSeconds>,
+    ) -> Vec<&Device> {
+        let Some(until) = self.until().filter(|until| new_until != Some(*until)) else {
             return Vec::new();
-        }
-        let ends_with_last_day = |device: &&Device| match device.revoked_at {
-            Some(revoked_at) => until <= revoked_at.min(device.expires_at),
-            None => device.expires_at == until,
         };
-        let current = self.devices.iter().filter(|device| !device.is_replaced());
-        current.filter(ends_with_last_day).collect()
+        let is_extended = new_until.is_none_or(|new_until| until < new_until);
+        let is_left_behind = |device: &&Device| match device.revoked_at {
+            Some(revoked_at) => is_extended && until <= revoked_at.min(device.expires_at),
+            None if device.expires_at == until => is_extended,
+            None => {
+                let end = new_until.or_else(|| usual_end(device));
+                device.is_working() && end.is_some_and(|end| device.expires_at < end)
+            }
+        };
+        self.devices.iter().filter(|device| !device.is_replaced()).filter(is_left_behind).collect()
     }
 
     /// Returns `true` if the name has no device, link, address or account from jeton. It may then be

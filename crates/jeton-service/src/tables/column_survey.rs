@@ -54,10 +54,14 @@ struct ColumnSurvey<'a> {
 }
 
 impl TableSurvey {
-    /// Surveys a list of staff, and asks about every column that may mark a leaver.
+    /// Surveys a list of staff, and asks about every column that may mark a leaver. Once the options
+    /// name a status of the staff, a further status spoils only its row.
     pub(super) fn new(people: &PeopleTable, rules: &RowRules<'_>) -> Self {
         let lines = people.person_lines().chain(people.nameless_lines());
-        Self::of_lines(people, rules, lines, !rules.is_answered())
+        let is_active =
+            |line: TableLine<'_>| rules.named_as_leaving(line.cell(rules.status)) == Some(false);
+        let asks_about_values = rules.status.is_some() && !people.person_lines().any(is_active);
+        Self::of_lines(people, rules, lines, !rules.is_answered(), asks_about_values)
     }
 
     /// Returns the question about a table that is no list of staff. Only a word for leaving raises it.
@@ -69,7 +73,7 @@ impl TableSurvey {
         if rules.others.is_empty() && rules.status.is_none() {
             return None;
         }
-        Self::of_lines(people, rules, people.visible_lines(), false).question
+        Self::of_lines(people, rules, people.visible_lines(), false, true).question
     }
 
     fn of_lines<'a>(
@@ -77,6 +81,7 @@ impl TableSurvey {
         rules: &RowRules<'_>,
         lines: impl Iterator<Item = TableLine<'a>>,
         asks_about_likeness: bool,
+        asks_about_values: bool,
     ) -> Self {
         let survey = |column| ColumnSurvey::new(people, column, rules.today);
         let mut others: Vec<_> = rules.others.iter().map(|(column, _)| survey(*column)).collect();
@@ -85,7 +90,10 @@ impl TableSurvey {
         for line in lines {
             // The check of the rows reports an error.
             let Ok(fate) = rules.judge(people, &line) else { continue };
-            if fate == RowFate::UnnamedStatus && unnamed.len() < VALUES_MAX {
+            if asks_about_values
+                && matches!(fate, RowFate::UnnamedStatus(_))
+                && unnamed.len() < VALUES_MAX
+            {
                 unnamed.insert(excerpt(line.cell(rules.status)));
             }
             for survey in others.iter_mut().chain(&mut status) {

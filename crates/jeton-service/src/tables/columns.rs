@@ -183,9 +183,6 @@ impl Columns {
     /// Returns remarks on the columns that have no effect, and on hidden columns that have one.
     pub(super) fn remarks(&self, table: &PeopleTable) -> Vec<String> {
         let mut remarks = Vec::new();
-        if !self.others.is_empty() {
-            remarks.push(format!("Copied to the output: {}", listed(&self.other_names())));
-        }
         if !self.left_out.is_empty() {
             let own = WRITTEN.split(' ').filter(|name| self.left_out.contains(name));
             remarks.push(format!(

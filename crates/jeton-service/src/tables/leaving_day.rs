@@ -25,8 +25,8 @@ const NEVER_YEAR: i16 = 2100;
 pub(super) enum LeavingDay {
     /// The cell is empty, or has a placeholder such as `0000-00-00`.
     Unset,
-    /// Before today.
-    Past,
+    /// Before today. This is the latest reading of the cell.
+    Past(Date),
     /// Today or later.
     Coming(Date),
     /// Today or later, but the cell has several readings.
@@ -64,7 +64,7 @@ impl LeavingDay {
     }
 
     pub(super) const fn may_have_passed(self) -> bool {
-        matches!(self, Self::Past | Self::Ambiguous)
+        matches!(self, Self::Past(_) | Self::Ambiguous)
     }
 
     pub(super) const fn may_be_coming(self) -> bool {
@@ -79,7 +79,7 @@ impl LeavingDay {
         Some(if is_start || first.year() >= NEVER_YEAR {
             Self::Unset
         } else if last < today {
-            Self::Past
+            Self::Past(last)
         } else if first == last {
             Self::Coming(first)
         } else if today <= first {
@@ -145,10 +145,13 @@ mod tests {
     #[test]
     fn judges_a_date_only_if_all_its_readings_agree() {
         let today = jiff::civil::date(2026, 6, 15);
+        let past = |day: &str| Some(Past(day.parse().unwrap()));
         for (expected, cells) in [
-            (Some(Past), "2026-06-14|14.06.2026|6/14/2026 12:00:00 AM|01/02/2026|30-Nov-25"),
-            (Some(Past), "2025-11-30T08:00:00+01:00|3 ao\u{fb}t 2025|2025\u{5e74}11\u{6708}3"),
-            (Some(Past), "45991|20251130|20251130000000Z|1764460800|134089344000000000"),
+            (past("2026-06-14"), "2026-06-14|14.06.2026|6/14/2026 12:00:00 AM"),
+            (past("2026-02-01"), "01/02/2026"),
+            (past("2025-12-31"), "3 ao\u{fb}t 2025"),
+            (past("2025-11-30"), "30-Nov-25|2025-11-30T08:00:00+01:00|2025\u{5e74}11\u{6708}30"),
+            (past("2025-11-30"), "45991|20251130|20251130000000Z|1764460800|134089344000000000"),
             (Some(Coming(today)), "2026-06-15|15/06/2026|6/15/2026|June 15, 2026|15.6.26|46188"),
             (Some(ComingUnclear), "01/02/2027|3 ao\u{fb}t 2027"),
             (Some(Unset), "9999-12-31|2100-01-01|01/02/2999"),

@@ -21,7 +21,7 @@ use super::account_state::AccountState;
 use super::cell_rows::TableLine;
 use super::column_survey::TableSurvey;
 use super::columns::{Columns, OrderRow};
-use super::excerpts::excerpt;
+use super::excerpts::{excerpt, listed};
 use super::heading::TableOptions;
 use super::name_remarks::{NameRemarks, NewNames};
 use super::people_table::{self, PeopleTable, Person};
@@ -48,8 +48,9 @@ pub struct Orders<'a> {
     pub email_column: String,
     /// The first second without access, for each user with a cell in the column `access_until`.
     pub last_days: BTreeMap<UserName, UnixSeconds>,
-    /// The first second without access, for each user with a future leaving date.
-    pub leaving_days: BTreeMap<UserName, UnixSeconds>,
+    /// If the table has leaving dates: the first second without access for each person who has not
+    /// left yet, or `None` if there is no date.
+    pub leaving_days: BTreeMap<UserName, Option<UnixSeconds>>,
     /// The users who get no link because their row is unclear, each with its cells.
     pub unclear: BTreeMap<UserName, String>,
     /// What the service says about the users; nothing if it was not asked.
@@ -142,6 +143,12 @@ impl Orders<'_> {
         cells.collect()
     }
 
+    /// Returns a remark on the columns that are kept beside the links, if there are any.
+    pub fn copied_columns(&self) -> Option<String> {
+        let names = &self.other_columns;
+        (!names.is_empty()).then(|| one_line(&format!("Copied to the output: {}", listed(names))))
+    }
+
     /// Drops the orders for `users`.
     pub fn leave_out(&mut self, users: impl IntoIterator<Item = UserName>) {
         self.left_out.extend(users);
@@ -211,12 +218,11 @@ pub(super) fn parse<'a>(
     remarks.extend(skipped.remarks());
     table.skipped = skipped;
 
-    let leaving_days = mem::take(&mut summary.leaving_days).into_iter();
     Ok(Orders {
         given: Vec::new(),
         count: summary.count,
         last_days: mem::take(&mut summary.last_days),
-        leaving_days: leaving_days.filter_map(|(user, until)| Some((user, until?))).collect(),
+        leaving_days: mem::take(&mut summary.leaving_days),
         unclear: table.unclear_users(),
         new_names: NewNames::default(),
         other_columns: table.columns.other_names(),
@@ -312,8 +318,10 @@ impl TableSummary {
     fn add_leaving_day(&mut self, user: &UserName, fate: &Fate) {
         let until = match fate {
             Fate::Staff => None,
-            Fate::Leaves { until, .. } => Some(*until),
-            Fate::Left(_) | Fate::Unclear(_) | Fate::Hidden => return,
+            Fate::Leaves { until, .. } | Fate::Notice { until: Some(until), .. } => Some(*until),
+            Fate::Left(_) | Fate::Notice { until: None, .. } | Fate::Unclear(_) | Fate::Hidden => {
+                return;
+            }
         };
         let latest = self.leaving_days.entry(user.clone()).or_insert(until);
         *latest = latest.zip(until).map(|(one, other)| one.max(other));

@@ -31,8 +31,10 @@ pub(super) enum LineKind {
     Group,
     /// A line that is passed over, with its description.
     Other(&'static str),
-    /// A line that is refused, with the reason.
+    /// A line whose name may not be a user's, with the reason.
     Doubtful(String),
+    /// A line whose cells may not fit the header, with the reason.
+    Misfit(String),
 }
 
 /// The lines below the header, without blank ones and rules.
@@ -89,6 +91,12 @@ impl<'a> People<'a> {
         }
 
         let name = user_name(user);
+        if line.cells.len() == 1 && !line.text.contains('"') && name.contains([';', '\t', '|']) {
+            return LineKind::Misfit(format!(
+                "`{}` looks like several cells, with a separator other than the first line's",
+                excerpt(name)
+            ));
+        }
         if let Some(doubt) = self.doubt(name, line, is_after_gap) {
             return LineKind::Doubtful(format!("`{}` {doubt}", excerpt(name)));
         }
@@ -108,8 +116,6 @@ impl<'a> People<'a> {
             "is cut off"
         } else if name.split_once("E+").is_some_and(|(digits, _)| is_decimal(digits)) {
             "is a number that a spreadsheet has rounded"
-        } else if line.cells.len() == 1 && !is_quoted && name.contains([';', '\t', '|']) {
-            "looks like several cells, with a separator other than the first line's"
         } else if name.starts_with("X'") && name.ends_with('\'') {
             "is a name that csvde has written in hexadecimal; export with `csvde -u`"
         } else if is_alone && !is_quoted && self.is_sentence(name, is_after_gap) {
@@ -162,7 +168,7 @@ impl<'a> People<'a> {
             |cell: &&str| is_known(&key(cell)) || named.clone().any(|name| same(cell, name));
         let names = line.filled().take(100).filter(is_name).count();
         (names * 2 > line.filled().take(100).count())
-            .then(|| LineKind::Doubtful("it looks like the header of another table".to_owned()))
+            .then(|| LineKind::Misfit("it looks like the header of another table".to_owned()))
     }
 }
 

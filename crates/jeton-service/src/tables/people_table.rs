@@ -33,6 +33,8 @@ pub(super) struct PeopleTable {
     pub(super) heading: Heading,
     pub(super) accounts: AccountColumns,
     drops_domain: bool,
+    /// Whether a name that cannot be read counts as missing, instead of being an error.
+    pub(super) drops_bad_names: bool,
     /// Found only when a cell needs it, because that reads the whole table.
     day_orders: OnceLock<DayOrders>,
     /// Which sheet was chosen, and what may be wrong with the column of the users.
@@ -98,6 +100,7 @@ impl PeopleTable {
             heading,
             accounts,
             drops_domain: options.drops_domain,
+            drops_bad_names: false,
             day_orders: OnceLock::new(),
             choices: Vec::from_iter(sheet_remark),
         };
@@ -137,7 +140,9 @@ impl PeopleTable {
                     let name = if name.is_empty() { line.text } else { name };
                     remarks.groups.add(|| format!("line {} (`{}`)", line.number, excerpt(name)));
                 }
-                LineKind::Doubtful(why) => errors.add(|| LineError::in_line(line.number, why)),
+                LineKind::Doubtful(why) | LineKind::Misfit(why) => {
+                    errors.add(|| LineError::in_line(line.number, why));
+                }
                 LineKind::Person => {
                     has_person = true;
                     if let Err(error) = self.check_width(&line) {
@@ -202,12 +207,15 @@ impl PeopleTable {
         let address = CellAddress { line: line.number, column: self.heading.user };
         let name = line.cell(Some(address.column));
         let is_missing = match kind {
-            LineKind::Person => name.is_empty(),
-            LineKind::Doubtful(_) => is_blank(name),
-            LineKind::Group | LineKind::Other(_) => false,
+            LineKind::Person if self.drops_bad_names => self.user(line).is_err(),
+            LineKind::Doubtful(_) if self.drops_bad_names => true,
+            // A formula may hide the name.
+            LineKind::Person => name.is_empty() && self.check_user_cell(address).is_ok(),
+            LineKind::Doubtful(_) => is_blank(name) && self.check_user_cell(address).is_ok(),
+            LineKind::Group | LineKind::Other(_) | LineKind::Misfit(_) => false,
         };
-        // A formula or a shifted cell may hide the name.
-        is_missing && self.check_user_cell(address).is_ok() && self.check_width(line).is_ok()
+        // The name may have been shifted into another column.
+        is_missing && self.check_width(line).is_ok()
     }
 
     /// Returns the numbers of the lines that are groups.
@@ -299,17 +307,20 @@ impl PeopleTable {
             .with_hint("remove the row that is not the VPN user's"))
     }
 
-    fn person(&self, line: &TableLine<'_>) -> Result<Person, LineError> {
+    fn user(&self, line: &TableLine<'_>) -> Result<NewUserName, LineError> {
         let column = self.heading.user;
         self.check_user_cell(CellAddress { line: line.number, column })?;
         let name = user_name(line.cell(Some(column)));
         let user =
             if self.drops_domain { without_domain(name) } else { name }.parse::<NewUserName>();
-        let user = user.map_err(|error| {
+        user.map_err(|error| {
             LineError::in_cell(line.number, self.heading.name(column), &error)
                 .with_hint("correct the name, or remove the row if it is not a person")
-        })?;
+        })
+    }
 
+    fn person(&self, line: &TableLine<'_>) -> Result<Person, LineError> {
+        let user = self.user(line)?;
         let mut account = self.accounts.state(line);
         let mut marks = self.accounts.marking();
         if marks.any(|column| self.origin(CellAddress { line: line.number, column }).is_err()) {

@@ -7,8 +7,9 @@ use jeton_core::token::UserName;
 
 use super::cell_rows::TableLine;
 use super::staff_row::Fate;
+use crate::texts::humanize::first_names;
 
-/// Every row is named, because its person would otherwise be missed without notice.
+/// The rows are named, because their people would otherwise be missed without notice.
 #[derive(Default)]
 pub(super) struct SkippedRows {
     lines: BTreeSet<u64>,
@@ -30,7 +31,7 @@ impl SkippedRows {
         match fate {
             Fate::Staff | Fate::Leaves { .. } => return,
             Fate::Hidden => self.add_hidden(line, user),
-            Fate::Left(cells) => {
+            Fate::Left(cells) | Fate::Notice { cause: cells, .. } => {
                 self.leavers.push(format!("{user} (line {}: {cells})", line.number));
             }
             Fate::Unclear(cells) => {
@@ -50,6 +51,6 @@ impl SkippedRows {
             ("the table says that they have left or are disabled", &self.leavers),
         ];
         let groups = groups.into_iter().filter(|(_, rows)| !rows.is_empty());
-        groups.map(|(cause, rows)| format!("Skipped, because {cause}: {}", rows.join(", ")))
+        groups.map(|(cause, rows)| format!("Skipped, because {cause}: {}", first_names(rows)))
     }
 }

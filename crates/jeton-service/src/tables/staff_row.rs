@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{UnixSeconds, UserName};
 use jiff::civil::Date;
@@ -36,6 +37,12 @@ pub enum Fate {
         until: UnixSeconds,
         cause: String,
     },
+    /// The status says that the person has left, but the leaving date may still be to come. `until`
+    /// is the first second without access, if a named column clearly states it.
+    Notice {
+        until: Option<UnixSeconds>,
+        cause: String,
+    },
     /// The row contradicts itself, or its future date has several readings.
     Unclear(String),
     /// The row was hidden by hand or by a filter.
@@ -47,8 +54,10 @@ impl Fate {
     pub(crate) const fn leniency(&self) -> (bool, Option<UnixSeconds>) {
         match self {
             Self::Staff | Self::Hidden | Self::Left(_) => (false, None),
-            Self::Leaves { until, .. } => (false, Some(*until)),
-            Self::Unclear(_) => (true, None),
+            Self::Leaves { until, .. } | Self::Notice { until: Some(until), .. } => {
+                (false, Some(*until))
+            }
+            Self::Unclear(_) | Self::Notice { until: None, .. } => (true, None),
         }
     }
 }
@@ -58,7 +67,7 @@ impl Fate {
 pub(super) enum RowFate {
     Stays,
     /// The status column has a value that the administrator has not named.
-    UnnamedStatus,
+    UnnamedStatus(usize),
     Left(usize),
     Leaves(usize, Date),
     /// The leaving date is still to come, but has several readings.
@@ -66,6 +75,13 @@ pub(super) enum RowFate {
     Contradicts {
         left: usize,
         stays: usize,
+    },
+    /// The status says that the person has left, but the date under `dated` may still be to come.
+    /// `day` is `None` if that date is unclear.
+    Notice {
+        left: usize,
+        dated: usize,
+        day: Option<Date>,
     },
 }
 
@@ -79,7 +95,6 @@ impl RowFate {
 /// The columns of one table that can decide about a row.
 pub(super) struct RowRules<'a> {
     given: &'a StaffColumns,
-    now: UnixSeconds,
     pub(super) today: Date,
     pub(super) status: Option<usize>,
     pub(super) leaving_dates: BTreeSet<usize>,
@@ -120,7 +135,7 @@ impl<'a> RowRules<'a> {
             .collect();
         people.accounts.forget_marks(is_given);
         let today = local_time::day(now);
-        Ok(Self { given, now, today, status, leaving_dates, address_columns, others })
+        Ok(Self { given, today, status, leaving_dates, address_columns, others })
     }
 
     /// Returns `true` if the administrator has named a column that says who has left.
@@ -147,13 +162,18 @@ impl<'a> RowRules<'a> {
         let cell = |column| cell_of(people, line, column);
         Ok(match self.judge(people, line)? {
             // The survey of the table asks about an unnamed status.
-            RowFate::Stays | RowFate::UnnamedStatus => Fate::Staff,
+            RowFate::Stays | RowFate::UnnamedStatus(_) => Fate::Staff,
             RowFate::Left(column) => Fate::Left(cell(column).to_string()),
             RowFate::Leaves(column, day) => {
-                let until = AccessEnd::after_day(day, self.now).map_err(|error| {
+                let until = AccessEnd::after_day(day).map_err(|error| {
                     LineError::in_cell(line.number, &people.heading.label(column), &error)
                 })?;
                 Fate::Leaves { until, cause: cell(column).to_string() }
+            }
+            RowFate::Notice { left, dated, day } => {
+                let day = day.filter(|_| self.leaving_dates.contains(&dated));
+                let until = day.and_then(|day| AccessEnd::after_day(day).ok());
+                Fate::Notice { until, cause: format!("{}, but {}", cell(left), cell(dated)) }
             }
             RowFate::LeavesOnUnclearDay(column) => Fate::Unclear(format!(
                 "{}, whose day and month are unclear; write it like 2026-12-01",
@@ -174,13 +194,25 @@ impl<'a> RowRules<'a> {
     ) -> Vec<UserName> {
         let login = user_name(line.cell(Some(people.heading.user)));
         let cells = self.address_columns.iter().map(|column| line.cell(Some(*column)));
-        // A cell may have several addresses, or other words.
-        let words = cells.chain([login]).flat_map(|cell| cell.split([' ', '\n', ',', ';']));
-        let addresses = words.filter(|word| word.contains('@')).map(user_name);
-        let addresses = addresses.filter(|address| *address != user.as_str());
-        let addresses: BTreeSet<_> =
-            addresses.filter_map(|cell| UserName::new(cell).ok()).collect();
-        Vec::from_iter(addresses)
+        addresses_in(cells.chain([login]), |address| address != user.as_str())
+    }
+
+    /// Returns the email addresses in a `line` without a name. A damaged address is left out, because
+    /// it would tell the row from its own user.
+    pub(super) fn addresses_of_nameless(
+        &self,
+        people: &PeopleTable,
+        line: &TableLine<'_>,
+    ) -> Vec<UserName> {
+        let columns = self.address_columns.iter().filter(|column| **column != people.heading.user);
+        let cells = columns.map(|column| line.cell(Some(*column)));
+        addresses_in(cells, |address| address.parse::<MailAddress>().is_ok())
+    }
+
+    /// Returns the latest leaving date in `line` that has passed.
+    pub(super) fn left_on(&self, people: &PeopleTable, line: &TableLine<'_>) -> Option<Date> {
+        let days = self.date_columns().filter_map(|column| self.day_in(people, line, column));
+        days.filter_map(|day| if let LeavingDay::Past(day) = day { Some(day) } else { None }).max()
     }
 
     /// Rejects a table in which one of `lines` has a future date under a heading such as `End date`,
@@ -227,8 +259,8 @@ impl<'a> RowRules<'a> {
             }
             left = status_in(&self.given.leaving);
         }
-        if left.is_none() && self.status.is_some() && active.is_none() {
-            return Ok(RowFate::UnnamedStatus);
+        if let Some(status) = self.status.filter(|_| left.is_none() && active.is_none()) {
+            return Ok(RowFate::UnnamedStatus(status));
         }
         if left.is_none() {
             left = self.passed_date(people, line)?;
@@ -237,15 +269,50 @@ impl<'a> RowRules<'a> {
         // An empty cell may be named as active, but it does not contradict another cell.
         let says_active = active.filter(|at| !is_blank(line.cell(Some(*at))));
         if let Some(left) = left {
-            let stays = says_active.or_else(|| self.absence(line));
-            return Ok(
-                stays.map_or(RowFate::Left(left), |stays| RowFate::Contradicts { left, stays })
-            );
+            return Ok(match says_active.or_else(|| self.absence(line)) {
+                Some(stays) => RowFate::Contradicts { left, stays },
+                None if self.status == Some(left) => self.with_leaving_status(people, line, left),
+                // A disabled account ends access at once, whatever the leaving date is.
+                None => RowFate::Left(left),
+            });
         }
         Ok(match active.and_then(|stays| Some((self.unnamed_passed_date(people, line)?, stays))) {
             Some((left, stays)) => RowFate::Contradicts { left, stays },
             None => self.coming_date(people, line),
         })
+    }
+
+    /// Returns the fate of someone whose status in the column `left` is one of having left. Today's
+    /// date agrees with that status, as after a dismissal.
+    fn with_leaving_status(
+        &self,
+        people: &PeopleTable,
+        line: &TableLine<'_>,
+        left: usize,
+    ) -> RowFate {
+        let mut coming = Vec::new();
+        for column in self.date_columns() {
+            match self.day_in(people, line, column) {
+                Some(LeavingDay::Coming(day)) if self.today < day => {
+                    coming.push((Some(day), column))
+                }
+                Some(LeavingDay::Past(_) | LeavingDay::Coming(_)) => return RowFate::Left(left),
+                Some(LeavingDay::ComingUnclear | LeavingDay::Ambiguous) => {
+                    coming.push((None, column))
+                }
+                None if self.leaving_dates.contains(&column) => coming.push((None, column)),
+                // An unnamed column such as `Termination reason` need not contain dates.
+                Some(LeavingDay::Unset) | None => {}
+            }
+        }
+        let first = coming.into_iter().min();
+        first.map_or(RowFate::Left(left), |(day, dated)| RowFate::Notice { left, dated, day })
+    }
+
+    /// Returns the named columns of leaving dates, or else the columns that are headed like one.
+    fn date_columns(&self) -> impl Iterator<Item = usize> {
+        let headed = self.headed_as_leaving().filter(|_| self.leaving_dates.is_empty());
+        self.leaving_dates.iter().copied().chain(headed)
     }
 
     /// Returns the fate of someone who has not left: the earliest date in a named column counts.
@@ -255,7 +322,7 @@ impl<'a> RowRules<'a> {
             match self.day_in(people, line, column) {
                 Some(LeavingDay::Coming(day)) => coming.push((day, column)),
                 Some(LeavingDay::ComingUnclear) => return RowFate::LeavesOnUnclearDay(column),
-                Some(LeavingDay::Unset | LeavingDay::Past | LeavingDay::Ambiguous) | None => {}
+                Some(LeavingDay::Unset | LeavingDay::Past(_) | LeavingDay::Ambiguous) | None => {}
             }
         }
         coming
@@ -273,7 +340,7 @@ impl<'a> RowRules<'a> {
         let mut unreadable = None;
         for &column in &self.leaving_dates {
             match self.day_in(people, line, column) {
-                Some(LeavingDay::Past) => return Ok(Some(column)),
+                Some(LeavingDay::Past(_)) => return Ok(Some(column)),
                 Some(LeavingDay::Unset | LeavingDay::Coming(_) | LeavingDay::ComingUnclear) => {}
                 Some(LeavingDay::Ambiguous) | None => unreadable = unreadable.or(Some(column)),
             }
@@ -332,6 +399,18 @@ impl<'a> RowRules<'a> {
         let found = self.others.iter().find(|(at, topic)| test(*topic, line.cell(Some(*at))));
         found.map(|(column, _)| *column)
     }
+}
+
+/// Returns each address in `cells` that `is_wanted`, once.
+fn addresses_in<'a>(
+    cells: impl Iterator<Item = &'a str>,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Vec<UserName> {
+    // A cell may have several addresses, or other words.
+    let words = cells.flat_map(|cell| cell.split([' ', '\n', ',', ';']));
+    let addresses = words.filter(|word| word.contains('@')).map(user_name);
+    let addresses = addresses.filter(|address| is_wanted(address));
+    Vec::from_iter(addresses.filter_map(|it| UserName::new(it).ok()).collect::<BTreeSet<_>>())
 }
 
 /// Returns a cell of `line` with its heading, for a message.

@@ -2,6 +2,7 @@
 //!
 //! Everyone who is missing from the list is blocked, and everyone on it keeps access, even in a hidden
 //! row. So this refuses tables that `mint` only warns about, and asks which column says who has left.
+//! But a bad row spoils only itself, because a refused list lets every leaver keep access.
 
 use std::collections::{BTreeSet, HashSet};
 use std::io::Read;
@@ -19,14 +20,14 @@ pub use super::heading::StaffColumns;
 use super::heading::TableOptions;
 use super::leaver_question::LeaverQuestion;
 use super::people::user_name;
-use super::people_table::{self, PeopleTable, Person};
+use super::people_table::{self, PeopleTable};
 use super::staff_row::{RowFate, RowRules, cell_of};
 use super::table_error::{FirstFew, LEN_MAX, LineError, TableError};
-use crate::api::staff::{LIST_LEN_MAX, LeavingRow, STAFF_MAX, StaffTable};
+use crate::api::staff::{
+    CAUSE_LEN_MAX, LIST_LEN_MAX, LeavingRow, RowMeaning, STAFF_MAX, StaffRow, StaffTable,
+};
+use crate::mint::access_end::AccessEnd;
 use crate::names::without_domain;
-
-/// The bytes of a request that are not names: its keys, and the patterns of users to keep.
-const RESERVED_LEN: usize = 32 << 10;
 
 /// Reads the file at `path`, or stdin for `-`.
 pub fn read(
@@ -74,21 +75,23 @@ fn read_accounts(
         return Err(TableError::WindowsDomain { line: line.number, name });
     }
 
+    people.drops_bad_names = true;
     let mut reader = StaffReader::new(&people, &rules);
-    // Whether a row needs a name depends on the answer to the question.
     let remarks = people.check(
         |_| true,
-        |line, person| Vec::from_iter(person.and_then(|person| reader.add(line, person).err())),
+        |line, person| {
+            if let Some(person) = person {
+                reader.add(line, person.user.into());
+            }
+            Vec::new()
+        },
     )?;
     refuse_lines(people.group_lines().map(nested_group))?;
     let TableSurvey { status_columns, question } = TableSurvey::new(&people, &rules);
     if let Some(question) = question {
         return Err(TableError::Question(question));
     }
-    let has_left =
-        |line: &TableLine<'_>| matches!(rules.judge(&people, line), Ok(RowFate::Left(_)));
-    let nameless = people.nameless_lines().filter(|line| !has_left(line));
-    refuse_lines(nameless.map(|line| missing_name(&people, &line)))?;
+    people.nameless_lines().for_each(|line| reader.add_nameless(&line));
 
     let choices = people.choices.iter().cloned().chain(reader.remarks(options, status_columns));
     let remarks = choices.chain(remarks).map(|text| one_line(&text)).collect();
@@ -120,14 +123,6 @@ fn refuse_lines(errors: impl Iterator<Item = LineError>) -> Result<(), TableErro
     if errors.is_empty() { Ok(()) } else { Err(TableError::Lines(errors)) }
 }
 
-fn missing_name(people: &PeopleTable, line: &TableLine<'_>) -> LineError {
-    let column = people.heading.label(people.heading.user);
-    LineError::in_cell(line.number, &column, &"the user name is empty").with_hint(
-        "fill in the name, or remove the row if this person does not use the VPN; --user-column \
-         NAME chooses another column",
-    )
-}
-
 fn has_windows_domain(people: &PeopleTable, line: &TableLine<'_>) -> bool {
     line.cell(Some(people.heading.user)).contains('\\')
 }
@@ -146,9 +141,13 @@ fn check_size(table: &StaffTable) -> Result<(), TableError> {
     if let Some((list, what)) = lists.into_iter().find(|(list, _)| list.len() > STAFF_MAX) {
         return Err(TableError::TooManyPeople { count: list.len(), what });
     }
+    if table.rows.len() > STAFF_MAX {
+        let what = "rows of leavers or without a name";
+        return Err(TableError::TooManyPeople { count: table.rows.len(), what });
+    }
     // In the request, each name has two quotes and a comma.
     let names = lists.into_iter().flat_map(|(list, _)| list);
-    if names.map(|name| name.as_str().len() + 3).sum::<usize>() > LIST_LEN_MAX - RESERVED_LEN {
+    if names.map(|name| name.as_str().len() + 3).sum::<usize>() > LIST_LEN_MAX {
         return Err(TableError::LongNames);
     }
     if table.staff.is_empty() { Err(TableError::NoStaff) } else { Ok(()) }
@@ -162,6 +161,8 @@ struct StaffReader<'a> {
     domains: BTreeSet<String>,
     /// The columns that take part in a contradiction.
     contradicting: BTreeSet<usize>,
+    /// The names with a row that says that the person stays, and has no leaving date.
+    open_ended: HashSet<UserName>,
     table: StaffTable,
 }
 
@@ -172,65 +173,121 @@ impl<'a> StaffReader<'a> {
             rules,
             domains: BTreeSet::new(),
             contradicting: BTreeSet::new(),
-            table: StaffTable::default(),
+            open_ended: HashSet::new(),
+            table: StaffTable {
+                has_leaving_dates: !rules.leaving_dates.is_empty(),
+                ..StaffTable::default()
+            },
         }
     }
 
-    fn add(&mut self, line: &TableLine<'_>, person: Person) -> Result<(), LineError> {
-        let fate = self.rules.judge(self.people, line)?;
-        let user = UserName::from(person.user);
+    fn add(&mut self, line: &TableLine<'_>, user: UserName) {
         let login = user_name(line.cell(Some(self.people.heading.user)));
         let account = without_domain(login);
         if account != login && without_domain(user.as_str()) == user.as_str() {
             self.domains.insert(login.replacen(account, "", 1).to_lowercase());
         }
 
+        let fate = self.rules.judge(self.people, line);
         match fate {
-            // The person stays today, however a future date is read.
-            RowFate::Stays
-            | RowFate::UnnamedStatus
-            | RowFate::Leaves(..)
-            | RowFate::LeavesOnUnclearDay(_) => self.table.staff.push(user.clone()),
-            RowFate::Contradicts { left, stays } => {
+            Ok(RowFate::Left(left)) => self.add_leaving_row(line, &user, left, None),
+            Ok(
+                RowFate::Contradicts { left, stays } | RowFate::Notice { left, dated: stays, .. },
+            ) => {
                 self.contradicting.extend([left, stays]);
-                self.add_leaving_row(line, user.clone(), left, Some(stays));
+                self.add_leaving_row(line, &user, left, Some(stays));
             }
-            RowFate::Left(column) => {
-                self.add_leaving_row(line, user, column, None);
-                return Ok(());
+            // The person stays today, however a future date is read.
+            Ok(RowFate::Stays | RowFate::Leaves(..) | RowFate::LeavesOnUnclearDay(_)) => {
+                self.table.staff.push(user.clone());
             }
+            Ok(RowFate::UnnamedStatus(_)) | Err(_) => {}
         }
-        // Each address spares its user.
-        self.table.addresses.extend(self.rules.addresses(self.people, line, &user));
-        Ok(())
+
+        let mut row = self.row(line, &fate);
+        if row.meaning != RowMeaning::Left {
+            // Each address spares its user.
+            row.addresses = self.rules.addresses(self.people, line, &user);
+            self.table.addresses.extend_from_slice(&row.addresses);
+        }
+        if matches!(fate, Ok(RowFate::Stays)) {
+            self.open_ended.insert(user);
+        } else {
+            self.table.rows.push(StaffRow { user: Some(user), ..row });
+        }
+    }
+
+    fn add_nameless(&mut self, line: &TableLine<'_>) {
+        let row = self.row(line, &self.rules.judge(self.people, line));
+        if row.meaning != RowMeaning::Left {
+            let addresses = self.rules.addresses_of_nameless(self.people, line);
+            self.table.addresses.extend_from_slice(&addresses);
+            self.table.rows.push(StaffRow { addresses, ..row });
+        }
+    }
+
+    /// Returns what `line` says, without its name and addresses.
+    fn row(&self, line: &TableLine<'_>, fate: &Result<RowFate, LineError>) -> StaffRow {
+        let cell = |column| cell_of(self.people, line, column);
+        let both = |one, other| format!("{}, but {}", cell(one), cell(other));
+        let (meaning, day, cause) = match *fate {
+            Ok(RowFate::Stays) => (RowMeaning::Stays, None, String::new()),
+            Ok(RowFate::Leaves(column, day)) => {
+                (RowMeaning::Stays, Some(day), cell(column).to_string())
+            }
+            Ok(RowFate::LeavesOnUnclearDay(column)) => {
+                (RowMeaning::Stays, None, cell(column).to_string())
+            }
+            Ok(RowFate::Left(column)) => {
+                (RowMeaning::Left, self.rules.left_on(self.people, line), cell(column).to_string())
+            }
+            Ok(RowFate::Notice { left, dated, day }) => {
+                (RowMeaning::Notice, day, both(left, dated))
+            }
+            Ok(RowFate::Contradicts { left, stays }) => {
+                (RowMeaning::Contradicts, None, both(left, stays))
+            }
+            Ok(RowFate::UnnamedStatus(column)) => {
+                let cause = format!("{}, which no --active or --leaving names", cell(column));
+                (RowMeaning::Unclear, None, cause)
+            }
+            Err(ref error) => (RowMeaning::Unclear, None, one_line(&error.without_line())),
+        };
+        let cause = cause.chars().take(CAUSE_LEN_MAX).collect();
+        let until = day.and_then(|day| AccessEnd::after_day(day).ok());
+        StaffRow { user: None, addresses: Vec::new(), line: line.number, meaning, until, cause }
     }
 
     fn add_leaving_row(
         &mut self,
         line: &TableLine<'_>,
-        user: UserName,
+        user: &UserName,
         left: usize,
         stays: Option<usize>,
     ) {
         let cell = |column| cell_of(self.people, line, column);
-        let (cell, contradicted_by) = (cell(left), stays.map(cell));
+        let (user, cell, contradicted_by) = (user.clone(), cell(left), stays.map(cell));
         self.table.leaving_rows.push(LeavingRow { user, line: line.number, cell, contradicted_by });
     }
 
-    /// Returns the accounts. A person whose row contradicts itself is both among the staff and among
-    /// the disabled accounts, so that the plan of any version of jeton spares that person.
+    /// Returns the accounts. A person whose row is in doubt is both among the staff and among the
+    /// disabled accounts, so that the names alone spare that person.
     fn finish(self) -> StaffTable {
         let mut table = self.table;
-        // Another row resolves the contradiction, such as the new contract of a rehired person.
+        // Another row may settle the matter, such as the new contract of a rehired person.
         let staff: HashSet<_> = table.staff.iter().collect();
-        table
-            .leaving_rows
-            .retain(|row| row.contradicted_by.is_none() || !staff.contains(&row.user));
+        table.rows.retain(|row| match (&row.user, row.meaning) {
+            (Some(user), RowMeaning::Contradicts) => !staff.contains(user),
+            (Some(user), RowMeaning::Stays) => !self.open_ended.contains(user),
+            (None, _) | (_, RowMeaning::Left | RowMeaning::Notice | RowMeaning::Unclear) => true,
+        });
+        let lines: HashSet<_> = table.rows.iter().map(|row| row.line).collect();
+        table.leaving_rows.retain(|row| lines.contains(&row.line));
 
-        for row in &table.leaving_rows {
-            table.disabled.push(row.user.clone());
-            if row.contradicted_by.is_some() {
-                table.staff.push(row.user.clone());
+        for row in table.rows.iter().filter(|row| row.meaning != RowMeaning::Stays) {
+            table.disabled.extend(row.user.clone());
+            if row.meaning.is_doubtful() {
+                table.staff.extend(row.user.clone());
             }
         }
         table

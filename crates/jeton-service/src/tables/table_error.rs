@@ -359,6 +359,12 @@ impl LineError {
     pub(super) fn with_hint(self, hint: &str) -> Self {
         Self { hint: Some(hint.to_owned()), ..self }
     }
+
+    /// Returns the column and the reason, for a message that states the line itself.
+    pub(super) fn without_line(&self) -> String {
+        let column = self.column.as_ref().map(|column| format!("in the column `{column}`, "));
+        column.unwrap_or_default() + &self.what
+    }
 }
 
 impl fmt::Display for LineError {

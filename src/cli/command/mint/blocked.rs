@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jeton_core::failure::Failure;
-use jeton_core::token::UserName;
+use jeton_core::token::{UnixSeconds, UserName};
 use jeton_openvpn::findings::Stops;
+use jeton_service::api::access_limits::AccessLimits;
 use jeton_service::mint::withholding::Withholding;
 use jeton_service::names::ResolvedName;
 use jeton_service::tables::orders_csv::Orders;
+use jeton_service::texts::humanize::first_names;
 
 /// The most names of a table whose answers are held in memory together.
 const PART_LEN: usize = 30_000;
@@ -21,12 +23,31 @@ pub(super) struct BlockedOrders {
     withheld: BTreeMap<UserName, Failure>,
     /// The users whose rows are unclear, each with the cells. They have no order.
     unclear: BTreeMap<UserName, String>,
+    /// The users to whom this run has nothing to send, and for whom it therefore cannot fail.
+    excused: BTreeSet<UserName>,
 }
 
 impl BlockedOrders {
-    /// Starts with the unclear rows of `orders`, which need no service.
-    pub(super) fn new(orders: &Orders<'_>) -> Self {
-        Self { withheld: BTreeMap::new(), unclear: orders.unclear.clone() }
+    /// Starts with the unclear rows of `orders`. A row does not matter if its user has lost access
+    /// according to `limits`, such as a leaver whose status has not caught up with the date.
+    pub(super) fn new(
+        orders: &Orders<'_>,
+        limits: Option<&AccessLimits>,
+        now: UnixSeconds,
+    ) -> Self {
+        let mut unclear = orders.unclear.clone();
+        if let Some(AccessLimits { blocked, last_days, .. }) = limits {
+            let ended = last_days.iter().filter(|day| day.until <= now).map(|day| &day.user);
+            for user in blocked.iter().chain(ended) {
+                unclear.remove(user);
+            }
+        }
+        Self { withheld: BTreeMap::new(), unclear, excused: BTreeSet::new() }
+    }
+
+    /// Keeps the run from failing for `users`, and from warning of their names.
+    pub(super) fn excuse(&mut self, users: BTreeSet<UserName>) {
+        self.excused = users;
     }
 
     /// Adds those of `names` who get no link, and tells `orders` of the others.
@@ -41,6 +62,7 @@ impl BlockedOrders {
                 Some(withholding) => {
                     self.withheld.insert(name.user.clone(), withholding.to_failure());
                 }
+                None if self.excused.contains(&name.user) => {}
                 None => orders.new_names.add(name),
             }
         }
@@ -84,7 +106,7 @@ impl BlockedOrders {
     }
 
     /// Drops the orders of these users, unless the links `are_mailed`: that report has a row for each
-    /// order. Fails if no order would be left.
+    /// order. Fails at once if no order would be left.
     pub(super) fn take_out(
         &self,
         orders: &mut Orders<'_>,
@@ -94,7 +116,7 @@ impl BlockedOrders {
             return Ok(());
         }
         if orders.rows().flatten().all(|row| self.withheld.contains_key(row.order.user.name())) {
-            return self.conclude();
+            self.conclude()?;
         }
         if !are_mailed {
             orders.leave_out(self.withheld.keys().cloned());
@@ -107,16 +129,21 @@ impl BlockedOrders {
         self.withheld.get(name).map(|cause| Failure::say(cause.reason(), cause.hint()))
     }
 
-    /// Fails if a name gets no link.
+    /// Returns `true` if `name` is due a link, but gets none.
+    pub(super) fn fails_for(&self, name: &UserName) -> bool {
+        self.withheld.contains_key(name) && !self.excused.contains(name)
+    }
+
+    /// Fails if a name is due a link, but gets none.
     pub(super) fn conclude(&self) -> Result<(), Failure> {
-        let withheld =
-            self.withheld.iter().map(|(name, cause)| format!("{name} ({})", cause.reason()));
+        let mut failed = self.withheld.iter().filter(|(name, _)| self.fails_for(name));
+        let withheld = failed.clone().map(|(name, cause)| format!("{name} ({})", cause.reason()));
         let unclear = self.unclear.iter().map(|(name, cells)| format!("{name} ({cells})"));
         let names = Vec::from_iter(withheld.chain(unclear));
         if names.is_empty() {
             return Ok(());
         }
-        let hint = self.withheld.values().next().map_or(UNCLEAR_HINT, Failure::hint);
-        Err(Failure::say(format!("no link for {}", names.join(", ")), hint))
+        let hint = failed.next().map_or(UNCLEAR_HINT, |(_, cause)| cause.hint());
+        Err(Failure::say(format!("no link for {}", first_names(&names)), hint))
     }
 }

@@ -38,12 +38,15 @@ pub(super) fn forget_in(journal: &mut Journal, service: Option<&MintService>, co
         Some(service) => service.limits.born_at,
         None => Identity::read(&config.ledger.dir).map(|own| own.born_at).unwrap_or_default(),
     };
-    let with_device = LazyCell::new(|| {
+    let without_need = LazyCell::new(|| {
         let list = service.and_then(|service| service.recorder.node().users().ok());
         let users = list.into_iter().flat_map(|list| list.users);
-        users.filter(|info| info.devices > 0).map(|info| info.user).collect::<HashSet<_>>()
+        users
+            .filter(|info| info.devices > 0 || info.blocked)
+            .map(|info| info.user)
+            .collect::<HashSet<_>>()
     });
-    let sent = journal.forget_older_than(born_at, |user| with_device.contains(user));
+    let sent = journal.forget_older_than(born_at, |user| without_need.contains(user));
     if sent > 0 {
         output::remark(&format!(
             "Replacing {} that the ledger refuses since it was restored.",

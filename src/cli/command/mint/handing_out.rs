@@ -150,6 +150,11 @@ impl MintArgs {
         is_text && !self.verbose && io::stdout().is_terminal()
     }
 
+    /// Returns `true` if the output has the columns of a table that jeton does not know.
+    pub(super) fn copies_columns(&self) -> bool {
+        !self.is_brief() && matches!(self.format(), Some(MintFormat::Csv | MintFormat::Json))
+    }
+
     fn shows_download_links(&self) -> bool {
         !self.is_brief() && self.format().is_some_and(|format| format != MintFormat::Share)
     }

@@ -1,6 +1,6 @@
 //! `jeton mint --access-until`, the column `access_until`, and the leaving dates of a table.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use jeton_core::failure::Failure;
@@ -8,60 +8,181 @@ use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_service::api::access_limits::AccessLimits;
-use jeton_service::api::people::{ChangedUserSettings, LAST_DAYS_MAX, NewLastDay, NewUserSettings};
-use jeton_service::mint::access_end::{AccessEnd, set_until_command};
+use jeton_service::api::people::{ChangedUserSettings, LAST_DAYS_MAX, NewLastDay};
+use jeton_service::mint::access_end::AccessEnd;
+use jeton_service::mint::earlier_day::EarlierDay;
+use jeton_service::names::{NameSource, ResolvedName};
 use jeton_service::tables::orders_csv::Orders;
 use jeton_service::tables::{MintedPart, MintedParts};
-use jeton_service::texts::humanize::local_time;
+use jeton_service::texts::humanize::{NAMED_MAX, local_time};
 
+use super::service::MintService;
 use crate::cli::command::user::set::{revoked_then, warnings};
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
 
-/// Returns the first second without access for each user who gets a last day. The option `given`
-/// applies to the users without a cell under `access_until`. An earlier leaving date overrides both.
-pub(super) fn collect(
-    orders: &Orders<'_>,
-    given: Option<&AccessEnd>,
-    now: UnixSeconds,
-) -> Result<BTreeMap<UserName, UnixSeconds>, Failure> {
-    let mut last_days = orders.last_days.clone();
-    if let Some(given) = given {
-        let until = given.moment(now).map_err(|error| {
-            Failure::new(&error, "--access-until takes a day in the future, or a span such as 90d")
-        })?;
-        for row in orders.rows() {
-            last_days.entry(row?.order.user.into()).or_insert(until);
-        }
-    }
-    for (user, leaves) in &orders.leaving_days {
-        let until = last_days.entry(user.clone()).or_insert(*leaves);
-        *until = *leaves.min(until);
-    }
-    Ok(last_days)
+/// The last days that a run gives its users.
+pub(super) struct LastDays {
+    /// The first second without access, for each user.
+    days: BTreeMap<UserName, UnixSeconds>,
+    /// The cell of each user in the columns of leaving dates; `None` if it is empty.
+    leaving_dates: BTreeMap<UserName, Option<UnixSeconds>>,
+    /// The users whose day is stored already, and only lacks the mark of a leaving date.
+    unchanged: BTreeSet<UserName>,
 }
 
-/// Drops the days of a table that are later than the stored ones. Somebody may have shortened the
-/// access on purpose after the table was written.
-pub(super) fn keep_earlier(last_days: &mut BTreeMap<UserName, UnixSeconds>, limits: &AccessLimits) {
-    for stored in &limits.last_days {
-        let user = &stored.user;
-        let Some(later) = last_days.get(user).filter(|until| stored.until < **until) else {
-            continue;
-        };
-        output::remark(&format!(
-            "The last day of {user} stays at {}, because a table never postpones one. To postpone \
-             it: {}",
-            local_time::local(stored.until),
-            set_until_command(user, later)
-        ));
-        last_days.remove(user);
+impl LastDays {
+    /// Collects the days of `orders`. The option `given` applies to the users without a cell under
+    /// `access_until`. An earlier leaving date overrides both.
+    pub(super) fn collect(
+        orders: &mut Orders<'_>,
+        given: Option<&AccessEnd>,
+        service: Option<&MintService>,
+        now: UnixSeconds,
+    ) -> Result<Self, Failure> {
+        let mut days = mem::take(&mut orders.last_days);
+        if let Some(given) = given {
+            let hint = "--access-until takes a day in the future, or a span such as 90d";
+            let until = given.moment(now).map_err(|error| Failure::new(&error, hint))?;
+            for row in orders.rows() {
+                days.entry(row?.order.user.into()).or_insert(until);
+            }
+        }
+
+        let mut leaving_dates = mem::take(&mut orders.leaving_days);
+        for name in strangers(&leaving_dates, orders, service)? {
+            leaving_dates.remove(&name);
+        }
+        for (user, leaves) in &leaving_dates {
+            let Some(leaves) = *leaves else { continue };
+            let until = days.entry(user.clone()).or_insert(leaves);
+            *until = leaves.min(*until);
+        }
+        Ok(Self { days, leaving_dates, unchanged: BTreeSet::new() })
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.days.is_empty()
+    }
+
+    pub(super) fn retain(&mut self, gets_day: impl Fn(&UserName) -> bool) {
+        self.days.retain(|user, _| gets_day(user));
+    }
+
+    /// Drops the days that are stored already or are later than the stored ones, and names the users
+    /// whose access ends earlier than the table says.
+    pub(super) fn keep_earlier(&mut self, limits: &AccessLimits) {
+        let mut earlier = Vec::new();
+        for stored in &limits.last_days {
+            let user = &stored.user;
+            let listed = self.days.get(user).copied();
+            // Only a table with leaving dates can take one back.
+            let is_from_table = stored.from_leaving_date && self.leaving_dates.contains_key(user);
+            if let Some(day) = EarlierDay::find(user, stored.until, is_from_table, listed) {
+                self.days.remove(user);
+                earlier.push(day);
+            } else if listed == Some(stored.until) {
+                if self.is_leaving_date(user) && !stored.from_leaving_date {
+                    self.unchanged.insert(user.clone());
+                } else {
+                    self.days.remove(user);
+                }
+            }
+        }
+        let blocked: BTreeSet<_> = limits.blocked.iter().collect();
+        earlier.retain(|day| !blocked.contains(&day.user));
+        name_earlier(earlier);
+    }
+
+    fn is_leaving_date(&self, user: &UserName) -> bool {
+        self.leaving_dates.get(user).copied().flatten() == self.days.get(user).copied()
+    }
+
+    /// Stores the days, and names each new one as soon as it is stored.
+    pub(super) fn store(&self, node: &AdminClient) -> Result<(), Failure> {
+        let days = self.days.iter().map(|(user, until)| NewLastDay {
+            user: user.clone(),
+            until: *until,
+            from_leaving_date: self.is_leaving_date(user),
+        });
+        for part in Vec::from_iter(days).chunks(LAST_DAYS_MAX) {
+            if self.store_part(part, node).is_err() {
+                // Single requests show how far it gets.
+                part.chunks(1).try_for_each(|one| self.store_part(one, node))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn store_part(&self, part: &[NewLastDay], node: &AdminClient) -> Result<(), Failure> {
+        let stored = node.set_last_days(part).map_err(|error| not_stored(&error.into()))?;
+        for (stored, day) in stored.users.into_iter().zip(part) {
+            if !self.unchanged.contains(&day.user) {
+                name(stored, day.until);
+            }
+        }
+        Ok(())
+    }
+
+    /// Says what [`Self::store`] would do.
+    pub(super) fn preview(&self, has_appliance: bool) {
+        let what = if has_appliance { "links" } else { "access" };
+        for (user, until) in self.days.iter().filter(|(user, _)| !self.unchanged.contains(user)) {
+            let until = local_time::local(*until);
+            output::remark(&format!("The {what} of {user} would end at {until}."));
+        }
+    }
+
+    /// Returns the last day of each user after this run.
+    pub(super) fn with_stored(
+        self,
+        limits: Option<&AccessLimits>,
+    ) -> BTreeMap<UserName, UnixSeconds> {
+        let stored = limits.into_iter().flat_map(|limits| &limits.last_days);
+        stored.map(|day| (day.user.clone(), day.until)).chain(self.days).collect()
+    }
+}
+
+/// Returns the names with one of the `leaving_dates` that get no link and are no users. A last day
+/// would make them users.
+fn strangers(
+    leaving_dates: &BTreeMap<UserName, Option<UnixSeconds>>,
+    orders: &Orders<'_>,
+    service: Option<&MintService>,
+) -> Result<Vec<UserName>, Failure> {
+    let dated = leaving_dates.iter().filter(|(_, day)| day.is_some());
+    let mut names: BTreeSet<_> = dated.map(|(name, _)| name.clone()).collect();
+    if !names.is_empty() {
+        for row in orders.rows() {
+            names.remove(row?.order.user.name());
+        }
+    }
+    let names = Vec::from_iter(names);
+    let Some(service) = service.filter(|_| !names.is_empty()) else { return Ok(names) };
+    let is_user = |name: &ResolvedName| name.is_user() && name.user == name.given;
+    let resolved = service.resolve(&names, NameSource::Cell)?;
+    Ok(resolved.into_iter().filter(|name| !is_user(name)).map(|name| name.given).collect())
+}
+
+fn name_earlier(mut days: Vec<EarlierDay>) {
+    days.sort_by_key(|day| !day.is_withdrawn);
+    for day in days.iter().take(NAMED_MAX) {
+        if day.is_withdrawn {
+            output::speak_up();
+            output::warn(format!("{} {day}", day.user));
+        } else {
+            output::remark(&format!("{} {day}", day.user));
+        }
+    }
+    if let more @ 1.. = days.len().saturating_sub(NAMED_MAX) {
+        let more = counted(more, "more user");
+        output::remark(&format!("The same applies to {more}. `jeton user list` shows the days."));
     }
 }
 
 /// Drops the leaving dates of a table for which no service is asked, and says so.
 pub(super) fn forget_leaving_days(orders: &mut Orders<'_>) {
-    let count = mem::take(&mut orders.leaving_days).len();
+    let count = mem::take(&mut orders.leaving_days).into_values().flatten().count();
     if count > 0 {
         let cause = format!(
             "this command contacts no service, so it stores no last day for {} with a leaving date",
@@ -72,27 +193,9 @@ pub(super) fn forget_leaving_days(orders: &mut Orders<'_>) {
     }
 }
 
-/// Stores the last days, and names each as soon as it is stored.
-pub(super) fn store(
-    last_days: &BTreeMap<UserName, UnixSeconds>,
-    node: &AdminClient,
-) -> Result<(), Failure> {
-    let days =
-        last_days.iter().map(|(user, until)| NewLastDay { user: user.clone(), until: *until });
-    for part in Vec::from_iter(days).chunks(LAST_DAYS_MAX) {
-        // After an error, single requests show how far it got.
-        let mut together = node.set_last_days(part).into_iter().flat_map(|changed| changed.users);
-        for NewLastDay { user, until } in part {
-            let new = NewUserSettings { until: Some(Some(*until)), ..NewUserSettings::default() };
-            let stored = together.next().map_or_else(|| node.set_user(user, &new), Ok);
-            name(stored.map_err(|error| not_stored(&error.into()))?, *until);
-        }
-    }
-    Ok(())
-}
-
 fn name(stored: ChangedUserSettings, until: UnixSeconds) {
     let (user, until) = (&stored.user, local_time::local(until));
+    output::speak_up();
     output::remark(&if stored.ends_only_links {
         format!("The links of {user} stop working at {until}.")
     } else {
@@ -114,15 +217,6 @@ pub(super) fn limit<'a>(
         }
         part
     }))
-}
-
-/// Says what [`store`] would do.
-pub(super) fn preview(last_days: &BTreeMap<UserName, UnixSeconds>, has_appliance: bool) {
-    let what = if has_appliance { "links" } else { "access" };
-    for (user, until) in last_days {
-        let until = local_time::local(*until);
-        output::remark(&format!("The {what} of {user} would end at {until}."));
-    }
 }
 
 pub(super) fn not_stored(cause: &Failure) -> Failure {

@@ -6,7 +6,7 @@ use jeton_core::text::counted;
 use jeton_core::token::UserName;
 use jeton_service::mail::recipients::{Posting, PostingState};
 use jeton_service::node::config::Config;
-use jeton_service::texts::humanize::local_time;
+use jeton_service::texts::humanize::{NAMED_MAX, first_names, local_time};
 
 use super::stored_addresses;
 use crate::cli::command::address_change;
@@ -82,13 +82,16 @@ fn warn_of_strays(strays: &[&StrayLink]) {
     output::report(
         &Problem::warning(cause).with_remedy("if an address was wrong, revoke its link:"),
     );
-    for StrayLink { link, is_used } in strays {
+    for StrayLink { link, is_used } in strays.iter().take(NAMED_MAX) {
         let (user, to, id) = (link.addressee.user(), &link.to, link.id());
         output::remark(&if *is_used {
             format!("  jeton revoke --downloads {id}  # for {user}, emailed to {to}, and used")
         } else {
             format!("  jeton revoke {id}  # for {user}, emailed to {to}")
         });
+    }
+    if let more @ 1.. = strays.len().saturating_sub(NAMED_MAX) {
+        output::remark(&format!("  # and {more} more, which `jeton list` shows"));
     }
 }
 
@@ -120,7 +123,10 @@ pub(super) fn untried(postings: &[Posting]) {
     let untried = postings.iter().filter(|posting| matches!(posting.state, PostingState::Unsent));
     let users: Vec<_> = untried.map(|posting| posting.minted.claims.user.to_string()).collect();
     if !users.is_empty() {
-        output::remark(&format!("not emailed, because the run has stopped: {}", users.join(", ")));
+        output::remark(&format!(
+            "not emailed, because the run has stopped: {}",
+            first_names(&users)
+        ));
     }
 }
 

@@ -8,7 +8,7 @@ use jeton_core::failure::Failure;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{Batch, UnixSeconds, UserName};
 use jeton_service::mail::Destination;
-use jeton_service::mail::journal::Journal;
+use jeton_service::mail::journal::{Addressee, Journal};
 use jeton_service::mail::recipients::{self, Posting};
 use jeton_service::mint::Minter;
 use jeton_service::node::config::Config;
@@ -115,6 +115,28 @@ impl MailingArgs {
 }
 
 impl Mailing {
+    /// Returns the users all of whose rows an earlier run has emailed.
+    pub(super) fn sent_before(&self, orders: &Orders<'_>) -> BTreeSet<UserName> {
+        let Some(journal) = &self.journal else { return BTreeSet::new() };
+        let rows = Vec::from_iter(self.rows(orders));
+        let addressees = Addressee::of_rows(rows.iter().map(|(user, to)| (user, to)));
+        let mut users: BTreeSet<_> = rows.iter().map(|(user, _)| user.clone()).collect();
+        for unsent in addressees.iter().filter(|addressee| !journal.is_sent(addressee)) {
+            users.remove(unsent.user());
+        }
+        users
+    }
+
+    fn rows(&self, orders: &Orders<'_>) -> impl Iterator<Item = EmailRow> {
+        let users = orders.rows().flatten().map(|row| UserName::from(row.order.user));
+        users.zip(self.destinations.iter().map(|to| to.address.clone()))
+    }
+
+    /// Returns `true` if the run is for a table, and has nothing to send or to correct.
+    pub(super) fn is_idle(&self) -> bool {
+        self.journal.is_some() && self.plan.emails == 0 && self.plan.corrections.is_empty()
+    }
+
     /// Decides what the run corrects and sends. It sends all rows again if it `starts_over`.
     pub(super) fn plan(
         &mut self,
@@ -124,9 +146,8 @@ impl Mailing {
         service: Option<&MintService>,
         now: UnixSeconds,
     ) {
-        let users = orders.rows().flatten().map(|row| UserName::from(row.order.user));
-        let rows = users.zip(self.destinations.iter().map(|to| to.address.clone()));
-        let rows: Vec<EmailRow> = rows.filter(|(user, _)| blocked.cause(user).is_none()).collect();
+        let rows: Vec<_> =
+            self.rows(orders).filter(|(user, _)| blocked.cause(user).is_none()).collect();
         let mut users: BTreeSet<_> = rows.iter().map(|(user, _)| user.clone()).collect();
 
         if let Some(journal) = &mut self.journal {
@@ -153,8 +174,7 @@ impl Mailing {
         orders: &mut Orders<'_>,
         service: Option<&MintService>,
     ) -> Result<(), Failure> {
-        let is_idle = self.plan.emails == 0 && self.plan.corrections.is_empty();
-        if self.journal.is_none() || is_idle || !self.may_ask || !question::is_possible() {
+        if self.journal.is_none() || !self.may_ask || !question::is_possible() {
             return Ok(());
         }
         orders.remarks.drain(..).for_each(|remark| output::remark(&remark));

@@ -1,6 +1,7 @@
 //! `jeton mint`: mints links for users or for each line of a file.
 
 mod blocked;
+mod checked_run;
 mod dead_links;
 mod dry_run;
 mod handing_out;
@@ -16,17 +17,15 @@ mod service;
 mod sheet_file;
 mod stored_addresses;
 
-use std::collections::BTreeMap;
 use std::io::ErrorKind::PermissionDenied;
 use std::path::PathBuf;
 
 use clap::{ArgGroup, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::os::random;
 use jeton_core::profile::ProfileError;
 use jeton_core::text::plain_text::error_chain;
-use jeton_core::token::{Batch, NewUserName, ProfileKind, UnixSeconds, UserName, UserNameError};
+use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UserName, UserNameError};
 use jeton_mint::link_args::{self, LinkArgs};
 use jeton_openvpn::findings::Stops;
 use jeton_service::mint::access_end::AccessEnd;
@@ -36,13 +35,14 @@ use jeton_service::names::{NameSource, ResolvedName};
 use jeton_service::node::config::{Config, source};
 use jeton_service::tables::orders_csv::Orders;
 use jeton_service::tables::staff_table::StaffColumns;
-use jeton_service::tables::{TableOptions, mint_in_parts, orders_csv};
+use jeton_service::tables::{TableOptions, orders_csv};
 use jeton_service::texts::share::Language;
 
 use self::blocked::BlockedOrders;
+use self::checked_run::CheckedRun;
+use self::last_days::LastDays;
 use self::mailing::{Mailing, MailingArgs};
-use self::outlook::LinkOutlook;
-use self::service::{CheckedLink, MintService};
+use self::service::MintService;
 use crate::cli::global::Global;
 use crate::cli::minting::{self, MinterArgs, PermissionArgs, RecordArgs};
 use crate::cli::table_args::{LeaverArgs, TableArgs};
@@ -101,7 +101,8 @@ pub(crate) struct MintArgs {
     #[arg(long, value_enum)]
     format: Option<MintFormat>,
 
-    /// On a terminal, print all fields and all forms of each link, as a pipe gets them
+    /// On a terminal, print all fields and all forms of each link, as a pipe gets them. With --csv,
+    /// say how the table was read even if nothing changes
     #[arg(long)]
     verbose: bool,
 
@@ -143,6 +144,11 @@ pub(crate) struct MintArgs {
 }
 
 pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
+    let may_be_nightly = args.csv.is_some() && !args.dry_run && !args.verbose;
+    output::quiet_if_idle(may_be_nightly, || mint_with_service(args, global))
+}
+
+fn mint_with_service(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     if let Some(path) = &args.save {
         save::check(path, &args.users)?;
     }
@@ -159,6 +165,8 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
         Err(cause) => {
             mint(args, None, global)?;
             if !args.dry_run {
+                // Without the service, this run has missed any change of a leaving date.
+                output::speak_up();
                 service::remark_unrecorded(&cause);
             }
             Ok(())
@@ -176,64 +184,41 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     let check = args.order_check(&users, permissions, service, global, now)?;
 
     let mut orders = args.orders(&users, &check, service, now)?;
-    if orders.count == 0 {
-        orders.remarks.iter().for_each(|remark| output::remark(remark));
-        output::remark("Nothing was minted, because every row is skipped.");
-        return BlockedOrders::new(&orders).conclude();
-    }
     if service.is_none() && own_config.is_none() {
         last_days::forget_leaving_days(&mut orders);
     }
-    let mut last_days = last_days::collect(&orders, args.access_until.as_ref(), now)?;
+    let mut last_days = LastDays::collect(&mut orders, args.access_until.as_ref(), service, now)?;
+    let mut blocked = BlockedOrders::new(&orders, service.map(|it| &it.limits), now);
+    if orders.count == 0 {
+        orders.remarks.iter().for_each(|remark| output::remark(remark));
+        output::remark("Nothing was minted, because every row is skipped.");
+        return args.store_last_days(&mut last_days, service, global).and(blocked.conclude());
+    }
     let is_stopped = !args.unchecked && refused::warn(&users, args.link.profile_type, global, now);
     let has_lost_key = service.is_some_and(|service| service.warn_of_lost_keys(&orders));
-    let stops = own_config.and_then(|config| refused::stops_for_rules(config, now));
-    let blocked = args.withhold(&mut orders, &mut last_days, &typed, stops.as_ref(), service)?;
     let csv = args.csv.as_deref();
     let mut mailing = args.mailing.open(csv, &orders, args.language, service, global)?;
+    blocked
+        .excuse(mailing.as_ref().map(|mailing| mailing.sent_before(&orders)).unwrap_or_default());
+    let stops = own_config.and_then(|config| refused::stops_for_rules(config, now));
+    args.withhold(&mut blocked, &mut orders, &typed, stops.as_ref(), service)?;
+    last_days.retain(|user| !blocked.fails_for(user));
     if let Some(mailing) = &mut mailing {
         mailing.plan(&orders, &blocked, args.without_device, service, now);
-        if args.dry_run { mailing.preview() } else { mailing.confirm(&mut orders, service)? }
     }
+    blocked.take_out(&mut orders, mailing.is_some() && !args.dry_run)?;
     if args.dry_run {
-        last_days::preview(&last_days, ends_only_links(service, global));
+        mailing.inspect(Mailing::preview);
+        args.store_last_days(&mut last_days, service, global)?;
         return dry_run::show(&orders, args.format, now).and_then(|()| blocked.conclude());
     }
-
-    let minter = args.minter.open(global)?;
-    args.store_last_days(&mut last_days, service, global)?;
-
-    let is_repeat = mailing.as_ref().is_some_and(Mailing::is_repeat);
-    let resumed = mailing.as_ref().and_then(|mailing| mailing.batch(now));
-    let batch = resumed.unwrap_or(Batch(random::bytes()?));
-    for stored in service.iter().flat_map(|service| &service.limits.last_days) {
-        last_days.entry(stored.user.clone()).or_insert(stored.until);
+    if !mailing.as_ref().is_some_and(Mailing::is_idle) {
+        output::speak_up();
+        mailing.iter().try_for_each(|mailing| mailing.confirm(&mut orders, service))?;
     }
-    let mint_at =
-        |at| last_days::limit(mint_in_parts(&minter, orders.rows(), batch, at), &last_days);
-    let (parts, CheckedLink { outlook, dates }) = match service.filter(|_| !args.unchecked) {
-        Some(service) => service.mint_checked(mint_at, now, &blocked, has_permissions)?,
-        None => (mint_at(now), CheckedLink::default()),
-    };
 
-    let recorder = service.filter(|_| !matches!(outlook, LinkOutlook::Untrusted(_)));
-    let addresses = match (mailing, args.save.as_ref().zip(service)) {
-        (_, Some((path, service))) => {
-            orders.remarks.iter().for_each(|remark| output::remark(remark));
-            save::run(path, parts, service, global).map(|()| None)?
-        }
-        (Some(mailing), None) => args.mail(mailing, &minter, parts, &orders, &blocked, recorder)?,
-        (None, None) => args.print(parts, &orders, batch, recorder, global).map(|()| None)?,
-    };
-    if let Some(config) = args.own_config(global).filter(|_| args.qr) {
-        minting::warn_of_imports(&orders, config, now);
-    }
-    // A repeated run keeps its earlier links, and has stated their dates.
-    let dates = dates.filter(|_| !is_repeat && args.save.is_none() && !args.is_brief());
-    let remarks: Vec<_> = dates.into_iter().chain(addresses).collect();
-    if !remarks.is_empty() {
-        output::remark(&remarks.join(" "));
-    }
+    let run = CheckedRun { orders, blocked: &blocked, last_days, mailing, has_permissions, now };
+    let outlook = run.carry_out(args, service, global)?;
     // The service would only repeat a problem that this run has already reported.
     if let Some(service) = service.filter(|_| !is_stopped) {
         let url = args.minter.configured_url(global).filter(|_| args.recording.is_local());
@@ -291,26 +276,34 @@ impl MintArgs {
         global.loaded().and_then(open).map_err(|cause| last_days::not_stored(&cause))
     }
 
+    /// Stores the days that may replace the stored ones. A dry run only names them.
     fn store_last_days(
         &self,
-        last_days: &mut BTreeMap<UserName, UnixSeconds>,
+        last_days: &mut LastDays,
         service: Option<&MintService>,
         global: &Global,
     ) -> Result<(), Failure> {
+        if let Some(service) = service.filter(|_| !self.sets_last_day()) {
+            last_days.keep_earlier(&service.limits);
+        }
+        if self.dry_run {
+            last_days.preview(ends_only_links(service, global));
+            return Ok(());
+        }
         if last_days.is_empty() {
             return Ok(());
         }
         if let Some(service) = service {
-            return last_days::store(last_days, service.recorder.node());
+            return last_days.store(service.recorder.node());
         }
         // Even a run that checks nothing else must not let a table postpone a last day.
         let node = self.node_for_last_days(global)?;
         if self.csv.is_some() {
             let limits =
                 node.access_limits().map_err(|error| last_days::not_stored(&error.into()))?;
-            last_days::keep_earlier(last_days, &limits);
+            last_days.keep_earlier(&limits);
         }
-        last_days::store(last_days, &node)
+        last_days.store(&node)
     }
 
     /// Returns `true` if this run may postpone a last day, which takes a typed name.
@@ -333,17 +326,15 @@ impl MintArgs {
         Ok((users.collect::<Result<_, _>>().map_err(invalid_name)?, names))
     }
 
-    /// Takes the users without access out of the run, and drops the last days that it must not store.
-    /// Only the service knows both.
+    /// Adds the users who get no link to `blocked`.
     fn withhold(
         &self,
+        blocked: &mut BlockedOrders,
         orders: &mut Orders<'_>,
-        last_days: &mut BTreeMap<UserName, UnixSeconds>,
         typed: &[ResolvedName],
         stops: Option<&Stops>,
         service: Option<&MintService>,
-    ) -> Result<BlockedOrders, Failure> {
-        let mut blocked = BlockedOrders::new(orders);
+    ) -> Result<(), Failure> {
         if let Some(stops) = stops {
             blocked.add_rules(orders, stops);
         }
@@ -355,13 +346,7 @@ impl MintArgs {
             }
             orders.remarks.extend(orders.new_names.warning());
         }
-        blocked.take_out(orders, self.mailing.is_wanted() && !self.dry_run)?;
-
-        last_days.retain(|user, _| blocked.cause(user).is_none());
-        if let Some(service) = service.filter(|_| !self.sets_last_day()) {
-            last_days::keep_earlier(last_days, &service.limits);
-        }
-        Ok(blocked)
+        Ok(())
     }
 
     /// Returns the check that each order must pass.
@@ -465,6 +450,7 @@ impl MintArgs {
             let error = format!("{} cards are more than the limit of {CARDS_MAX}", orders.count);
             return Err(Failure::say(error, "split the table; nothing was minted"));
         }
+        orders.remarks.extend(orders.copied_columns().filter(|_| self.copies_columns()));
         orders.remarks.extend(expires.reading());
         Ok(orders)
     }

@@ -112,7 +112,9 @@ fn too_many(count: usize, at_most: Option<u32>) -> Failure {
 }
 
 fn set_last_days(ends: &[PlannedEnd], is_json: bool, node: &AdminClient) -> Result<(), Failure> {
-    let day = |end: &PlannedEnd| Some(NewLastDay { user: end.user.clone(), until: end.until? });
+    let day = |end: &PlannedEnd| {
+        Some(NewLastDay { user: end.user.clone(), until: end.until?, from_leaving_date: false })
+    };
     for part in Vec::from_iter(ends.iter().filter_map(day)).chunks(LAST_DAYS_MAX) {
         for mut changed in node.set_last_days(part)?.users {
             if !is_json {

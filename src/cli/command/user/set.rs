@@ -244,7 +244,7 @@ pub(in crate::cli) fn warnings(changed: &ChangedUserSettings) -> Vec<Problem> {
     }
     if !changed.ending_early.is_empty() {
         let devices = changed.ending_early.join(", ");
-        let cause = format!("these devices still expire on the former last day: {devices}");
+        let cause = format!("these devices of {user} stop working earlier: {devices}");
         warnings.push(Problem::warning(cause).with_remedy(format!(
             "`jeton device renew --all {}` replaces those that still work; any other needs a new link",
             shell::option("--user", user.as_str())

@@ -1,5 +1,6 @@
 //! `jeton user sync`: blocks the users who are not on a list of current staff.
 
+use std::collections::HashSet;
 use std::path::PathBuf;
 
 use clap::ValueHint;
@@ -8,15 +9,13 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::AdminRole;
-use jeton_service::api::staff::{
-    LeavingRow, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal,
-};
+use jeton_service::api::staff::{LeavingRow, StaffList, StaffPlan, StaffRefusal};
 use jeton_service::names::NameSource;
 use jeton_service::node::config::Config;
 use jeton_service::people::ending::{EndingPlan, UndoneEnd};
-use jeton_service::people::staff::LeavingRows;
 use jeton_service::tables::TableOptions;
 use jeton_service::tables::staff_table;
+use jeton_service::texts::humanize::first_names;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -41,7 +40,8 @@ in a way that jeton does not know. Letter case does not matter, and a user whom 
 contains in another spelling, with or without a domain, or by an email address keeps access.
 
 If jeton cannot tell whether a user has left, it blocks the others, names that user, and
-exits with 1. Examples are a typo in the list, or a last day that is still to come.";
+exits with 1. Examples are a typo in the list, or a status that no option names. With --yes,
+a run that changes nothing and succeeds writes nothing to stderr, so it suits cron.";
 
 /// Block everyone who is not on a list of current staff, or is disabled there
 ///
@@ -67,6 +67,10 @@ pub(super) struct SyncArgs {
     /// Refuse a plan that blocks more users [default: a tenth of the users, but at least 3]
     #[arg(long, value_name = "N")]
     at_most: Option<u32>,
+
+    /// Say how the list was read, even if nothing changes
+    #[arg(long)]
+    verbose: bool,
 
     #[command(flatten)]
     table: TableArgs,
@@ -98,11 +102,17 @@ struct SyncReport<'a> {
 }
 
 pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
-    let (list, leaving_rows) = args.read_list()?;
+    let (list, leaving_rows, remarks) = args.read_list()?;
     let staff: StaffPlan = node.post(AdminRole::Admin, "staff-plans", &list)?;
-    let rows = LeavingRows::new(&leaving_rows);
-    let mut plan = EndingPlan::of_staff(&staff, &rows);
-    warn(&staff, &rows);
+    let mut plan = EndingPlan::of_staff(&staff);
+    // A warning of the service means that a leaver may have been missed.
+    if !plan.is_empty() || !staff.warnings.is_empty() {
+        output::speak_up();
+    }
+    if !args.may_be_nightly() || !plan.is_empty() || staff.refusal.is_some() {
+        remarks.iter().for_each(|remark| output::remark(remark));
+    }
+    warn(&staff);
 
     let is_text = args.format == CheckFormat::Text;
     let heading = format!("The list names {} of {}. ", staff.matched, counted(staff.users, "user"));
@@ -123,11 +133,10 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
     });
 
     if !is_text {
-        let marked = staff.block.iter().filter(|leaver| leaver.disabled);
         output::show(&table::to_json(&SyncReport {
             plan: &staff,
-            leaving_rows: marked.filter_map(|leaver| rows.of(&leaver.user)).collect(),
-            contradictions: staff.spared.iter().filter_map(|it| rows.contradiction(it)).collect(),
+            leaving_rows: rows_at(&leaving_rows, staff.block.iter().map(|it| it.line)),
+            contradictions: rows_at(&leaving_rows, staff.spared.iter().map(|it| it.line)),
             undone: &plan.undone,
             blocked,
         })?)?;
@@ -145,67 +154,47 @@ fn how_to_block(node: &AdminClient) -> String {
 }
 
 impl SyncArgs {
-    fn read_list(&self) -> Result<(StaffList, Vec<LeavingRow>), Failure> {
+    pub(super) const fn may_be_nightly(&self) -> bool {
+        self.yes && !self.verbose
+    }
+
+    /// Returns the list for the service, the cells of its leavers, and remarks on how it was read.
+    fn read_list(&self) -> Result<(StaffList, Vec<LeavingRow>, Vec<String>), Failure> {
         let keep = self.keep.patterns()?.to_vec();
         let options =
             TableOptions { staff_columns: self.leavers.columns(), ..self.table.options() };
         let table = staff_table::read(&self.file, &options, SystemClock.now())?;
-        table.remarks.iter().for_each(|remark| output::remark(remark));
         let list = StaffList {
             staff: table.staff,
             disabled: table.disabled,
             addresses: table.addresses,
+            rows: table.rows,
+            has_leaving_dates: table.has_leaving_dates,
             keep,
             include_pki: self.include_pki,
             at_most: self.at_most,
+            remember: self.yes,
         };
-        Ok((list, table.leaving_rows))
+        Ok((list, table.leaving_rows, table.remarks))
     }
 }
 
-fn warn(plan: &StaffPlan, rows: &LeavingRows<'_>) {
-    for (reason, cause, remedy) in [
-        (
-            SparingReason::LetterCase,
-            "the list contains their names in another letter case or spelling",
-            "if they have left, run `jeton user block NAME`",
-        ),
-        (
-            SparingReason::PkiOnly,
-            "they have only certificates from before jeton, whose names may not be their logins",
-            "--include-pki blocks them, too",
-        ),
-    ] {
-        let spared = plan.spared.iter().filter(|spared| {
-            spared.reason == reason && !spared.undone && rows.contradiction(spared).is_none()
-        });
-        let cause = format!("these users keep their access, because {cause}");
-        warn_of(&cause, spared.map(with_listed_name), remedy);
+fn warn(plan: &StaffPlan) {
+    if !plan.unused_patterns.is_empty() {
+        let patterns = first_names(&plan.unused_patterns);
+        let warning =
+            Problem::warning(format!("these patterns of --keep match no user: {patterns}"));
+        output::report(
+            &warning.with_remedy("a pattern must match the whole name, such as 'router-*'"),
+        );
     }
-
-    warn_of(
-        "these users are in the list, but stay blocked",
-        &plan.listed_but_blocked,
-        "if they are back, run `jeton user unblock NAME`",
-    );
-    warn_of(
-        "these patterns of --keep match no user",
-        &plan.unused_patterns,
-        "a pattern must match the whole name, such as 'router-*'",
-    );
     plan.warnings.iter().for_each(output::warn);
 }
 
-fn with_listed_name(SparedUser { user, listed_as, .. }: &SparedUser) -> String {
-    listed_as.as_ref().map_or_else(|| user.to_string(), |name| format!("{user} (as {name})"))
-}
-
-fn warn_of(cause: &str, names: impl IntoIterator<Item: ToString>, remedy: &str) {
-    let names: Vec<_> = names.into_iter().map(|name| name.to_string()).collect();
-    if !names.is_empty() {
-        let warning = Problem::warning(format!("{cause}: {}", names.join(", ")));
-        output::report(&warning.with_remedy(remedy));
-    }
+/// Returns those of `rows` whose line is among `lines`.
+fn rows_at(rows: &[LeavingRow], lines: impl Iterator<Item = Option<u64>>) -> Vec<&LeavingRow> {
+    let lines: HashSet<_> = lines.flatten().collect();
+    rows.iter().filter(|row| lines.contains(&row.line)).collect()
 }
 
 fn explain(refusal: StaffRefusal, plan: &StaffPlan) -> Failure {

@@ -222,7 +222,9 @@ impl AdminError {
             }
             Self::Request(RequestFault::NoAddress { .. }) => ("request", ADDRESS_HINT),
             Self::Request(_) => ("request", "see /openapi.json for the fields and their formats"),
-            Self::TooLarge => ("too_large", "send at most 16 KiB, or 8 MiB for a list of staff"),
+            Self::TooLarge => {
+                ("too_large", "send at most 16 KiB, 8 MiB of names, or a staff list of 32 MiB")
+            }
             Self::ContentType => ("content_type", "send `Content-Type: application/json`"),
             Self::NotFound => ("not_found", "see /openapi.json for the paths"),
             Self::Method => ("method", "the header `Allow` lists the supported methods"),

@@ -2,15 +2,12 @@
 
 use std::collections::{HashMap, HashSet};
 
-use jeton_core::token::UnixSeconds;
-
-use super::{EndingPlan, KEPT, UndoneEnd};
-use crate::mint::access_end::set_until_command;
+use super::{EndingPlan, UndoneEnd};
+use crate::mint::earlier_day::EarlierDay;
 use crate::names::{NameState, NearUser, ResolvedName};
 use crate::people::keeping::KeepRules;
-use crate::people::staff::BLOCKS_ALWAYS_ALLOWED;
+use crate::people::staff::{BLOCKS_ALWAYS_ALLOWED, KEPT};
 use crate::tables::fates::Fate;
-use crate::texts::humanize::local_time;
 
 /// A row of a table of leavers, with the user whom it means.
 #[derive(Debug)]
@@ -74,16 +71,20 @@ impl EndingPlan {
             Fate::Hidden => {}
             Fate::Staff => self.add(name, None, None),
             Fate::Left(cause) => self.add(name, None, Some(cause.clone())),
-            Fate::Unclear(_) | Fate::Leaves { .. } if name.state == Some(NameState::Blocked) => {
+            Fate::Unclear(_) | Fate::Leaves { .. } | Fate::Notice { .. }
+                if name.state == Some(NameState::Blocked) =>
+            {
                 self.unchanged.push((user.clone(), "is already blocked".to_owned()));
             }
-            Fate::Unclear(cause) => self.undone.push(UndoneEnd::unclear(user, cause.clone())),
-            Fate::Leaves { until, cause } => match name.until.filter(|stored| stored < until) {
-                Some(stored) => {
-                    self.unchanged.push((user.clone(), earlier_day(name, stored, *until)));
+            Fate::Unclear(cause) | Fate::Notice { until: None, cause } => {
+                self.undone.push(UndoneEnd::unclear(user, cause.clone()))
+            }
+            Fate::Leaves { until, cause } | Fate::Notice { until: Some(until), cause } => {
+                match name.until.and_then(|it| EarlierDay::find(user, it, false, Some(*until))) {
+                    Some(earlier) => self.unchanged.push((user.clone(), earlier.to_string())),
+                    None => self.add(name, Some(*until), Some(cause.clone())),
                 }
-                None => self.add(name, Some(*until), Some(cause.clone())),
-            },
+            }
         }
     }
 
@@ -104,13 +105,4 @@ impl EndingPlan {
         };
         Ok(is_excess.then_some(losing))
     }
-}
-
-/// Explains that a cell does not postpone a `stored` last day, which somebody may have set on purpose.
-fn earlier_day(name: &ResolvedName, stored: UnixSeconds, listed: UnixSeconds) -> String {
-    format!(
-        "has an earlier last day, {}; to postpone it, run `{}`",
-        local_time::on_paper(stored),
-        set_until_command(&name.user, listed)
-    )
 }

@@ -2,10 +2,8 @@ use jeton_ledger::RegistryChange;
 use serde_json::json;
 
 use super::*;
-use crate::api::staff::{LeavingRow, StaffCell};
 use crate::names::{KnownUsers, NameQuestion};
 use crate::people::keeping::KeepRules;
-use crate::people::staff::LeavingRows;
 use crate::people::tests::{Office, day, user};
 use crate::tables::fates::Fate;
 
@@ -65,6 +63,8 @@ fn each_fate_of_a_leaver_has_its_list() {
         (vec![("mira", leaves(30))], "", "mira@"),
         (vec![("cleo", leaves(10))], "", "cleo@"),
         (vec![("cleo", leaves(30))], "", "cleo="),
+        (vec![("mira", Fate::Notice { until: Some(day(30)), cause: String::new() })], "", "mira@"),
+        (vec![("mira", Fate::Notice { until: None, cause: String::new() })], "", "mira!"),
         (vec![("mira", Fate::Unclear(String::new()))], "", "mira!"),
         (vec![("mira", Fate::Staff), ("MIRA", leaves(30))], "", "mira@"),
         (vec![("mria", leaves(30))], "", "mria@ mira!"),
@@ -121,28 +121,20 @@ fn another_node_may_know_the_name_or_the_user_who_was_meant() {
 }
 
 #[test]
-fn a_staff_plan_shows_the_deciding_cells_and_leaves_a_contradiction_undone_unless_it_is_kept() {
-    let cell = |column: &str, value: &str| StaffCell { column: column.into(), value: value.into() };
-    let row = |name, line, is_away: bool| LeavingRow {
-        user: user(name),
-        line,
-        cell: cell("Status", "Inactive"),
-        contradicted_by: is_away.then(|| cell("Reason", "On leave")),
-    };
-    let rows = [row("Lars", 2, false), row("Ida", 3, true), row("kim", 4, true), row("x", 5, true)];
+fn a_staff_plan_keeps_the_decisions_of_the_service() {
     let staff = serde_json::from_value(json!({
         "users": 4, "matched": 3, "at_most": 3, "refusal": null,
-        "block": [
-            { "user": "gone", "disabled": false, "devices": 0 },
-            { "user": "lars", "disabled": true, "devices": 1 },
+        "block": [{ "user": "gone", "disabled": false, "devices": 0, "cause": "" }],
+        "spared": [
+            { "user": "kim", "reason": "kept", "cause": "" },
+            { "user": "ida", "reason": "listed_twice", "cause": "", "undone": true },
+            { "user": "tess", "reason": "earlier_last_day", "cause": "", "undone": true },
         ],
-        "spared": [{ "user": "kim", "reason": "kept" }, { "user": "ida", "reason": "listed_twice" }],
-        "listed_but_blocked": [], "unused_patterns": [], "warnings": [],
+        "listed_but_blocked": ["ria"], "unused_patterns": [], "warnings": [],
     }));
 
-    let plan = EndingPlan::of_staff(&staff.unwrap(), &LeavingRows::new(&rows));
-    assert_eq!(shown(&plan), "gone lars ida! kim=");
-    let causes = Vec::from_iter(plan.now.iter().filter_map(|end| end.cause.as_deref()));
-    assert_eq!(causes, ["not in the list", "`Status` is `Inactive` (line 2)"]);
-    assert_eq!(plan.undone[0].cause, "`Status` is `Inactive`, but `Reason` is `On leave` (line 3)");
+    let plan = EndingPlan::of_staff(&staff.unwrap());
+    assert_eq!(shown(&plan), "gone ida! tess! kim= ria=");
+    let reasons = Vec::from_iter(plan.undone.into_iter().map(|undone| undone.reason));
+    assert_eq!(reasons, [UndoneReason::Unclear, UndoneReason::Withdrawn]);
 }

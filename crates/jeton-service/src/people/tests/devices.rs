@@ -81,18 +81,28 @@ fn only_a_device_that_needs_a_successor_is_due() {
 }
 
 #[test]
-fn an_extension_leaves_behind_the_devices_that_end_with_the_last_day() {
+fn a_moved_last_day_leaves_behind_the_devices_that_end_earlier() {
     let mut office = Office::new();
     office.issue("carl", 900);
-    office.register(RegistryChange::SetLastDay { user: user("carl"), until: Some(day(10)) });
     let capped = DeviceId::Jeton(office.issue("carl", 10));
-
-    let people = office.view();
-    let carl = people.user(&user("carl")).unwrap();
-    for (until, expected) in [(Some(10), vec![]), (Some(11), vec![capped]), (None, vec![capped])] {
-        let left: Vec<_> =
-            carl.left_behind_by(until.map(day)).iter().map(|device| device.id).collect();
-        assert_eq!(left, expected, "{until:?}");
+    for (stored, until, is_named) in [
+        (10, Some(10), false),
+        (10, Some(9), false),
+        (10, Some(11), true),
+        (10, None, true),
+        (20, Some(30), true),
+        (20, Some(15), true),
+        (20, None, true),
+        (5, Some(8), false),
+        (5, None, true),
+    ] {
+        office
+            .register(RegistryChange::SetLastDay { user: user("carl"), until: Some(day(stored)) });
+        let people = office.view();
+        let carl = people.user(&user("carl")).unwrap();
+        let left = carl.left_behind_by(until.map(day), |_| Some(day(900)));
+        let left = Vec::from_iter(left.iter().map(|device| device.id));
+        assert_eq!(left, Vec::from_iter(is_named.then_some(capped)), "{stored} {until:?}");
     }
 }
 

@@ -6,6 +6,7 @@ use crate::tables::fates::{self, Fate};
 use crate::texts::humanize::local_time;
 
 const DATED: &str = "--leaving-date-column Exit";
+const BOTH: &str = "--status-column Job --active A --leaving T --leaving-date-column Exit";
 
 /// Returns the fate of each person in a list of leavers, or the error and its hint.
 fn leavers(text: &str, options: &str) -> Result<String, String> {
@@ -15,7 +16,8 @@ fn leavers(text: &str, options: &str) -> Result<String, String> {
         Fate::Staff => "listed".to_owned(),
         Fate::Left(_) => "left".to_owned(),
         Fate::Leaves { until, .. } => local_time::day(*until).to_string(),
-        Fate::Unclear(_) => "unclear".to_owned(),
+        Fate::Notice { until: Some(until), .. } => format!("notice-{}", local_time::day(*until)),
+        Fate::Unclear(_) | Fate::Notice { until: None, .. } => "unclear".to_owned(),
         Fate::Hidden => "hidden".to_owned(),
     });
     Ok(fates.collect::<Vec<_>>().join(" "))
@@ -37,6 +39,7 @@ fn each_row_of_a_list_of_leavers_has_a_fate() {
         ("Exit", "25/10/2025|03/04/2027|", DATED, "left 2027-04-03 listed"),
         ("Exit", "2026-10-01|2026-12-24|", "--ignore-column Exit", "listed listed listed"),
         ("Active,Reason", "No,|No,Parental leave|No,Resigned", "", "left unclear left"),
+        ("Job,Exit", "T,2026-11-23|T,2026-12-24|T,soon", BOTH, "left notice-2026-12-24 unclear"),
         // The account of someone who leaves later is still enabled.
         ("Enabled,Exit", "f,2026-10-01|t,2026-12-24|t,2026-11-01", DATED, "left 2026-12-24 left"),
     ] {
@@ -114,7 +117,8 @@ fn an_order_gets_the_end_of_the_latest_contract_and_an_unclear_row_gets_no_link(
     let orders = orders_with(text.as_bytes(), &with(&given(DATED))).unwrap();
     assert_eq!(users(&orders), ["anna", "ben", "ben", "cem", "cem", "eva"]);
     let days = orders.leaving_days.iter();
-    let days = days.map(|(user, until)| format!("{user} {}", local_time::day(*until)));
+    let days =
+        days.filter_map(|(user, until)| Some(format!("{user} {}", local_time::day((*until)?))));
     assert_eq!(Vec::from_iter(days), ["ben 2027-05-31"]);
     assert_eq!(Vec::from_iter(orders.unclear.keys().map(ToString::to_string)), ["dora"]);
 }

@@ -2,6 +2,7 @@
 
 mod exports;
 mod leavers;
+mod odd_rows;
 mod staff;
 mod workbooks;
 

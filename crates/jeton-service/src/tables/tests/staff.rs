@@ -4,8 +4,7 @@ use jeton_core::token::UserName;
 
 use super::exports::EXPORTS;
 use super::{NOW, options, orders_with, users};
-use crate::api::staff::{QuestionKind, STAFF_MAX, StaffTable};
-use crate::people::staff::LeavingRows;
+use crate::api::staff::{QuestionKind, RowMeaning, STAFF_MAX, StaffTable};
 use crate::tables::TableOptions;
 use crate::tables::account_state::AccountState;
 use crate::tables::staff_table::{StaffColumns, parse, read_text};
@@ -121,7 +120,7 @@ fn takes_only_the_values_that_the_options_name() {
         leaving: texts("Sorti"),
         ..StaffColumns::default()
     };
-    assert!(read(&text, &columns("Actif")).unwrap_err().contains("`Cong\u{e9} parental`"));
+    assert!(read(&text, &columns("Employed")).unwrap_err().contains("`Cong\u{e9} parental`"));
     assert!(read(&text, &columns("Actif|sorti")).unwrap_err().contains("both"));
 
     let staff = read(&text, &columns("actif|Conge\u{301} parental")).unwrap();
@@ -140,8 +139,11 @@ fn a_leaving_date_counts_once_it_has_clearly_passed() {
     let columns = StaffColumns { leaving_dates: texts("2"), ..StaffColumns::default() };
     let staff = read(&table("Exit", "|2026-11-25|2026-11-21"), &columns).unwrap();
     assert_eq!(names(&staff.disabled), "lars");
-    let error = read(&table("Exit", "|01/12/2026|"), &columns).unwrap_err();
-    assert!(error.starts_with("line 3, column `Exit`: jeton cannot tell"), "{error}");
+    let staff = read(&table("Exit", "|01/12/2026|"), &columns).unwrap();
+    assert!(
+        staff.rows[0].cause.starts_with("in the column `Exit`, jeton cannot tell"),
+        "{staff:?}"
+    );
 }
 
 #[test]
@@ -273,7 +275,7 @@ fn a_leaver_with_a_status_named_as_active_is_both_staff_and_disabled() {
             NAMED,
             "ben: Exit but Job, lars: Job",
         ),
-        ("Job,Exit", "Active,|Active,2030-01-01|Gone,2030-01-01", both, "lars: Job"),
+        ("Job,Exit", "Active,|Active,2030-01-01|Gone,2030-01-01", both, "lars: Job but Exit"),
         (
             "Job,Enabled",
             "Active,true|Active,false|Gone,true",
@@ -306,17 +308,6 @@ fn a_second_row_resolves_a_contradiction() {
     let text = "user,enabled,reason\nida,false,Parental leave\nida,true,\n";
     let staff = read(text, &StaffColumns::default()).unwrap();
     assert_eq!([names(&staff.staff), names(&staff.disabled)], ["ida", ""]);
-}
-
-#[test]
-fn finds_the_row_of_a_user_in_any_letter_case() {
-    let text = "user,enabled,reason\nann,true,\nLars,false,\nlars,no,\nIda,f,\nIda,f,On leave\n";
-    let staff = read(text, &StaffColumns::default()).unwrap();
-    let rows = LeavingRows::new(&staff.leaving_rows);
-    for (name, line) in [("ann", None), ("Lars", Some(3)), ("lars", Some(4)), ("ida", Some(6))] {
-        assert_eq!(rows.of(&name.parse().unwrap()).map(|row| row.line), line, "{name}");
-    }
-    assert_eq!(staff.leaving_rows[1].cell.to_string(), "`enabled` is `no`");
 }
 
 #[test]
@@ -381,7 +372,8 @@ fn after_an_answer_it_asks_only_about_a_word_for_leaving() {
         ("Job,Worker Status", "A,1|A,2|T,1", NAMED, ""),
         ("Job,Remark", "A,|A,resigned|T,", NAMED, "Remark"),
         ("Job,Remark", "A,|A,|T,resigned", NAMED, ""),
-        ("Job,Remark", "A,resigned|B,|T,", NAMED, "Job"),
+        ("Job,Remark", "A,resigned|B,|T,", NAMED, "Remark"),
+        ("Job,Remark", "B,|B,|T,", NAMED, "Job"),
     ] {
         assert_eq!(asked(headings, cells, answer), expected, "{headings} {cells} {answer}");
     }
@@ -404,24 +396,7 @@ fn asks_about_the_names_and_the_leavers_at_once() {
 }
 
 #[test]
-fn only_the_row_of_someone_who_has_left_may_lack_a_name() {
-    const NAMED: &str = "--status-column Status --active Active --leaving Terminated";
-    for (row, answer, expected) in [
-        (",Inactive,", "", Ok("anna")),
-        ("NULL,Inactive,", "", Ok("anna")),
-        (",Terminated,", NAMED, Ok("anna")),
-        (",Terminated,", "", Err("cannot tell whether the column `Status`")),
-        (",Active,", "", Err("line 3, column `Login`: the user name is empty; fill in")),
-        (",Inactive,On leave", "", Err("the user name is empty")),
-        (",Inactive,,ida", "", Err("4 cells")),
-    ] {
-        let text = format!("Login,Status,Reason\nanna,Active,\n{row}\n");
-        match (read(&text, &given(answer)), expected) {
-            (Ok(table), Ok(staff)) => assert_eq!(names(&table.staff), staff),
-            (Err(error), Err(cause)) => assert!(error.contains(cause), "{row}: {error}"),
-            (found, _) => panic!("{row}: {found:?}"),
-        }
-    }
+fn a_table_of_orders_may_lack_the_name_of_a_disabled_account() {
     let orders = super::orders(b"upn,enabled\n,false\nanna,true\n", None).unwrap();
     assert_eq!(users(&orders), ["anna"]);
 }
@@ -470,12 +445,12 @@ fn including_disabled_accounts_includes_no_other_leaver() {
 fn other_cells_decide_the_order_of_a_leaving_date() {
     let columns = given("--leaving-date-column Exit");
     for (cells, expected) in [
-        ("|25/12/2026|01/12/2026", Some("")),
-        ("|12/25/2026|01/12/26", Some("lars")),
-        ("25/12/2026|12/25/2026|01/12/2026", None),
+        ("|25/12/2026|01/12/2026", RowMeaning::Stays),
+        ("|12/25/2026|01/12/26", RowMeaning::Left),
+        ("25/12/2026|12/25/2026|01/12/2026", RowMeaning::Unclear),
     ] {
-        let staff = read(&table("Exit", cells), &columns).ok();
-        assert_eq!(staff.map(|it| names(&it.disabled)).as_deref(), expected, "{cells}");
+        let staff = read(&table("Exit", cells), &columns).unwrap();
+        assert_eq!(staff.rows.last().unwrap().meaning, expected, "{cells}");
     }
 }
 

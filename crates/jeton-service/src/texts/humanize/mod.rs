@@ -9,6 +9,18 @@ pub(crate) use kinds::Titled;
 /// A clock offset below this many seconds is not shown.
 const CLOCK_OFFSET_MIN_S: u64 = 2;
 
+/// The most names that a message lists.
+pub const NAMED_MAX: usize = 10;
+
+/// Returns the first ten of `names`, and the number of the others.
+pub fn first_names(names: &[impl ToString]) -> String {
+    let first = Vec::from_iter(names.iter().take(NAMED_MAX).map(ToString::to_string)).join(", ");
+    match names.len().saturating_sub(NAMED_MAX) {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
+}
+
 /// Formats a clock offset, such as `+3 s`. Returns `None` below two seconds, which count as right.
 pub fn clock_offset(seconds: i64) -> Option<String> {
     (seconds.unsigned_abs() >= CLOCK_OFFSET_MIN_S).then(|| format!("{seconds:+} s"))
@@ -30,6 +42,12 @@ pub fn byte_size(bytes: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn lists_ten_names_and_counts_the_rest() {
+        assert!(first_names(&Vec::from_iter(1..=10)).ends_with("9, 10"));
+        assert!(first_names(&Vec::from_iter(1..=12)).ends_with("9, 10 and 2 more"));
+    }
 
     #[test]
     fn shows_bytes_with_at_most_three_digits() {

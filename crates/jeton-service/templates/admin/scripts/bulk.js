@@ -2,22 +2,12 @@
 // the reader agrees.
 import { api, ApiError } from "./api.js";
 import { ask, openForm, showOutcome } from "./dialogs.js";
-import { $, byReason, hasAppliance, listed, message, withUnit } from "./dom.js";
+import { $, hasAppliance, listed, message, withUnit } from "./dom.js";
 import { reportRevocation } from "./outcome.js";
-import { describeRow, forgetQuestions, readStaff, rowFinder } from "./staff_table.js";
+import { forgetQuestions, readStaff } from "./staff_table.js";
 
 /** The most users that one request blocks. */
 const BLOCKS_MAX = 60;
-
-const SPARED = {
-  kept: "Kept, as you asked",
-  letter_case: "Kept, because your list contains the name in another letter case or spelling",
-  listed_twice: "Kept, because your list contains them both as enabled and as disabled",
-  pki_only: "Kept, because they only have a certificate from before jeton",
-  last_day: "Not on your list, but kept, because their last day is still to come",
-  typo: "Not on your list, but kept, because the list contains a name that may be a typo of theirs",
-  assigned: "Not on your list, but kept, because they only have certificates from before jeton, as a router does",
-};
 
 export function compareStaff(button) {
   const dialog = $("#staff");
@@ -26,12 +16,14 @@ export function compareStaff(button) {
   forgetQuestions();
   $("#staff-names").oninput = forgetQuestions;
   openForm(dialog, button, async (form, { isOpen }) => {
-    const { staff, disabled, addresses, remarks, leaving_rows: rows } = await readStaff(form);
+    const { staff, disabled, addresses, rows, has_leaving_dates: hasDates, remarks } = await readStaff(form);
     if (!isOpen()) return;
     const plan = await api("POST", "staff-plans", {
       staff,
       disabled,
       addresses,
+      rows,
+      has_leaving_dates: hasDates,
       keep: split(form.keep, ","),
       include_pki: form.pki.checked,
       at_most: form.most.value ? form.most.valueAsNumber : undefined,
@@ -39,7 +31,7 @@ export function compareStaff(button) {
     if (!isOpen()) return;
     if (plan.refusal) throw refusalError(plan);
     dialog.close();
-    showStaffPlan(button, plan, remarks, rowFinder(rows));
+    showStaffPlan(button, plan, remarks);
   });
 }
 
@@ -52,20 +44,28 @@ function refusalError(plan) {
   return new ApiError(text, "check the list, or raise Block at most");
 }
 
-function showStaffPlan(opener, plan, remarks, rowOf) {
+/** Returns a paragraph with a line for each of the users in `entries`, or none if there is no user. */
+function withCauses(title, entries, className = "remark") {
+  if (entries.length === 0) return [];
+  const paragraph = message("p", className, `${title}:`);
+  for (const { user, cause } of entries) {
+    const line = message("small", "", cause);
+    line.prepend(`${user}: `);
+    paragraph.append(line);
+  }
+  return [paragraph];
+}
+
+function showStaffPlan(opener, plan, remarks) {
   const users = plan.block.map(({ user }) => user);
-  const withCells = ({ user }) => (rowOf(user) ? `${user} (${describeRow(rowOf(user))})` : user);
-  const isContradictory = ({ user, reason }) => reason !== "kept" && rowOf(user)?.contradicted_by;
-  const undone = plan.spared.filter((spared) => spared.undone).map(({ user }) => user);
+  const undone = plan.spared.filter((spared) => spared.undone);
   const details = [
-    ...listed("Not on your list", plan.block.filter(({ disabled }) => !disabled).map(({ user }) => user), "problem"),
-    ...listed("Marked as having left", plan.block.filter(({ disabled }) => disabled).map(withCells), "problem"),
-    ...listed("Kept, because the row contradicts itself", plan.spared.filter(isContradictory).map(withCells)),
+    ...withCauses("To be blocked", plan.block, "problem"),
     ...listed("Blocked before, but not known to be out", plan.unfinished, "problem"),
+    ...withCauses("Unchanged until you decide", undone, "problem"),
     ...listed("Blocked, but a certificate was issued to the name since, which jeton leaves alone", plan.reissued, "problem"),
+    ...withCauses("Kept", plan.spared.filter((spared) => !spared.undone)),
     ...remarks.map((remark) => message("p", "soft", remark)),
-    ...byReason(SPARED, plan.spared.filter((spared) => !isContradictory(spared)).map(({ user, reason, listed_as: cell }) => [cell ? `${user} (as ${cell})` : user, reason])),
-    ...listed("May have left, but keep their access until you block them", undone, "problem"),
     ...listed("On your list, but still blocked", plan.listed_but_blocked),
     ...listed("No user matches", plan.unused_patterns),
     ...listed("Warning", plan.warnings),

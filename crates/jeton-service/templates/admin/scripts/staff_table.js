@@ -17,7 +17,7 @@ export function forgetQuestions() {
 
 /** Returns the accounts of the list in `form`. Throws an error if the list raises a question. */
 export async function readStaff(form) {
-  const request = { table: form.staff.value, drop_domain: form.domain.checked, leaving_date_columns: [], ignore_columns: [] };
+  const request = { table: form.staff.value, drop_domain: form.domain.checked, with_rows: true, leaving_date_columns: [], ignore_columns: [] };
   for (const answer of answers) answer(request);
   const result = await api("POST", "staff-tables", request);
   if (!result.refusal) return result;
@@ -90,22 +90,4 @@ function choice(parent, text, options) {
   field.append(Object.assign(document.createElement("label"), { htmlFor: id, textContent: text }), select);
   parent.append(field);
   return select;
-}
-
-/** Returns a function that finds the row that marks a user as having left. Letter case does not
- * matter, but the exact spelling comes first, and then a row that contradicts itself. */
-export function rowFinder(rows) {
-  const fold = (name) => name.normalize().toLowerCase();
-  const byName = new Map();
-  for (const row of rows) byName.set(fold(row.user), [...(byName.get(fold(row.user)) ?? []), row]);
-  return (user) => {
-    const rank = (row) => (row.user === user.normalize() ? 0 : 2) + (row.contradicted_by ? 0 : 1);
-    return byName.get(fold(user))?.sort((left, right) => rank(left) - rank(right))[0];
-  };
-}
-
-/** Describes the cells that decide about a row. */
-export function describeRow({ cell, contradicted_by: other }) {
-  const describe = ({ column, value }) => `${column} is ${value ? `"${value}"` : "empty"}`;
-  return other ? `${describe(cell)}, but ${describe(other)}` : describe(cell);
 }

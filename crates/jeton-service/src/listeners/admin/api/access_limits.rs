@@ -31,7 +31,11 @@ pub(super) async fn list(
     let state = listener.service.ledger.copy().state;
     let blocked = state.access().blocked().iter().cloned().collect();
     let last_days = state.registry().last_days();
-    let last_days = last_days.map(|(user, day)| AccessEnd { user: user.clone(), until: day.until });
+    let last_days = last_days.map(|(user, day)| AccessEnd {
+        user: user.clone(),
+        until: day.until,
+        from_leaving_date: state.user_facts(user).is_last_day_from_table,
+    });
     let ends_only_links = listener.service.access.has_appliance();
     Ok(Json(AccessLimits {
         blocked,

@@ -87,7 +87,7 @@ errors! {
         ("404", "No device has this name"),
         ("409", "Several devices have this name, or the service cannot email this user a reminder");
     /// The failures of a list of staff.
-    StaffErrors = BODY, PROFILES, ("413", "The body has more than 8 MiB");
+    StaffErrors = BODY, PROFILES, ("413", "The body has more than 8 MiB, or 32 MiB for a staff list");
     /// The failures of a record.
     RecordErrors = BODY,
         ("404", "A token is not a profile token of a trusted key, or its user has no such device"),

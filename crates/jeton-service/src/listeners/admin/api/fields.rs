@@ -138,7 +138,17 @@ impl Fields {
         max: usize,
         read: impl Fn(&mut Self) -> Result<T, AdminError>,
     ) -> Result<Vec<T>, AdminError> {
-        let items = self.items(name, 1..=max, "objects")?;
+        self.objects_within(name, 1..=max, read)
+    }
+
+    /// Takes a list of objects with one of these `lengths`, and the fields of each with `read`.
+    pub(super) fn objects_within<T>(
+        &mut self,
+        name: &'static str,
+        lengths: RangeInclusive<usize>,
+        read: impl Fn(&mut Self) -> Result<T, AdminError>,
+    ) -> Result<Vec<T>, AdminError> {
+        let items = self.items(name, lengths, "objects")?;
         let read_item = |item| {
             let Value::Object(pairs) = item else {
                 return Err(self.wrong(name, "must be a list of objects"));

@@ -3,23 +3,29 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json, Payload};
-use jeton_core::token::{AdminRole, UnixSeconds};
+use jeton_core::text::counted;
+use jeton_core::token::{AdminRole, UnixSeconds, UserName};
+use jeton_ledger::RegistryChange;
 
 use super::body::RequestBody;
 use super::error_responses::StaffErrors;
 use super::fields::Fields;
 use crate::api::staff::{
-    ANSWERS_MAX, KEEP_MAX, LIST_LEN_MAX, NewStaffTable, STAFF_MAX, StaffList, StaffPlan, StaffTable,
+    ANSWERS_MAX, CAUSE_LEN_MAX, KEEP_MAX, NewStaffTable, REQUEST_LEN_MAX, RowMeaning, STAFF_MAX,
+    StaffList, StaffPlan, StaffRow, StaffTable,
 };
 use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::listener::AdminListener;
+use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::people::staff;
 use crate::tables::TableOptions;
 use crate::tables::staff_table::{self, StaffColumns};
 
+/// The most users in one change of the ledger, which keeps its entry small.
+const MARKS_PER_CHANGE: usize = 1_000;
+
 /// Plan a sync with a staff list
 ///
-/// This changes nothing. Unless the plan has a `refusal`, send its users to `/api/v1/blocks`. Role:
+/// This blocks nobody, and changes nothing without `remember`. Unless the plan has a `refusal`, send its users to `/api/v1/blocks`. Role:
 /// admin.
 #[utoipa::path(
     post,
@@ -34,20 +40,51 @@ pub(super) async fn plan(
     body: Payload,
 ) -> Result<Json<StaffPlan>, AdminError> {
     // Only an admin may make the node hold a body of this size.
-    listener.enter(&request, AdminRole::Admin)?;
-    let body = RequestBody::read(body.into_inner(), LIST_LEN_MAX).await?;
+    let operator = listener.enter(&request, AdminRole::Admin)?;
+    let body = RequestBody::read(body.into_inner(), REQUEST_LEN_MAX).await?;
     let list = Fields::from_body(&request, &body)?.read(read)?;
 
     let people = listener.service.people().await?;
-    let mut plan = web::block(move || staff::plan(&people, &list)).await?;
+    let (state, is_remembered) = (listener.service.ledger.copy().state, list.remember);
+    let mut plan = web::block(move || staff::plan(&people, &state, &list)).await?;
+    // A failure must not keep the leavers from being blocked.
+    if is_remembered
+        && plan.refusal.is_none()
+        && let Err(error) = remember(&listener, operator, &plan.newly_listed).await
+    {
+        plan.warnings.push(format!("cannot store who is on the staff list: {error}"));
+    }
     plan.unfinished = listener.service.access.unfinished(plan.unfinished).await?;
     Ok(Json(plan))
 }
 
+/// Stores that `users` have been on the staff list, if the ledger's state version allows that.
+async fn remember(
+    listener: &AdminListener,
+    operator: Operator,
+    users: &[UserName],
+) -> Result<(), AdminError> {
+    let state = listener.service.ledger.copy().state;
+    let marks =
+        users.chunks(MARKS_PER_CHANGE).map(|part| RegistryChange::OnStaffList(part.to_vec()));
+    let changes = Vec::from_iter(marks.filter_map(|change| state.storable(change)));
+    if changes.is_empty() {
+        return Ok(());
+    }
+    let register = |node: Changeable| async move {
+        for change in changes {
+            node.ledger.register(vec![change]).await?;
+        }
+        Ok::<_, AdminError>(())
+    };
+    let what = format!("found {} on the staff list", counted(users.len(), "new user"));
+    listener.change(operator, what, register).await
+}
+
 /// Parse a staff list
 ///
-/// This changes nothing. Unless the result has a `refusal`, send its `staff`, `disabled` and
-/// `addresses` to `/api/v1/staff-plans`. Role: admin.
+/// This changes nothing. Unless the result has a `refusal`, send its `staff`, `disabled`,
+/// `addresses`, `rows` and `has_leaving_dates` to `/api/v1/staff-plans`. Role: admin.
 #[utoipa::path(
     post,
     path = "/api/v1/staff-tables",
@@ -61,7 +98,7 @@ pub(super) async fn table(
     body: Payload,
 ) -> Result<Json<StaffTable>, AdminError> {
     listener.enter(&request, AdminRole::Admin)?;
-    let body = RequestBody::read(body.into_inner(), LIST_LEN_MAX).await?;
+    let body = RequestBody::read(body.into_inner(), REQUEST_LEN_MAX).await?;
     let new = Fields::from_body(&request, &body)?.read(read_table)?;
 
     let now = listener.service.now();
@@ -88,7 +125,14 @@ fn accounts(new: NewStaffTable, now: UnixSeconds) -> StaffTable {
         staff_columns,
         ..TableOptions::default()
     };
-    staff_table::read_text(&new.table, &options, now)
+    let table = staff_table::read_text(&new.table, &options, now);
+    match table.rows.iter().find(|row| row.user.is_none() && !new.with_rows) {
+        Some(row) => {
+            let refusal = format!("line {}: the user name is empty or unreadable", row.line);
+            StaffTable { refusal: Some(refusal), ..StaffTable::default() }
+        }
+        None => table,
+    }
 }
 
 pub(super) fn read_table(fields: &mut Fields) -> Result<NewStaffTable, AdminError> {
@@ -107,6 +151,7 @@ pub(super) fn read_table(fields: &mut Fields) -> Result<NewStaffTable, AdminErro
         )?,
         ignore_columns: fields.list_or_empty("ignore_columns", ANSWERS_MAX, "columns")?,
         drop_domain: fields.has("drop_domain") && fields.boolean("drop_domain")?,
+        with_rows: fields.switch("with_rows")?,
     })
 }
 
@@ -115,8 +160,28 @@ pub(super) fn read(fields: &mut Fields) -> Result<StaffList, AdminError> {
         staff: fields.list("staff", STAFF_MAX, "names")?,
         disabled: fields.list_or_empty("disabled", STAFF_MAX, "names")?,
         addresses: fields.list_or_empty("addresses", STAFF_MAX, "addresses")?,
+        rows: fields.objects_within("rows", 0..=STAFF_MAX, read_row)?,
+        has_leaving_dates: fields.switch("has_leaving_dates")?,
         keep: fields.list_or_empty("keep", KEEP_MAX, "patterns")?,
         include_pki: fields.has("include_pki") && fields.boolean("include_pki")?,
         at_most: fields.number("at_most", 0..=1_000_000_000)?,
+        remember: fields.switch("remember")?,
+    })
+}
+
+fn read_row(fields: &mut Fields) -> Result<StaffRow, AdminError> {
+    let line = fields.number("line", 1..=1_000_000_000)?;
+    let meaning = fields.one_of("meaning", &RowMeaning::ALL, RowMeaning::as_str)?;
+    let cause: String = fields.required("cause")?;
+    if cause.chars().count() > CAUSE_LEN_MAX {
+        return Err(fields.wrong("cause", format!("must have at most {CAUSE_LEN_MAX} characters")));
+    }
+    Ok(StaffRow {
+        user: fields.optional("user")?,
+        addresses: fields.list_or_empty("addresses", STAFF_MAX, "addresses")?,
+        line: line.ok_or_else(|| fields.wrong("line", "is required"))?.into(),
+        meaning: meaning.ok_or_else(|| fields.wrong("meaning", "is required"))?,
+        until: fields.optional("until")?,
+        cause,
     })
 }

@@ -83,7 +83,7 @@ pub(super) async fn set(
     };
     let near =
         new.until.flatten().and_then(|_| near_users(&people, users).pop()).unwrap_or_default();
-    store(&listener, operator, &user, new).await?;
+    store(&listener, operator, &user, new, false).await?;
     let changed = changed(&listener, &people, &people.name_index(), user);
     Ok(Json(ChangedUserSettings { earlier_links, near, ..changed }))
 }
@@ -121,19 +121,20 @@ pub(super) async fn set_last_days(
     let operator = listener.enter(&request, AdminRole::Admin)?;
     let days = Fields::from_body(&request, &body)?.read(|fields| {
         fields.objects("last_days", LAST_DAYS_MAX, |fields| {
-            Ok(NewLastDay { user: fields.required("user")?, until: fields.required("until")? })
+            let (user, until) = (fields.required("user")?, fields.required("until")?);
+            Ok(NewLastDay { user, until, from_leaving_date: fields.switch("from_leaving_date")? })
         })
     })?;
     // Of two dates for one user, the later in the request counts.
-    let last_days: BTreeMap<_, _> = days.iter().map(|day| (&day.user, day.until)).collect();
+    let last_days: BTreeMap<_, _> = days.iter().map(|day| (&day.user, day)).collect();
     let users: Vec<_> = days.iter().map(|day| day.user.clone()).collect();
     let people = listener.service.people_near(&users).await?;
     days.iter().try_for_each(|day| check(&people, &day.user, Some(day.until)))?;
 
     // Changes that wait together share an entry of the log.
-    let set = last_days.into_iter().map(|(user, until)| {
-        let new = NewUserSettings { until: Some(Some(until)), ..NewUserSettings::default() };
-        store(&listener, operator.clone().about(user), user, new)
+    let set = last_days.into_iter().map(|(user, day)| {
+        let new = NewUserSettings { until: Some(Some(day.until)), ..NewUserSettings::default() };
+        store(&listener, operator.clone().about(user), user, new, day.from_leaving_date)
     });
     try_join_all(set).await?;
 
@@ -170,12 +171,16 @@ async fn store(
     operator: Operator,
     user: &UserName,
     new: NewUserSettings,
+    is_leaving_date: bool,
 ) -> Result<(), AdminError> {
     let operator = match new.until {
         Some(until) => operator.changing(AccessEvent::LastDay { user: user.clone(), until }),
         None => operator,
     };
-    let (changes, descriptions): (Vec<_>, Vec<_>) = changes(user, new).into_iter().unzip();
+    let (changes, descriptions): (Vec<_>, Vec<_>) =
+        changes(user, new, is_leaving_date).into_iter().unzip();
+    let state = listener.service.ledger.copy().state;
+    let changes = Vec::from_iter(changes.into_iter().filter_map(|change| state.storable(change)));
     if changes.is_empty() {
         return Ok(());
     }
@@ -201,7 +206,9 @@ fn changed(
     let state = listener.service.ledger.copy().state;
     let settings = state.registry().user(&user).cloned().unwrap_or_default();
     let until = state.registry().access_until(&user);
-    let ending_early = before.into_iter().flat_map(|person| person.left_behind_by(until));
+    let ending_early = before.into_iter();
+    let ending_early =
+        ending_early.flat_map(|person| person.left_behind_by(until, |it| usual_end(listener, it)));
     let devices = before.into_iter().flat_map(|person| person.working_devices());
     let outlasting = devices.filter(|device| until.is_some_and(|until| until < device.expires_at));
     let has_appliance = listener.service.access.has_appliance();
@@ -227,6 +234,14 @@ fn changed(
         ends_only_links: has_appliance && until.is_some(),
         user,
     }
+}
+
+/// Returns when the certificate of `device` would expire if no last day had shortened it, to within
+/// a day. A certificate from the PKI or from signing in has a lifetime of its own.
+fn usual_end(listener: &AdminListener, device: &Device) -> Option<UnixSeconds> {
+    let created_at = device.created_at.filter(|_| !device.details.is_self_service)?;
+    let profile = listener.service.redeemer.profiles.load(&device.user, device.kind?).ok()?;
+    Some(UnixSeconds::new(profile.certificate_until(created_at)?.get().saturating_sub(86_400)))
 }
 
 /// Removes the binding of `user`. This is a change of its own, because a line of the audit log has
@@ -286,12 +301,21 @@ fn read(fields: &mut Fields) -> Result<NewUserSettings, AdminError> {
 
 /// Returns each change with its words for the audit log. Viewers read that log, so the words
 /// have no mail address.
-fn changes(user: &UserName, new: NewUserSettings) -> Vec<(RegistryChange, String)> {
+fn changes(
+    user: &UserName,
+    new: NewUserSettings,
+    is_leaving_date: bool,
+) -> Vec<(RegistryChange, String)> {
     let mut changes = Vec::new();
     if let Some(until) = new.until {
         let words =
             until.map_or_else(|| "no last day".to_owned(), |at| format!("access until {at}"));
-        changes.push((RegistryChange::SetLastDay { user: user.clone(), until }, words));
+        let user = user.clone();
+        let change = match until.filter(|_| is_leaving_date) {
+            Some(until) => RegistryChange::SetLastDayFromTable { user, until },
+            None => RegistryChange::SetLastDay { user, until },
+        };
+        changes.push((change, words));
     }
     if let Some(email) = new.email {
         let words = if email.is_some() { "a mail address" } else { "no mail address" };

@@ -24,7 +24,7 @@ use crate::people::earlier_links::can_still_deliver;
 use crate::people::ending::{EndingPlan, ListedLeaver};
 use crate::people::keeping::KeepRules;
 use crate::people::renewal::{self, NextProfile};
-use crate::people::staff::{self, LeavingRows};
+use crate::people::staff;
 use crate::people::tests::user;
 use crate::people::{ViewOf, assignment, must_be_out, owner_questions};
 use crate::tables::fates::Fate;
@@ -237,12 +237,12 @@ impl World {
         let rows = LOGINS.into_iter().zip(spellings);
         let staff = rows.clone().filter_map(|(login, spelling)| Some(spelling?.of(login)));
         let list = StaffList { staff: staff.collect(), at_most: Some(100), ..StaffList::default() };
-        let compared = staff::plan(&self.view(&ViewOf::All), &list);
+        let compared = staff::plan(&self.view(&ViewOf::All), &self.scene.office.state, &list);
         if compared.refusal.is_some() {
             return Ok(());
         }
 
-        let plan = EndingPlan::of_staff(&compared, &LeavingRows::new(&[]));
+        let plan = EndingPlan::of_staff(&compared);
         let leavers =
             Vec::from_iter(rows.filter(|(_, it)| it.is_none()).map(|(login, _)| user(login)));
         for end in &plan.now {
