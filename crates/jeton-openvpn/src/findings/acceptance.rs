@@ -30,6 +30,12 @@ pub fn servers_admitting<'a>(
         .filter(move |server| !is_pki_known || has_pki(server) || server.trust.has_unlisted())
 }
 
+/// Returns the CAs that are retired in the files of each of the `servers` that checks certificates.
+pub fn retired_cas(servers: &[ServerAdmission]) -> RetiredCas {
+    let each: Vec<_> = servers.iter().filter(|it| it.has_ca).map(|it| &it.trust.retired).collect();
+    RetiredCas::common(&each)
+}
+
 /// What the servers do with a certificate.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub enum Acceptance {
@@ -80,8 +86,7 @@ impl PkiAcceptance {
         all.retain(|pki| !pki.admitted.is_empty() || !pki.refused.is_empty());
 
         let has_loaded_cas = servers.iter().all(|server| !server.restart.may_lack("ca"));
-        let retired =
-            if has_loaded_cas { RetiredCas::at_all(servers) } else { RetiredCas::default() };
+        let retired = if has_loaded_cas { retired_cas(servers) } else { RetiredCas::default() };
         Self { indexes: all, retired, former: Vec::new() }
     }
 

@@ -101,7 +101,7 @@ mod user_files;
 mod user_rules;
 mod users;
 
-pub use acceptance::{Acceptance, PkiAcceptance, servers_admitting};
+pub use acceptance::{Acceptance, PkiAcceptance, retired_cas, servers_admitting};
 pub(crate) use access_files::AccessFiles;
 pub use access_files::EasyRsaRecipe;
 pub use addresses::fixed_addresses_in_pool;

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{Certificate, CertificateKey, PkiSerial};
 
-use super::admission::ServerAdmission;
 use super::roots::accepted_cas;
 use crate::pki::UntrustedPki;
 
@@ -55,11 +54,10 @@ impl RetiredCas {
         Self(retired)
     }
 
-    /// Returns the CAs that are retired at each of the `servers` that checks certificates.
-    pub fn at_all(servers: &[ServerAdmission]) -> Self {
-        let each = servers.iter().filter(|it| it.has_ca).map(|it| &it.trust.retired);
-        let all = each.clone().flat_map(|retired| &retired.0);
-        Self(all.filter(|ca| each.clone().all(|it| it.contain(&ca.certificate))).cloned().collect())
+    /// Returns the CAs that are retired at `each` server, with the indexes that any server has nearby.
+    pub(super) fn common(each: &[&Self]) -> Self {
+        let all = each.iter().flat_map(|retired| &retired.0);
+        Self(all.filter(|ca| each.iter().all(|it| it.contain(&ca.certificate))).cloned().collect())
     }
 
     pub(super) fn contain(&self, ca: &Certificate) -> bool {
@@ -83,15 +81,5 @@ impl RetiredCas {
 
     fn pkis(&self) -> impl Iterator<Item = &UntrustedPki> {
         self.0.iter().filter_map(|ca| ca.pki.as_ref())
-    }
-}
-
-#[cfg(feature = "test-support")]
-impl super::ServerTrust {
-    /// Lets the server have retired the root `ca`, whose index has these `rows`.
-    pub fn retire(&mut self, ca: Certificate, rows: &[(PkiSerial, UnixSeconds)]) {
-        let rows = rows.iter().copied().collect();
-        let pki = UntrustedPki { dir: "/retired".into(), chain: ca.to_pem(), rows };
-        self.retired.0.push(Arc::new(RetiredCa { certificate: ca, pki: Some(pki) }));
     }
 }

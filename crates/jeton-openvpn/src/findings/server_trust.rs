@@ -286,6 +286,18 @@ impl ServerTrust {
         self.add(ca.name.clone(), CaKind::Former(ca), Vec::new());
     }
 
+    /// Lets the server have moved from the root `old`, whose index has these `rows`, to the root `new`.
+    pub fn retire(
+        &mut self,
+        old: &Certificate,
+        new: &Certificate,
+        rows: &[(PkiSerial, UnixSeconds)],
+    ) {
+        let rows = rows.iter().copied().collect();
+        let pki = crate::pki::UntrustedPki { dir: "/retired".into(), chain: old.to_pem(), rows };
+        self.retired = RetiredCas::find(std::slice::from_ref(new), &[], &[pki]);
+    }
+
     /// Returns the revocations of the first CA.
     pub fn revoked_mut(&mut self) -> &mut BTreeSet<PkiSerial> {
         &mut self.cas.first_mut().expect("the server has a CA").revoked

@@ -5,7 +5,7 @@
 
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{BasisDigest, CertificateKey, DeviceId, State};
-use jeton_openvpn::findings::{RetiredCas, TrustedRoots};
+use jeton_openvpn::findings::{TrustedRoots, retired_cas};
 
 use super::facts::AccessFacts;
 use crate::people::Device;
@@ -15,7 +15,7 @@ impl AccessFacts {
     pub(super) fn has_discarded_root(&self, device: &Device, state: &State) -> bool {
         let Some(trusted) = self.trusted_roots() else { return false };
         if let DeviceId::Pki(serial) = device.id {
-            if device.is_from(&RetiredCas::at_all(&self.servers), state) {
+            if device.is_from(&retired_cas(&self.servers), state) {
                 return true;
             }
             // The profile of such a certificate need not contain its root, so the indexes of all

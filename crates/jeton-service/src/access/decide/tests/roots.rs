@@ -124,7 +124,7 @@ impl Move {
     /// Lets the old root be known, with an index whose row has this `expiry`.
     fn retire(&mut self, expiry: u64) {
         let row = (self.certificate.serial, day(expiry));
-        self.scene.facts.servers[0].trust.retire(self.old.clone(), &[row]);
+        self.scene.facts.servers[0].trust.retire(&self.old, &self.new, &[row]);
     }
 }
 
