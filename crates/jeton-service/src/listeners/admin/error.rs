@@ -5,7 +5,7 @@ use actix_web::http::{StatusCode, header};
 use actix_web::{HttpResponse, ResponseError};
 use jeton_core::os::random::NoRandomness;
 use jeton_core::profile::ProfileError;
-use jeton_core::token::{AdminRole, TimeError, UserNameError};
+use jeton_core::token::{AdminRole, TimeError, UnixSeconds, UserNameError};
 use jeton_ledger::{LedgerError, MembershipError, NodeId, Unavailable, Unready};
 use thiserror::Error;
 
@@ -87,6 +87,8 @@ pub(super) enum AdminError {
     OwnPlace(NodeId),
     #[error("node {0} is a voter already, so it cannot replace another one")]
     ReplacementIsVoter(NodeId),
+    #[error("the ledger's time cannot go back that far, so links work again at {0}")]
+    LedgerAhead(UnixSeconds),
     #[error("this node does not listen for other nodes")]
     NoClusterListener,
     #[error(transparent)]
@@ -270,6 +272,7 @@ impl AdminError {
             }
             Self::Cluster(error) => membership_code_and_hint(error),
             Self::Ledger(error) => ledger_code_and_hint(error),
+            Self::LedgerAhead(_) => ("ledger_unavailable", LEDGER_AHEAD_HINT),
             Self::Profiles(_) => ("profiles", "run `jeton config check` on jeton's machine"),
         }
     }
@@ -342,6 +345,8 @@ const fn enforcement_status(error: &EnforcementError) -> StatusCode {
     }
 }
 
+const LEDGER_AHEAD_HINT: &str = "wait until then; jeton resumes by itself. If you cannot wait, the \
+    help of this command says how to start over with new keys";
 const RESTORE_LEDGER: &str = "run `jeton ledger restore` on jeton's machine";
 const UPGRADE_MEMBERS: &str =
     "upgrade or remove the older members that `jeton cluster status` lists";
@@ -361,6 +366,9 @@ const fn ledger_code_and_hint(error: &LedgerError) -> (&'static str, &'static st
         }
         LedgerError::Unavailable(Unavailable::Unready(Unready::OldStateVersion(_))) => {
             ("ledger_unavailable", UPGRADE_MEMBERS)
+        }
+        LedgerError::Unavailable(Unavailable::Unready(Unready::Refused(_))) => {
+            ("ledger_unavailable", "waiting does not help; `jeton doctor` lists all problems")
         }
         LedgerError::Overloaded | LedgerError::Unavailable(_) => (
             "ledger_unavailable",
@@ -451,6 +459,7 @@ impl ResponseError for AdminError {
             Self::Mint(MintError::Random(_))
             | Self::Invite(_)
             | Self::Ledger(_)
+            | Self::LedgerAhead(_)
             | Self::Cluster(MembershipError::Unavailable(_) | MembershipError::OutcomeUnknown(_)) => {
                 StatusCode::SERVICE_UNAVAILABLE
             }

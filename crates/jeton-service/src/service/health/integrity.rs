@@ -9,7 +9,7 @@ use crate::api::ways_in::{REVOKE_UNLISTED, unlisted_certificates};
 
 /// What a node can do after a rollback.
 #[derive(Clone, Copy, Default)]
-pub(super) struct NodeAbilities {
+pub(super) struct NodeAfterRollback {
     /// Such a node cannot know whether other voters have joined during the lost time.
     pub(super) has_cluster_listener: bool,
     /// `false` once another node has refused this one, for example.
@@ -19,7 +19,7 @@ pub(super) struct NodeAbilities {
 /// Returns the problems of a ledger with this `integrity`.
 pub(super) fn problems(
     integrity: Integrity,
-    node: NodeAbilities,
+    node: NodeAfterRollback,
     now: UnixSeconds,
 ) -> Vec<Problem> {
     match integrity {
@@ -31,7 +31,7 @@ pub(super) fn problems(
     }
 }
 
-fn rolled_back(node: NodeAbilities) -> Problem {
+fn rolled_back(node: NodeAfterRollback) -> Problem {
     let repair = if node.has_cluster_listener {
         "if no other voter has joined since that copy, stop all other nodes, run `jeton ledger \
          restore --others-are-gone`, and let them join again. Then send new links"
@@ -77,11 +77,12 @@ mod tests {
     #[test]
     fn a_ledger_is_set_back_once_it_has_adopted_a_revocation() {
         assert_eq!(
-            problems(Integrity::LostEntries(Loss::default()), NodeAbilities::default(), NOW),
+            problems(Integrity::LostEntries(Loss::default()), NodeAfterRollback::default(), NOW),
             []
         );
         let loss = Loss { adopted: 2, adopted_at: Some(NOW), ..Loss::default() };
-        let [problem] = &problems(Integrity::LostEntries(loss), NodeAbilities::default(), NOW)[..]
+        let [problem] =
+            &problems(Integrity::LostEntries(loss), NodeAfterRollback::default(), NOW)[..]
         else {
             panic!()
         };
@@ -94,7 +95,7 @@ mod tests {
             [(false, "`jeton ledger restore`"), (true, "`jeton ledger restore --others-are-gone`")]
         {
             let integrity = Integrity::RolledBack { complete_until: NOW };
-            let node = NodeAbilities { has_cluster_listener, can_revoke: true };
+            let node = NodeAfterRollback { has_cluster_listener, can_revoke: true };
             let [problem] = &problems(integrity, node, NOW)[..] else { panic!() };
             assert!(problem.is_named(ProblemName::LedgerRolledBack));
             assert!(problem.remedy.as_ref().unwrap().contains(command), "{problem:?}");
@@ -105,7 +106,7 @@ mod tests {
     fn promises_blocks_only_if_the_node_can_record_them() {
         for can_revoke in [true, false] {
             let remedy =
-                rolled_back(NodeAbilities { has_cluster_listener: true, can_revoke }).remedy;
+                rolled_back(NodeAfterRollback { has_cluster_listener: true, can_revoke }).remedy;
             assert_eq!(remedy.unwrap().contains("blocks and revocations work"), can_revoke);
         }
     }

@@ -59,11 +59,11 @@ impl Service {
         let state = self.ledger.copy().state;
         let mut problems = node::ledger_problems(&status, members, self.cluster.wanted_voters());
         problems.extend(self.stall_problems(members));
-        let abilities = integrity::NodeAbilities {
+        let node = integrity::NodeAfterRollback {
             has_cluster_listener: self.nodes.has_cluster_listener(),
             can_revoke: status.can_revoke(),
         };
-        problems.extend(integrity::problems(status.integrity, abilities, self.now()));
+        problems.extend(integrity::problems(status.integrity, node, self.now()));
         problems.extend(self.cluster.peer_errors());
         problems.extend(differences::problems(&self.comparisons.known.lock(), members));
         problems.extend(self.ability_problems(members));

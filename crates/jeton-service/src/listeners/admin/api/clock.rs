@@ -2,7 +2,8 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
-use jeton_core::token::AdminRole;
+use jeton_core::token::{AdminRole, UnixSeconds};
+use jeton_ledger::{ClockFault, LedgerError, Unavailable, Unready};
 
 use super::body::RequestBody;
 use super::error_responses::BodyErrors;
@@ -10,6 +11,7 @@ use super::fields::Fields;
 use crate::api::node::{NewClockTrust, TrustedClock};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
+use crate::service::health::caught_up_at;
 
 /// Trust the clock of this machine
 ///
@@ -31,6 +33,37 @@ pub(super) async fn trust(
     Fields::from_body(&request, &body)?.finish()?;
     let log_time_before = listener.service.ledger.status().log_time;
     let trust = |node: Changeable| async move { node.ledger.trust_clock().await };
-    listener.change(operator, "trusted the clock of a node".to_owned(), trust).await?;
+    let trusted = listener.change(operator, "trusted the clock of a node".to_owned(), trust).await;
+    trusted.map_err(|error| explain(error, caught_up_at(&listener.service.ledger.status())))?;
     Ok(Json(TrustedClock { now: listener.service.now(), log_time_before }))
+}
+
+/// Replaces the error of a ledger that is still ahead, whose usual advice is to trust the clock. The
+/// clock reaches that ledger at `caught_up_at`.
+fn explain(error: AdminError, caught_up_at: UnixSeconds) -> AdminError {
+    let AdminError::Ledger(LedgerError::Unavailable(Unavailable::Unready(why))) = &error else {
+        return error;
+    };
+    if matches!(why, Unready::Clock(ClockFault::Ledger(_))) {
+        return AdminError::LedgerAhead(caught_up_at);
+    }
+    error
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_ledger_that_stays_ahead_says_when_links_work_again() {
+        let at = UnixSeconds::new(1_790_018_000);
+        for (fault, has_time) in
+            [(ClockFault::Ledger(-18_000), true), (ClockFault::OtherClocks(90), false)]
+        {
+            let unready = Unavailable::Unready(Unready::Clock(fault));
+            let error = explain(LedgerError::Unavailable(unready).into(), at);
+            assert_eq!(error.to_string().contains(&at.to_string()), has_time, "{error}");
+            assert_eq!(error.hint().contains("trust-clock"), !has_time, "{error}");
+        }
+    }
 }
