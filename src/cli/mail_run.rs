@@ -74,12 +74,22 @@ pub(super) fn progress<'a>(
 pub(super) fn report_failures(postings: &[Posting]) {
     for posting in postings {
         if let Some(error) = posting.error() {
+            let fate = if posting.may_have_arrived { "perhaps" } else { "not" };
             let line = format!(
-                "not emailed: {} <{}>: {}",
+                "{fate} emailed: {} <{}>: {}",
                 posting.minted.claims.user, posting.to.address, error.what
             );
             output::remark(&safe_for_terminal(&line));
         }
+    }
+}
+
+/// Says how many of `what` have certainly not been emailed, and how many are `in_doubt`.
+pub(super) fn shortfall(unsent: usize, in_doubt: usize, what: &str) -> String {
+    match (unsent, in_doubt) {
+        (_, 0) => format!("{} not emailed", counted(unsent, what)),
+        (0, _) => format!("{} perhaps emailed", counted(in_doubt, what)),
+        _ => format!("{} not emailed, and {in_doubt} perhaps emailed", counted(unsent, what)),
     }
 }
 
@@ -122,13 +132,12 @@ pub(super) fn conclude(
     }
 
     report_failures(postings);
-    let left = counted(postings.len() - sent, "link");
+    let in_doubt = postings.iter().filter(|it| !it.is_sent() && it.may_have_arrived).count();
+    let left = shortfall(postings.len() - sent - in_doubt, in_doubt, "link");
     let failed = postings.iter().find_map(Posting::error).cloned().map(Failure::from);
     match (result, failed) {
-        (Err(stop), _) => {
-            Err(Failure::say(format!("{left} not emailed: {}", stop.reason()), stop.hint()))
-        }
-        (Ok(()), Some(first)) => Err(Failure::say(format!("{left} not emailed"), first.hint())),
+        (Err(stop), _) => Err(Failure::say(format!("{left}: {}", stop.reason()), stop.hint())),
+        (Ok(()), Some(first)) => Err(Failure::say(left, first.hint())),
         (Ok(()), None) => Ok(()),
     }
 }
@@ -175,5 +184,17 @@ const fn state(posting: &Posting) -> &'static str {
         PostingState::Sent => "sent",
         PostingState::SentBefore { .. } => "sent_before",
         PostingState::Failed(_) => "failed",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_email_that_may_arrive_is_counted_apart() {
+        assert_eq!(shortfall(2, 0, "link"), "2 links not emailed");
+        assert_eq!(shortfall(0, 1, "link"), "1 link perhaps emailed");
+        assert_eq!(shortfall(1, 2, "link"), "1 link not emailed, and 2 perhaps emailed");
     }
 }

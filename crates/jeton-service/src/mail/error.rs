@@ -18,7 +18,7 @@ const HIDDEN: &str = "[hidden]";
 pub struct MailError {
     pub(super) effect: MailEffect,
     /// Whether the mail was handed over without an answer, so that it may arrive.
-    pub(crate) is_in_doubt: bool,
+    pub is_in_doubt: bool,
     /// What equal refusals have in common. `None` if repetition would say nothing about the account.
     pub(crate) pattern: Option<String>,
     pub what: String,

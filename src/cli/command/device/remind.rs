@@ -51,10 +51,9 @@ pub(super) fn mail(
     result?;
 
     let Some(error) = all.iter().find_map(Reminder::error) else { return Ok(()) };
-    Err(Failure::say(
-        format!("{} not emailed: {}", counted(all.len() - sent, "reminder"), error.what),
-        &error.hint,
-    ))
+    let in_doubt = all.iter().filter_map(Reminder::error).filter(|it| it.is_in_doubt).count();
+    let left = crate::cli::mail_run::shortfall(all.len() - sent - in_doubt, in_doubt, "reminder");
+    Err(Failure::say(format!("{left}: {}", error.what), &error.hint))
 }
 
 /// Returns a table with the same columns as that of mailed renewal links.
