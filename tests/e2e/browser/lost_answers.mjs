@@ -1,4 +1,4 @@
-// An admin loses jeton's answers, acts on pages that are out of date, and pastes a link.
+// An admin loses jeton's answers, acts on pages that are out of date, and searches.
 import assert from 'node:assert/strict';
 import { newContext } from './chromium.mjs';
 import { close, confirm, make, row, signIn } from './console.mjs';
@@ -15,7 +15,7 @@ await runScenario(async (browser, options) => {
   };
   // jeton carries out the next requests for `path`, but the page gets no answer.
   const loseAnswer = (path, times = 1) => page.route(`**/api/v1/${path}`, (route) => route.fetch().then(() => route.abort()), { times });
-  const steps = [addUsers, addDuringAnOutage, blockUsers, renewARevokedDevice, findAPastedLink];
+  const steps = [addUsers, addDuringAnOutage, blockUsers, renewARevokedDevice, findAPastedLink, findACertificate];
   for (const step of steps) await step({ page, dialog: page.getByRole('dialog'), visit, button, post, loseAnswer });
 });
 
@@ -90,4 +90,12 @@ async function findAPastedLink({ page, dialog, visit, button, post }) {
     await dialog.getByText(error).waitFor();
   }
   assert.deepEqual(addresses.filter((address) => address.includes(token.slice(0, 40))), []);
+}
+
+async function findACertificate({ page, visit, post }) {
+  await post('devices/owners', { assignments: [{ device: 'client7', user: 'otto' }] });
+  await visit('/users');
+  await page.getByLabel('Search').fill('client7');
+  await page.waitForURL(/q=client7/);
+  assert.deepEqual(await page.getByRole('rowheader').allInnerTexts(), ['otto']);
 }

@@ -13,7 +13,7 @@ class LostAnswers(Scenarios):
             if command.startswith("RCPT"):
                 recipients.append(command)
 
-        world = self.issuing_world("olga", "ben", "cleo")
+        world = self.issuing_world("olga", "ben", "cleo", "client7")
         configure(world, self.enterContext(ScriptedServer(script)).port)
         world.serve()
         self.run_scenario("lost_answers", world)

@@ -81,6 +81,7 @@ fn an_older_certificate_keeps_its_time_over_a_restart_and_takes_it_to_its_next_o
     office.assign(&PkiDevice { user: user("anna"), ..certificate }, "bert");
     assert_eq!([times(&office, "anna"), times(&office, "bert")], [[Unknown], [At(day(0))]]);
     assert_eq!(office.view().user(&user("bert")).unwrap().last_seen, At(day(0)));
+    assert_eq!(office.view().user(&user("anna")).unwrap().last_seen, Unknown);
 }
 
 #[test]

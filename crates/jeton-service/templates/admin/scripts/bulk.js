@@ -98,7 +98,7 @@ async function blockAll(users) {
       const answer = await api("POST", "blocks", { users: users.slice(start, start + BLOCKS_MAX) });
       results.push(...answer.users);
     } catch (error) {
-      throw new ApiError(`${error.message}; some of the users may be blocked already`, error.hint);
+      throw Object.assign(new ApiError(`${error.message}; some of the users may be blocked already`, error.hint), { isInDoubt: true });
     }
   }
   return results;

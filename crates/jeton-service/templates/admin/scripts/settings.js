@@ -37,11 +37,9 @@ export async function editSettings(pressed) {
     if (form.closed.checked !== wasClosed) changes.closed_elsewhere = form.closed.checked;
     if (form.account.value.trim()) changes.account = form.account.value.trim();
     if (form.unbind.checked) changes.account = null;
-    const revokesLinks = form.revoke.checked;
-    if (Object.keys(changes).length === 0 && !revokesLinks) return dialog.close();
+    if (form.revoke.checked) changes.revoke_links = true;
+    if (Object.keys(changes).length === 0) return dialog.close();
 
-    // The links come first, so that none works in between.
-    if (revokesLinks) await api("POST", "revocations", { user });
     const saved = await api("POST", userPath(user, "settings"), changes);
     const warnings = [
       ...nearUsers(saved),
@@ -50,7 +48,7 @@ export async function editSettings(pressed) {
     ];
     await swap();
     opening.close();
-    return reportSettings(button, `Saved the settings for ${shown}`, saved, "until" in changes, warnings);
+    return reportSettings(button, `Saved the settings for ${shown}${changes.revoke_links ? ", and revoked all links" : ""}`, saved, "until" in changes, warnings);
   });
   form.email.value = email;
   form.until.value = lastDay;

@@ -7,7 +7,7 @@ use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use futures_util::future::try_join_all;
 use jeton_core::token::{AdminRole, NewUserName, UnixSeconds, UserName};
-use jeton_ledger::RegistryChange;
+use jeton_ledger::{RegistryChange, Revocation};
 
 use super::body::RequestBody;
 use super::error_responses::{LastDayErrors, SettingErrors};
@@ -52,9 +52,11 @@ pub(super) async fn set(
     let operator = listener.enter(&request, AdminRole::Operator)?;
     let user = user_in_path(&request, "/settings")?;
     let operator = operator.about(&user);
-    let new = Fields::from_body(&request, &body)?.read(read)?;
+    let (new, revokes_links) = Fields::from_body(&request, &body)?
+        .read(|fields| Ok((read(fields)?, fields.switch("revoke_links")?)))?;
     // An operator stores an address by emailing a link, and so must be able to correct it.
-    if new.until.is_some() || new.closed_elsewhere.is_some() || new.account.is_some() {
+    let is_setting = new.until.is_some() || new.closed_elsewhere.is_some() || new.account.is_some();
+    if is_setting || revokes_links {
         listener.enter(&request, AdminRole::Admin)?;
     }
 
@@ -77,6 +79,10 @@ pub(super) async fn set(
         None => {}
     }
 
+    if revokes_links {
+        revoke_links(&listener, operator.clone(), user.clone()).await?;
+    }
+
     let earlier_links = match new.correction(people.user(&user)) {
         Some(correction) => end_misdirected(&listener, &operator, &user, &correction).await,
         None => Vec::new(),
@@ -84,7 +90,10 @@ pub(super) async fn set(
     let near =
         new.until.flatten().and_then(|_| near_users(&people, users).pop()).unwrap_or_default();
     store(&listener, operator, &user, new, false).await?;
-    let changed = changed(&listener, &people, &people.name_index(), user);
+    let mut changed = changed(&listener, &people, &people.name_index(), user);
+    if revokes_links {
+        changed.revived_links.clear();
+    }
     Ok(Json(ChangedUserSettings { earlier_links, near, ..changed }))
 }
 
@@ -242,6 +251,19 @@ fn usual_end(listener: &AdminListener, device: &Device) -> Option<UnixSeconds> {
     let created_at = device.created_at.filter(|_| !device.details.is_self_service)?;
     let profile = listener.service.redeemer.profiles.load(&device.user, device.kind?).ok()?;
     Some(UnixSeconds::new(profile.certificate_until(created_at)?.get().saturating_sub(86_400)))
+}
+
+async fn revoke_links(
+    listener: &AdminListener,
+    operator: Operator,
+    user: UserName,
+) -> Result<(), AdminError> {
+    let what = format!("revoked user {user}");
+    let operator =
+        operator.changing(AccessEvent::RevokeUser { user: user.clone(), devices: false });
+    let revocation = Revocation::User { user, issued_until: listener.service.now() };
+    let revoke = |node: Changeable| async move { node.ledger.revoke(revocation).await };
+    listener.change(operator, what, revoke).await
 }
 
 /// Removes the binding of `user`. This is a change of its own, because a line of the audit log has

@@ -1,4 +1,4 @@
-//! For how long the pages warn of a failed email, and who counts as invited.
+//! For how long the pages warn of a failed email, who counts as invited, and what revokes links.
 
 use jeton_ledger::{DownloadRule, RegistryChange};
 use serde_json::{Value, json};
@@ -105,5 +105,24 @@ async fn the_renewal_link_of_a_revoked_device_is_no_invitation_and_no_warning() 
         assert!(world.shown("/users").await.contains("No valid device"), "{outcome}");
         assert!(world.shown("/overview").await.contains("No invitation is waiting"), "{outcome}");
         assert!(!world.warns().await, "{outcome}");
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn settings_revoke_the_links_only_if_they_are_accepted() {
+    let world = minting_world();
+    world.call("tokens", json!({ "user": "alice" })).await;
+    for (role, mut settings, is_accepted) in [
+        (AdminRole::Admin, json!({ "until": UnixSeconds::new(NOW) }), false),
+        (AdminRole::Admin, json!({ "email": "no address" }), false),
+        (AdminRole::Admin, json!({ "account": "no code" }), false),
+        (AdminRole::Operator, json!({}), false),
+        (AdminRole::Admin, json!({ "until": UnixSeconds::new(NOW + DAY_S) }), true),
+    ] {
+        settings["revoke_links"] = true.into();
+        let (status, answer) =
+            world.post("/api/v1/users/alice/settings", &admin(role), settings).await;
+        assert_eq!(status.is_success(), is_accepted, "{answer}");
+        assert_eq!(world.shown("/tokens").await.contains("No live links"), is_accepted, "{answer}");
     }
 }
