@@ -184,7 +184,7 @@ fn on_the_wrong_machine_the_plan_names_the_loss_and_the_guide_undoes_it() {
     assert_eq!(mode & 0o777, 0o700);
 
     let guide =
-        fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/guide/backup.md"))
+        fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/guide/recovery.md"))
             .unwrap();
     let command = guide.lines().find(|line| line.starts_with("# cp ")).unwrap();
     let options = command.split(' ').filter(|word| word.starts_with('-'));

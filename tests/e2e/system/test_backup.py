@@ -207,7 +207,7 @@ class OtherServer(InstalledServer):
         self.script("add", "olga")
         self.machine.install_jeton()
         self.must("jeton setup --yes --no-acme --restart-openvpn")
-        self.move = console.steps_of_page(section("backup.md", "Move to a new machine"))
+        self.move = console.steps_of_page(section("move.md", "Move to a new machine"))
         stop_jeton, back_up = self.move[:2]
         self.must(stop_jeton.command)
         archive = self.must(back_up.command).strip()
@@ -223,7 +223,7 @@ class OtherServer(InstalledServer):
 
     def test_a_server_on_the_same_port_is_disabled_only_with_consent(self):
         self.back_up_and_replace("pivpn")
-        disable, restore = console.steps_of_page(section("backup.md", "If the install script has changed"))
+        disable, restore = console.steps_of_page(section("recovery.md", "If the install script has changed"))
         self.assertIn(disable.command, self.machine.run(restore.command).stderr)
         asking = self.machine.inside("jeton restore vpn.tar.gz")
         code, _ = converse(asking, ENVIRONMENT, [("Nobody is connected. [Y/n] ", "\n"), ("[y/N] ", "\n")])
@@ -248,7 +248,7 @@ class OtherServer(InstalledServer):
         self.assert_connects("olga")
         self.must("jeton user block olga")
 
-        for step in console.steps_of_page(section("backup.md", "Undo a restore on the wrong machine")):
+        for step in console.steps_of_page(section("recovery.md", "Undo a restore on the wrong machine")):
             self.must(step.command.replace("DATE", "*"))
         self.assertEqual(self.must(access), before)
         self.assert_connects("ute")

@@ -305,7 +305,7 @@ class Operation(Guide):
         data[len(data.rstrip(b"\0"))] ^= 1
         segment.write_bytes(data)
         self.assertNotEqual(self.machine.run("systemctl start jeton").returncode, 0)
-        status, repair = console.steps_of_page(section("backup.md", "Repair a damaged ledger"))
+        status, repair = console.steps_of_page(section("recovery.md", "Repair a damaged ledger"))
         printed = self.machine.run(status.command).stderr
         self.assertTrue(status.shows(printed), printed)
         self.must(repair.command)
@@ -321,7 +321,7 @@ class Theft(Guide):
         operator = self.must("jeton admin-link --format header").strip()
         keys = self.file("/etc/jeton/keys/signing").glob("*.pem")
         ids = {f"{purpose.upper()}_KEY": key for purpose, key in (k.stem.split("-") for k in keys)}
-        self.follow("backup.md", "Replace the keys", **ids)
+        self.follow("theft.md", "Replace the keys", **ids)
         self.assertEqual(self.download(stolen), 404)
         self.assertEqual(self.download(self.mint("--user", "alice")["token"]), 200)
         status = "curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8444/api/v1/status -H "

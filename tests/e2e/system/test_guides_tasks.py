@@ -97,9 +97,9 @@ class People(Tasks):
         states = [self.states(user) for user in ("bob", "router-1", "mira")]
         self.assertEqual(states, [["revoked"], ["valid"], ["valid"]])
 
-        self.follow("upgrade.md", "Uninstall", **{"--undo": "--undo --yes"})
+        self.follow("uninstall.md", "Uninstall", **{"--undo": "--undo --yes"})
         self.assertEqual(self.machine.run("systemctl is-active jeton").stdout, "inactive\n")
-        self.follow("upgrade.md", "Remove the package", **{"apt remove": "apt-get remove --yes"})
+        self.follow("uninstall.md", "Remove the package", **{"apt remove": "apt-get remove --yes"})
         self.assertFalse(self.file("/usr/bin/jeton").exists())
         self.assert_connects(laptop)
 
@@ -123,7 +123,7 @@ class RulesForOneUser(Tasks):
         wait_until("her connection", lambda: self.devices("alice")[0]["last_seen"])
         self.must("systemctl stop old")
 
-        text = section("users.md", "Rules for one user")
+        text = section("user-rules.md", "Rules for one user")
         suspension, address, route = re.findall(r"(?m)\| `([^`]+)` \|$", text)
         rules = self.file(re.findall(r"here `(/\S+)`", text)[0])
         rules.write_text(f"{address}\n{route}\n")
@@ -134,7 +134,7 @@ class RulesForOneUser(Tasks):
         new = self.profile_of("alice")
         self.assertNotIn(address.replace("-push", ""), self.connect(old))
 
-        self.follow("users.md", "Rules for one user", **{"alice.4f3c2a10": device["name"]})
+        self.follow("user-rules.md", "Rules for one user", **{"alice.4f3c2a10": device["name"]})
         wait_until("the end of the problem", lambda: not self.is_reported())
         for profile in old, new:
             log = self.connect(profile)
@@ -191,10 +191,10 @@ class Mail(Tasks):
         self.assertEqual(self.take_mails(), {})
 
         [old] = self.devices("mira")
-        self.follow("users.md", "Migrate existing users")
+        self.follow("older-certificates.md", "Migrate existing users")
         self.use_link_in(self.take_mails()["mira"])
         name = {"mira.pki-1a2b3c4d": old["name"]}
-        self.follow("users.md", "Revoke the old certificate", **name)
+        self.follow("older-certificates.md", "Revoke the older certificate", **name)
         self.assertEqual(self.states("mira"), ["revoked", "valid"])
 
         [template] = re.findall(r'(?m)^template = "(.*)"', lasting)

@@ -13,9 +13,9 @@ class Years(test_guides.Guide):
         used, unused = (self.mint("--user", "alice")["token"] for _ in "12")
         self.assertEqual(self.download(used), 200)
         profile = self.profile_of("bob")
-        self.follow("backup.md", "On the old machine")
+        self.follow("move.md", "On the old machine")
         self.must("mkdir /root/old; mv /etc/jeton /etc/openvpn /var/lib/jeton/* /root/old")
-        self.follow("backup.md", "On the new machine")
+        self.follow("move.md", "On the new machine")
         self.assertEqual([self.download(used), self.download(unused)], [410, 200])
         self.connect(profile)
 
