@@ -219,7 +219,7 @@ impl<'a> SetupRequest<'a> {
                 "{} exists, and has a `profiles.source` that --certificates contradicts",
                 config.name()
             ),
-            "change [profiles]: see \"CA and keys\" in the manual, restart jeton, and run this again",
+            "change [profiles]: see \"Configuration\" in the manual, restart jeton, and run this again",
         ))
     }
 

@@ -130,7 +130,7 @@ impl<'a> NameFacts<'a> {
         let (what, remedy) = match (wanted, self.general_rule) {
             (DevicesAtOnce::Several, _) if !issues => (
                 "--several-devices needs a certificate for each device".to_owned(),
-                "see \"CA and keys\" in the manual, or leave out --several-devices",
+                "see \"Create the CA yourself\" in the manual, or leave out --several-devices",
             ),
             (DevicesAtOnce::Several, Some(NameRule { option, place, .. })) => (
                 format!("--several-devices would bypass `{option}` at {place}"),

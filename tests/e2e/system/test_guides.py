@@ -319,9 +319,10 @@ class Theft(Guide):
     def test_stolen_keys_are_replaced(self):
         stolen = self.mint("--user", "alice")["token"]
         operator = self.must("jeton admin-link --format header").strip()
-        keys = self.file("/etc/jeton/keys/signing").glob("*.pem")
-        ids = {f"{purpose.upper()}_KEY": key for purpose, key in (k.stem.split("-") for k in keys)}
-        self.follow("theft.md", "Replace the keys", **ids)
+        keys = sorted(self.file("/etc/jeton/keys/signing").glob("*.pem"))
+        self.follow("keys.md", "If a key is stolen")
+        for key in keys:
+            self.follow("keys.md", "Revoke the key", KEY_ID=key.stem.partition("-")[2])
         self.assertEqual(self.download(stolen), 404)
         self.assertEqual(self.download(self.mint("--user", "alice")["token"]), 200)
         status = "curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8444/api/v1/status -H "

@@ -308,7 +308,7 @@ class ThreeMachines(Case):
         self.follow("From one node to three")
         first_id = self.wait_for_voters(self.first, 3)
         self.assertNotIn("single-", self.first.run("jeton status").stdout)
-        self.follow("Use a new signing key")
+        self.follow("In a cluster", "keys.md")
         # Nobody is out while an older certificate has no owner.
         self.first.must("jeton device assign --as-named --yes")
 

@@ -225,11 +225,9 @@ class Mail(Tasks):
 
 
 class KeysAndCa(Tasks):
-    def follow_laptop_page(self, heading: str, **words: str) -> str:
+    def follow_laptop_page(self, heading: str) -> str:
         """Runs a section's commands for both machines here, and compares the output that it shows."""
         text, screen = section("laptop.md", heading), ""
-        for word, value in words.items():
-            text = text.replace(word, value)
         for step in console.steps_of_page(text):
             if not step.command.startswith(("ssh ", "scp ")):
                 printed = self.must(f"export JETON_PASSPHRASE=secret; umask 077; {step.command} 2>&1")
@@ -249,7 +247,7 @@ class KeysAndCa(Tasks):
         self.follow_laptop_page("Revoke a link")
         self.assertEqual(self.download(revoked), 410)
         self.assertIn("alice", self.follow_laptop_page("Administer from a Linux laptop"))
-        self.follow_laptop_page("If you lose the laptop", KEY_ID=key)
+        self.follow("keys.md", "Revoke the key", KEY_ID=key)
         wait_until("the reload", lambda: self.download(lost) == 404)
         self.assertEqual(self.states("alice"), ["revoked"])
 
@@ -257,7 +255,7 @@ class KeysAndCa(Tasks):
         [key] = self.file("/etc/jeton/keys/signing").glob("profile-*.pem")
         self.mint_on_a_laptop()
         link = self.mint("--user", "alice")
-        self.run_quoted("ca.md", "Rotate a key", OLD=key.stem.removeprefix("profile-"))
+        self.run_quoted("keys.md", "Replace a key", OLD=key.stem.removeprefix("profile-"))
         self.assertFalse(key.exists())
         self.assertEqual(self.download(link["token"]), 200)
 

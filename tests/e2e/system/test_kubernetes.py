@@ -22,8 +22,8 @@ CERTIFICATE = """openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime25
 BALANCER = "listen admin\n bind 127.0.0.1:8444\n balance roundrobin\n option redispatch 1\n"
 
 
-def blocks(heading):
-    text = GUIDE.read_text().partition(f"# {heading}\n")[2].partition("\n##")[0]
+def blocks(heading, page=GUIDE):
+    text = page.read_text().partition(f"# {heading}\n")[2].partition("\n##")[0]
     return [console.steps(block) for block in console.BLOCK.findall(text)]
 
 
@@ -116,7 +116,7 @@ class Kubernetes(Running):
         pods = self.pods
         older = pods.mint("vpn-0")
         pods.secrets["jeton-keys"] |= key_pair("new")
-        for step in blocks("Rotate the keys")[0]:
+        for step in blocks("On Kubernetes", GUIDE.with_name("keys.md"))[0]:
             self.api.must(step.command)
             pods.roll_out(self.upgrade("adminMinting=true"))
         pods.wait_until_ready()
