@@ -36,7 +36,7 @@ for role in maintainer security; do
     echo "$role: $("$here/contact.sh" "$role")"
 done > "$share/doc/jeton/CONTACTS"
 install -m 644 "$here"/../{ARCHITECTURE.md,CONTRIBUTING.md} "$share/doc/jeton/"
-cp -r --dereference --no-preserve=mode "$here/../docs" "$share/doc/jeton/"
+cp -r --dereference --no-preserve=mode "$here"/../{contributing,docs} "$share/doc/jeton/"
 
 install -D -m 644 -t "$root/usr/lib/systemd/system" "$here"/system/jeton*.{service,socket,timer}
 install -D -m 644 "$here/system/apparmor" "$share/jeton/apparmor/openvpn"

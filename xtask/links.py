@@ -19,10 +19,10 @@ SUMMARY = ROOT / "docs" / "SUMMARY.md"
 FENCE = re.compile(r"(?ms)^ *```.*?^ *```$")
 LINK = re.compile(r'(?:\]\(|<img src=")([^)"\s]+)')
 PATH = re.compile(
-    r"`((?:benches|crates|docs|examples|fuzz|packaging|src|tests|xtask)/[\w./-]*)`"
+    r"`((?:benches|contributing|crates|docs|examples|fuzz|packaging|src|tests|xtask)/[\w./-]*)`"
 )
 TARGET = re.compile(r"(?m)(?:`|^\$ )make ([a-z][a-z0-9-]*)")
-PAGE = re.compile(r"\bdocs/[\w/-]+\.md\b")
+PAGE = re.compile(r"\b(?:contributing|docs)/[\w/-]+\.md\b")
 
 
 def git(*arguments: str) -> subprocess.CompletedProcess[str]:

@@ -1,5 +1,5 @@
 //! The connections of a VPN server, as `jeton enforce` reports them and a node has them closed.
-//! `docs/internals/node-protocol.md` specifies it; it is no part of the admin API.
+//! `contributing/node-protocol.md` specifies it; it is no part of the admin API.
 
 use jeton_core::text::plain_fields::plain;
 use jeton_openvpn::management::PresentedCertificate;

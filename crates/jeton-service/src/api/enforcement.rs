@@ -1,4 +1,4 @@
-//! What `jeton enforce` and a node send each other. `docs/internals/node-protocol.md` specifies it;
+//! What `jeton enforce` and a node send each other. `contributing/node-protocol.md` specifies it;
 //! it is no part of the admin API.
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! What a node and the prober of its machine send each other. `docs/internals/node-protocol.md`
+//! What a node and the prober of its machine send each other. `contributing/node-protocol.md`
 //! specifies it; it is no part of the admin API.
 
 use jeton_ledger::{RevocationPosition, ServerName};

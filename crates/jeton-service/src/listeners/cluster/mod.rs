@@ -22,7 +22,7 @@
 //! ```
 //!
 //! This module carries bytes and authenticates their senders. The ledger decides what the bytes mean
-//! and who is a member. `docs/internals/node-protocol.md` specifies both.
+//! and who is a member. `contributing/node-protocol.md` specifies both.
 
 mod address;
 mod admission;
