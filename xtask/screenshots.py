@@ -77,6 +77,8 @@ class Node:
             "JETON_PUBLIC_LISTEN": self.public,
             "JETON_ADMIN_LISTEN": self.admin,
             "JETON_ADMIN_SIGNING_KEY": str(next(directory.glob("node/keys/signing/profile-*"))),
+            # `setup` writes this lifetime, whereas `init` leaves the default.
+            "JETON_PROFILES_CERTIFICATE_DAYS": "3650",
             "JETON_OPENVPN_PROBE": "false",
             "JETON_LOG_LEVEL": "error",
         }

@@ -3,6 +3,7 @@ distinguish the tokens of two ledgers by their first characters; a proxy that pa
 operators and monitoring systems on other machines."""
 
 import base64
+import re
 import socket
 import ssl
 from concurrent.futures import ThreadPoolExecutor
@@ -12,7 +13,7 @@ from cluster import Member, enable_cluster_listener, leader, own_id, promote
 from fixtures import Case, World
 from load_balancer import LoadBalancer
 from operators import Operator
-from processes import free_port, wait_until
+from processes import ROOT, free_port, wait_until
 from web import REST, Response, request
 
 
@@ -87,7 +88,7 @@ class BehindOneName(Case):
 
 
 class PassedOn(Case):
-    """HAProxy passes on connections from 127.0.0.9 without opening their TLS."""
+    """A proxy passes on connections from 127.0.0.9 without opening their TLS."""
 
     def test_a_node_knows_the_clients_of_a_proxy_that_passes_on_tls(self):
         with LoadBalancer() as proxy, World() as world:
@@ -106,6 +107,21 @@ class PassedOn(Case):
             proxy.pass_on(world, "source 127.0.0.9")
             with self.assertRaises(OSError):
                 self.ask(world, proxy, world.mint().token, "127.0.0.5")
+
+    def test_the_guides_nginx_passes_clients_on_and_skips_nodes_that_are_down(self):
+        guide = (ROOT / "docs" / "guide" / "cluster.md").read_text()
+        [settings] = re.findall(r"(?ms)^```nginx\n(.*?)^```$", guide)
+        with LoadBalancer() as proxy, World() as world:
+            proxy_settings = 'trusted_proxies = ["127.0.0.9"]\nproxy_protocol = true'
+            world.change("[public]\n", f"[public]\n{proxy_settings}\n")
+            world.serve()
+            for node, port in enumerate([free_port(), world.port, free_port()], 1):
+                settings = settings.replace(f"node{node}.example.com:443", f"127.0.0.1:{port}")
+            proxy.run_nginx(settings.replace("listen 443;", f"listen 127.0.0.1:{proxy.port}; proxy_bind 127.0.0.9;"))
+            token = world.mint(uses=3, network="127.0.0.5/32").token
+            self.assert_refused(self.ask(world, proxy, token, "127.0.0.7"), 403, "network")
+            for _ in range(3):
+                self.assert_profile(self.ask(world, proxy, token, "127.0.0.5"))
 
     def test_each_client_of_such_a_proxy_has_its_own_limit_of_connections(self):
         with LoadBalancer() as proxy, World() as world:

@@ -107,11 +107,18 @@ class LoadBalancer:
     def run(self, text):
         config = self.dir / "haproxy.cfg"
         config.write_text(text)
+        self.launch("haproxy", "-db", "-f", config)
+
+    def run_nginx(self, text):
+        """Starts nginx with its stream module instead of HAProxy."""
+        config = self.dir / "nginx.conf"
+        module = "load_module /usr/lib/nginx/modules/ngx_stream_module.so;"
+        config.write_text(f"{module} daemon off; master_process off; pid {self.dir}/pid; events {{}}\n{text}")
+        self.launch("nginx", "-e", "stderr", "-c", config)
+
+    def launch(self, *command):
         with (self.dir / "log").open("wb") as log:
-            self.process = subprocess.Popen(
-                ["haproxy", "-db", "-f", str(config)],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-            )
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         wait_until("the proxy to listen", self.is_listening)
 
     def is_listening(self):
