@@ -7,8 +7,8 @@ import console
 from fixtures import Case
 from processes import ENVIRONMENT, JETON, JETON_MINT, ROOT, free_port, run
 
-# Other checks build the binary and run the fuzzer.
-NEEDS_THE_SOURCE_TREE = ("make ", "export PATH=", "cd -")
+# Other checks build the binary, and run the fuzzer and the demo.
+CHECKED_ELSEWHERE = ("make ", "cargo ", "jeton demo", "export PATH=", "cd -")
 SEPARATOR = "END-OF-STEP"
 STOP_THE_NODE = "trap 'kill $(jobs -p) 2>/dev/null || true' EXIT"
 # Stands in for an installed service.
@@ -27,7 +27,7 @@ class TryIt(Case):
         """Runs the commands, compares their output, and returns their temporary directory."""
         # Other tests run at the same time, so the default ports may be taken.
         page = page.replace("localhost:8443", f"localhost:{(port := free_port())}")
-        steps = [step for step in console.steps_of_page(page) if not step.command.startswith(NEEDS_THE_SOURCE_TREE)]
+        steps = [step for step in console.steps_of_page(page) if not step.command.startswith(CHECKED_ELSEWHERE)]
         script = "".join(f"{step.command}\necho {SEPARATOR}\n" for step in steps)
         work = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="jeton-e2e-")))
         (work / "jeton").symlink_to(JETON)
