@@ -8,6 +8,7 @@
 
 mod candidates;
 mod cleaning;
+mod domain;
 mod parsed_name;
 mod resolution;
 mod resolver;
@@ -24,50 +25,16 @@ use jeton_core::token::UserName;
 
 use self::candidates::{CandidateKey, Candidates};
 pub use self::cleaning::{cleaned, given_name};
+pub use self::domain::without_domain;
+pub use self::parsed_name::NameRelation;
 use self::parsed_name::ParsedName;
 pub use self::resolution::{
     NameHistory, NamePurpose, NameQuestion, NameSource, NameState, NearUser, ResolvedName,
 };
 pub use self::resolver::{KnownUser, KnownUsers};
-use self::spelling::Spelling;
 pub(crate) use self::spelling::plain_letters;
 pub(crate) use self::typo_index::TypoIndex;
 pub(crate) use self::words::NamesByWords;
-
-/// What stands between a name and its suffix.
-const SEPARATORS: [char; 5] = ['-', '_', '.', '+', ' '];
-
-/// How a name is related to that of a user, the closest relation first.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub enum NameRelation {
-    /// The user's own name.
-    Identical,
-    /// `Mira` and `mira`.
-    LetterCase,
-    /// The names differ in accents, blanks or invisible characters, one has `?` for a lost
-    /// character, or one is a pasted form of the other, such as `Mira <mira@example.com>`.
-    Spelling,
-    /// `mira`, `mira@example.com` and `CORP\mira`. Names in different domains are not related.
-    Domain,
-    /// One name is the mail address that is stored for the other.
-    Address,
-    /// `mira` and `mira-laptop`, but not `mira-laptop` and `mira-phone`.
-    Suffix,
-    /// `rnira` and `mira`: a reader could take one for the other, but they are not one person.
-    Imitation,
-}
-
-impl NameRelation {
-    /// Returns `true` if a login with this relation to a user stands for that user.
-    pub(crate) const fn names_a_tunnel(self) -> bool {
-        matches!(self, Self::Identical | Self::LetterCase | Self::Domain)
-    }
-
-    /// Returns `true` if both names may be one login.
-    pub const fn is_same_login(self) -> bool {
-        !matches!(self, Self::Suffix | Self::Imitation)
-    }
-}
 
 /// A user whom a name may mean.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -222,52 +189,6 @@ pub fn has_wildcard(name: &UserName) -> bool {
 /// accent is a character of its own.
 pub fn in_any_case(name: &UserName) -> String {
     ComposingNormalizerBorrowed::new_nfc().normalize(name.as_str()).to_lowercase()
-}
-
-/// Returns `name` without `CORP\` before it and `@example.com` after it.
-pub fn without_domain(name: &str) -> &str {
-    split_domain(name).0
-}
-
-fn split_domain(name: &str) -> (&str, Option<NameDomain>) {
-    let name = cleaned(name);
-    if let Some((domain, account)) = name.rsplit_once('\\') {
-        let (account, mail_domain) = split_domain(account);
-        return (account, mail_domain.or_else(|| Some(NameDomain::Windows(domain.to_lowercase()))));
-    }
-    match name.rsplit_once('@') {
-        Some((account, domain)) if !account.is_empty() && !domain.is_empty() => {
-            (account, Some(NameDomain::Mail(domain.to_lowercase())))
-        }
-        _ => (name, None),
-    }
-}
-
-/// Returns the spellings of both domains if they are of the same kind, and are not the same domain.
-fn differing_domains(
-    left: Option<&NameDomain>,
-    right: Option<&NameDomain>,
-) -> Option<(Spelling, Spelling)> {
-    let ((NameDomain::Mail(left), NameDomain::Mail(right))
-    | (NameDomain::Windows(left), NameDomain::Windows(right))) = (left?, right?)
-    else {
-        return None;
-    };
-    Some((Spelling::new(left), Spelling::new(right))).filter(|(left, right)| !left.fits(right))
-}
-
-#[derive(Debug, Eq, PartialEq)]
-enum NameDomain {
-    /// `CORP\`, which may be the short name of any mail domain.
-    Windows(String),
-    Mail(String),
-}
-
-impl NameDomain {
-    fn as_str(&self) -> &str {
-        let (Self::Windows(text) | Self::Mail(text)) = self;
-        text
-    }
 }
 
 #[cfg(test)]

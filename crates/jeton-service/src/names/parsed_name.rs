@@ -1,8 +1,40 @@
 //! The parts of a name, the keys that find it, and its relation to another name. Pure.
 
 use super::candidates::{CandidateKey, DomainKey, hash};
-use super::spelling::{KeyUse, Spelling};
-use super::{NameDomain, NameRelation, SEPARATORS, differing_domains, split_domain};
+use super::domain::{NameDomain, differing_domains, split_domain};
+use super::spelling::{KeyUse, SEPARATORS, Spelling};
+
+/// How a name is related to that of a user, the closest relation first.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub enum NameRelation {
+    /// The user's own name.
+    Identical,
+    /// `Mira` and `mira`.
+    LetterCase,
+    /// The names differ in accents, blanks or invisible characters, one has `?` for a lost
+    /// character, or one is a pasted form of the other, such as `Mira <mira@example.com>`.
+    Spelling,
+    /// `mira`, `mira@example.com` and `CORP\mira`. Names in different domains are not related.
+    Domain,
+    /// One name is the mail address that is stored for the other.
+    Address,
+    /// `mira` and `mira-laptop`, but not `mira-laptop` and `mira-phone`.
+    Suffix,
+    /// `rnira` and `mira`: a reader could take one for the other, but they are not one person.
+    Imitation,
+}
+
+impl NameRelation {
+    /// Returns `true` if a login with this relation to a user stands for that user.
+    pub(crate) const fn names_a_tunnel(self) -> bool {
+        matches!(self, Self::Identical | Self::LetterCase | Self::Domain)
+    }
+
+    /// Returns `true` if both names may be one login.
+    pub const fn is_same_login(self) -> bool {
+        !matches!(self, Self::Suffix | Self::Imitation)
+    }
+}
 
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 enum NamePart {

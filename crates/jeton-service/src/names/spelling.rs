@@ -5,6 +5,9 @@ use std::ops::RangeInclusive;
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 use jeton_core::text::plain_text::{is_invisible, steers};
 
+/// What stands between a name and its suffix.
+pub(super) const SEPARATORS: [char; 5] = ['-', '_', '.', '+', ' '];
+
 /// What programs write for a character that their encoding lacks.
 pub(super) const LOST: [char; 2] = ['?', '\u{fffd}'];
 

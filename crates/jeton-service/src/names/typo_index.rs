@@ -9,7 +9,7 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UserName;
 
 use super::candidates::{CandidateKey, Candidates, DomainKey, hash};
-use super::split_domain;
+use super::domain::split_domain;
 use super::typos::{is_one_edit, is_typo};
 
 /// The names and stored addresses of users.

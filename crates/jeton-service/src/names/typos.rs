@@ -2,7 +2,7 @@
 
 use strsim::osa_distance;
 
-use super::SEPARATORS;
+use super::spelling::SEPARATORS;
 
 /// The fewest characters of a name that can have a typo. Shorter names, such as `tim` and `tom`, are
 /// often one edit apart.

@@ -13,8 +13,8 @@ use std::ops::Range;
 use icu_normalizer::ComposingNormalizerBorrowed;
 use jeton_core::token::UserName;
 
+use super::domain::{NameDomain, differing_domains, split_domain};
 use super::spelling::{ACCENTS, LOST, Spelling};
-use super::{NameDomain, differing_domains, split_domain};
 
 /// What stands between the words of a [`SplitName`]. No word contains it, and no [`Spelling`]
 /// changes it.
