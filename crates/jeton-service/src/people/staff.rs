@@ -11,7 +11,7 @@ mod tests;
 
 use jeton_ledger::State;
 
-use self::mentions::{Logins, StaffEntry, mentions};
+use self::mentions::{AS_CELL, Logins, StaffEntry, mentions};
 use self::rows::StaffRows;
 use self::sparing::ListedUser;
 use super::device::Device;
@@ -19,12 +19,9 @@ use super::keeping::KeepRules;
 use super::person::Person;
 use super::view::People;
 use crate::api::staff::{SparingReason, StaffList, StaffPlan, StaffRefusal};
-use crate::names::{NameQuestion, NameSource};
 
 /// By default, a plan may block one in this many users.
 const USERS_PER_BLOCK: usize = 10;
-
-const AS_CELL: NameQuestion = NameQuestion::to_end(NameSource::Cell);
 
 /// By default, a plan may always block this many users.
 pub(super) const BLOCKS_ALWAYS_ALLOWED: usize = 3;

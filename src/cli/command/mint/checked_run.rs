@@ -2,30 +2,16 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::os::random;
-use jeton_core::token::{Batch, UnixSeconds};
+use jeton_core::token::Batch;
 use jeton_service::tables::mint_in_parts;
-use jeton_service::tables::orders_csv::Orders;
 
-use super::blocked::BlockedOrders;
-use super::last_days::{self, LastDays};
 use super::mailing::Mailing;
 use super::outlook::LinkOutlook;
 use super::service::{CheckedLink, MintService};
-use super::{MintArgs, save};
+use super::{CheckedRun, MintArgs, last_days, save};
 use crate::cli::global::Global;
 use crate::cli::minting;
 use crate::cli::terminal::output;
-
-/// A run that has changed nothing yet.
-pub(super) struct CheckedRun<'a> {
-    pub(super) orders: Orders<'a>,
-    pub(super) blocked: &'a BlockedOrders,
-    pub(super) last_days: LastDays,
-    pub(super) mailing: Option<Mailing>,
-    /// Whether the command line says who may have autologin.
-    pub(super) has_permissions: bool,
-    pub(super) now: UnixSeconds,
-}
 
 impl CheckedRun<'_> {
     /// Stores the last days, and then mints and hands out the links. Returns whether they will work.

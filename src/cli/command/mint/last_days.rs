@@ -67,6 +67,7 @@ impl LastDays {
 
     pub(super) fn retain(&mut self, gets_day: impl Fn(&UserName) -> bool) {
         self.days.retain(|user, _| gets_day(user));
+        self.leaving_dates.retain(|user, _| gets_day(user));
     }
 
     /// Drops the days that are stored already or are later than the stored ones, and names the users
@@ -127,7 +128,7 @@ impl LastDays {
     /// Says what [`Self::store`] would do.
     pub(super) fn preview(&self, has_appliance: bool) {
         let what = if has_appliance { "links" } else { "access" };
-        for (user, until) in self.days.iter().filter(|(user, _)| !self.unchanged.contains(user)) {
+        for (user, until) in self.days.iter().filter(|(user, _)| !self.unchanged.contains(*user)) {
             let until = local_time::local(*until);
             output::remark(&format!("The {what} of {user} would end at {until}."));
         }

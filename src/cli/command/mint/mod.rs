@@ -39,7 +39,6 @@ use jeton_service::tables::{TableOptions, orders_csv};
 use jeton_service::texts::share::Language;
 
 use self::blocked::BlockedOrders;
-use self::checked_run::CheckedRun;
 use self::last_days::LastDays;
 use self::mailing::{Mailing, MailingArgs};
 use self::service::MintService;
@@ -143,6 +142,17 @@ pub(crate) struct MintArgs {
     recording: RecordArgs,
 }
 
+/// A run that has changed nothing yet.
+struct CheckedRun<'a> {
+    orders: Orders<'a>,
+    blocked: &'a BlockedOrders,
+    last_days: LastDays,
+    mailing: Option<Mailing>,
+    /// Whether the command line says who may have autologin.
+    has_permissions: bool,
+    now: UnixSeconds,
+}
+
 pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     let may_be_nightly = args.csv.is_some() && !args.dry_run && !args.verbose;
     output::quiet_if_idle(may_be_nightly, || mint_with_service(args, global))
@@ -198,8 +208,9 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     let has_lost_key = service.is_some_and(|service| service.warn_of_lost_keys(&orders));
     let csv = args.csv.as_deref();
     let mut mailing = args.mailing.open(csv, &orders, args.language, service, global)?;
-    blocked
-        .excuse(mailing.as_ref().map(|mailing| mailing.sent_before(&orders)).unwrap_or_default());
+    if let Some(mailing) = &mailing {
+        blocked.excuse(mailing.sent_before(&orders));
+    }
     let stops = own_config.and_then(|config| refused::stops_for_rules(config, now));
     args.withhold(&mut blocked, &mut orders, &typed, stops.as_ref(), service)?;
     last_days.retain(|user| !blocked.fails_for(user));
@@ -208,7 +219,7 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     }
     blocked.take_out(&mut orders, mailing.is_some() && !args.dry_run)?;
     if args.dry_run {
-        mailing.inspect(Mailing::preview);
+        mailing.iter().for_each(Mailing::preview);
         args.store_last_days(&mut last_days, service, global)?;
         return dry_run::show(&orders, args.format, now).and_then(|()| blocked.conclude());
     }

@@ -105,11 +105,13 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
     let (list, leaving_rows, remarks) = args.read_list()?;
     let staff: StaffPlan = node.post(AdminRole::Admin, "staff-plans", &list)?;
     let mut plan = EndingPlan::of_staff(&staff);
+    // A block that jeton cannot check is finished again each night, which is no change.
+    let has_leavers = !plan.now.is_empty();
     // A warning of the service means that a leaver may have been missed.
-    if !plan.is_empty() || !staff.warnings.is_empty() {
+    if has_leavers || !staff.warnings.is_empty() {
         output::speak_up();
     }
-    if !args.may_be_nightly() || !plan.is_empty() || staff.refusal.is_some() {
+    if !args.may_be_nightly() || has_leavers || staff.refusal.is_some() {
         remarks.iter().for_each(|remark| output::remark(remark));
     }
     warn(&staff);

@@ -1,16 +1,19 @@
 //! Finds the users whom the names of a staff list may mean. Pure.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use jeton_core::token::{NewUserName, UserName};
 use jeton_ledger::State;
 
-use super::AS_CELL;
 use crate::api::staff::StaffList;
-use crate::names::{KnownUsers, NameRelation, RelatedUser, in_any_case, without_domain};
+use crate::names::{
+    KnownUsers, NameQuestion, NameRelation, NameSource, RelatedUser, in_any_case, without_domain,
+};
 use crate::people::keeping::mistyped_users;
 use crate::people::person::Person;
 use crate::people::view::People;
+
+pub(super) const AS_CELL: NameQuestion = NameQuestion::to_end(NameSource::Cell);
 
 /// What a list says about a user.
 #[derive(Clone, Copy, Eq, PartialEq)]
@@ -93,7 +96,7 @@ pub(super) fn mentions<'a>(
     let known = &logins.known;
     let mut all = HashMap::<_, Mentions<'_>>::new();
     for (names, is_enabled) in [(&list.staff, true), (&list.disabled, false)] {
-        for name in names {
+        for name in distinct(names) {
             let listed = composed(name);
             let fits = |user: &UserName| in_any_case(user) == in_any_case(name);
             let related = logins.users_of(name);
@@ -113,17 +116,23 @@ pub(super) fn mentions<'a>(
             }
         }
     }
-    for address in &list.addresses {
+    for address in distinct(&list.addresses) {
         for RelatedUser { user, .. } in known.with_login(address) {
             all.entry(user.clone()).or_default().add_other(NameRelation::Address, address);
         }
     }
-    for cell in list.staff.iter().chain(&list.addresses) {
+    for cell in distinct(&list.staff).chain(distinct(&list.addresses)) {
         for user in mistyped_users(&known.resolve(cell, AS_CELL)) {
             all.entry(user.clone()).or_default().typo.get_or_insert(cell);
         }
     }
     all
+}
+
+/// Returns each of `cells` once, because a mailbox in many rows may be the address of as many users.
+fn distinct(cells: &[UserName]) -> impl Iterator<Item = &UserName> {
+    let mut seen = HashSet::new();
+    cells.iter().filter(move |cell| seen.insert(*cell))
 }
 
 impl Listings {

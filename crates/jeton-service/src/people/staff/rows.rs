@@ -1,6 +1,6 @@
 //! Finds the rows of a staff list that are about a user, or that may be. Pure.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UserName;
@@ -25,17 +25,20 @@ pub(super) struct StaffRows<'a> {
 impl<'a> StaffRows<'a> {
     pub(super) fn new(all: &'a [StaffRow], logins: &Logins<'_>) -> Self {
         let mut rows = Self::default();
+        // Many rows may share one mailbox, so each address is looked up once.
+        let (mut fits_user, mut doubted) = (HashMap::new(), HashSet::new());
         for row in all {
-            let names = row.user.iter().chain(&row.addresses);
-            let users = Vec::from_iter(names.flat_map(|name| logins.users_of(name)));
             if let Some(name) = &row.user {
                 rows.by_name.entry(in_any_case(name)).or_default().push(row);
-            } else if users.is_empty() {
+            } else if !row.addresses.iter().any(|address| {
+                *fits_user.entry(address).or_insert_with(|| !logins.users_of(address).is_empty())
+            }) {
                 rows.nameless.get_or_insert(row);
                 rows.anonymous = rows.anonymous.or(row.addresses.is_empty().then_some(row));
             }
             if row.meaning.is_doubtful() {
-                for related in users {
+                let names = row.user.iter().chain(&row.addresses).filter(|it| doubted.insert(*it));
+                for related in names.flat_map(|name| logins.users_of(name)) {
                     rows.doubts.entry(related.user.clone()).or_insert(row);
                 }
             }

@@ -1,6 +1,6 @@
 //! Decides whether a spared user needs an administrator's decision, and words the reason. Pure.
 
-use jeton_core::token::UserName;
+use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{State, StateVersion};
 
 use super::mentions::{Mentions, StaffEntry};
@@ -82,14 +82,17 @@ impl<'a> ListedUser<'a> {
 
     /// Returns the entry of a user on the staff whose stored last day is earlier than the list says.
     pub(super) fn with_earlier_day(&self) -> Option<SparedUser> {
-        let stored = self.person.settings.last_day?;
         let dates = self.rows_that(RowMeaning::Stays).map(|row| row.until);
         // A date with several readings cannot be compared.
-        let listed = dates.collect::<Option<Vec<_>>>()?.into_iter().max();
-        let is_from_table = self.state.user_facts(&self.person.name).is_last_day_from_table;
-        let day = EarlierDay::find(&self.person.name, stored.until, is_from_table, listed)?;
+        self.earlier_than(dates.collect::<Option<Vec<_>>>()?.into_iter().max())
+    }
+
+    fn earlier_than(&self, listed: Option<UnixSeconds>) -> Option<SparedUser> {
+        let (user, stored) = (&self.person.name, self.person.until()?);
+        let is_from_table = self.state.user_facts(user).is_last_day_from_table;
+        let day = EarlierDay::find(user, stored, is_from_table, listed)?;
         let spared = self.spared(SparingReason::EarlierLastDay, &day.to_string());
-        Some(SparedUser { until: Some(stored.until), undone: day.is_withdrawn, ..spared })
+        Some(SparedUser { until: Some(stored), undone: day.is_withdrawn, ..spared })
     }
 
     /// Spares a user whom the list has both as staff and as having left.
@@ -132,7 +135,10 @@ impl<'a> ListedUser<'a> {
         let spared = match (row.until, self.person.until()) {
             (Some(listed), Some(stored)) if stored <= listed => {
                 let stored = local_time::on_paper(stored);
-                self.spared(reason, &format!("{cause}; access ends on {stored}"))
+                let withdrawn = self.earlier_than(Some(listed)).filter(|day| day.undone);
+                withdrawn.unwrap_or_else(|| {
+                    self.spared(reason, &format!("{cause}; access ends on {stored}"))
+                })
             }
             (Some(listed), _) => {
                 let command = set_until_command(&self.person.name, listed);

@@ -238,6 +238,8 @@ fn a_later_or_missing_leaving_date_needs_a_decision_only_if_the_last_day_came_fr
     let undone = "ida:EarlierLastDay!";
     assert_eq!(dates.map(|listed| fates_with(&office, listed)), ["", "", undone, undone]);
     assert_eq!(fates(&compare(&office, &list("ann bob cem ida", "", ""))), "", "no such column");
+    let notice = with_rows(&[("ida", RowMeaning::Notice, Some(31), "")]);
+    assert_eq!(fates(&compare(&office, &notice)), undone);
 
     office.register(RegistryChange::SetLastDay { user: ida(), until: Some(until) });
     assert_eq!(dates.map(|listed| fates_with(&office, listed)), ["", "", "ida:EarlierLastDay", ""]);

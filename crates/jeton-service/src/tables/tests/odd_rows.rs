@@ -59,7 +59,7 @@ fn each_odd_row_gets_a_meaning() {
 fn a_doubt_about_the_whole_list_still_refuses_it() {
     for (rows, cause) in [
         (",A,,", "4 cells"),
-        ("#N/A,A,,,,x", "6 cells"),
+        ("#N/A,A,,,,x", "line 3: `#N/A`"),
         ("ida;A;;;", "separator other"),
         ("mail,user,Job,Exit,Enabled", "header of another table"),
     ] {
