@@ -79,6 +79,25 @@ fn another_owner_ends_a_renewal_link_and_a_last_day_only_with_consent() {
 }
 
 #[test]
+fn an_assignment_after_a_renewal_and_the_owners_block_name_the_new_device() {
+    let server = ServerWithGuest::new();
+    let node = &server.node();
+    let link = link_in(&expect(node, "device renew --from-pki --user bob --format url", true, ""));
+    assert_eq!(fetch(node, &link).0, 200);
+    expect(node, "device list --user bob", true, "replaces bob.pki-");
+
+    let output = expect(node, "device assign bob --user hugo --yes", true, "renewed under another");
+    let (_, rest) = output.split_once("`jeton device revoke ").unwrap();
+    let (device, _) = rest.split_once('`').unwrap();
+    expect(node, "device list --user bob", true, "replaces bob (hugo.pki-");
+    let (_, verdict) = run(node, "user block hugo --wait 0");
+    assert!(
+        verdict.contains(&format!("the device {device} has replaced a certificate")),
+        "{verdict}"
+    );
+}
+
+#[test]
 fn an_unedited_table_assigns_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let node = dir.path();

@@ -216,12 +216,25 @@ fn a_correction_first_names_the_device_of_a_used_link_and_keeps_it() {
         assert_eq!(fetch(&server.0.node(), &wrong).0, 200);
         server.write("staff.csv", "user,email\nmaria,maria@example.com\n");
         let (_, notes) = server.run(correction, 0);
-        let first = notes.lines().find(|line| !line.starts_with("Copied to the output"));
-        let (_, device) = first.unwrap().split_once("was used, and ").unwrap();
+        let (_, device) = notes.lines().next().unwrap().split_once("was used, and ").unwrap();
         let device = device.strip_suffix(" can connect").unwrap();
         let (devices, _) = server.run("device list --user maria", 0);
-        assert!(devices.contains(device) && devices.contains("to a wrong address"), "{devices}");
+        assert!(devices.contains(device) && devices.contains("went to mario@"), "{devices}");
         assert!(server.run("user show maria", 0).0.contains("  maria@example.com\n"));
+
+        let (_, notes) = server.send_table("maria,maria@example.com noor,noor@x", "", 0);
+        assert!(!notes.contains(device), "the correction is reported once: {notes}");
+    }
+}
+
+#[test]
+fn a_single_email_to_another_address_names_the_device_from_the_first() {
+    let server = MailingServer::new();
+    let (first, _) = server.email("maria", "mario@example.com");
+    assert_eq!(fetch(&server.0.node(), &first).0, 200);
+    for (to, is_named) in [("mario@example.com", false), ("maria@example.com", true)] {
+        let (_, notes) = server.run(&format!("mint --user maria --mail {to}"), 0);
+        assert_eq!(notes.contains("`jeton device revoke maria."), is_named, "{notes}");
     }
 }
 
@@ -395,7 +408,7 @@ fn an_unchanged_row_does_not_undo_a_later_correction() {
         refusal.inspect(|refusal| server.write("refuse-typo@x", refusal));
         server.send_table("maria,typo@x", "", code);
         server.email("maria", "maria@x");
-        for options in ["", " --without-device"] {
+        for options in ["", " --without-device --verbose"] {
             let (_, notes) = server.send_table("maria,typo@x bob,bob@x", options, code);
             assert!(notes.contains("the table still has typo@x for maria"), "{notes}");
             assert_eq!(server.mailboxes_with_links(), "bob@x maria@x", "{notes}");
@@ -452,7 +465,8 @@ fn a_second_run_states_the_dates_of_the_links_that_were_sent() {
     let server = MailingServer::new();
     let (first, second) = (in_days(100), in_days(300));
     server.send_table("maria,maria@x", &format!(" --expires {first}"), 0);
-    let (_, notes) = server.send_table("maria,maria@x", &format!(" --expires {second}"), 0);
+    let (_, notes) =
+        server.send_table("maria,maria@x", &format!(" --expires {second} --verbose"), 0);
     assert!(has_day(&notes, first) && !has_day(&notes, second), "{notes}");
 }
 
@@ -471,7 +485,9 @@ fn without_device_emails_only_those_who_have_neither_a_device_nor_a_link() {
     let (report, _) = server.send_table(rows, " --without-device", 0);
     let sent = report.lines().skip(1).map(|row| Vec::from_iter(row.split(',').take(3)).join(","));
     assert_eq!(Vec::from_iter(sent), ["emil,emil@x,sent", "gail,gail@x,sent"]);
-    assert!(server.send_table(rows, " --without-device", 0).1.contains("Skipped 4 users"));
+    assert!(
+        server.send_table(rows, " --without-device --verbose", 0).1.contains("Skipped 4 users")
+    );
     assert!(
         server.send_table(rows, " --without-device --offline", 1).1.contains("running service")
     );

@@ -60,7 +60,8 @@ impl AdminClient {
     }
 
     pub(crate) fn devices(&self, filter: &DeviceFilter) -> Result<DeviceList, ClientError> {
-        self.get(&format!("devices?{}", filter.to_text()))
+        // A viewer would not learn where a link went.
+        self.get_as(AdminRole::Operator, &format!("devices?{}", filter.to_text()))
     }
 
     /// Records that the user of `device` was asked to sign in and replace it.

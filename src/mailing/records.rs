@@ -9,7 +9,7 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{Nonce, UserName};
 use jeton_ledger::Note;
 use jeton_service::api::people::NewUserSettings;
-use jeton_service::api::tokens::{CORRECTED_MAX, EarlierLink, LinkRecord};
+use jeton_service::api::tokens::{CORRECTED_MAX, EarlierLink, LinkRecord, RecordedToken};
 use jeton_service::mail::journal::{Addressee, JournaledLink};
 use jeton_service::mail::recipients::Posting;
 use jeton_service::mail::run::LinkKeeper;
@@ -32,6 +32,8 @@ pub(crate) struct EmailRecords<'a> {
     pub(crate) stored: HashMap<UserName, MailAddress>,
     /// The users whose address is corrected, each with the links that went to a wrong address.
     pub(crate) corrected: BTreeMap<UserName, Vec<EarlierLink>>,
+    /// For each user who has got an email, the used links that went to other addresses.
+    pub(crate) used_elsewhere: BTreeMap<UserName, Vec<EarlierLink>>,
     /// The links whose latest state the service does not have.
     missed: HashSet<Nonce>,
     /// Why the last of them is not recorded.
@@ -54,6 +56,7 @@ impl<'a> EmailRecords<'a> {
             notes,
             stored: HashMap::new(),
             corrected: BTreeMap::new(),
+            used_elsewhere: BTreeMap::new(),
             missed: HashSet::new(),
             failure: None,
         }
@@ -87,8 +90,10 @@ impl<'a> EmailRecords<'a> {
         }
         let note = self.note_of(&posting.addressee);
         let language = posting.to.language.map(|language| language.to_string());
-        let stored = self.post(claims.nonce, LinkRecord { note, language, ..record });
-        self.stored.extend(stored.map(|address| (claims.user.clone(), address)));
+        if let Some(answer) = self.post(claims.nonce, LinkRecord { note, language, ..record }) {
+            self.stored.extend(answer.stored_email.map(|address| (claims.user.clone(), address)));
+            self.used_elsewhere.insert(claims.user.clone(), answer.used_elsewhere);
+        }
         !self.missed.contains(&claims.nonce)
     }
 
@@ -106,12 +111,12 @@ impl<'a> EmailRecords<'a> {
         self.post(link.id(), record);
     }
 
-    /// Sends `record`, and returns the user's stored address if the answer has it.
-    fn post(&mut self, id: Nonce, record: LinkRecord) -> Option<MailAddress> {
+    /// Sends `record`, and returns the answer unless that has failed.
+    fn post(&mut self, id: Nonce, record: LinkRecord) -> Option<RecordedToken> {
         match self.recorder.record_email(record) {
             Ok(mut answers) => {
                 self.missed.remove(&id);
-                answers.pop()?.stored_email
+                answers.pop()
             }
             Err(error) => {
                 self.missed.insert(id);

@@ -10,7 +10,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::rows::Call;
 use crate::guests::ServerWithGuest;
-use crate::support::process::{jeton, text};
+use crate::support::process::{fetch, jeton, text};
 
 /// How far ahead a last day is set, in seconds. The service rejects one that has passed.
 const LAST_DAY_S: u64 = 4;
@@ -20,7 +20,7 @@ const BLOCKS_MAX: usize = 60;
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Standing {
-    /// The user has a link that works, and may have autologin.
+    /// The user has a device and a link that works, and may have autologin.
     Active,
     Blocked,
     PastLastDay,
@@ -86,6 +86,11 @@ impl Site {
             self.must("POST", &format!("users/{name}/settings"), &json!({ "email": address }));
         }
         let names = Vec::from_iter(users.iter().map(|user| &user.name));
+        for name in &names {
+            let link = self.must("POST", "tokens", &json!({ "user": name }));
+            let url = link.get("download_url").and_then(Value::as_str).unwrap();
+            assert_eq!(fetch(&self.server.node(), url).0, 200);
+        }
         match standing {
             Standing::Active => {
                 for name in names {

@@ -113,18 +113,16 @@ pub use state::mentions::Mention;
 pub use state::nodes::NodeRecords;
 pub use state::owners::Owners;
 pub use state::registry::Registry;
-pub use state::renewals::{SAME_DOWNLOAD_S, SuccessorSource};
 pub use state::seen_parts::SeenParts;
 pub use state::standing::{LinkAnswer, LinkRefusal, Standing};
 pub use state::successions::Successions;
-pub use state::user_facts::UserFacts;
 pub use state::verdicts::VERDICT_MEMORY;
 pub use state_version::{StateVersion, UnknownStateVersion};
 pub use time_range::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};
 pub use token_record::{TokenRecord, TokenUse};
 #[cfg(feature = "raft")]
 pub use topic::WatchTopic;
-pub use user_settings::{AccountHash, LastDay, LastDayState, UserSettings};
+pub use user_settings::{AccountHash, LastDay, LastDayState, UserFacts, UserSettings};
 
 /// How long a download may take once it has asked the ledger for a use. A use is never given back, so
 /// giving up earlier would only waste it.

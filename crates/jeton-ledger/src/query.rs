@@ -11,7 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use thiserror::Error;
 
 use super::state::token_table::PackedToken;
-use super::{CursorError, LinkAnswer, LinkEmail, State, TokenUse};
+use super::{CursorError, LinkAnswer, LinkEmail, LinkNetwork, State, TokenUse};
 
 /// The most digits of the seconds in a cursor. Such a number always fits into 64 bits.
 const SECONDS_LEN_MAX: usize = 19;
@@ -94,6 +94,8 @@ pub struct ListedToken {
     pub answer: LinkAnswer,
     /// Its latest email.
     pub email: Option<LinkEmail>,
+    /// The network from which it works.
+    pub network: LinkNetwork,
 }
 
 impl TokenQuery {
@@ -166,6 +168,7 @@ impl State {
             state: self.state_of(&token),
             answer: self.answer(&token, now),
             email: self.emails().of_link(&token.record).cloned(),
+            network: self.link_network(token.record.token),
             token,
         }
     }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     AccountHash, CertificateKey, DeviceId, DeviceRef, DownloadSerial, EmailUpdate, LinkFacts,
-    MachineCredential, NodeId, Note, PkiDevice, RevocationCause, ServerName, State, StateVersion,
+    MachineCredential, NodeId, Note, PkiDevice, RevocationCause, ServerName, StateVersion,
     TokenRecord,
 };
 
@@ -221,28 +221,6 @@ impl RegistryChange {
             | Self::SetLogin { .. }
             | Self::OnStaffList(_)
             | Self::SetLastDayFromTable { .. } => StateVersion::FACTS,
-        }
-    }
-}
-
-impl State {
-    /// Returns `change` as the state version in force can store it. Until all members of a cluster
-    /// are upgraded, that is the change without its newer facts, or `None` if nothing else is left.
-    #[must_use]
-    pub fn storable(&self, change: RegistryChange) -> Option<RegistryChange> {
-        use RegistryChange::{
-            ChangeOwner, OnStaffList, RecordLink, RecordLinkWithFacts, SetLastDay,
-            SetLastDayFromTable, SetLogin, SetOwner,
-        };
-        match change {
-            change if self.version() >= StateVersion::FACTS => Some(change),
-            RecordLinkWithFacts { record, note, renews, .. } => {
-                Some(RecordLink { record, note, renews, limits: None })
-            }
-            ChangeOwner { assignment, .. } => Some(SetOwner(assignment)),
-            SetLastDayFromTable { user, until } => Some(SetLastDay { user, until: Some(until) }),
-            SetLogin { .. } | OnStaffList(_) => None,
-            older => Some(older),
         }
     }
 }

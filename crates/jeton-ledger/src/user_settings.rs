@@ -1,7 +1,7 @@
 //! What the ledger stores of a user. Pure.
 
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::UnixSeconds;
+use jeton_core::token::{UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -23,6 +23,19 @@ pub struct UserSettings {
     pub account: Option<AccountHash>,
     /// Whether a binding was removed. This keeps the name known, so that no account takes it as new.
     pub was_unbound: bool,
+}
+
+/// The facts about one user. Before [`StateVersion::FACTS`](crate::StateVersion::FACTS), all users
+/// have the default.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub struct UserFacts {
+    /// The login with which the user's account last signed in. The user's name stays that of the
+    /// first sign-in.
+    pub login: Option<UserName>,
+    /// Whether a sync has found the user on the staff list.
+    pub was_on_staff_list: bool,
+    /// Whether the user's last day is a leaving date from a table.
+    pub is_last_day_from_table: bool,
 }
 
 /// The end of a user's access.

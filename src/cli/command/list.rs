@@ -146,7 +146,7 @@ fn none(query: &TokenFilter) -> &'static str {
     }
 }
 
-/// Omits the state where all tokens are live, and emails and notes if the whole list has none.
+/// Omits the state where all tokens are live, and networks, emails and notes if the whole list has none.
 fn for_people(tokens: &[TokenInfo], state: StateFilter, is_whole: bool) -> Table {
     let mut table = Table::from_items(
         tokens,
@@ -158,12 +158,16 @@ fn for_people(tokens: &[TokenInfo], state: StateFilter, is_whole: bool) -> Table
             ("state", |token| state_text(token).into()),
             ("expires", |token| token.ends_at.to_string().into()),
             ("local time", |token| local_time::local(token.ends_at).into()),
+            ("network", |token| json!(token.network)),
             ("email", |token| token.email.as_ref().map(email_text).into()),
             ("note", |token| note(token).into()),
         ],
     );
     if state == StateFilter::Live {
         table = table.without("state");
+    }
+    if is_whole && tokens.iter().all(|token| token.network.is_none()) {
+        table = table.without("network");
     }
     if is_whole && tokens.iter().all(|token| token.email.is_none()) {
         table = table.without("email");
@@ -195,6 +199,7 @@ fn for_programs(tokens: &[TokenInfo]) -> Table {
             ("mailed_to", |token| json!(token.email.as_ref().map(|email| &email.to))),
             ("mailed_at", |token| json!(token.email.as_ref().map(|email| email.at))),
             ("mail_outcome", |token| json!(token.email.as_ref().map(|email| email.outcome))),
+            ("network", |token| json!(token.network)),
         ],
     )
 }

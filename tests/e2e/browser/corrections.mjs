@@ -1,7 +1,7 @@
 // An admin corrects addresses with Send again, and is interrupted. The links of ida and jan went to
-// mistyped addresses, and the email to lea has failed. The service was restarted since, so it does not
-// know that the link of max has a network limit. The mail server is down for down@, refuses gone@, and
-// holds the email to slow@ until the email to release@ arrives.
+// mistyped addresses, and the email to lea has failed. The link of max had a network limit, and was
+// revoked by a correction before the service restarted. The mail server is down for down@, refuses
+// gone@, and holds the email to slow@ until the email to release@ arrives.
 import assert from 'node:assert/strict';
 import { newContext } from './chromium.mjs';
 import { close, make, outcome, row, shownLinks, signIn } from './console.mjs';
@@ -51,17 +51,17 @@ async function revokeAStranger({ page, sendAgain, emailTo, works, options }) {
   const [result, question] = [page.locator('#new-links'), page.locator('#question')];
   await result.getByRole('button', { name: /^Revoke the device/ }).click();
   await question.waitFor();
-  assert.doesNotMatch(await question.innerText(), /keep working:|Also revoke/);
+  assert.match(await question.innerText(), /keep working:\s+Emailed to jan@example.com/);
   await question.getByRole('button', { name: 'Revoke' }).click();
   await page.locator('#outcome').waitFor();
   const verdict = await outcome(page);
-  assert.doesNotMatch(await verdict.innerText(), /working link/);
+  assert.match(await verdict.innerText(), /still has 1 working link/);
   await close(verdict);
 
   await result.getByText(/already used. Revoked jan\.\w{8}/).waitFor();
   assert.doesNotMatch(await result.innerText(), /can connect|Revoke the/);
   await close(result);
-  await row(page, 'from a link to a wrong address').getByText('Revoked').waitFor();
+  await row(page, 'Its link went to jan@exmaple.com').getByText('Revoked').waitFor();
   assert.ok(await works(downloadUrl));
 }
 
@@ -73,12 +73,8 @@ async function repeatAFailedEmail({ dialog, sendAgain, emailTo }) {
   assert.doesNotMatch(await dialog.innerText(), /gone@/);
 }
 
-async function keepANetworkLimit({ page, dialog, sendAgain, options }) {
+async function keepANetworkLimit({ page, dialog, sendAgain }) {
   await sendAgain('max');
-  await dialog.getByRole('button', { name: 'Create' }).click();
-  await dialog.getByRole('alert').getByText('may have had a network limit').waitFor();
-  await auditState(page, options, 'unknown-network');
-  await dialog.getByLabel('Network').fill('192.0.2.0/24');
   const minted = page.waitForResponse('**/api/v1/tokens');
   await make(dialog);
   assert.equal((await (await minted).json()).network, '192.0.2.0/24');

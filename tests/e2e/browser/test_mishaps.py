@@ -200,7 +200,8 @@ class Dialogs(Scenarios):
         operator = Operator(world)
         links = {user: operator.mint(user, email=f"{user}@exmaple.com") for user in ("ida", "jan")}
         operator.mint("lea", email="gone@example.com")
-        operator.mint("max", network="192.0.2.0/24")
+        operator.mint("max", network="192.0.2.0/24", email="max@exmaple.com")
+        operator.must("POST", "users/max/settings", {"email": "max@example.com"})
         self.stop(world)
         world.serve()
         urls = {

@@ -92,7 +92,13 @@ impl Emails {
     /// Returns the latest email of `link`.
     #[must_use]
     pub fn of_link(&self, link: &TokenRecord) -> Option<&LinkEmail> {
-        self.0.get(&link.user)?.links.get(&link.token)
+        self.get(&link.user, link.token)
+    }
+
+    /// Returns the latest email of the `link` of `user`.
+    #[must_use]
+    pub fn get(&self, user: &UserName, link: TokenId) -> Option<&LinkEmail> {
+        self.0.get(user)?.links.get(&link)
     }
 
     /// Returns the links of `user` that have an email, including those that have just expired.

@@ -7,7 +7,7 @@ use jeton_core::token::UnixSeconds;
 use super::registry::DAY;
 use super::renewal_index::RenewalIndex;
 use super::{State, TimeHorizon};
-use crate::{Revocation, StateVersion, TokenRecord};
+use crate::{DeviceId, Revocation, StateVersion, TokenRecord};
 
 /// Seconds of expiry that share a bucket and are forgotten together.
 const BUCKET: u64 = 60;
@@ -148,6 +148,15 @@ impl State {
         self.parts.emails.sweep(&self.tokens, &registry.users);
         self.sweep_link_facts();
         self.sweep_successions();
+    }
+
+    /// Drops the pairs whose old device is forgotten, unless a chain leads through that device.
+    fn sweep_successions(&mut self) {
+        let all = self.successions();
+        let is_kept =
+            |old: DeviceId| self.registry().device(old).is_some() || all.has_predecessor(old);
+        let pairs = all.by_old.iter().map(|(pair, ())| *pair);
+        self.parts.successions = pairs.filter(|(old, _)| is_kept(*old)).collect();
     }
 }
 

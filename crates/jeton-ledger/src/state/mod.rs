@@ -14,6 +14,7 @@ pub(super) mod emails;
 mod event_time;
 mod forgetting;
 pub(super) mod link_facts;
+mod linking;
 mod machines;
 mod members;
 pub(super) mod mentions;
@@ -23,17 +24,18 @@ mod recovery;
 mod registering;
 pub(super) mod registry;
 mod renewal_index;
-pub(super) mod renewals;
+mod renewals;
 mod revoked;
 mod revoking;
 pub(super) mod seen_parts;
 mod shared_map;
 pub(super) mod standing;
+mod succession_upgrade;
 pub(super) mod successions;
 #[cfg(test)]
 mod tests;
 pub(super) mod token_table;
-pub(super) mod user_facts;
+mod user_facts;
 pub(super) mod verdicts;
 
 use std::collections::BTreeSet;
@@ -55,11 +57,10 @@ use self::revoked::Revoked;
 use self::shared_map::SharedMap;
 use self::successions::Successions;
 use self::token_table::TokenTable;
-use self::user_facts::UserFacts;
 use self::verdicts::Verdicts;
 use super::{
     Command, DownloadId, DownloadIndex, DownloadRecord, DownloadRules, Entry, Issuance, Note,
-    Outcome, RequestId, SpendRefusal, StateVersion, TokenRecord, TokenUse,
+    Outcome, RequestId, SpendRefusal, StateVersion, TokenRecord, TokenUse, UserFacts,
 };
 
 /// Stands for the token in the verdict of a command that names none.

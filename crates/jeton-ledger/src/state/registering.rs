@@ -31,6 +31,26 @@ impl State {
         self.tokens.iter()
     }
 
+    /// Returns `change` as the state version in force can store it. Until all members of a cluster
+    /// are upgraded, that is the change without its newer facts, or `None` if nothing else is left.
+    #[must_use]
+    pub fn storable(&self, change: RegistryChange) -> Option<RegistryChange> {
+        use RegistryChange::{
+            ChangeOwner, OnStaffList, RecordLink, RecordLinkWithFacts, SetLastDay,
+            SetLastDayFromTable, SetLogin, SetOwner,
+        };
+        match change {
+            change if self.version() >= StateVersion::FACTS => Some(change),
+            RecordLinkWithFacts { record, note, renews, .. } => {
+                Some(RecordLink { record, note, renews, limits: None })
+            }
+            ChangeOwner { assignment, .. } => Some(SetOwner(assignment)),
+            SetLastDayFromTable { user, until } => Some(SetLastDay { user, until: Some(until) }),
+            SetLogin { .. } | OnStaffList(_) => None,
+            older => Some(older),
+        }
+    }
+
     pub(crate) fn register(&mut self, change: &RegistryChange) {
         let now = self.event_time();
         let registry = &mut self.parts.registry;

@@ -3,25 +3,19 @@
 use jeton_core::token::{UnixSeconds, UserName};
 
 use super::State;
+use super::successions::Successions;
 use crate::{
     DeviceId, DownloadRecord, LinkDetails, PkiRevocation, RevocationCause, TokenRecord, TokenState,
     TokenUse,
 };
 
-/// One download creates a device and replaces another. Their dates, which come from the clocks of
-/// two nodes, differ by at most this many seconds.
-pub const SAME_DOWNLOAD_S: u64 = 60;
-
-/// Where the new profile of a renewed device comes from.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum SuccessorSource {
-    /// jeton issues its certificate, so the ledger knows whether it still works.
-    Jeton,
-    /// It has a certificate from the PKI, whose date and state the ledger does not know.
-    Pki,
-}
-
 impl State {
+    /// Returns which device has replaced which.
+    #[must_use]
+    pub const fn successions(&self) -> &Successions {
+        &self.parts.successions
+    }
+
     /// Returns the links that renew `device`, in any state.
     pub fn renewal_links(&self, device: DeviceId) -> impl Iterator<Item = TokenUse> {
         self.renewals.links(device).filter_map(|token| self.token(token))
@@ -42,13 +36,7 @@ impl State {
     /// working device of its owner `user`. The link may have reached a stranger or a wrong owner, and
     /// the device then still needs its renewal.
     #[must_use]
-    pub fn is_replaced(
-        &self,
-        device: DeviceId,
-        user: &UserName,
-        source: SuccessorSource,
-        now: UnixSeconds,
-    ) -> bool {
+    pub fn is_replaced(&self, device: DeviceId, user: &UserName, now: UnixSeconds) -> bool {
         if !self.was_renewed(device) || !self.is_own_device(device, user) {
             return false;
         }
@@ -68,8 +56,7 @@ impl State {
                 None => self.successions().successors(new).next().is_none(),
             },
         };
-        source == SuccessorSource::Pki
-            || self.has_unknown_successor(device)
+        self.has_unknown_successor(device)
             || self.successions().descendants(device).into_iter().any(takes_over)
     }
 
@@ -110,7 +97,6 @@ impl State {
         &self,
         link: &TokenRecord,
         device: DeviceId,
-        source: SuccessorSource,
         now: UnixSeconds,
     ) -> bool {
         let is_rival =
@@ -118,7 +104,7 @@ impl State {
         let is_needless = self.is_revoked(link)
             || self.has_access_ended(&link.user, now)
             || self.is_device_revoked(device, link)
-            || self.is_replaced(device, &link.user, source, now);
+            || self.is_replaced(device, &link.user, now);
         !is_needless && !self.live_renewals(device, now).any(is_rival)
     }
 

@@ -1,14 +1,11 @@
 //! The revocations of tokens, batches, users and keys. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use jeton_core::token::{Batch, Claims, KeyId, Nonce, Purpose, TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
-use super::State;
 use super::shared_map::SharedMap;
-use crate::Revocation;
 
 /// All revocations.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -41,38 +38,5 @@ impl Revoked {
         self.nonces.get(&token.nonce).is_some()
             || self.batches.contains(&token.nonce.batch())
             || self.keys.contains(&token.key_id)
-    }
-}
-
-impl State {
-    pub(super) fn apply_revocation(&mut self, revocation: &Revocation) {
-        let revoked = Arc::make_mut(&mut self.parts.revoked);
-        match revocation {
-            Revocation::Token { nonce, expires_at } => {
-                let known = revoked.nonces.get(nonce).copied();
-                // Of two revocations of one nonce, the one that is kept longer wins.
-                let until = match known {
-                    Some(known) => known.zip(*expires_at).map(|(a, b)| a.max(b)),
-                    None => *expires_at,
-                };
-                revoked.nonces.insert(*nonce, until);
-                if let Some(before) = known.flatten() {
-                    self.revocations.remove(&(before, *nonce));
-                }
-                if let Some(until) = until {
-                    self.revocations.insert((until, *nonce), ());
-                }
-            }
-            Revocation::Batch(batch) => {
-                revoked.batches.insert(*batch);
-            }
-            Revocation::User { user, issued_until } => {
-                let until = revoked.users.entry(user.clone()).or_default();
-                *until = (*until).max(*issued_until);
-            }
-            Revocation::Key(key_id) => {
-                revoked.keys.insert(*key_id);
-            }
-        }
     }
 }

@@ -20,6 +20,37 @@ const POSITIONS_PER_SECOND: u64 = 1 << 16;
 const NEVER: UnixSeconds = UnixSeconds::new(u64::MAX);
 
 impl State {
+    pub(super) fn apply_revocation(&mut self, revocation: &Revocation) {
+        let revoked = Arc::make_mut(&mut self.parts.revoked);
+        match revocation {
+            Revocation::Token { nonce, expires_at } => {
+                let known = revoked.nonces.get(nonce).copied();
+                // Of two revocations of one nonce, the one that is kept longer wins.
+                let until = match known {
+                    Some(known) => known.zip(*expires_at).map(|(a, b)| a.max(b)),
+                    None => *expires_at,
+                };
+                revoked.nonces.insert(*nonce, until);
+                if let Some(before) = known.flatten() {
+                    self.revocations.remove(&(before, *nonce));
+                }
+                if let Some(until) = until {
+                    self.revocations.insert((until, *nonce), ());
+                }
+            }
+            Revocation::Batch(batch) => {
+                revoked.batches.insert(*batch);
+            }
+            Revocation::User { user, issued_until } => {
+                let until = revoked.users.entry(user.clone()).or_default();
+                *until = (*until).max(*issued_until);
+            }
+            Revocation::Key(key_id) => {
+                revoked.keys.insert(*key_id);
+            }
+        }
+    }
+
     /// Returns what the ledger knows of revoked devices, beside the rules and the index.
     #[must_use]
     pub const fn access(&self) -> &AccessState {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::decide::cases::{Case, Judged};
-use super::decide::doubt::CommandLines;
+use super::decide::command_lines::CommandLines;
 use super::decide::files::FileEvidence;
 use super::decide::node_verdict::NodeVerdict;
 use super::decide::survey::TunnelSurvey;

@@ -25,7 +25,6 @@ pub struct AccessLimits {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rolled_back: bool,
     /// When the ledger began. It refuses all links that were minted earlier.
-    #[serde(default)]
     pub born_at: UnixSeconds,
 }
 

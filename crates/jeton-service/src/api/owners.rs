@@ -50,6 +50,20 @@ pub struct NewOwner {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 1_000_000_000)]
     pub line: Option<u32>,
+    /// The owner that you saw, or `null` for none. If the certificate belongs to a third user by now,
+    /// the request fails. Without this field, any owner is replaced.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<UserName>)]
+    pub expected_owner: Option<Option<UserName>>,
+}
+
+impl NewOwner {
+    /// Gives a listed `device` to `user`, provided that it still has the `expected` owner.
+    pub fn of_listed(device: &DeviceInfo, user: UserName, expected: Option<UserName>) -> Self {
+        // No other device has this ID.
+        let device = device.certificate_id.map_or_else(|| device.name.clone(), |id| id.to_string());
+        Self { device, user, line: None, expected_owner: Some(expected) }
+    }
 }
 
 /// What assignments have done, or would do.
@@ -66,10 +80,8 @@ pub struct AssignedDevices {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<u64>,
     /// What a person should agree to first. The request does not wait for that, so look at a dry run.
-    #[serde(default)]
     pub questions: Vec<OwnerQuestion>,
     /// The unused renewal links of former owners, which are revoked.
-    #[serde(default)]
     pub revoked_links: Vec<Nonce>,
     #[serde(deserialize_with = "plain")]
     pub warnings: Vec<String>,
@@ -111,6 +123,13 @@ pub struct AssignedDevice {
     pub from: UserName,
     /// Whether it is revoked, because its owner is blocked or past the last day.
     pub revokes: bool,
+    /// Its owner before the assignment, which is the `expected_owner` after a dry run; `null` for none.
+    #[schema(required = true)]
+    pub former_owner: Option<UserName>,
+    /// The working devices that have replaced it, and belong to another user than its owner; missing if
+    /// there are none. A block of the owner does not revoke them.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Vec::is_empty")]
+    pub stray_successors: Vec<String>,
 }
 
 /// Says that `count` working certificates have no owner.

@@ -1,9 +1,12 @@
 //! Users with their settings and devices, and the overview of a node.
 
+use std::fmt;
+
 use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::profile::DownloadName;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_fields::plain;
+use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{Nonce, ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{CertificateKey, Note};
 use serde::{Deserialize, Serialize};
@@ -88,6 +91,36 @@ pub struct DeviceInfo {
     /// then be a second name of one of them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub not_invited: bool,
+    /// The device whose renewal link has delivered this one; missing if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Predecessor, required = false)]
+    pub replaces: Option<Predecessor>,
+    /// Where the device's link was emailed, if that is not its user's present address. It is missing
+    /// for a viewer, and once the ledger has forgotten the link.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = MailAddress, required = false)]
+    pub link_mailed_to: Option<MailAddress>,
+}
+
+/// A device that another one replaces.
+#[derive(Clone, Debug, Deserialize, Serialize, ToSchema)]
+pub struct Predecessor {
+    /// Its name in lists.
+    #[serde(deserialize_with = "plain")]
+    pub name: String,
+    /// The common name of an older certificate, such as `laptop`; missing if `name` shows it.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub common_name: Option<String>,
+}
+
+/// Writes `laptop (anna.pki-1a2b3c4d)`, or only the name.
+impl fmt::Display for Predecessor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.common_name {
+            Some(common_name) => write!(f, "{} ({})", one_line(common_name), self.name),
+            None => f.write_str(&self.name),
+        }
+    }
 }
 
 /// Why a certificate does not go to the user of its own name without a closer look. `odd_name`: its
@@ -134,7 +167,7 @@ impl DeviceSource {
 }
 
 /// `expiring`: within 30 days. `outdated`: the server's address, TLS key, root CA or fingerprint has
-/// changed since the download. `replaced`: its renewal link was used, but the certificate is still valid.
+/// changed since the download. `replaced`: a device from its renewal link works, and so does this one.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DeviceState {
@@ -197,6 +230,11 @@ pub struct NewUserSettings {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub account: Option<Option<String>>,
+    /// Whether to revoke all links of the user first, so that a later last day revives none. If a
+    /// setting is refused, no link is revoked.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub revoke_links: bool,
 }
 
 /// The most last days in one request. They then fit into its body, even with escapes.
@@ -309,7 +347,6 @@ pub struct Overview {
     /// How many devices are due for renewal.
     pub due: usize,
     /// How many certificates from before jeton work and need an owner.
-    #[serde(default)]
     pub unassigned: usize,
     /// The number of connections; `null` if no server reports them to this node.
     pub connections: Option<usize>,
@@ -330,7 +367,6 @@ pub struct ServerOverview {
     /// `null` if jeton revokes nothing at this server.
     pub revocations: Option<ServerState>,
     /// Whether its CRL is missing a revocation from your PKI, which `revocations` does not cover.
-    #[serde(default)]
     pub lacks_pki_revocations: bool,
     /// The number of connections; `null` if the server does not report them to this node.
     pub connections: Option<usize>,

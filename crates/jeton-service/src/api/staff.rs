@@ -249,7 +249,6 @@ pub struct StaffPlan {
     pub unfinished: Vec<UserName>,
     /// The blocked users who are not on the staff, and have a certificate that was issued after the
     /// block. It may be a newcomer's, so do not block them again without asking.
-    #[serde(default)]
     pub reissued: Vec<UserName>,
     /// The patterns of `keep` that match no user.
     pub unused_patterns: Vec<UserName>,
@@ -299,7 +298,6 @@ pub struct SparedUser {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<UnixSeconds>,
     /// Whether an administrator has to decide, for example because the user may have left.
-    #[serde(default)]
     pub undone: bool,
 }
 

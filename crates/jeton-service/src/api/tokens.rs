@@ -53,6 +53,11 @@ pub struct TokenInfo {
     #[schema(required = true)]
     pub uses_left: Option<u32>,
     pub state: TokenState,
+    /// The only network from which the link works; missing if it works from any, and if the ledger has
+    /// not recorded that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = IpNetwork, required = false)]
+    pub network: Option<IpNetwork>,
     #[serde(deserialize_with = "plain_note")]
     pub note: Note,
     pub issued_at: UnixSeconds,
@@ -247,6 +252,10 @@ pub struct RecordedToken {
     /// The links that this one replaces; missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_links: Vec<EarlierLink>,
+    /// If this link was emailed, and neither renews a device nor corrects an address: the user's used
+    /// links that went to other addresses; missing if there are none. They are not revoked.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub used_elsewhere: Vec<EarlierLink>,
 }
 
 /// A token to mint.

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{TokenId, UserName};
-use jeton_ledger::{EmailOutcome, State};
+use jeton_ledger::{EmailOutcome, RegistryChange, State};
 
 /// What an administrator has said about the email addresses of one user.
 #[derive(Clone, Debug)]
@@ -39,6 +39,19 @@ impl AddressCorrection {
     /// whose email has failed is in no mailbox, and an operator may have passed it on to its user.
     pub fn is_misdirected(&self, to: &MailAddress, outcome: EmailOutcome) -> bool {
         outcome != EmailOutcome::Failed && self.rejects(to)
+    }
+
+    /// Returns the change that stores the `right` address, unless `user` has another right one.
+    pub(crate) fn address_change(
+        &self,
+        state: &State,
+        user: &UserName,
+        right: &MailAddress,
+    ) -> Option<RegistryChange> {
+        let stored = state.registry().user(user).and_then(|settings| settings.email.as_ref());
+        stored
+            .is_none_or(|stored| self.rejects(stored))
+            .then(|| RegistryChange::SetEmail { user: user.clone(), email: Some(right.clone()) })
     }
 
     /// Returns the misdirected links of `user`, including those that no longer work.

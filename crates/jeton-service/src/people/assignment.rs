@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{NewUserName, UnixSeconds, UserName, UserNameError};
 use jeton_ledger::{Assignment, CertificateKey, State, TokenRecord};
 use jeton_openvpn::findings::some_of;
@@ -47,6 +48,20 @@ enum AssignmentFault {
     SharedSerial(String, String),
     #[error("that is no possible name for a new user: {0}")]
     Name(UserNameError),
+    #[error("the certificate {0} has meanwhile been assigned to {1}")]
+    OwnerChanged(String, UserName),
+    #[error("the certificate {0} has no owner, instead of the expected one")]
+    NoOwner(String),
+}
+
+impl AssignmentError {
+    /// Returns the error if `state` shows that another assignment has come before `change`, which
+    /// was to give an owner to the certificate `name`.
+    pub(crate) fn if_overtaken(change: &Assignment, name: &str, state: &State) -> Option<Self> {
+        let owner = state.owners().get(&change.key).filter(|owner| **owner != change.user)?;
+        let fault = AssignmentFault::OwnerChanged(name.to_owned(), owner.clone());
+        Some(Self { place: String::new(), fault })
+    }
 }
 
 /// One assignment, and the device before it.
@@ -134,6 +149,7 @@ pub(crate) fn plan<'a>(
             continue;
         }
         let user = owner_name(&users, &new.user).map_err(at)?;
+        check_expected_owner(device, new, &user).map_err(at)?;
         let mut twin = twin_at_risk(people, device, &user);
         if device.is_working() && !people.user(&user).is_some_and(Person::must_be_out) {
             let earlier = given.insert((device.id, user.clone()), device);
@@ -180,6 +196,26 @@ fn twin_at_risk<'a>(people: &'a People, device: &Device, owner: &UserName) -> Op
 /// Returns `true` if two certificates from PKIs work, so that either may be revoked later.
 fn are_both_live(one: &Device, other: &Device) -> bool {
     [one, other].iter().all(|it| it.older.key.is_some() && it.is_working())
+}
+
+/// Rejects an assignment that was made for another owner than `device` has by now. If that owner is
+/// already the wanted `user`, the assignment is only repeated.
+fn check_expected_owner(
+    device: &Device,
+    wanted: &NewOwner,
+    user: &UserName,
+) -> Result<(), AssignmentFault> {
+    let Some(expected) = &wanted.expected_owner else { return Ok(()) };
+    match device.owner() {
+        owner if owner == expected.as_ref() || owner == Some(user) => Ok(()),
+        Some(owner) => Err(AssignmentFault::OwnerChanged(certificate_name(device), owner.clone())),
+        None => Err(AssignmentFault::NoOwner(certificate_name(device))),
+    }
+}
+
+/// Returns the common name of the older certificate `device` for a message.
+pub(crate) fn certificate_name(device: &Device) -> String {
+    one_line(device.older.common_name(&device.user))
 }
 
 /// Returns the user whom `given` means, or else the name that a link for a new user would have.

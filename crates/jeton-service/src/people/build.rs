@@ -8,7 +8,7 @@ use std::sync::Arc;
 use jeton_core::token::UserName;
 use jeton_ledger::{
     DeviceDetails, DeviceId, PkiDevice, PkiRecord, PkiSerial, ProfileChange, RevocationCause,
-    State, SuccessorSource, TokenRecord, TokenUse, UserSettings,
+    State, TokenRecord, TokenUse, UserSettings,
 };
 use jeton_openvpn::findings::Acceptance;
 use jeton_openvpn::pki::{OlderDetails, PkiClient, PkiIndex};
@@ -142,10 +142,13 @@ impl PersonsByName {
     }
 
     fn add_devices(&mut self, evidence: &Evidence<'_>) {
-        let state = evidence.state;
+        let (state, now) = (evidence.state, evidence.now);
         let issued = evidence.downloads().map(|record| Device::issued(record, state));
         for device in issued.chain(pki_devices(evidence)) {
-            if device.is_listed(evidence.now) {
+            // Only this device shows the verdict of a block that its successor has another user.
+            let has_stray =
+                || !device.stray_successors(&device.user, state, &evidence.older, now).is_empty();
+            if device.is_listed(now) || has_stray() {
                 let devices = &mut self.person(&device.user).devices;
                 // Most users have one device, and the first `push` would make room for four.
                 devices.reserve_exact(usize::from(devices.is_empty()));
@@ -249,21 +252,10 @@ fn pki_device(certificate: &PkiDevice, older: OlderDetails, state: &State) -> De
 fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
     let now = evidence.now;
     let mut devices = std::mem::take(&mut person.devices);
-    // A site may have renewed from its PKI before jeton began to issue certificates.
-    let has_successor_from_pki = devices.iter().any(|device| {
-        device.pki_certificate().is_some()
-            && device.is_from_jeton()
-            && device.details.replaced_at.is_none()
-            && device.revoked_at.is_none()
-            && now < device.expires_at
-    });
     for device in &mut devices {
-        let is_from_pki = matches!(device.id, DeviceId::Pki(_));
-        if !evidence.serves_any_user || (is_from_pki && has_successor_from_pki) {
-            device.successor_source = SuccessorSource::Pki;
-        }
-        device.is_replaced =
-            evidence.state.is_replaced(device.id, &device.user, device.successor_source, now);
+        device.is_replaced = evidence.state.is_replaced(device.id, &device.user, now);
+        device.replaces = device.predecessor(evidence.state, &evidence.older).map(Box::new);
+        device.link_mailed_to = person.other_recipient(device, evidence.state);
         if let Some(origin) = &device.details.origin
             && device.revoked_at.is_none()
             && now < device.expires_at

@@ -5,17 +5,18 @@ use std::sync::Arc;
 
 use jeton_core::profile::{DownloadName, UseNumber};
 use jeton_core::text::hex;
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{
     DeviceDetails, DeviceId, DeviceRef, DownloadRecord, Note, PkiDevice, PkiRevocation,
-    ProfileChange, State, SuccessorSource,
+    ProfileChange, State,
 };
 use jeton_openvpn::findings::Acceptance;
 use jeton_openvpn::pki::OlderDetails;
 
 use super::older;
-use crate::api::people::{DeviceSource, DeviceState};
+use crate::api::people::{DeviceSource, DeviceState, Predecessor};
 
 pub(super) const DAY_S: u64 = 86_400;
 
@@ -47,7 +48,10 @@ pub struct Device {
     pub state: DeviceState,
     /// The answer of [`State::is_replaced`], whatever the device's state is now.
     pub(super) is_replaced: bool,
-    pub(crate) successor_source: SuccessorSource,
+    /// The device whose renewal link has delivered this one.
+    pub(crate) replaces: Option<Box<Predecessor>>,
+    /// Where its link was emailed, if that is not its user's present address.
+    pub(crate) link_mailed_to: Option<MailAddress>,
     pub(crate) outdated_by: Option<ProfileChange>,
     /// Whether the device expires soon or has just expired, and its user needs a successor.
     pub is_due: bool,
@@ -103,7 +107,8 @@ impl Device {
             acceptance: Acceptance::AsIndexed,
             state: DeviceState::Valid,
             is_replaced: false,
-            successor_source: SuccessorSource::Jeton,
+            replaces: None,
+            link_mailed_to: None,
             outdated_by: None,
             is_due: false,
             is_temporary: false,
@@ -228,6 +233,11 @@ impl Device {
         matches!(self.id, DeviceId::Jeton(_)) || self.details.origin.is_some()
     }
 
+    /// Returns the owner of an older certificate, if it has one.
+    pub(crate) fn owner(&self) -> Option<&UserName> {
+        self.older.has_owner().then_some(&self.user)
+    }
+
     /// Returns `true` for an older certificate with an owner of another name.
     pub(crate) fn is_reassigned(&self) -> bool {
         self.older.has_owner() && self.has_other_name()
@@ -243,7 +253,7 @@ impl Device {
         self.is_working() || (self.is_ca_refused && !self.is_replaced())
     }
 
-    /// Returns `true` if the device's renewal link was used, and its user has a successor.
+    /// Returns `true` if the device's renewal link was used, and has led to a working device of its user.
     pub(crate) const fn is_replaced(&self) -> bool {
         self.is_replaced
     }

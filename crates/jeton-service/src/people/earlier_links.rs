@@ -1,14 +1,12 @@
 //! Describes the links that were replaced or misdirected, and the devices that came from them. Pure.
 
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::Nonce;
-use jeton_ledger::{DeviceId, EmailOutcome, LinkRefusal, ListedToken, Note};
+use jeton_ledger::{DeviceId, EmailOutcome, LinkRefusal, ListedToken, State};
 
 use super::address_correction::AddressCorrection;
-use super::{Device, Person, UserLink};
+use super::{Device, Person};
 use crate::api::tokens::{EarlierLink, LinkFate};
-
-/// The start of the label of a device that may be a stranger's. Viewers read labels, so it has no address.
-const WRONG_ADDRESS_MARK: &str = "from a link to a wrong address";
 
 /// Returns `true` if `link` works, or would with a later last day or the permission for autologin.
 pub(crate) fn can_still_deliver(link: &ListedToken) -> bool {
@@ -50,19 +48,12 @@ impl Person {
         existing.filter(|device| device.details.origin.is_some()).collect()
     }
 
-    /// Returns the working links that the holder of `device` may find in their mailbox. A stranger
-    /// cannot read the user's mailbox, so only misdirected links count for a stranger's device.
-    pub(crate) fn links_within_reach(&self, device: &Device) -> impl Iterator<Item = &UserLink> {
-        let stored = AddressCorrection::to(&self.settings.email);
-        let is_misdirected = move |link: &UserLink| {
-            link.email.as_ref().is_some_and(|it| stored.is_misdirected(&it.to, it.outcome))
-        };
-        // A renewal passes the label on, so check the device's own link, too.
-        let is_strangers = device.has_wrong_address_mark()
-            && self.links.iter().any(|link| {
-                device.is_issued_by(link.token.record.token.nonce) && is_misdirected(link)
-            });
-        self.live_links().filter(move |link| !is_strangers || is_misdirected(link))
+    /// Returns where the link of `device` was emailed, unless that is the user's present address.
+    pub(super) fn other_recipient(&self, device: &Device, state: &State) -> Option<MailAddress> {
+        let DeviceId::Jeton(download) = device.id else { return None };
+        let email = state.emails().get(&self.name, download.token)?;
+        let present = AddressCorrection::to(&self.settings.email);
+        present.is_misdirected(&email.to, email.outcome).then(|| email.to.clone())
     }
 
     /// Returns the working links that jeton emailed before it recorded their addresses.
@@ -79,21 +70,6 @@ impl Person {
 }
 
 impl Device {
-    /// Returns the label that warns that this device came from a misdirected link, unless the device
-    /// has it already. The former label follows the warning, as far as it fits.
-    pub(crate) fn label_with_wrong_address_mark(&self) -> Option<Note> {
-        let label = match self.details.label.as_str() {
-            _ if self.has_wrong_address_mark() => return None,
-            "" => WRONG_ADDRESS_MARK.to_owned(),
-            former => format!("{WRONG_ADDRESS_MARK}: {former}"),
-        };
-        Note::new(String::from_iter(label.chars().take(Note::LEN_MAX))).ok()
-    }
-
-    fn has_wrong_address_mark(&self) -> bool {
-        self.details.label.as_str().starts_with(WRONG_ADDRESS_MARK)
-    }
-
     fn is_issued_by(&self, link: Nonce) -> bool {
         matches!(self.id, DeviceId::Jeton(download) if download.token.nonce == link)
     }

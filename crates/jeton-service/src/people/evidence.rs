@@ -57,7 +57,8 @@ pub(crate) enum ViewOf {
     /// The users who have these names, or devices of these names, and the users with related names.
     /// Only the latter may lack a connection under a login that is not their name.
     Names(Vec<String>),
-    /// The same, and the certificates of the PKI whose names contain the words of one of the names.
+    /// The same, the certificates of the PKI whose names contain the words of one of the names, and
+    /// the users who have the address of one of them.
     NamesAndOlder(Vec<String>),
     /// The inner view, and the users whom these names may mean after cleaning or by a typo.
     AndNear(Box<Self>, Vec<UserName>),

@@ -225,6 +225,7 @@ impl UserIndex {
             ViewOf::NamesAndOlder(names) => {
                 let older = names.iter().flat_map(|name| self.users.in_pki.containing(name));
                 besides.extend(older.cloned());
+                besides.extend(self.users.with_address_of(names));
                 Some(names.clone())
             }
             ViewOf::AndNear(inner, given) => {
@@ -304,6 +305,14 @@ impl FiledUsers {
             let users: Vec<_> = users.collect();
             TypoIndex::new(users.iter().map(|(user, address)| (user, *address)))
         })
+    }
+
+    /// Returns the users who may have the same address as one of the users with these `names`.
+    fn with_address_of(&self, names: &[String]) -> Vec<UserName> {
+        let addresses = names.iter().filter_map(|name| self.entries.get(&**name)?.address.as_ref());
+        let distinct: HashSet<_> = addresses.map(MailAddress::as_str).collect();
+        let sharing = |address| self.by_address.find(&NameSearch::new(address));
+        distinct.into_iter().flat_map(sharing).collect()
     }
 
     /// Returns the users whom `name` may mean. `search` is for that name.

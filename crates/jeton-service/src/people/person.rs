@@ -2,8 +2,8 @@
 
 use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use jeton_ledger::{
-    DeviceId, LastDayState, LinkAnswer, LinkEmail, ListedToken, State, TokenRecord, TokenState,
-    TokenUse, UserSettings,
+    DeviceId, LastDayState, LinkAnswer, LinkEmail, LinkNetwork, ListedToken, State, TokenRecord,
+    TokenState, TokenUse, UserSettings,
 };
 
 use super::device::{Device, Sighting};
@@ -42,6 +42,7 @@ pub struct UserLink {
     pub state: TokenState,
     pub answer: LinkAnswer,
     pub email: Option<LinkEmail>,
+    pub network: LinkNetwork,
     pub mailed_at: Option<UnixSeconds>,
     /// The device that a download replaces.
     pub renews: Option<DeviceId>,
@@ -50,8 +51,16 @@ pub struct UserLink {
 impl UserLink {
     pub(super) fn new(token: TokenUse, state: &State, now: UnixSeconds) -> Self {
         let details = state.registry().link(token.record.token).copied().unwrap_or_default();
-        let ListedToken { token, state, answer, email } = state.listed(token, now);
-        Self { token, state, answer, email, mailed_at: details.mailed_at, renews: details.renews }
+        let ListedToken { token, state, answer, email, network } = state.listed(token, now);
+        Self {
+            token,
+            state,
+            answer,
+            email,
+            network,
+            mailed_at: details.mailed_at,
+            renews: details.renews,
+        }
     }
 
     /// Returns `true` if the link delivers a profile now.

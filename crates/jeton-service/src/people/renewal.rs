@@ -10,7 +10,6 @@
 //! would turn a few weeks of access into years.
 
 use jeton_core::token::{IpNetwork, NewUserName, ProfileKind, UnixSeconds, UserName};
-use jeton_ledger::{DeviceId, SAME_DOWNLOAD_S};
 use jeton_openvpn::findings::some_of;
 
 use super::device::Device;
@@ -75,7 +74,7 @@ pub(crate) fn plan(
         for device in person.devices.iter().filter(|device| device.needs_renewal(query.reason)) {
             // A certificate for 30 days or less is due from its first day.
             let is_early = query.reason == RenewalReason::Due && device.is_in_first_half(now);
-            if is_early && (signs_in || is_successor(person, device)) {
+            if is_early && (signs_in || device.replaces.is_some()) {
                 continue;
             }
 
@@ -186,22 +185,6 @@ impl Device {
     }
 }
 
-/// Returns `true` if jeton has issued `device` to replace another device.
-fn is_successor(person: &Person, device: &Device) -> bool {
-    let (DeviceId::Jeton(id), Some(created_at)) = (device.id, device.created_at) else {
-        return false;
-    };
-    if let Some(link) = person.links.iter().find(|link| link.token.record.token == id.token) {
-        return link.renews.is_some();
-    }
-    // The link has expired, so only the time connects the two devices.
-    replacements(person).any(|at| at.get().abs_diff(created_at.get()) <= SAME_DOWNLOAD_S)
-}
-
-fn replacements(person: &Person) -> impl Iterator<Item = UnixSeconds> {
-    person.devices.iter().filter_map(|device| device.details.replaced_at)
-}
-
 /// Returns `true` if the profile of `device` came from a recent renewal link, and still fits.
 fn is_just_renewed(people: &People, person: &Person, device: &Device) -> bool {
     let is_recent = |at: UnixSeconds| people.now < at.plus(JUST_RENEWED_S);
@@ -209,12 +192,13 @@ fn is_just_renewed(people: &People, person: &Person, device: &Device) -> bool {
         return false;
     }
     if people.serves_any_user {
-        return device.created_at.is_some_and(is_recent) && is_successor(person, device);
+        return device.created_at.is_some_and(is_recent) && device.replaces.is_some();
     }
     // A certificate that jeton only passes on has no date, and its renewal may deliver it again.
     let is_used = |link: &&UserLink| link.renews == Some(device.id) && link.token.used > 0;
     let repeats = person.links.iter().filter(is_used).map(|link| link.token.record.issued_at);
-    device.is_from_jeton() && repeats.chain(replacements(person)).any(is_recent)
+    let replacements = person.devices.iter().filter_map(|device| device.details.replaced_at);
+    device.is_from_jeton() && repeats.chain(replacements).any(is_recent)
 }
 
 fn reminder_obstacle(device: &Device, now: UnixSeconds) -> Option<RenewalObstacle> {

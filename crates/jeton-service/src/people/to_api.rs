@@ -29,7 +29,7 @@ impl Person {
 }
 
 impl Device {
-    pub(crate) fn to_api(&self) -> DeviceInfo {
+    pub(crate) fn to_api(&self, shows_email: bool) -> DeviceInfo {
         DeviceInfo {
             name: self.name(),
             user: self.user.clone(),
@@ -54,6 +54,8 @@ impl Device {
             unassigned: self.older.is_unassigned(),
             not_as_named: None,
             not_invited: false,
+            replaces: self.replaces.as_deref().cloned(),
+            link_mailed_to: self.link_mailed_to.clone().filter(|_| shows_email),
         }
     }
 }

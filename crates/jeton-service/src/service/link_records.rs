@@ -1,19 +1,14 @@
 //! Records links, and lets only one of several runs renew a device.
 
-use jeton_core::token::{IpNetwork, TokenId};
+use jeton_core::token::IpNetwork;
 use jeton_ledger::{
-    DeviceRef, EmailUpdate, Ledger, LedgerError, Note, RegistryChange, Revocation, SuccessorSource,
+    DeviceRef, EmailUpdate, Ledger, LedgerError, LinkFacts, Note, RegistryChange, Revocation,
     TokenRecord,
 };
-use moka::policy::EvictionPolicy;
-use moka::sync::Cache;
 use thiserror::Error;
 use tokio::sync::Mutex;
 
 use crate::people::Device;
-
-/// The most links whose network limits are remembered.
-const NETWORKS_MAX: u64 = 20_000;
 
 /// Why a link is not recorded.
 #[derive(Debug, Error)]
@@ -27,117 +22,94 @@ pub(crate) enum RecordError {
 /// The device that a link renews.
 pub(crate) struct RenewedDevice {
     device: DeviceRef,
-    source: SuccessorSource,
     /// Whether the link is refused unless the device needs it.
     is_exclusive: bool,
 }
 
 impl RenewedDevice {
     pub(crate) fn new(device: &Device, is_exclusive: bool) -> Self {
-        Self { device: device.to_ref(), source: device.successor_source, is_exclusive }
+        Self { device: device.to_ref(), is_exclusive }
+    }
+}
+
+/// A link that is to be recorded.
+#[derive(Clone)]
+pub(crate) struct UnrecordedLink {
+    pub(crate) record: TokenRecord,
+    pub(crate) note: Note,
+    pub(crate) network: Option<IpNetwork>,
+}
+
+impl UnrecordedLink {
+    async fn store(
+        self,
+        ledger: &dyn Ledger,
+        renewed: Option<RenewedDevice>,
+    ) -> Result<(), LedgerError> {
+        let Self { record, note, network } = self;
+        let facts =
+            LinkFacts { network, is_from_run: renewed.as_ref().is_some_and(|it| it.is_exclusive) };
+        let renews = renewed.map(|renewed| renewed.device);
+        let change = RegistryChange::RecordLinkWithFacts { record, note, renews, facts };
+        let storable = ledger.copy().state.storable(change);
+        ledger.register(Vec::from_iter(storable)).await
     }
 }
 
 /// Writes the records of links.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct LinkRecords {
     /// Held from the check of an exclusive link until the ledger has it.
     turn: Mutex<()>,
-    /// The network limits of the links that this process has recorded. The ledger stores none.
-    networks: Cache<TokenId, Option<IpNetwork>>,
-}
-
-/// The network from which a recorded link works.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum LinkNetwork {
-    Any,
-    Only(IpNetwork),
-    /// Another node has recorded the link, or this node did before its last start.
-    Unknown,
-}
-
-impl Default for LinkRecords {
-    fn default() -> Self {
-        let networks = Cache::builder().max_capacity(NETWORKS_MAX);
-        Self {
-            turn: Mutex::default(),
-            networks: networks.eviction_policy(EvictionPolicy::lru()).build(),
-        }
-    }
 }
 
 impl LinkRecords {
-    /// Remembers the network limit of a link, so that a link that replaces it can have the same.
-    pub(crate) fn note_network(&self, link: TokenId, network: Option<IpNetwork>) {
-        self.networks.insert(link, network);
-    }
-
-    pub(crate) fn network(&self, link: TokenId) -> LinkNetwork {
-        match self.networks.get(&link) {
-            Some(Some(network)) => LinkNetwork::Only(network),
-            Some(None) => LinkNetwork::Any,
-            None => LinkNetwork::Unknown,
-        }
-    }
-
     /// Records a link, and the device that it renews.
     pub(crate) async fn store(
         &self,
         ledger: &dyn Ledger,
-        link: TokenRecord,
-        note: Note,
+        mut link: UnrecordedLink,
         renewed: Option<RenewedDevice>,
     ) -> Result<(), RecordError> {
-        let Some(RenewedDevice { device, source, is_exclusive }) = renewed else {
-            return Ok(ledger.record(link, note).await?);
-        };
-        if is_exclusive {
-            return self.store_exclusive(ledger, link, note, device, source).await;
+        let Some(renewed) = renewed else { return Ok(link.store(ledger, None).await?) };
+        if renewed.is_exclusive {
+            return self.store_exclusive(ledger, link, renewed).await;
         }
 
-        let state = ledger.copy().state;
-        if !state.is_device_revoked(device.id(), &link) {
-            return Ok(store_renewal(ledger, link, note, device).await?);
+        let (state, device) = (ledger.copy().state, renewed.device.id());
+        if !state.is_device_revoked(device, &link.record) {
+            return Ok(link.store(ledger, Some(renewed)).await?);
         }
         // This link is meant for the successor of a revoked device, and must not share its end.
-        let label = state.registry().device(device.id()).map(|details| details.label.clone());
-        let note = label.filter(|_| note.is_empty()).unwrap_or(note);
-        Ok(ledger.record(link, note).await?)
+        if let Some(details) = state.registry().device(device)
+            && link.note.is_empty()
+        {
+            link.note = details.label.clone();
+        }
+        Ok(link.store(ledger, None).await?)
     }
 
     async fn store_exclusive(
         &self,
         ledger: &dyn Ledger,
-        link: TokenRecord,
-        note: Note,
-        device: DeviceRef,
-        source: SuccessorSource,
+        link: UnrecordedLink,
+        renewed: RenewedDevice,
     ) -> Result<(), RecordError> {
         let _turn = self.turn.lock().await;
-        let is_needed = || {
-            ledger.copy().state.needs_renewal_link(&link, device.id(), source, ledger.time().latest)
-        };
+        let (record, id) = (link.record.clone(), renewed.device.id());
+        let is_needed =
+            || ledger.copy().state.needs_renewal_link(&record, id, ledger.time().latest);
         if is_needed() {
-            store_renewal(ledger, link.clone(), note, device.clone()).await?;
+            link.store(ledger, Some(renewed)).await?;
             // This node has now applied each earlier record, also those of other nodes.
             if is_needed() {
                 return Ok(());
             }
-            let expires_at = Some(link.expires_at);
-            ledger.revoke(Revocation::Token { nonce: link.token.nonce, expires_at }).await?;
+            let expires_at = Some(record.expires_at);
+            ledger.revoke(Revocation::Token { nonce: record.token.nonce, expires_at }).await?;
         }
         Err(RecordError::Needless)
     }
-}
-
-async fn store_renewal(
-    ledger: &dyn Ledger,
-    record: TokenRecord,
-    note: Note,
-    device: DeviceRef,
-) -> Result<(), LedgerError> {
-    let change = RegistryChange::RecordLink { record, note, renews: Some(device), limits: None };
-    ledger.register(vec![change]).await
 }
 
 /// Records an email of a link.

@@ -60,6 +60,8 @@ pub struct Service {
     pub(crate) links: LinkChecks,
     pub(crate) comparisons: Comparisons,
     pub(crate) link_records: Arc<LinkRecords>,
+    /// Held from the plan of an assignment until the ledger has it.
+    pub(crate) assigning: tokio::sync::Mutex<()>,
 }
 
 /// The certificate that the public listener currently presents.
@@ -153,6 +155,7 @@ impl Service {
             links: LinkChecks::default(),
             comparisons: Comparisons::default(),
             link_records: Arc::default(),
+            assigning: tokio::sync::Mutex::default(),
         }
     }
 

@@ -214,12 +214,34 @@ impl Accounts {
             self.record(&user, client, "got this name at the first sign-in".to_owned());
         }
         drop(binding);
+        self.store_login(account, &user).await?;
 
         // A revocation of the user's links covers its whole second, and so a session of that second.
         if !self.state()?.allows_session(account.hash, &user, self.now(), self.now()) {
             sleep(Duration::from_secs(1)).await;
         }
         Ok(user)
+    }
+
+    /// Stores the account's login if that has changed, because a staff list has the present one.
+    async fn store_login(
+        &self,
+        account: &ProviderAccount<'_>,
+        user: &UserName,
+    ) -> Result<(), SignInRefusal> {
+        let Ok(Ok(login)) = account.claimed_name().map(UserName::new) else { return Ok(()) };
+        let state = self.state()?;
+        if state.user_facts(user).login.as_ref() != Some(&login) {
+            let change =
+                RegistryChange::SetLogin { account: account.hash, user: user.clone(), login };
+            // An operator may be signing in because the ledger accepts no changes.
+            if let Err(error) =
+                self.sources.ledger.register(Vec::from_iter(state.storable(change))).await
+            {
+                tracing::warn!(%error, "login not stored");
+            }
+        }
+        Ok(())
     }
 
     /// Returns the name that `account` has or can get, if that user has access. Stores nothing.

@@ -63,10 +63,8 @@ pub(crate) struct OwnDevice {
     pub(crate) is_expired: bool,
     pub(crate) needs_new_profile: bool,
     /// Whether the profile expires soon. One with a short lifetime may not need a successor yet.
-    #[serde(default)]
     pub(crate) is_due: bool,
     /// Whether jeton would have seen a connection, and has seen none.
-    #[serde(default)]
     pub(crate) has_never_connected: bool,
     /// Whether jeton has issued the certificate. Only an admin revokes in the installer's PKI.
     pub(crate) is_revocable: bool,

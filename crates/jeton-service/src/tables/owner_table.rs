@@ -68,7 +68,12 @@ pub(super) fn parse(file: impl Read) -> Result<OwnerTable, TableError> {
         match (device, user.parse()) {
             (Some(device), Ok(user)) => {
                 let line = u32::try_from(line.number).ok();
-                owners.push(NewOwner { device: device.to_owned(), user, line });
+                owners.push(NewOwner {
+                    device: device.to_owned(),
+                    user,
+                    line,
+                    expected_owner: None,
+                });
             }
             (None, _) => {
                 errors.add(|| LineError::in_line(line.number, "it names no device".into()));

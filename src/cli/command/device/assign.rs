@@ -5,7 +5,8 @@ use std::path::PathBuf;
 
 use clap::ArgGroup;
 use jeton_core::failure::Failure;
-use jeton_core::text::counted;
+use jeton_core::problem::Problem;
+use jeton_core::text::{counted, shell};
 use jeton_core::token::UserName;
 use jeton_service::api::owners::{
     AssignedDevice, AssignedDevices, NewOwner, NewOwners, own_names, unassigned_notice,
@@ -120,12 +121,12 @@ pub(super) fn run(args: &AssignArgs, node: &AdminClient, config: &Config) -> Res
 }
 
 fn new_owner(device: &str, user: UserName) -> NewOwner {
-    NewOwner { device: device.to_owned(), user, line: None }
+    NewOwner { device: device.to_owned(), user, line: None, expected_owner: None }
 }
 
-/// Returns the owner for a listed device, by the name that no other device has.
+/// Returns the owner for a device from the list of those that have none.
 fn owner_of(device: &DeviceInfo, user: UserName) -> NewOwner {
-    new_owner(&device.certificate_id.map_or_else(|| device.name.clone(), |id| id.to_string()), user)
+    NewOwner::of_listed(device, user, None)
 }
 
 fn show_nothing(format: ChangeFormat, text: &str) -> Result<(), Failure> {
@@ -240,8 +241,25 @@ fn assign(
         format!("{}\n{}", summary(&done), result.text()).trim_end(),
         &json,
     )?;
+    // The verdict about an owner who must be out has named these devices.
+    let strays = done.devices.iter().filter(|one| !one.revokes);
+    strays.for_each(warn_of_stray_successors);
     // The verdicts about other users are news, but no failure of this command.
     if done.devices.iter().any(|one| one.revokes) { result.conclude() } else { Ok(()) }
+}
+
+fn warn_of_stray_successors(AssignedDevice { device, stray_successors, .. }: &AssignedDevice) {
+    let (user, name) = (&device.user, device.common_name.as_ref().unwrap_or(&device.name));
+    for stray in stray_successors {
+        let cause = format!(
+            "{name} was renewed under another name, so a block of {user} does not revoke {stray}"
+        );
+        let remedy = format!(
+            "if {user} has that device, send {user} a new link, and then run `jeton device revoke {}`",
+            shell::operand(stray)
+        );
+        output::report(&Problem::warning(cause).with_remedy(remedy));
+    }
 }
 
 fn summary(done: &AssignedDevices) -> String {

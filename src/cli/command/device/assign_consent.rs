@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_service::api::owners::{
-    AssignedDevice, AssignedDevices, NewOwners, OwnerQuestion, OwnerQuestionKind,
+    AssignedDevice, AssignedDevices, NewOwner, NewOwners, OwnerQuestion, OwnerQuestionKind,
 };
 use jeton_service::enforce::pki::{PkiTarget, TypedCertificates};
 
@@ -21,7 +21,8 @@ pub(super) struct OwnerConsent<'a> {
 
 impl OwnerConsent<'_> {
     /// Asks what the `dry_run` of `new` calls for, and corrects the owners in `new` by the answers.
-    /// Returns the certificates that root is to revoke.
+    /// `new` then holds only for the owners that the dry run has shown. Returns the certificates that
+    /// root is to revoke.
     pub(super) fn obtain(
         &self,
         new: &mut NewOwners,
@@ -34,6 +35,10 @@ impl OwnerConsent<'_> {
                 plan = dry_run(new)?;
             }
             plan.questions.retain(|question| question.meant.is_none());
+        }
+
+        if !plan.devices.is_empty() {
+            new.assignments = plan.devices.iter().map(as_planned).collect();
         }
 
         plan.warnings.iter().for_each(output::warn);
@@ -108,11 +113,14 @@ impl OwnerConsent<'_> {
     }
 }
 
+fn as_planned(AssignedDevice { device, former_owner, .. }: &AssignedDevice) -> NewOwner {
+    NewOwner::of_listed(device, device.user.clone(), former_owner.clone())
+}
+
 #[cfg(test)]
 mod tests {
     use std::cell::RefCell;
 
-    use jeton_service::api::owners::NewOwner;
     use serde_json::{Value, json};
 
     use super::*;
@@ -157,7 +165,8 @@ mod tests {
         };
         let devices: Vec<_> = revoked.iter().map(device).collect();
         let plan = json!({
-            "devices": devices, "unassigned": 0, "recheck": [], "warnings": [], "questions": questions,
+            "devices": devices, "unassigned": 0, "recheck": [], "revoked_links": [],
+            "warnings": [], "questions": questions,
         });
         serde_json::from_value(plan).unwrap()
     }
@@ -172,8 +181,12 @@ mod tests {
         let console = Answers(answers.map(|answers| answers.to_vec().into()));
         let consent =
             OwnerConsent { console: &console, yes, typed: TypedCertificates::new([typed]) };
-        let owner =
-            NewOwner { device: typed.to_owned(), user: "mira.hotl".parse().unwrap(), line: None };
+        let owner = NewOwner {
+            device: typed.to_owned(),
+            user: "mira.hotl".parse().unwrap(),
+            line: None,
+            expected_owner: None,
+        };
         let mut new = NewOwners { assignments: vec![owner], dry_run: true };
         let targets = consent.obtain(&mut new, |new| Ok(dry_run(new.assignments[0].user.as_str())));
         assert!(console.0.is_none_or(|left| left.borrow().is_empty()), "an answer is left");
@@ -190,6 +203,22 @@ mod tests {
         assert_eq!(outcome("client1", false, Some(&[true]), lie).unwrap().1, [true, true]);
         assert_eq!(outcome("client1", false, Some(&[false]), lie), None);
         assert_eq!(outcome("client1", false, None, lie), None);
+    }
+
+    #[test]
+    fn the_assignment_expects_the_owner_that_the_dry_run_has_shown() {
+        let console = Answers(None);
+        let consent =
+            OwnerConsent { console: &console, yes: true, typed: TypedCertificates::new([]) };
+        let mut new = NewOwners { assignments: Vec::new(), dry_run: true };
+        let dry_run = |_: &NewOwners| {
+            let mut plan = plan(&[("client1", "0A"), ("client2", "0B")], &json!([]));
+            plan.devices[1].former_owner = "anna".parse().ok();
+            Ok(plan)
+        };
+        consent.obtain(&mut new, dry_run).unwrap();
+        let expected = new.assignments.into_iter().map(|one| (one.device, one.expected_owner));
+        assert!(expected.eq([(id("0A"), Some(None)), (id("0B"), Some("anna".parse().ok()))]));
     }
 
     #[test]

@@ -20,7 +20,7 @@ Examples:
   jeton device list --unassigned           # the older certificates without an owner
 
 STATE is valid, expiring (within 30 days), outdated (the server's address, TLS key or root CA
-has changed), replaced (its renewal link was used), expired or revoked.
+has changed), replaced (a device from its renewal link works), expired or revoked.
 
 LAST SEEN is `unknown` if the server lists only the user's name, or if the device is older than
 jeton's record of connections. `jeton user list` has the time for the user. Times are in UTC.";
@@ -77,7 +77,7 @@ pub(super) fn run(args: DeviceListArgs, node: &AdminClient) -> Result<(), Failur
 }
 
 pub(in crate::cli::command) fn for_people(devices: &[DeviceInfo]) -> Table {
-    Table::from_items(
+    let table = Table::from_items(
         devices,
         &[
             ("name", |device| json!(device.name)),
@@ -90,8 +90,17 @@ pub(in crate::cli::command) fn for_people(devices: &[DeviceInfo]) -> Table {
                 last_seen_text(device.connected, device.last_seen, device.never_seen).into()
             }),
             ("label", label_or_common_name),
+            ("remark", |device| json!(remark(device))),
         ],
-    )
+    );
+    let has_remark = devices.iter().any(|device| remark(device).is_some());
+    if has_remark { table } else { table.without("remark") }
+}
+
+fn remark(device: &DeviceInfo) -> Option<String> {
+    let replaces = device.replaces.iter().map(|old| format!("replaces {old}"));
+    let mailed = device.link_mailed_to.iter().map(|to| format!("its link went to {to}"));
+    replaces.chain(mailed).reduce(|first, second| format!("{first}; {second}"))
 }
 
 /// An assigned certificate is listed under its owner, so only its common name says which one it is.
@@ -132,6 +141,8 @@ fn for_spreadsheets(devices: &[DeviceInfo]) -> Table {
             ("last_seen", |device| json!(device.last_seen)),
             ("never_seen", |device| json!(device.never_seen)),
             ("serial", |device| json!(device.serial)),
+            ("replaces", |device| json!(device.replaces.as_ref().map(|old| &old.name))),
+            ("link_mailed_to", |device| json!(device.link_mailed_to)),
         ],
     )
 }

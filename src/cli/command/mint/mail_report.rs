@@ -61,6 +61,16 @@ pub(super) fn corrections(
     result.and(offered)
 }
 
+/// Names the devices that came from links to other addresses than the one on the command line, unless
+/// a correction has done that.
+pub(super) fn warn_of_other_addresses(records: &EmailRecords<'_>) {
+    for (user, links) in &records.used_elsewhere {
+        if !records.corrected.contains_key(user) {
+            address_change::warn_of_use(user, links);
+        }
+    }
+}
+
 /// Returns why a run does not email the outdated `row` of `user`.
 pub(super) fn outdated(user: &UserName, OutdatedRow { listed, stored }: &OutdatedRow) -> Failure {
     Failure::say(

@@ -226,6 +226,10 @@ impl Mailing {
             None => mail_report::show_rows(&postings, is_table),
         };
         let asker = service.filter(|_| may_ask).map(|it| (it.recorder.node(), &config));
+        // A table may list several addresses of a user, and it corrects all others.
+        if let Some(records) = records.as_ref().filter(|_| !is_table) {
+            mail_report::warn_of_other_addresses(records);
+        }
         let corrected = mail_report::corrections(&plan, records.as_ref(), asker);
         let recorded = recorded.or_else(|cause| match service {
             Some(service) if service.is_required => Err(cause),

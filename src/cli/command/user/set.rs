@@ -94,6 +94,7 @@ pub(super) fn run(args: &UserSetArgs, node: &AdminClient, config: &Config) -> Re
         until: until.transpose()?,
         email: args.email.clone().map(|Removable(email)| email),
         corrects: None,
+        revoke_links: false,
         closed_elsewhere: args.closed_elsewhere.then_some(true),
         account: if args.unbind {
             Some(None)

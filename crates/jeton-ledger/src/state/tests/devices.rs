@@ -4,8 +4,7 @@ use std::num::NonZeroU32;
 
 use super::*;
 use crate::{
-    DownloadRule, ProfileChange, Registry, Revocation, RevocationCause, Spend, SuccessorSource,
-    TokenState,
+    DownloadRule, ProfileChange, Registry, Revocation, RevocationCause, Spend, TokenState,
 };
 
 #[test]
@@ -141,8 +140,7 @@ fn a_device_needs_a_link_until_it_has_one_or_is_gone() {
             }
             _ => ledger.register(RegistryChange::SetLastDay { user: alice(), until: Some(START) }),
         }
-        let source = SuccessorSource::Jeton;
-        let is_needed = ledger.state.needs_renewal_link(&link(1), device.id(), source, START);
+        let is_needed = ledger.state.needs_renewal_link(&link(1), device.id(), START);
         assert_eq!(is_needed, expected, "{event}");
     }
 }

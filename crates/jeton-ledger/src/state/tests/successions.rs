@@ -29,12 +29,7 @@ impl TestLedger {
     }
 
     fn is_replaced(&self, device: DownloadId) -> bool {
-        self.state.is_replaced(
-            DeviceId::Jeton(device),
-            &alice(),
-            crate::SuccessorSource::Jeton,
-            self.state.log_time(),
-        )
+        self.state.is_replaced(DeviceId::Jeton(device), &alice(), self.state.log_time())
     }
 
     /// Runs until the ledger has forgotten all links, and then applies the upgrade.
@@ -94,11 +89,7 @@ fn a_forgotten_successor_counts_as_working_and_the_pair_goes_with_the_old_device
     ledger.download_after(0, 1, Some(old.clone()));
     for (today, expected) in [(99, true), (100, false), (503, true)] {
         ledger.run_until(day(today));
-        assert_eq!(
-            ledger.state.is_replaced(old.id(), &alice(), crate::SuccessorSource::Jeton, day(today)),
-            expected,
-            "{today}"
-        );
+        assert_eq!(ledger.state.is_replaced(old.id(), &alice(), day(today)), expected, "{today}");
     }
     ledger.run_until(day(1_003));
     assert_eq!(*ledger.state.successions(), crate::Successions::default());
@@ -136,15 +127,7 @@ fn the_upgrade_takes_a_device_of_another_name_only_if_no_other_has_that_time() {
         ledger.upgrade_later();
         assert_eq!(ledger.successors(old.id()), Vec::from_iter(is_found.then_some(new)));
         // Without a known successor, the use of the renewal link alone decides.
-        assert_eq!(
-            ledger.state.is_replaced(
-                old.id(),
-                &name("hugo"),
-                crate::SuccessorSource::Jeton,
-                day(35)
-            ),
-            !is_found
-        );
+        assert_eq!(ledger.state.is_replaced(old.id(), &name("hugo"), day(35)), !is_found);
     }
 }
 

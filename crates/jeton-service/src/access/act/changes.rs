@@ -11,7 +11,7 @@ use jeton_ledger::{
 use tokio::time::Instant;
 
 use crate::access::decide::cases::Judged;
-use crate::access::decide::files::{OtherNames, pki_certificates};
+use crate::access::decide::files::{OtherNames, pki_certificates, requests_of_block};
 use crate::access::decide::verdict::JudgedUser;
 use crate::access::state::Access;
 use crate::api::revocations::NewRevocation;
@@ -96,10 +96,7 @@ impl Access {
                 ..BlockInfo::unblocked(user.clone(), state.access().blocked().contains(user))
             };
 
-            let certificates = people.iter().flat_map(|people| pki_certificates(people, user));
-            let cause = RevocationCause::Block;
-            let requests =
-                certificates.map(|certificate| RegistryChange::RevokeInPki { certificate, cause });
+            let requests = people.iter().flat_map(|people| requests_of_block(people, user));
             blocks.push(PreparedBlock { info, requests: requests.collect() });
         }
         blocks

@@ -9,7 +9,8 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{DeviceId, DownloadRecord, DownloadRule, State};
 use serde::{Deserialize, Serialize};
 
-use super::doubt::{CommandLines, Doubt, DoubtSource};
+use super::command_lines::CommandLines;
+use super::doubt::{Doubt, DoubtSource};
 use super::facts::HeldProfile;
 use super::files::{FileEvidence, OtherNames, is_recently_revoked, unexpired_devices};
 use super::intrusions::Intrusions;
@@ -85,8 +86,11 @@ impl Case {
             Judged::User(user) => {
                 let other_owners = files.facts.other_owners(user, files.people);
                 let judged = JudgedUser { other_owners, ..names.judged_user(user) };
+                let same_address = names.same_address_doubt(&judged);
                 let mut case = Self::of_user(judged, files);
                 // Only a verdict has these doubts, because they are no problem for `jeton status`.
+                case.reasons.doubts.extend(files.successor_doubts(user));
+                case.reasons.doubts.extend(same_address);
                 if !files.is_relayed {
                     case.reasons.doubts.extend(names.owner_doubts(user, &files.facts));
                 }

@@ -9,7 +9,8 @@ use jeton_ledger::{CertificateKey, NodeId, PkiSerial};
 use jeton_openvpn::findings::{ServerAdmission, ServerPki, UnnamedServer};
 use jeton_openvpn::pki::{OlderDetails, UnindexedCertificate};
 
-use super::doubt::{CommandLines, Doubt, Limitation};
+use super::command_lines::CommandLines;
+use super::doubt::{Doubt, Limitation};
 use crate::api::servers::node_beside;
 use crate::api::ways_in::PkiObstacle;
 use crate::enforce::coordinator::ServerRun;

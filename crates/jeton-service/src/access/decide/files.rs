@@ -1,10 +1,12 @@
 //! The users and the ledger, together with what the servers' files admit. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{DeviceId, DownloadRecord, PkiDevice, PkiSerial, State};
+use jeton_ledger::{
+    DeviceId, DownloadRecord, PkiDevice, PkiSerial, RegistryChange, RevocationCause, State,
+};
 
 use super::doubt::Doubt;
 use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
@@ -13,7 +15,7 @@ use super::verdict::JudgedUser;
 use crate::api::ways_in::WayIn;
 use crate::names::{KnownUsers, NameIndex, NameQuestion, NameSource, ResolvedName};
 use crate::people::connections::ServerTunnels;
-use crate::people::{ClientNames, Device, OlderPlace, People};
+use crate::people::{ClientNames, Device, OlderPlace, People, StraySuccessor};
 
 /// For how many seconds a block counts as recent, so that its doubts are shown.
 const RECENT_S: u64 = 86_400;
@@ -78,6 +80,19 @@ impl FileEvidence<'_> {
             }
         }
         doubts
+    }
+
+    /// Returns a doubt for each device that has replaced a certificate of `user` under another name.
+    pub(super) fn successor_doubts(&self, user: &UserName) -> BTreeSet<Doubt> {
+        let People { older, now, .. } = self.people;
+        let devices = self.people.user(user).into_iter().flat_map(|person| &person.devices);
+        let strays = devices.flat_map(|it| it.stray_successors(user, &self.state, older, *now));
+        let doubt = |StraySuccessor { device, is_from_pki }| Doubt::StraySuccessor {
+            user: user.clone(),
+            device,
+            is_from_pki,
+        };
+        strays.map(doubt).collect()
     }
 
     /// Returns a doubt if a server has listed `user` as the common name of a certificate that jeton
@@ -171,6 +186,13 @@ pub(crate) fn pki_certificates(people: &People, user: &UserName) -> Vec<PkiDevic
     unexpired_devices(people, user).into_iter().filter_map(Device::pki_certificate).collect()
 }
 
+/// Returns the revocations in the PKI that a block of `user` records.
+pub(crate) fn requests_of_block(people: &People, user: &UserName) -> Vec<RegistryChange> {
+    let cause = RevocationCause::Block;
+    let certificates = pki_certificates(people, user).into_iter();
+    certificates.map(|certificate| RegistryChange::RevokeInPki { certificate, cause }).collect()
+}
+
 /// Finds the other users who may be the same person as a blocked user.
 pub(crate) struct OtherNames<'a> {
     people: &'a People,
@@ -178,17 +200,49 @@ pub(crate) struct OtherNames<'a> {
     known: OnceLock<KnownUsers>,
     /// How many older certificates work without an owner.
     unassigned: OnceLock<usize>,
+    /// The users with access, by the mailbox of their stored address.
+    by_mailbox: OnceLock<HashMap<String, Vec<&'a UserName>>>,
 }
 
 impl<'a> OtherNames<'a> {
     pub(crate) const fn new(people: &'a People) -> Self {
-        Self { people, index: OnceLock::new(), known: OnceLock::new(), unassigned: OnceLock::new() }
+        Self {
+            people,
+            index: OnceLock::new(),
+            known: OnceLock::new(),
+            unassigned: OnceLock::new(),
+            by_mailbox: OnceLock::new(),
+        }
     }
 
     /// Returns the doubts about the older certificates that may be those of `user`.
     pub(super) fn owner_doubts(&self, user: &UserName, facts: &AccessFacts) -> Vec<Doubt> {
         let unassigned = self.unassigned.get_or_init(|| facts.unassigned(self.people).len());
         facts.owner_doubts(user, self.people, *unassigned)
+    }
+
+    /// Returns a doubt if exactly one other user with access has the address of `judged`, as after a
+    /// change of login. A mailbox that several others share, such as that of routers, means nothing.
+    pub(super) fn same_address_doubt(&self, judged: &JudgedUser) -> Option<Doubt> {
+        let address = self.people.user(&judged.name)?.settings.email.as_ref()?;
+        let sharing = self.by_mailbox().get(&address.mailbox())?;
+        let mut others = sharing.iter().filter(|other| ***other != judged.name);
+        let other = *others.next()?;
+        // The verdict already asks about a related name.
+        (others.next().is_none() && !judged.related.contains(other))
+            .then(|| Doubt::SameAddress { user: judged.name.clone(), other: other.clone() })
+    }
+
+    fn by_mailbox(&self) -> &HashMap<String, Vec<&'a UserName>> {
+        self.by_mailbox.get_or_init(|| {
+            let mut users = HashMap::<_, Vec<_>>::new();
+            for person in self.people.users().filter(|person| self.people.can_connect(person)) {
+                if let Some(address) = &person.settings.email {
+                    users.entry(address.mailbox()).or_default().push(&person.name);
+                }
+            }
+            users
+        })
     }
 
     pub(super) fn judged_user(&self, user: &UserName) -> JudgedUser {

@@ -14,6 +14,7 @@
 //!   members        which other nodes may have a VPN server
 //! the reasons
 //!   doubt, wording what jeton could not check, and the sentences for it
+//!   command_lines  how those sentences write a command
 //!   reasons        why a subject is not out
 //!   judge, remedy  the reasons that follow from the files, and the commands that remove them
 //!   appliance      the same for a server from which jeton has only exported profiles
@@ -30,6 +31,7 @@
 
 mod appliance;
 pub(crate) mod cases;
+pub(crate) mod command_lines;
 pub(crate) mod doubt;
 pub(super) mod due;
 pub(super) mod facts;

@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::cases::Case;
-use super::doubt::{CommandLines, Doubt, DoubtSource, at_node};
+use super::command_lines::CommandLines;
+use super::doubt::{Doubt, DoubtSource, at_node};
 use super::verdict::{JudgedUser, VerdictSubject, decide};
 use crate::api::verdict::AccessVerdict;
 use crate::api::ways_in::WayIn;

@@ -10,7 +10,8 @@ use jeton_ledger::{LastDay, LastDayState};
 use serde::{Deserialize, Serialize};
 
 use super::cases::{AccessEvidence, Case};
-use super::doubt::{CommandLines, Doubt, Limitation, NAME_IT, at_node, blocked_login};
+use super::command_lines::CommandLines;
+use super::doubt::{Doubt, Limitation, NAME_IT, at_node, blocked_login};
 use super::files::{FileEvidence, is_recently_revoked};
 use super::reasons::Reasons;
 use super::servers::ServerEvidence;
@@ -346,6 +347,8 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::SimilarNames { .. }
         | Doubt::Unassigned { .. }
         | Doubt::SimilarFiles { .. }
+        | Doubt::StraySuccessor { .. }
+        | Doubt::SameAddress { .. }
         | Doubt::NodeUnasked { .. }
         | Doubt::AtNode { .. } => false,
     }

@@ -6,7 +6,8 @@ use std::slice;
 use jeton_core::text::shell;
 use jeton_core::token::{AdminRole, UserName};
 
-use super::doubt::{CommandLines, Doubt};
+use super::command_lines::CommandLines;
+use super::doubt::Doubt;
 use super::reasons::Reasons;
 use crate::api::verdict::{StepAction, VerdictStep};
 use crate::api::ways_in::{WayIn, WayInKind};
@@ -59,7 +60,8 @@ fn of_doubt(
 ) -> Vec<VerdictStep> {
     let unblock = |user| for_user(StepAction::Unblock, "user unblock", user, commands);
     match doubt {
-        Doubt::OlderProfile { device, is_from_pki, .. } => {
+        Doubt::OlderProfile { device, is_from_pki, .. }
+        | Doubt::StraySuccessor { device, is_from_pki, .. } => {
             let role = if *is_from_pki { AdminRole::Admin } else { AdminRole::Operator };
             vec![revoke(device, role, commands)]
         }
@@ -69,12 +71,9 @@ fn of_doubt(
         }
         Doubt::CameBack { user, .. } => vec![unblock(user)],
         Doubt::SimilarNames { related, .. } if related.len() == 1 => {
-            let commands = CommandLines::default();
-            related
-                .iter()
-                .map(|user| for_user(StepAction::Block, "user block", user, &commands))
-                .collect()
+            related.iter().map(block_too).collect()
         }
+        Doubt::SameAddress { other, .. } => vec![block_too(other)],
         Doubt::Unassigned { .. } => {
             let command = commands.line("device assign", "").trim_end().to_owned();
             vec![step(StepAction::Assign, None, command)]
@@ -102,6 +101,10 @@ fn revoke(device: &str, role: AdminRole, commands: &CommandLines) -> VerdictStep
         role: Some(role),
         ..step(StepAction::RevokeDevice, Some(device.to_owned()), command)
     }
+}
+
+fn block_too(user: &UserName) -> VerdictStep {
+    for_user(StepAction::Block, "user block", user, &CommandLines::default())
 }
 
 fn close_elsewhere(user: &UserName, commands: &CommandLines) -> VerdictStep {

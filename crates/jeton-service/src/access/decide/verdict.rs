@@ -6,7 +6,8 @@ use jeton_core::text::counted;
 use jeton_core::token::UserName;
 use serde::{Deserialize, Serialize};
 
-use super::doubt::{CommandLines, Doubt, DoubtSource, Limitation, first, listed};
+use super::command_lines::CommandLines;
+use super::doubt::{Doubt, DoubtSource, Limitation, first, listed};
 use super::reasons::{OpenTunnel, Reasons, UnmanagedServer};
 use super::steps::steps;
 use crate::api::connections::SocketState;

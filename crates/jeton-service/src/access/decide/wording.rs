@@ -9,9 +9,9 @@ use jeton_core::text::plain_text::one_line;
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 
+use super::command_lines::CommandLines;
 use super::doubt::{
-    CommandLines, Doubt, Limitation, NAME_IT, NamedCertificate, at_node, blocked_login, first,
-    listed,
+    Doubt, Limitation, NAME_IT, NamedCertificate, at_node, blocked_login, first, listed,
 };
 use crate::api::owners::{own_names, unassigned_notice};
 
@@ -134,6 +134,15 @@ impl Doubt {
             Self::UnknownCertificate { user, dirs } => unknown_certificate(user, dirs),
             Self::Unassigned { count, similar } => unassigned(*count, similar, commands),
             Self::SimilarFiles { user, similar } => similar_files(user, similar, commands),
+            Self::StraySuccessor { user, device, .. } => format!(
+                "the device {device} has replaced a certificate of {user}, and can still connect \
+                 under another name; unless somebody else has it, {}",
+                commands.run(&commands.line("device revoke", &shell::operand(device)), "revoke it")
+            ),
+            Self::SameAddress { user, other } => format!(
+                "{other} has the same email address: {}",
+                similar_names(user, slice::from_ref(other), commands)
+            ),
 
             Self::NoProcess { server } => format!(
                 "jeton finds no process that runs with {server}; if the server runs, {TRY_PROFILE}"

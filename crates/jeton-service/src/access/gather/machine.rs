@@ -14,7 +14,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::access::decide::doubt::{CommandLines, Doubt};
+use crate::access::decide::command_lines::CommandLines;
+use crate::access::decide::doubt::Doubt;
 use crate::access::decide::facts::{AccessFacts, PkiRevoking};
 use crate::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
 use crate::enforce::instance_names;

@@ -27,6 +27,7 @@ fn wanted(pairs: &[(&str, &str)]) -> Vec<NewOwner> {
         device: (*device).to_owned(),
         user: user(owner),
         line: None,
+        expected_owner: None,
     };
     pairs.iter().map(new).collect()
 }
@@ -438,4 +439,30 @@ fn a_request_is_finished_once_the_index_has_the_revocation() {
         changes.into_iter().map(|change| office.register(change)).count()
     };
     assert_eq!([None, Some(day(0)), Some(day(0))].map(&mut record), [0, 1, 0]);
+}
+
+#[test]
+fn an_assignment_for_another_owner_than_the_present_one_is_refused() {
+    let taken = Some("the certificate client1 has meanwhile been assigned to anna");
+    for (present, expected, new, error) in [
+        (None, None, "bert", None),
+        (Some("anna"), Some("anna"), "bert", None),
+        (Some("anna"), None, "anna", None),
+        (Some("anna"), None, "client1", taken),
+        (Some("anna"), Some("carl"), "bert", taken),
+        (
+            None,
+            Some("carl"),
+            "bert",
+            Some("the certificate client1 has no owner, instead of the expected one"),
+        ),
+    ] {
+        let mut office = Office::new();
+        let certificate = office.pki("client1", 100, None);
+        present.into_iter().for_each(|owner| office.assign(&certificate, owner));
+        let mut wanted = wanted(&[("client1", new)]);
+        wanted[0].expected_owner = Some(expected.map(user));
+        let found = plan(&office.view(), &wanted).err().map(|error| error.to_string());
+        assert_eq!(found.as_deref(), error, "{present:?} {expected:?} {new}");
+    }
 }

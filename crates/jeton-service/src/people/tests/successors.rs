@@ -22,8 +22,7 @@ impl Office {
         let people = self.view();
         let device = people.devices().find(|device| device.id == id).unwrap();
         let link = self.link(device.user.as_str(), None);
-        let needs_link =
-            self.state.needs_renewal_link(&link, id, device.successor_source, self.now);
+        let needs_link = self.state.needs_renewal_link(&link, id, self.now);
         assert_eq!(needs_link, !device.is_replaced());
         assert_eq!(needs_link, device.needs_renewal(RenewalReason::All));
         device.is_replaced()
@@ -44,6 +43,33 @@ fn a_device_can_be_renewed_again_once_the_device_of_a_stranger_is_revoked() {
     assert!(!office.calls_replaced(old.id()));
     office.renew("anna", &old, 900);
     assert!(office.calls_replaced(old.id()));
+}
+
+#[test]
+fn a_later_device_from_an_ordinary_link_replaces_nothing() {
+    let mut office = Office::new();
+    let laptop = DeviceRef::Jeton(office.issue("yara", 900));
+    let strangers = office.renew("yara", &laptop, 900);
+    office.revoke_download(strangers);
+    office.now = day(1);
+    office.issue("yara", 900);
+    assert!(!office.calls_replaced(laptop.id()));
+}
+
+#[test]
+fn a_new_device_says_which_one_it_replaces() {
+    let mut office = Office::new();
+    let certificate = office.pki("laptop", 900, None);
+    office.assign(&certificate, "anna");
+    let old = DeviceRef::Pki(PkiDevice { user: user("anna"), ..certificate });
+    let second = office.renew("anna", &old, 901);
+    office.renew("anna", &DeviceRef::Jeton(second), 902);
+
+    let people = office.view();
+    let replaces = people.devices().map(|it| it.replaces.as_ref().map(|old| old.to_string()));
+    let laptop = format!("laptop ({})", old.id().name(&user("anna")));
+    let expected = [Some(second.common_name(&user("anna"))), Some(laptop), None];
+    assert_eq!(Vec::from_iter(replaces), expected);
 }
 
 #[test]

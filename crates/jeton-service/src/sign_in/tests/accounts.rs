@@ -80,6 +80,16 @@ async fn only_the_subject_finds_a_user_and_never_a_name_or_address() {
 }
 
 #[tokio::test]
+async fn the_stored_login_follows_the_account_and_the_name_stays() {
+    let world = world();
+    for login in ["tfalk", "TSommer", "tfalk"] {
+        let session = world.sign_in(&member("1", login)).await.unwrap();
+        assert_eq!(world.show(&session).await.unwrap().user, user("tfalk"));
+        assert_eq!(world.ledger.copy().state.user_facts(&user("tfalk")).login, Some(user(login)));
+    }
+}
+
+#[tokio::test]
 async fn the_stored_address_follows_the_account_within_its_domain() {
     let world = world();
     for (email, verified, expected) in [

@@ -44,7 +44,7 @@ export function usedLink(user, { mailed_to: to, devices = [] }) {
     return plain("p", "problem", `${used}, so someone has the profile of ${user}.`, `If that is not ${user}, replace the profile, and revoke it at your VPN server.`);
   }
   const warning = plain("p", "problem", `${used}, and ${devices.join(" and ")} can connect.`, `Revoke the device unless it belongs to ${user}.`);
-  const button = (id) => taskButton(`Revoke the device ${id}`, { task: "revokeDevice", id, user, shown: user, described: id, mailedTo: to ?? "" });
+  const button = (id) => taskButton(`Revoke the device ${id}`, { task: "revokeDevice", id, user, shown: user, described: id });
   warning.append(...devices.map(button));
   return renewable(warning, user, (details) => {
     const left = devices.filter((id) => !details.devices.some(({ name, state }) => name === id && state === "revoked"));
@@ -56,8 +56,8 @@ export function usedLink(user, { mailed_to: to, devices = [] }) {
 /** Returns the address whose mailbox may have a link, as the API lists the link. */
 export const mailboxOf = ({ email }) => (email?.outcome === "failed" ? undefined : email?.to);
 
-/** Returns paragraphs about the `earlier_links` in a response of the API, the used links first. */
-export function describeEarlier({ user, mail, earlier_links: links = [] }) {
+/** Returns paragraphs about `earlier_links` and `used_elsewhere` in a response of the API, the used links first. */
+export function describeEarlier({ user, mail, earlier_links: links = [], used_elsewhere: elsewhere = [] }) {
   const having = (fate) => links.filter((link) => link.fate === fate);
   const revoked = having("revoked");
   const addresses = [...new Set(revoked.map(({ mailed_to: to }) => to).filter(Boolean))];
@@ -70,7 +70,7 @@ export function describeEarlier({ user, mail, earlier_links: links = [] }) {
     const isRevoked = (link) => link.id === id && link.state === "revoked";
     return renewable(warning, user, (details) => details.links.some(isRevoked) && plain("p", "good", `Revoked the link ${id}.`));
   };
-  const used = links.filter((link) => link.used > 0).map((link) => usedLink(user, link));
+  const used = [...links.filter((link) => link.used > 0), ...elsewhere].map((link) => usedLink(user, link));
   return [...used, ...having("works").map(stillWorks), ...(revoked.length ? [done] : [])];
 }
 

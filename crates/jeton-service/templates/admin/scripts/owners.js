@@ -16,6 +16,9 @@ const LEFT_OUT = {
 
 const send = (assignments, dryRun = false) => api("POST", "devices/owners", { assignments, dry_run: dryRun });
 
+/** Gives `device` to `user`, unless its owner changes while a dialog is open. */
+const assignment = (device, user) => ({ device: device.certificate_id ?? device.name, user, expected_owner: device.unassigned ? null : device.user });
+
 /** Returns what helps to recognize the certificate `device`. */
 function facts({ valid_from: from, expires_at: expiry, connected, last_seen: seen }) {
   const date = from ? `Issued ${formatDate(new Date(from))}` : `Expires ${formatDate(new Date(expiry))}`;
@@ -48,7 +51,7 @@ export async function assign(button) {
 
 /** Assigns `device` to the user who was `typed`, after a question if it needs one. */
 async function assignTo(button, device, typed, opening) {
-  const assignments = [{ device: device.certificate_id, user: typed }];
+  const assignments = [assignment(device, typed)];
   const { devices: [planned], questions, warnings } = await send(assignments, true);
   if (!opening.isOpen()) return;
   if (!planned) throw new Error("enter the name of a user");
@@ -97,7 +100,7 @@ export async function confirmAsNamed(button) {
   const leftOut = byReason(LEFT_OUT, devices.filter((device) => device.not_as_named).map((device) => [device.name, device.not_as_named]));
   if (clear.length === 0) return showOutcome(button, "No certificate can be confirmed as named", leftOut);
 
-  const assignments = clear.map((device) => ({ device: device.certificate_id ?? device.name, user: device.user }));
+  const assignments = clear.map((device) => assignment(device, device.user));
   const { questions, warnings } = await send(assignments, true);
   const notInvited = clear.filter((device) => device.not_invited).map((device) => device.user);
   const count = withUnit(clear.length, "certificate");
@@ -117,7 +120,22 @@ export async function confirmAsNamed(button) {
   });
 }
 
-function report(button, { recheck, since, revoked_links: links }, done) {
+function report(button, { devices, recheck, since, revoked_links: links }, done) {
+  // The verdict about an owner who must be out names these devices itself.
+  const strays = devices.filter((one) => one.stray_successors && !one.revokes).map(straySuccessors);
   showToast(done, links.length ? `Revoked ${withUnit(links.length, "renewal link")} of the former owner.` : "");
-  return recheck.length > 0 ? reportUsers(button, recheck, since) : swap();
+  if (strays.length > 0) showOutcome(button, done.replace(/\.$/, ""), strays);
+  return recheck.length > 0 && strays.length === 0 ? reportUsers(button, recheck, since) : swap();
+}
+
+/** Returns a warning about the devices that have replaced an assigned certificate under another name. */
+function straySuccessors({ device: { user, common_name: name }, stray_successors: devices }) {
+  const warning = message("p", "remark", "", `If ${user} has such a device, send ${user} a new link, and then revoke it.`);
+  warning.prepend(`The certificate ${name} was renewed under another name, so a block of ${user} does not revoke ${devices.join(" and ")}.`);
+  for (const id of devices) {
+    const button = Object.assign(message("button", "button small danger", ""), { type: "button", textContent: `Revoke ${id}` });
+    Object.assign(button.dataset, { task: "revokeNamedDevice", id });
+    warning.append(button);
+  }
+  return warning;
 }

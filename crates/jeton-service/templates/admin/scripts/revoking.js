@@ -2,7 +2,7 @@
 import { api, userPath } from "./api.js";
 import { ask, showOutcome } from "./dialogs.js";
 import { $, deviceName, hasAppliance, message, nearUsers, showToast, subject, withUnit } from "./dom.js";
-import { linksLeft, listLinks, mailboxOf, renewWarnings, usedLink } from "./earlier_links.js";
+import { linksLeft, listLinks, renewWarnings, usedLink } from "./earlier_links.js";
 import { swap } from "./lists.js";
 import { reportRevocation } from "./outcome.js";
 import { formatDate } from "./times.js";
@@ -76,9 +76,7 @@ export async function revokeDevice(button) {
   const { id, user, shown, described } = device;
   // A link that renews the device ends with it.
   const { links } = await api("GET", `users/${encodeURIComponent(user)}`);
-  // Whoever has used a link at a wrong address can read only that mailbox.
-  const isInReach = (link) => !device.mailedTo || mailboxOf(link)?.toLowerCase() === device.mailedTo.toLowerCase();
-  const working = links.filter((link) => !link.refusal && link.renews !== id && isInReach(link));
+  const working = links.filter((link) => !link.refusal && link.renews !== id);
   const hasRenewal = links.some(({ refusal, renews }) => !refusal && renews === id);
   const also = Object.assign(document.createElement("input"), { type: "checkbox" });
   const choice = message("label", "check", "");

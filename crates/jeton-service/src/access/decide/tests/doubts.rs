@@ -1,8 +1,9 @@
 //! Each doubt has an answer.
 
 use super::scene::SERVER;
+use crate::access::decide::command_lines::CommandLines;
 use crate::access::decide::doubt::DoubtSource::{Files, Other, Tunnels};
-use crate::access::decide::doubt::{CommandLines, Doubt, Limitation, listed};
+use crate::access::decide::doubt::{Doubt, Limitation, listed};
 use crate::people::tests::user;
 
 #[test]

@@ -10,7 +10,8 @@ use jeton_openvpn::findings::{
 use jeton_openvpn::pki::{OlderDetails, UnindexedCertificate};
 use jeton_openvpn::server::{CrlVerify, Restart};
 
-use crate::access::decide::doubt::{CommandLines, Doubt};
+use crate::access::decide::command_lines::CommandLines;
+use crate::access::decide::doubt::Doubt;
 use crate::access::decide::facts::{
     AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings, PkiRevoking,
 };

@@ -11,6 +11,7 @@ mod model;
 mod nodes;
 mod older;
 mod older_profiles;
+mod other_names;
 mod problems;
 mod revocations;
 mod revoked_tunnels;

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use super::scene::{Change, Scene, standby, tunnel, unusable, verdict_of};
 use crate::access::decide::cases::{Case, Judged};
-use crate::access::decide::doubt::{CommandLines, Doubt};
+use crate::access::decide::command_lines::CommandLines;
+use crate::access::decide::doubt::Doubt;
 use crate::access::decide::node_verdict::NodeVerdict;
 use crate::access::decide::reasons::Reasons;
 use crate::access::decide::verdict::{JudgedUser, VerdictSubject};

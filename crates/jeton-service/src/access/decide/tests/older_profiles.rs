@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::scene::Scene;
 use crate::access::decide::cases::Judged;
-use crate::access::decide::doubt::CommandLines;
+use crate::access::decide::command_lines::CommandLines;
 use crate::access::decide::node_verdict::NodeVerdict;
 use crate::api::revocations::NewRevocation;
 use crate::api::ways_in::Verdict::{Out, Unchecked};

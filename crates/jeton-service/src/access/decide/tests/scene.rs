@@ -13,7 +13,7 @@ use jeton_openvpn::probe::RemoteAddress;
 use jeton_openvpn::server::{Restart, VpnProtocol};
 
 use crate::access::decide::cases::{AccessEvidence, Case, Judged, complete_all};
-use crate::access::decide::doubt::CommandLines;
+use crate::access::decide::command_lines::CommandLines;
 use crate::access::decide::facts::{AccessFacts, HeldProfile};
 use crate::access::decide::files::{FileEvidence, OtherNames};
 use crate::access::decide::intrusions::Intrusions;

@@ -2,7 +2,8 @@
 
 use jeton_core::token::{AdminRole, UserName};
 
-use crate::access::decide::doubt::{CommandLines, Doubt};
+use crate::access::decide::command_lines::CommandLines;
+use crate::access::decide::doubt::Doubt;
 use crate::access::decide::reasons::Reasons;
 use crate::access::decide::verdict::{JudgedUser, VerdictSubject, decide};
 use crate::api::verdict::StepAction;

@@ -9,7 +9,8 @@ use super::scene::{
     Change, SERVER, Scene, held, standby, tunnel, unusable, verdict_of, with_login,
 };
 use crate::access::decide::cases::Judged;
-use crate::access::decide::doubt::{CommandLines, Doubt};
+use crate::access::decide::command_lines::CommandLines;
+use crate::access::decide::doubt::Doubt;
 use crate::access::decide::facts::HeldProfile;
 use crate::api::connections::{SocketLoss, SocketState, Tunnel};
 use crate::api::revocations::NewRevocation;

@@ -18,7 +18,8 @@ use crate::people::{Device, ViewOf, ViewScope};
 
 /// List devices
 ///
-/// Lists the certificates from jeton and from your PKI. Role: viewer.
+/// Lists the certificates from jeton and from your PKI. Role: viewer. `link_mailed_to` needs the role
+/// operator.
 #[utoipa::path(
     get,
     path = "/api/v1/devices",
@@ -40,7 +41,8 @@ pub(super) async fn list(
     request: HttpRequest,
     listener: Data<AdminListener>,
 ) -> Result<Json<DeviceList>, AdminError> {
-    listener.enter(&request, AdminRole::Viewer)?;
+    let shows_email =
+        listener.enter(&request, AdminRole::Viewer)?.holder().role > AdminRole::Viewer;
     let mut fields = Fields::from_query(&request)?;
     let user: Option<UserName> = fields.optional("user")?;
     let name: Option<String> = fields.optional("name")?;
@@ -82,7 +84,7 @@ pub(super) async fn list(
     let to_api = |device: &Device| DeviceInfo {
         not_as_named: only_unassigned.then(|| not_as_named(&people, device)).flatten(),
         not_invited: not_invited.contains(&device.user),
-        ..device.to_api()
+        ..device.to_api(shows_email)
     };
     Ok(Json(DeviceList { devices: devices.into_iter().map(to_api).collect(), warnings }))
 }
@@ -113,5 +115,5 @@ pub(super) async fn label(
     let register = |node: Changeable| async move { node.ledger.register(vec![change]).await };
     let what = format!("labeled the device {}", device.name());
     listener.change(operator.about(&device.user), what, register).await?;
-    Ok(Json(DeviceInfo { label, ..device.to_api() }))
+    Ok(Json(DeviceInfo { label, ..device.to_api(true) }))
 }

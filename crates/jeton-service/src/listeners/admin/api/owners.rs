@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Payload};
 use jeton_core::token::AdminRole;
-use jeton_ledger::{RegistryChange, Revocation, TokenRecord};
+use jeton_ledger::{RegistryChange, Revocation, State, TokenRecord};
 
 use super::body::RequestBody;
 use super::error_responses::OwnerErrors;
@@ -16,8 +16,9 @@ use crate::api::owners::{
 };
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::people::assignment::{self, PlannedOwner};
-use crate::people::{ViewOf, ViewScope, owner_questions};
+use crate::people::assignment::{self, AssignmentError, PlannedOwner};
+use crate::people::owner_changes::OwnerChanges;
+use crate::people::{People, ViewOf, ViewScope};
 
 /// Assign older certificates to their owners
 ///
@@ -41,23 +42,19 @@ pub(super) async fn assign(
     let body = RequestBody::read(body.into_inner(), ASSIGNMENTS_LEN_MAX).await?;
     let new = Fields::from_body(&request, &body)?.read(read)?;
     let service = &listener.service;
+    let _turn = service.assigning.lock().await;
+    let state = service.ledger.copy().state;
     let nobody = service.people_of(ViewScope::Devices, ViewOf::Names(Vec::new())).await?;
     let of = assignment::view_for(&nobody.older, &new.assignments);
     let people = service.people_of(ViewScope::Everything, of).await?;
-    let state = service.ledger.copy().state;
     let planned = assignment::plan(&people, &new.assignments)?;
     let keys: BTreeSet<_> = planned.iter().map(|one| Some(one.change.key)).collect();
     let before = service.access.unassigned_certificates(&people).await?;
     let unassigned = before.iter().filter(|one| !keys.contains(&one.details.key)).count();
-    let links: Vec<_> =
-        planned.iter().flat_map(|one| one.stale_renewals(&state, people.now)).collect();
+    let OwnerChanges { questions, stale_links, changes } =
+        OwnerChanges::new(&people, &planned, &state);
 
-    let devices = planned.iter().map(|one| AssignedDevice {
-        device: one.assigned_device().to_api(),
-        from: one.change.from.clone(),
-        revokes: one.revokes(&state),
-    });
-    let devices: Vec<_> = devices.collect();
+    let devices: Vec<_> = planned.iter().map(|one| describe(one, &people, &state)).collect();
     let revoked = devices.iter().filter(|one| one.revokes);
     let mut recheck: BTreeSet<_> = revoked.map(|one| one.device.user.clone()).collect();
     if unassigned == 0 && !before.is_empty() {
@@ -69,16 +66,27 @@ pub(super) async fn assign(
         unassigned,
         recheck: recheck.into_iter().collect(),
         since: service.coordinator.next_position(),
-        questions: owner_questions::questions(&people, &state, &planned),
-        revoked_links: links.iter().map(|link| link.token.nonce).collect(),
+        questions,
+        revoked_links: stale_links.iter().map(|link| link.token.nonce).collect(),
         warnings: assignment::stopped_links(&planned).into_iter().filter(|_| is_from_pki).collect(),
     };
     if !new.dry_run {
-        // The links come first, because a repeated request no longer shows whose they were.
-        revoke_links(&listener, &operator, links).await?;
-        record(&listener, &operator, &planned).await?;
+        revoke_links(&listener, &operator, stale_links).await?;
+        record(&listener, &operator, &planned, changes).await?;
     }
     Ok(Json(done))
+}
+
+fn describe(planned: &PlannedOwner<'_>, people: &People, state: &State) -> AssignedDevice {
+    let PlannedOwner { device, change, .. } = planned;
+    let strays = device.stray_successors(&change.user, state, &people.older, people.now);
+    AssignedDevice {
+        device: planned.assigned_device().to_api(true),
+        from: change.from.clone(),
+        revokes: planned.revokes(state),
+        former_owner: device.owner().cloned(),
+        stray_successors: strays.into_iter().map(|stray| stray.device).collect(),
+    }
 }
 
 async fn revoke_links(
@@ -107,15 +115,23 @@ async fn record(
     listener: &AdminListener,
     operator: &Operator,
     planned: &[PlannedOwner<'_>],
+    changes: Vec<RegistryChange>,
 ) -> Result<(), AdminError> {
-    let (mut changes, mut actions) = (Vec::new(), Vec::new());
+    let (mut wanted, mut actions) = (Vec::new(), Vec::new());
     for PlannedOwner { device, change, .. } in planned {
-        changes.push(RegistryChange::SetOwner(change.clone()));
+        wanted.push((change.clone(), assignment::certificate_name(device)));
         let what = format!("assigned the certificate {} to {}", device.described(), change.user);
         let event = AccessEvent::Owner(change.clone());
         actions.push((operator.clone().about(&change.user).changing(event), what));
     }
-    let register = |node: Changeable| async move { node.ledger.register(changes).await };
+    let register = |node: Changeable| async move {
+        node.ledger.register(changes).await?;
+        // Another node may have assigned one of the certificates since the plan.
+        let state = node.ledger.copy().state;
+        let overtaken =
+            wanted.iter().find_map(|(one, name)| AssignmentError::if_overtaken(one, name, &state));
+        overtaken.map_or(Ok(()), |error| Err(AdminError::from(error)))
+    };
     listener.change_all(actions, register).await
 }
 
@@ -125,6 +141,11 @@ pub(super) fn read(fields: &mut Fields) -> Result<NewOwners, AdminError> {
             device: fields.required("device")?,
             user: fields.required("user")?,
             line: fields.number("line", 1..=1_000_000_000)?,
+            expected_owner: if fields.has("expected_owner") {
+                Some(fields.optional("expected_owner")?)
+            } else {
+                None
+            },
         })
     })?;
     Ok(NewOwners { assignments, dry_run: fields.switch("dry_run")? })

@@ -78,12 +78,12 @@ impl EmailInfo {
 
 impl TokenInfo {
     pub(in crate::listeners::admin) fn from_link(link: &UserLink, reader: AdminRole) -> Self {
-        let UserLink { token, state, answer, email, .. } = link.clone();
-        Self::from_listed(ListedToken { token, state, answer, email }, reader)
+        let UserLink { token, state, answer, email, network, .. } = link.clone();
+        Self::from_listed(ListedToken { token, state, answer, email, network }, reader)
     }
 
     pub(in crate::listeners::admin) fn from_listed(
-        ListedToken { token, state, answer, email }: ListedToken,
+        ListedToken { token, state, answer, email, network }: ListedToken,
         reader: AdminRole,
     ) -> Self {
         let email = email.map(|email| EmailInfo::new(email, reader));
@@ -99,6 +99,7 @@ impl TokenInfo {
             used: token.used,
             uses_left,
             state,
+            network: network.limit(),
             note: token.note,
             issued_at: record.issued_at,
             expires_at: record.expires_at,

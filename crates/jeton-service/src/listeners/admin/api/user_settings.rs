@@ -52,8 +52,8 @@ pub(super) async fn set(
     let operator = listener.enter(&request, AdminRole::Operator)?;
     let user = user_in_path(&request, "/settings")?;
     let operator = operator.about(&user);
-    let (new, revokes_links) = Fields::from_body(&request, &body)?
-        .read(|fields| Ok((read(fields)?, fields.switch("revoke_links")?)))?;
+    let new = Fields::from_body(&request, &body)?.read(read)?;
+    let revokes_links = new.revoke_links;
     // An operator stores an address by emailing a link, and so must be able to correct it.
     let is_setting = new.until.is_some() || new.closed_elsewhere.is_some() || new.account.is_some();
     if is_setting || revokes_links {
@@ -318,6 +318,7 @@ fn read(fields: &mut Fields) -> Result<NewUserSettings, AdminError> {
         email: fields.has("email").then_some(fields.address("email")?),
         closed_elsewhere: fields.has(closed).then(|| fields.boolean(closed)).transpose()?,
         account: fields.has("account").then_some(fields.optional("account")?),
+        revoke_links: fields.switch("revoke_links")?,
     })
 }
 

@@ -127,7 +127,7 @@ pub(super) async fn show(
         invitation: row.invitation,
         connections: person.connections(&listener.service.people_sources.connections.tunnels(None)),
         links: links(person, operator.holder().role),
-        devices: person.devices.iter().map(Device::to_api).collect(),
+        devices: person.devices.iter().map(|it| it.to_api(sees_email(&operator))).collect(),
         warnings: people.doubts(),
     }))
 }

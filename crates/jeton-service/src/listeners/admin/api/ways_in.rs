@@ -155,8 +155,7 @@ pub(super) async fn revoke_device(
     // still has to arrive, and the earlier view lists at worst a link too many.
     let later = listener.service.people_around(std::slice::from_ref(&device.user)).await;
     let people = later.as_ref().unwrap_or(&people);
-    let links =
-        people.user(&device.user).into_iter().flat_map(|person| person.links_within_reach(device));
+    let links = people.user(&device.user).into_iter().flat_map(|person| person.live_links());
     let links = links.map(|link| link.token.record.token.nonce).collect();
     Ok(Json(DeviceRevocation { links, ..revocation }))
 }

@@ -4,7 +4,7 @@ use std::slice;
 
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{TokenId, UserName};
-use jeton_ledger::{RegistryChange, Revocation, TokenRecord};
+use jeton_ledger::{ListedToken, Revocation, TokenRecord};
 
 use crate::activity::{AccessEvent, ActionKind};
 use crate::api::tokens::{EarlierLink, LinkFate};
@@ -12,10 +12,9 @@ use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::people::address_correction::AddressCorrection;
 use crate::people::earlier_links::can_still_deliver;
-use crate::people::{Device, Person};
 
-/// Revokes the misdirected links of `user`, and labels the devices that came from them. Call this
-/// before you store the new address, so that a repeat finishes an interrupted request.
+/// Revokes the misdirected links of `user`. Call this before you store the new address, so that a
+/// repeat finishes an interrupted request.
 pub(in crate::listeners::admin) async fn end_misdirected(
     listener: &AdminListener,
     operator: &Operator,
@@ -27,9 +26,6 @@ pub(in crate::listeners::admin) async fn end_misdirected(
 
     let people = listener.service.people_around(slice::from_ref(user)).await.ok();
     let Some(person) = people.as_ref().and_then(|people| people.user(user)) else { return earlier };
-    for device in devices_of(person, &earlier) {
-        label(listener, operator, device).await;
-    }
     if person.settings.email.as_ref().is_some_and(|former| correction.rejects(former)) {
         earlier.extend(person.links_to_unknown_addresses());
     }
@@ -45,8 +41,8 @@ pub(super) async fn correct_address(
     right: &MailAddress,
 ) -> Vec<EarlierLink> {
     let earlier = end_misdirected(listener, operator, user, correction).await;
-    if stored_address(listener, user).is_none_or(|stored| correction.rejects(&stored)) {
-        let change = RegistryChange::SetEmail { user: user.clone(), email: Some(right.clone()) };
+    let change = correction.address_change(&listener.service.ledger.copy().state, user, right);
+    if let Some(change) = change {
         let register = |node: Changeable| async move { node.ledger.register(vec![change]).await };
         let what =
             ActionKind::Settings { user: user.clone(), changes: "a mail address".to_owned() };
@@ -62,21 +58,24 @@ pub(super) fn stored_address(listener: &AdminListener, user: &UserName) -> Optio
     listener.service.ledger.copy().state.registry().user(user)?.email.clone()
 }
 
-/// Returns the devices of `person` that came from `links`, and can still connect.
-fn devices_of<'a>(person: &'a Person, links: &[EarlierLink]) -> Vec<&'a Device> {
-    let names = Vec::from_iter(links.iter().flat_map(|link| &link.devices));
-    person.devices.iter().filter(|device| names.contains(&&device.name())).collect()
-}
-
-/// Notes in the label of `device` that it may be a stranger's, so that the warning outlasts the answer.
-async fn label(listener: &AdminListener, operator: &Operator, device: &Device) {
-    let Some(label) = device.label_with_wrong_address_mark() else { return };
-    let change = RegistryChange::SetLabel { device: device.to_ref(), label };
-    let register = |node: Changeable| async move { node.ledger.register(vec![change]).await };
-    let what = format!("labeled the device {}", device.name());
-    if let Err(error) = listener.change(operator.clone(), what, register).await {
-        tracing::warn!(device = device.name(), %error, "device from a wrong address not labeled");
-    }
+/// Returns the used links of `user` that were emailed to another address than `to`, and whose devices
+/// may still connect. It revokes nothing, because a user may have two addresses.
+pub(super) async fn used_elsewhere(
+    listener: &AdminListener,
+    user: &UserName,
+    to: &MailAddress,
+) -> Vec<EarlierLink> {
+    let state = listener.service.ledger.copy().state;
+    let links = AddressCorrection::to([to]).links(&state, user).into_iter();
+    let used = links.filter_map(|id| state.token(id)).filter(|link| link.used > 0);
+    let used = used.map(|link| {
+        let link = state.listed(link, listener.service.now());
+        let fate = if can_still_deliver(&link) { LinkFate::Works } else { LinkFate::Ended };
+        (link, fate)
+    });
+    let mut described = describe(listener, user, used.collect()).await;
+    described.retain(|link| link.used > 0);
+    described
 }
 
 /// Revokes those of the `links` of `user` that can still deliver a profile. Returns what an operator
@@ -106,9 +105,17 @@ pub(super) async fn end_links(
         // Look again, because the link may have been used just before its revocation.
         ended.push((find(link.token.record.token).unwrap_or(link), fate));
     }
+    describe(listener, user, ended).await
+}
 
+/// Returns what an operator has to know about the `ended` links of `user`, the used links first.
+async fn describe(
+    listener: &AdminListener,
+    user: &UserName,
+    ended: Vec<(ListedToken, LinkFate)>,
+) -> Vec<EarlierLink> {
     let people = if ended.iter().any(|(link, _)| link.token.used > 0) {
-        service.people_around(slice::from_ref(user)).await.ok()
+        listener.service.people_around(slice::from_ref(user)).await.ok()
     } else {
         None
     };

@@ -10,7 +10,7 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{Claims, ProfileKind, TokenId, UnixSeconds};
 use jeton_ledger::{LedgerError, Note, Platform};
 
-use super::corrections::{correct_address, end_links, stored_address};
+use super::corrections::{correct_address, end_links, stored_address, used_elsewhere};
 use super::mailing::MailRequest;
 use super::renewed::{check_renewable, renewed_device, rule_effects};
 use crate::activity::{EmailFacts, LinkAction, LinkStep};
@@ -22,7 +22,7 @@ use crate::mint::{Minted, Minter, Order, token_record};
 use crate::people::address_correction::AddressCorrection;
 use crate::people::{Device, PeopleError, Person};
 use crate::redeem::{Attempt, Delivery, Intent, Refusal};
-use crate::service::link_records::RenewedDevice;
+use crate::service::link_records::{RenewedDevice, UnrecordedLink};
 use crate::texts::qr::QrDrawing;
 
 /// The resolution of issue times.
@@ -89,6 +89,9 @@ pub(in crate::listeners::admin) async fn mint_new(
     }
     earlier.sort_by_key(|link| link.used == 0);
     answer.recorded.earlier_links = earlier;
+    if let Some(mail) = answer.mail.as_ref().filter(|_| !replaces && renewed.is_none()) {
+        answer.recorded.used_elsewhere = used_elsewhere(listener, &user, &mail.to).await;
+    }
     if is_sent == Some(true) || corrected.is_some() {
         answer.recorded.stored_email = stored_address(listener, &user);
     }
@@ -134,14 +137,11 @@ pub(in crate::listeners::admin) async fn mint_and_record(
         kind: logged_kind(listener, minted.kind),
         email: to.cloned().map(EmailFacts::begun),
     };
-    let record = token_record(&minted);
-    let kept_note = note.clone();
+    let (record, network) = (token_record(&minted), minted.claims.network);
+    let link = UnrecordedLink { record, note: note.clone(), network };
     let renews = renewed.map(|device| RenewedDevice::new(device, is_exclusive));
     let records = Arc::clone(&listener.service.link_records);
-    records.note_network(record.token, minted.claims.network);
-    let record = |node: Changeable| async move {
-        records.store(&*node.ledger, record, kept_note, renews).await
-    };
+    let record = |node: Changeable| async move { records.store(&*node.ledger, link, renews).await };
     listener.change(operator.about(user), what, record).await?;
 
     let answer = MintedToken::new(&minted, note, qr_svg);
@@ -273,6 +273,7 @@ impl RecordedToken {
             stored_email: None,
             ends_at,
             earlier_links: Vec::new(),
+            used_elsewhere: Vec::new(),
         }
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jeton_core::token::{ProfileKind, TokenId, VerifiedToken};
 use jeton_ledger::{EmailOutcome, EmailUpdate, TokenRecord};
 
-use super::corrections::{correct_address, stored_address};
+use super::corrections::{correct_address, stored_address, used_elsewhere};
 use super::minting::logged_kind;
 use crate::activity::{EmailFacts, LinkAction, LinkStep};
 use crate::api::tokens::{LinkRecord, RecordedToken};
@@ -14,7 +14,7 @@ use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::people::Device;
 use crate::people::PeopleError;
 use crate::people::address_correction::AddressCorrection;
-use crate::service::link_records::{RenewedDevice, store_email};
+use crate::service::link_records::{RenewedDevice, UnrecordedLink, store_email};
 
 /// Records `token` with its `details`, as the renewal link of `device` if there is one.
 pub(in crate::listeners::admin) async fn record_one(
@@ -49,12 +49,11 @@ pub(in crate::listeners::admin) async fn record_one(
     };
 
     let record = TokenRecord::of(token.id(), kind, claims);
-    let link = record.clone();
+    let link = UnrecordedLink { record: record.clone(), note, network: claims.network };
     let renewed = device.map(|device| RenewedDevice::new(device, details.exclusive));
     let records = Arc::clone(&listener.service.link_records);
-    records.note_network(link.token, claims.network);
     let store = move |node: Changeable| async move {
-        records.store(&*node.ledger, link, note, renewed).await?;
+        records.store(&*node.ledger, link, renewed).await?;
         let Some(email) = email else { return Ok(()) };
         store_email(&*node.ledger, email).await.map_err(AdminError::from)
     };
@@ -73,6 +72,8 @@ pub(in crate::listeners::admin) async fn record_one(
         let correction = AddressCorrection::of(&details.corrects, Some(&email.to));
         recorded.earlier_links =
             correct_address(listener, &operator, user, &correction, &email.to).await;
+    } else if device.is_none() {
+        recorded.used_elsewhere = used_elsewhere(listener, user, &email.to).await;
     }
     if is_correction || email.outcome == EmailOutcome::Sent {
         recorded.stored_email = stored_address(listener, user);

@@ -22,7 +22,6 @@ use crate::api::sign_in::SignInOverview;
 use crate::listeners::admin::AdminListener;
 use crate::people::People;
 use crate::people::connections::ServerTunnels;
-use crate::service::Service;
 use crate::service::health::links::LinkInquiry;
 use crate::texts::share::Language;
 
@@ -102,7 +101,7 @@ pub(super) async fn show(
     let state = listener.service.ledger.copy().state;
     let mut cards = [
         connected(&people, &state, &tunnels, &frame),
-        invited(&people, &state, &frame, &listener.service),
+        invited(&people, &state, &frame),
         due(&people),
         leaving(&people, &state, &frame),
     ];
@@ -174,7 +173,7 @@ fn connected(
     }
 }
 
-fn invited(people: &People, state: &State, frame: &Frame, service: &Service) -> OverviewCard {
+fn invited(people: &People, state: &State, frame: &Frame) -> OverviewCard {
     let entries = people.users().filter_map(|person| {
         let invitation = person.invitation()?;
         let (line, at) = if person.failed_email(state, people.now).is_some() {
@@ -187,8 +186,7 @@ fn invited(people: &People, state: &State, frame: &Frame, service: &Service) -> 
             ("The link expires", Some(invitation.expires_at))
         };
         let can_send = person.has_profile && person.has_access(people.now);
-        let resending =
-            Resending::new(person, state, &service.link_records, people.now).filter(|_| can_send);
+        let resending = Resending::new(person, state, people.now).filter(|_| can_send);
         Some(CardEntry {
             send_again_to: resending.map(|resending| (visible_email(person, frame), resending)),
             ..CardEntry::new(&person.name, line, at)

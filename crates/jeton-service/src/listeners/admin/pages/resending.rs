@@ -1,10 +1,9 @@
 //! What *Send again* needs to know about the invitations that it replaces.
 
 use jeton_core::token::{ProfileKind, UnixSeconds};
-use jeton_ledger::{LinkEmail, State};
+use jeton_ledger::{LinkEmail, LinkNetwork, State};
 
 use crate::people::{Person, UserLink};
-use crate::service::link_records::{LinkNetwork, LinkRecords};
 
 /// The settings of the new link, which are those of the invitation that lasts longest.
 pub(super) struct Resending {
@@ -23,12 +22,7 @@ pub(super) struct Resending {
 
 impl Resending {
     /// Returns `None` unless `person` has an invitation that a new link can replace.
-    pub(super) fn new(
-        person: &Person,
-        state: &State,
-        records: &LinkRecords,
-        now: UnixSeconds,
-    ) -> Option<Self> {
+    pub(super) fn new(person: &Person, state: &State, now: UnixSeconds) -> Option<Self> {
         let is_expired = person.invitation()?.expired;
         let earlier: Vec<_> = person.waiting_links().cloned().collect();
         let link = match earlier.iter().max_by_key(|link| link.token.record.expires_at) {
@@ -44,11 +38,15 @@ impl Resending {
             (None, Some(terms)) => (terms.kind, terms.uses, terms.note.to_string()),
             (None, None) => (ProfileKind::default(), 1, String::new()),
         };
+        let network = match &link {
+            Some(link) => state.link_network(link.record.token),
+            None => state.invitation_network(&person.name),
+        };
         let has_lost_autologin = kind == ProfileKind::Autologin && !person.may_autologin;
         Some(Self {
             kind: if has_lost_autologin { ProfileKind::default() } else { kind },
             has_lost_autologin,
-            network: link.and_then(|link| as_text(records.network(link.record.token))),
+            network: as_text(network),
             uses,
             note,
             earlier,

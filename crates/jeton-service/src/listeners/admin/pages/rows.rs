@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use jeton_core::problem::{Level, Problem};
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{CertificateKey, ProfileChange, State};
@@ -108,6 +109,10 @@ pub(super) struct DeviceRow {
     pub(super) assignable: Option<CertificateKey>,
     /// Its common name and its file, where the name of the device does not show them.
     pub(super) own_names: String,
+    /// The device that it replaces.
+    pub(super) replaces: Option<String>,
+    /// Where its link went, if that is not its user's address and the reader may see that.
+    pub(super) link_mailed_to: Option<MailAddress>,
 }
 
 pub(super) struct ProblemRow {
@@ -155,8 +160,7 @@ impl UserRow {
         let rows = users.iter().zip(infos).map(|(person, info)| {
             let has_way_in = faults.iter().any(|(user, _)| user.as_ref() == Some(&person.name));
             let row = Self::new(person, &state, info.ready.unwrap_or_default(), has_way_in, frame);
-            let resending =
-                Resending::new(person, &state, &listener.service.link_records, frame.now);
+            let resending = Resending::new(person, &state, frame.now);
             Self { resending: resending.filter(|_| row.can_download), ..row }
         });
         rows.collect()
@@ -340,6 +344,11 @@ impl DeviceRow {
                 .key
                 .filter(|_| frame.is_admin() && frame.now < device.expires_at),
             own_names: safe_for_terminal(&own_names(device)).into_owned(),
+            replaces: device
+                .replaces
+                .as_ref()
+                .map(|old| safe_for_terminal(&old.to_string()).into()),
+            link_mailed_to: device.link_mailed_to.clone().filter(|_| frame.is_operator()),
         }
     }
 }

@@ -181,22 +181,49 @@ async fn settings_that_name_the_wrong_addresses_spare_the_others() {
 }
 
 #[tokio::test(flavor = "local")]
-async fn a_correction_labels_only_the_device_from_the_wrong_address_and_only_once() {
+async fn a_device_says_where_its_link_went_if_that_is_not_the_present_address() {
     let world = mailing_world();
     let mut devices = Vec::new();
-    for to in ["alice@typo", "alice@home"] {
-        let device = world.download_with(&world.email(to).await).await;
-        world.must("devices/labels", json!({ "name": device, "label": "phone" })).await;
-        devices.push(device);
+    for to in ["alice@former", "alice@home"] {
+        devices.push(world.download_with(&world.email(to).await).await);
     }
-    for _ in 0..2 {
-        world.must("users/alice/settings", json!({ "email": "alice@home" })).await;
-    }
+    world.must("users/alice/settings", json!({ "email": "alice@home" })).await;
 
-    let (_, user) = world.get("/api/v1/users/alice", &admin(AdminRole::Viewer)).await;
-    let listed = user["devices"].as_array().unwrap();
-    for (name, label) in devices.iter().zip(["from a link to a wrong address: phone", "phone"]) {
-        assert_eq!(listed.iter().find(|it| it["name"] == *name).unwrap()["label"], label);
+    for (role, sees_address) in [(AdminRole::Operator, true), (AdminRole::Viewer, false)] {
+        for path in ["/api/v1/users/alice", "/api/v1/devices"] {
+            let (_, list) = world.get(path, &admin(role)).await;
+            for (name, to) in devices.iter().zip([sees_address.then_some("alice@former"), None]) {
+                let device =
+                    list["devices"].as_array().unwrap().iter().find(|it| it["name"] == *name);
+                let shown = device.map(|it| (it["label"].as_str(), it["link_mailed_to"].as_str()));
+                assert_eq!(shown, Some((Some(""), to)), "{role} {path}");
+            }
+        }
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn an_email_to_another_address_names_the_device_from_the_first_and_revokes_nothing() {
+    let world = mailing_world();
+    let unused = world.email("alice@typo").await;
+    let device = world.download_with(&world.email("alice@typo").await).await;
+    assert_eq!(world.email("Alice@typo").await["used_elsewhere"], Value::Null);
+
+    let used = world.email("alice@home").await["used_elsewhere"].clone();
+    assert_eq!(used.as_array().unwrap().len(), 1, "{used}");
+    assert_eq!(
+        (&used[0]["mailed_to"], &used[0]["devices"]),
+        (&"alice@typo".into(), &json!([device]))
+    );
+    assert_eq!(world.refusal(&unused).await, Value::Null);
+}
+
+#[tokio::test(flavor = "local")]
+async fn the_list_has_the_network_limit_of_a_link() {
+    let world = minting_world();
+    for network in [json!("192.0.2.0/24"), Value::Null] {
+        let link = world.must("tokens", json!({ "user": "alice", "network": network })).await;
+        assert_eq!(world.listed(&link, AdminRole::Viewer).await["network"], network);
     }
 }
 

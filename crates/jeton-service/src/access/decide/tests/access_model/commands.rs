@@ -13,28 +13,25 @@ use proptest::test_runner::TestCaseResult;
 use super::world::{Credential, Link, Order, World};
 use super::{LOGINS, Mention, Spelling, Step};
 use crate::access::decide::cases::Judged;
-use crate::access::decide::files::pki_certificates;
+use crate::access::decide::files::requests_of_block;
 use crate::api::owners::{NewOwner, OwnerQuestionKind};
 use crate::api::renewals::{RenewalQuery, RenewalReason};
 use crate::api::staff::StaffList;
 use crate::api::ways_in::Verdict;
 use crate::names::{NameQuestion, NameSource, ResolvedName};
 use crate::people::address_correction::AddressCorrection;
+use crate::people::assignment::{self, AssignmentError};
 use crate::people::earlier_links::can_still_deliver;
 use crate::people::ending::{EndingPlan, ListedLeaver};
 use crate::people::keeping::KeepRules;
+use crate::people::owner_changes::OwnerChanges;
 use crate::people::renewal::{self, NextProfile};
 use crate::people::staff;
 use crate::people::tests::user;
-use crate::people::{ViewOf, assignment, must_be_out, owner_questions};
+use crate::people::{ViewOf, must_be_out};
 use crate::tables::fates::Fate;
 
 const HOUR_S: u64 = 3_600;
-
-fn address(login: &UserName, is_misdirected: bool) -> MailAddress {
-    let domain = if is_misdirected { "stranger.test" } else { "corp.test" };
-    format!("{login}@{domain}").parse().unwrap()
-}
 
 impl World {
     /// Takes `step`. If root `is_quick`, it acts on the requests before the command ends.
@@ -43,6 +40,11 @@ impl World {
             Step::Assign { certificate, owner, is_row, agrees } => {
                 if let Some(position) = self.pick(certificate, |it| it.older.is_some()) {
                     self.assign(position, owner, is_row, agrees)?;
+                }
+            }
+            Step::AssignAtOnce { certificate, owners, is_race } => {
+                if let Some(position) = self.pick(certificate, |it| it.older.is_some()) {
+                    self.assign_at_once(position, owners, is_race)?;
                 }
             }
             Step::RepeatRow(row) if !self.rows.is_empty() => self.repeat_row(row),
@@ -66,6 +68,10 @@ impl World {
             Step::Renew { device, is_misdirected } => self.renew(device, is_misdirected)?,
             Step::UseLink { link, is_short } => self.use_link(link, is_short),
             Step::CorrectAddress(login) => self.correct_address(&user(login)),
+            Step::ChangeAddress(login) => {
+                *self.address_changes.entry(user(login)).or_default() += 1;
+                self.correct_address(&user(login));
+            }
             Step::RevokeDevice(device) => self.revoke_device(device, is_quick)?,
             Step::Issue(ref certificate) => self.issue(certificate),
             Step::RevokeElsewhere { certificate, in_index, in_crl } => {
@@ -146,6 +152,13 @@ impl World {
             }
             self.credentials[position].orders.retain(|order| *order == Order::Named);
         }
+        // Whoever has the certificate has also got its renewals, if the ledger can tell whose it is.
+        let id = self.credentials[position].id;
+        let is_unique = self.credentials.iter().filter(|it| it.id == id).count() == 1;
+        for later in self.descendants(position) {
+            let new = &mut self.credentials[later];
+            new.holder = if is_unique { login.clone() } else { new.user.clone() };
+        }
         let credential = &mut self.credentials[position];
         (credential.user, credential.holder) = (login.clone(), login);
         credential.older.as_mut().unwrap().has_owner = true;
@@ -179,8 +192,53 @@ impl World {
         }
     }
 
-    /// Does what `POST /api/v1/devices/owners` does, and returns the kinds of its questions, or `None`
-    /// if it refuses.
+    /// Lets a second administrator assign the certificate at `position` just after the first.
+    fn assign_at_once(
+        &mut self,
+        position: usize,
+        owners: [&'static str; 2],
+        is_race: bool,
+    ) -> TestCaseResult {
+        let credential = &self.credentials[position];
+        let seen = credential.older.unwrap().has_owner.then(|| credential.user.clone());
+        let second = NewOwner {
+            expected_owner: Some(seen.clone()),
+            ..self.new_owner(position, &user(owners[1]), false)
+        };
+        let Ok(early) = self.plan_owner(second.clone()) else { return Ok(()) };
+        let first = Mention { login: owners[0], spelling: Spelling::Exact };
+        self.assign(position, first, false, true)?;
+
+        let Credential { older, user: owner, .. } = &self.credentials[position];
+        let (key, owner) = (older.unwrap().key, older.unwrap().has_owner.then(|| owner.clone()));
+        let Some(owner) = owner.filter(|it| Some(it) != seen.as_ref() && *it != second.user) else {
+            return Ok(());
+        };
+        if is_race {
+            early.changes.into_iter().for_each(|change| self.scene.office.register(change));
+        } else {
+            prop_assert!(self.plan_owner(second).is_err(), "a stale assignment is accepted");
+        }
+        prop_assert_eq!(self.state().owners().get(&key), Some(&owner));
+        self.events.insert("a second administrator is refused");
+        Ok(())
+    }
+
+    fn new_owner(&self, position: usize, owner: &UserName, is_row: bool) -> NewOwner {
+        let device = self.credentials[position].older.unwrap().key.to_string();
+        NewOwner { device, user: owner.clone(), line: is_row.then_some(2), expected_owner: None }
+    }
+
+    /// Returns what `POST /api/v1/devices/owners` decides.
+    fn plan_owner(&mut self, wanted: NewOwner) -> Result<OwnerChanges, AssignmentError> {
+        let wanted = [wanted];
+        let of = assignment::view_for(&self.view(&ViewOf::Names(Vec::new())).older, &wanted);
+        let people = self.view(&of);
+        let planned = assignment::plan(&people, &wanted)?;
+        Ok(OwnerChanges::new(&people, &planned, self.state()))
+    }
+
+    /// Asks for an assignment, and returns the kinds of its questions, or `None` if it is refused.
     fn request_owner(
         &mut self,
         position: usize,
@@ -188,19 +246,19 @@ impl World {
         is_row: bool,
         is_dry_run: bool,
     ) -> Option<Vec<OwnerQuestionKind>> {
-        let device = self.credentials[position].older.unwrap().key.to_string();
-        let wanted = [NewOwner { device, user: owner.clone(), line: is_row.then_some(2) }];
-        let of = assignment::view_for(&self.view(&ViewOf::Names(Vec::new())).older, &wanted);
-        let people = self.view(&of);
-        let planned = assignment::plan(&people, &wanted).ok()?;
-        let questions = owner_questions::questions(&people, self.state(), &planned);
-        for one in planned.iter().filter(|_| !is_dry_run) {
-            for link in one.stale_renewals(self.state(), self.now()) {
-                self.revoke_link(&link);
-            }
-            self.scene.office.register(RegistryChange::SetOwner(one.change.clone()));
+        let planned = self.plan_owner(self.new_owner(position, owner, is_row)).ok()?;
+        if !is_dry_run {
+            planned.stale_links.iter().for_each(|link| self.revoke_link(link));
+            planned.changes.into_iter().for_each(|change| self.scene.office.register(change));
         }
-        Some(questions.iter().map(|question| question.kind).collect())
+        Some(planned.questions.iter().map(|question| question.kind).collect())
+    }
+
+    /// Returns the present address of the person `login`, or a stranger's.
+    fn address(&self, login: &UserName, is_misdirected: bool) -> MailAddress {
+        let changes = self.address_changes.get(login).copied().unwrap_or_default();
+        let domain = if is_misdirected { "stranger".to_owned() } else { format!("corp{changes}") };
+        format!("{login}@{domain}.test").parse().unwrap()
     }
 
     fn revoke_link(&mut self, link: &TokenRecord) {
@@ -248,8 +306,9 @@ impl World {
         for end in &plan.now {
             let is_staff = LOGINS.contains(&end.user.as_str()) && !leavers.contains(&end.user);
             prop_assert!(!is_staff, "sync blocks {}, who is in the list", end.user);
+            // The plan may also have a name such as `client1`, whose renewal has made it a user.
+            self.order_block(&end.user);
             if leavers.contains(&end.user) {
-                self.order_block(&end.user);
                 self.events.insert("sync blocks a leaver");
             }
         }
@@ -293,8 +352,8 @@ impl World {
         let people = self.view(&ViewOf::users(&names));
         for name in &names {
             self.scene.block(name.as_str());
-            for certificate in pki_certificates(&people, name) {
-                self.scene.request(certificate, RevocationCause::Block);
+            for request in requests_of_block(&people, name) {
+                self.scene.office.register(request);
             }
         }
         if is_quick {
@@ -330,24 +389,19 @@ impl World {
     ) {
         let (renews, device) = renews.unzip();
         let record = self.scene.office.link(name.as_str(), device);
+        let to = self.address(name, is_misdirected);
         self.scene.office.register(RegistryChange::RecordEmail(EmailUpdate {
             token: record.token,
-            to: address(name, is_misdirected),
+            to: to.clone(),
             outcome: EmailOutcome::Sent,
             problem: Note::default(),
             language: None,
         }));
-        self.links.push(Link {
-            record,
-            renews,
-            is_misdirected,
-            is_used: false,
-            is_withdrawn: false,
-        });
+        self.links.push(Link { record, renews, to, is_used: false, is_withdrawn: false });
     }
 
     fn renew(&mut self, device: Index, is_misdirected: bool) -> TestCaseResult {
-        let Some(position) = self.pick(device, |it| LOGINS.contains(&it.user.as_str())) else {
+        let Some(position) = self.pick(device, |_| true) else {
             return Ok(());
         };
         let name = self.credentials[position].user.clone();
@@ -368,8 +422,7 @@ impl World {
 
         self.mail_link(&name, Some((position, device.to_ref())), is_misdirected);
         let link = &self.links.last().unwrap().record;
-        let is_needed =
-            self.state().needs_renewal_link(link, device.id, device.successor_source, self.now());
+        let is_needed = self.state().needs_renewal_link(link, device.id, self.now());
         prop_assert!(
             is_needed,
             "the ledger refuses a link that the plan has for {}",
@@ -386,29 +439,29 @@ impl World {
         }
         let (position, expiry) = (*link.get(&working), self.expiry(is_short));
         self.links[position].is_used = true;
-        let Link { record, renews, .. } = &self.links[position];
-        let (name, renews, now) = (record.user.clone(), *renews, self.now());
-        let id = self.scene.office.download(record.clone(), expiry);
+        let record = self.links[position].record.clone();
+        let name = record.user.clone();
+        let id = self.scene.office.download(record, expiry);
         let expires_at = self.state().downloads().get(id).unwrap().not_after;
         self.add(DeviceId::Jeton(id), name, expires_at);
-        for renewed in renews.map(|at| self.with_twins(at)).unwrap_or_default() {
-            self.credentials[renewed].renewed_at.get_or_insert(now);
-        }
+        self.credentials.last_mut().unwrap().link = Some(position);
     }
 
     fn correct_address(&mut self, name: &UserName) {
-        let right = address(name, false);
-        for id in AddressCorrection::to([&right]).links(self.state(), name) {
+        let right = self.address(name, false);
+        let correction = AddressCorrection::to([&right]);
+        for id in correction.links(self.state(), name) {
             let link = self.state().token(id).map(|link| self.state().listed(link, self.now()));
             if let Some(link) = link.filter(can_still_deliver) {
                 self.revoke_link(&link.token.record);
                 self.events.insert("a misdirected link is revoked");
             }
         }
-        let change = RegistryChange::SetEmail { user: name.clone(), email: Some(right) };
-        self.scene.office.register(change);
+        if let Some(change) = correction.address_change(self.state(), name, &right) {
+            self.scene.office.register(change);
+        }
         for link in self.links.iter_mut().filter(|link| link.record.user == *name) {
-            link.is_withdrawn |= link.is_misdirected;
+            link.is_withdrawn |= link.to != right;
         }
     }
 

@@ -9,6 +9,7 @@ use proptest::test_runner::TestCaseResult;
 use super::LOGINS;
 use super::world::{Credential, Order, World};
 use crate::access::decide::cases::Judged;
+use crate::access::decide::doubt::Doubt;
 use crate::access::decide::tests::scene::verdict_of;
 use crate::api::people::DeviceState;
 use crate::api::ways_in::Verdict;
@@ -29,9 +30,13 @@ impl World {
         for (name, _) in shut_out.iter().zip(of_users).filter(|(_, it)| **it == Verdict::Out) {
             self.check_is_out(name)?;
         }
+        let doubts = cases.iter().flat_map(|case| &case.reasons.doubts);
+        let strays = doubts.filter(|doubt| matches!(doubt, Doubt::StraySuccessor { .. }));
+        self.events.extend(strays.map(|_| "a successor under another name is a doubt"));
         self.check_revocations_are_covered()?;
         self.check_withdrawn_links_are_dead()?;
         self.check_successors(&people)?;
+        self.check_addresses(&people)?;
         self.check_lists(&people, of_devices)
     }
 
@@ -92,24 +97,34 @@ impl World {
         Ok(())
     }
 
-    /// A replaced device has a working successor of the same owner.
+    /// A device is replaced only while its own renewal has led to a working device of its owner.
     fn check_successors(&mut self, people: &People) -> TestCaseResult {
-        for old in &self.credentials {
+        for (position, old) in self.credentials.iter().enumerate() {
             let Some(device) = old.device(people).filter(|it| it.is_working()) else { continue };
-            // Two PKIs may share a serial number, and with it the ledger's record.
-            let twins = self.credentials.iter().filter(|it| it.id == old.id);
-            let renewed_at = twins.filter_map(|it| it.renewed_at).min();
-            let is_successor = |new: &Credential| {
-                new.older.is_none()
-                    && new.user == old.user
-                    && renewed_at.is_some_and(|at| at <= new.created_at)
-                    && self.admits(new)
-            };
+            let later =
+                Vec::from_iter(self.descendants(position).iter().map(|at| &self.credentials[*at]));
             if device.state == DeviceState::Replaced {
-                prop_assert!(self.credentials.iter().any(is_successor), "no successor: {old:?}");
+                let takes_over = |new: &&Credential| new.user == old.user && self.admits(new);
+                prop_assert!(later.iter().any(takes_over), "no successor: {old:?}");
                 self.events.insert("a device is replaced");
-            } else if old.renewed_at.is_some() {
+            } else if !later.is_empty() {
                 self.events.insert("a device is no longer replaced");
+            }
+        }
+        Ok(())
+    }
+
+    /// A device keeps its label, and names the address of its link only if that is not its user's.
+    fn check_addresses(&mut self, people: &People) -> TestCaseResult {
+        for credential in &self.credentials {
+            let Some(link) = credential.link.map(|at| &self.links[at]) else { continue };
+            let Some(device) = credential.device(people) else { continue };
+            prop_assert_eq!(device.details.label.as_str(), "phone", "the note of its link");
+            let stored = people.user(&credential.user).unwrap().settings.email.as_ref();
+            let other = Some(&link.to).filter(|to| stored != Some(*to));
+            if self.state().token(link.record.token).is_some() {
+                prop_assert_eq!(device.link_mailed_to.as_ref(), other, "{:?}", credential);
+                self.events.extend(other.map(|_| "a device came from a former address"));
             }
         }
         Ok(())

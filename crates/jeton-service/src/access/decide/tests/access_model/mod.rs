@@ -88,6 +88,13 @@ enum Step {
         is_row: bool,
         agrees: bool,
     },
+    /// Two administrators have seen the same owner, and each gives the certificate to one of `owners`.
+    AssignAtOnce {
+        certificate: Index,
+        owners: [&'static str; 2],
+        /// Whether they use two nodes, so that both requests are planned before either is recorded.
+        is_race: bool,
+    },
     /// Imports a row of an old table again, in a script.
     RepeatRow(Index),
     Block {
@@ -112,6 +119,8 @@ enum Step {
         is_short: bool,
     },
     CorrectAddress(&'static str),
+    /// The person gets another address, for example after a marriage.
+    ChangeAddress(&'static str),
     RevokeDevice(Index),
     Issue(NewCertificate),
     /// Revokes a certificate with easy-rsa or OpenSSL, which need not update the index and the CRL both.
@@ -167,6 +176,9 @@ fn step() -> impl Strategy<Value = Step> {
         8 => (index(), mention(), flag(), rarely()).prop_map(|(certificate, owner, is_row, refuses)| {
             Step::Assign { certificate, owner, is_row, agrees: !refuses }
         }),
+        2 => (index(), [login(), login()], flag()).prop_map(|(certificate, owners, is_race)| {
+            Step::AssignAtOnce { certificate, owners, is_race }
+        }),
         2 => index().prop_map(Step::RepeatRow),
         3 => (mention(), flag()).prop_map(|(who, is_row)| Step::Block { who, is_row }),
         3 => login().prop_map(Step::Unblock),
@@ -177,6 +189,7 @@ fn step() -> impl Strategy<Value = Step> {
         5 => (index(), flag()).prop_map(|(device, is_misdirected)| Step::Renew { device, is_misdirected }),
         8 => (index(), rarely()).prop_map(|(link, is_short)| Step::UseLink { link, is_short }),
         2 => login().prop_map(Step::CorrectAddress),
+        2 => login().prop_map(Step::ChangeAddress),
         3 => index().prop_map(Step::RevokeDevice),
         1 => certificate().prop_map(Step::Issue),
         2 => (index(), flag(), flag()).prop_map(|(certificate, in_index, in_crl)| {
@@ -227,12 +240,15 @@ fn no_sequence_of_commands_breaks_a_promise_about_access() {
     // An invariant proves nothing unless the runs reach its condition.
     let expected = [
         "a block is left undone",
+        "a device came from a former address",
         "a device is no longer replaced",
         "a device is replaced",
         "a last day ends a certificate",
         "a misdirected link is revoked",
         "a near owner is corrected",
         "a renewal link of a former owner is revoked",
+        "a second administrator is refused",
+        "a successor under another name is a doubt",
         "a user with an assigned certificate is out",
         "an assignment frees a certificate",
         "an assignment revokes a certificate",

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use jeton_core::profile::RevokedEntry;
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{
     AccessChange, CertificateKey, DeviceId, DownloadSerial, PkiDevice, PkiSerial, RegistryChange,
@@ -38,15 +39,15 @@ pub(super) struct Credential {
     pub(super) older: Option<Older>,
     /// The person to whom the administrator has given it, or else its common name.
     pub(super) user: UserName,
-    /// The person who has it. This differs from `user` only until it has an owner.
+    /// The person who has it. This differs from `user` until it has an owner, and for a successor of
+    /// a certificate that was assigned after its renewal.
     pub(super) holder: UserName,
-    pub(super) created_at: UnixSeconds,
     pub(super) expires_at: UnixSeconds,
     pub(super) orders: BTreeSet<Order>,
     /// Whether the invariants have seen its revocation.
     pub(super) was_revoked: bool,
-    /// When its renewal link was first used.
-    pub(super) renewed_at: Option<UnixSeconds>,
+    /// The position of the link that has delivered it.
+    pub(super) link: Option<usize>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -62,7 +63,7 @@ pub(super) struct Link {
     pub(super) record: TokenRecord,
     /// The position of the credential that it renews.
     pub(super) renews: Option<usize>,
-    pub(super) is_misdirected: bool,
+    pub(super) to: MailAddress,
     pub(super) is_used: bool,
     /// Whether a command was meant to revoke it.
     pub(super) is_withdrawn: bool,
@@ -74,6 +75,8 @@ pub(super) struct World {
     pub(super) links: Vec<Link>,
     pub(super) blocked: BTreeSet<UserName>,
     pub(super) last_days: BTreeMap<UserName, UnixSeconds>,
+    /// How often the address of each person has changed.
+    pub(super) address_changes: BTreeMap<UserName, usize>,
     /// The rows of the tables of owners so far.
     pub(super) rows: Vec<(usize, UserName)>,
     /// The CRL of each PKI at the server.
@@ -110,6 +113,7 @@ impl World {
             links: Vec::new(),
             blocked: BTreeSet::new(),
             last_days: BTreeMap::new(),
+            address_changes: BTreeMap::new(),
             rows: Vec::new(),
             crls: Default::default(),
             events: BTreeSet::new(),
@@ -168,12 +172,26 @@ impl World {
             older: None,
             holder: user.clone(),
             user,
-            created_at: self.now(),
             expires_at,
             orders: BTreeSet::new(),
             was_revoked: false,
-            renewed_at: None,
+            link: None,
         });
+    }
+
+    /// Returns the positions of the credentials that came from the renewal links of the one at
+    /// `position`, from theirs, and so on.
+    pub(super) fn descendants(&self, position: usize) -> Vec<usize> {
+        let mut found = Vec::new();
+        for (later, credential) in self.credentials.iter().enumerate() {
+            let renewed = credential.link.and_then(|link| self.links[link].renews);
+            // Two PKIs may share a serial number, and with it the ledger's record.
+            let is_same = |at: usize| self.credentials[at].id == self.credentials[position].id;
+            if renewed.is_some_and(|at| is_same(at) || found.contains(&at)) {
+                found.push(later);
+            }
+        }
+        found
     }
 
     pub(super) fn is_in_index_as_revoked(&self, older: Older) -> bool {

@@ -213,7 +213,7 @@ async fn two_addresses_get_a_hint_for_people() {
 
 /// An empty network would let the new link work from anywhere, without a word.
 #[tokio::test(flavor = "local")]
-async fn send_again_does_not_guess_the_network_of_a_link_from_before_a_restart() {
+async fn send_again_does_not_guess_the_network_of_a_link_that_was_recorded_without_it() {
     let world = minting_world();
     world.record("alice", "").await;
     for after_s in [0, 60] {

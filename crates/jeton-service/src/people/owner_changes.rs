@@ -1,0 +1,33 @@
+//! What assignments of older certificates ask, and what they write to the ledger. Pure.
+
+use jeton_ledger::{RegistryChange, State, TokenRecord};
+
+use super::assignment::PlannedOwner;
+use super::owner_questions::questions;
+use super::view::People;
+use crate::api::owners::OwnerQuestion;
+
+/// All that follows from some assignments.
+pub(crate) struct OwnerChanges {
+    pub(crate) questions: Vec<OwnerQuestion>,
+    /// The renewal links of the former owners. Revoke them first, because a repeated request no longer
+    /// shows whose they were.
+    pub(crate) stale_links: Vec<TokenRecord>,
+    /// One for each assignment. It has no effect if another assignment has come first.
+    pub(crate) changes: Vec<RegistryChange>,
+}
+
+impl OwnerChanges {
+    /// Decides for the `planned` assignments. `state` must be no later than the view `people`, or an
+    /// assignment in between would be overwritten.
+    pub(crate) fn new(people: &People, planned: &[PlannedOwner<'_>], state: &State) -> Self {
+        let (mut stale_links, mut changes) = (Vec::new(), Vec::new());
+        for one in planned {
+            stale_links.extend(one.stale_renewals(state, people.now));
+            let expected = state.owners().get(&one.change.key).cloned();
+            let change = RegistryChange::ChangeOwner { assignment: one.change.clone(), expected };
+            changes.extend(state.storable(change));
+        }
+        Self { questions: questions(people, state, planned), stale_links, changes }
+    }
+}
