@@ -11,6 +11,8 @@ mod architecture;
 mod backup;
 #[cfg(feature = "server")]
 mod cli;
+#[cfg(feature = "server")]
+mod company;
 mod compat;
 #[cfg(feature = "server")]
 mod demo;
