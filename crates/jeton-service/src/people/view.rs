@@ -90,6 +90,10 @@ pub(crate) enum PeopleError {
         "the device needs no link now: it has one, is replaced or revoked, or its user has no access"
     )]
     NeedlessRenewal,
+    #[error("the device {0} is revoked, so it cannot be renewed")]
+    RevokedDevice(String),
+    #[error("the device {0} is already replaced, so it needs no renewal")]
+    ReplacedDevice(String),
     #[error(transparent)]
     Adoption(#[from] AdoptionError),
 }

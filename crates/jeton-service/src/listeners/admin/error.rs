@@ -301,6 +301,9 @@ const fn people_code_and_hint(error: &PeopleError) -> (&'static str, &'static st
         PeopleError::NoAddress(_) => ("no_address", "run `jeton user set NAME --email ADDRESS`"),
         PeopleError::NoAccess(_) => ("no_access", "see `jeton user show NAME`"),
         PeopleError::NeedlessRenewal => ("needless_renewal", "another run may have renewed it"),
+        PeopleError::RevokedDevice(_) | PeopleError::ReplacedDevice(_) => {
+            ("needless_renewal", "if the user needs a new device, create an ordinary link")
+        }
         PeopleError::Adoption(error) => error.code_and_hint(),
     }
 }

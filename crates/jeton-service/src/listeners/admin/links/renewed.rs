@@ -15,11 +15,16 @@ pub(in crate::listeners::admin) fn signs_in(listener: &AdminListener, person: &P
 /// Rejects a `device` that is revoked or replaced. An outdated page still offers to renew it, and the
 /// mailbox of a lost device must get no link.
 pub(in crate::listeners::admin) fn check_renewable(device: &Device) -> Result<(), PeopleError> {
-    let is_revoked = device.revoked_at.is_some() || device.revocation_request.is_some();
     // If only its CA is revoked, the device needs a successor.
-    let has_ended = matches!(device.state, DeviceState::Revoked | DeviceState::Replaced)
-        && !(device.is_ca_refused && device.is_in_use());
-    if is_revoked || has_ended { Err(PeopleError::NeedlessRenewal) } else { Ok(()) }
+    let is_refused =
+        device.state == DeviceState::Revoked && !(device.is_ca_refused && device.is_in_use());
+    if is_refused || device.revoked_at.is_some() || device.revocation_request.is_some() {
+        Err(PeopleError::RevokedDevice(device.name()))
+    } else if device.state == DeviceState::Replaced {
+        Err(PeopleError::ReplacedDevice(device.name()))
+    } else {
+        Ok(())
+    }
 }
 
 /// Returns the device that a link for `user` is to renew. It must be a device of that user, and
