@@ -36,18 +36,18 @@ impl State {
     #[must_use]
     pub fn storable(&self, change: RegistryChange) -> Option<RegistryChange> {
         use RegistryChange::{
-            ChangeOwner, OnStaffList, RecordLink, RecordLinkWithFacts, SetLastDay,
-            SetLastDayFromTable, SetLogin, SetOwner,
+            ChangeOwner, RecordLink, RecordLinkWithFacts, SetLastDay, SetLastDayFromTable, SetOwner,
         };
-        match change {
-            change if self.version() >= StateVersion::FACTS => Some(change),
-            RecordLinkWithFacts { record, note, renews, .. } => {
-                Some(RecordLink { record, note, renews, limits: None })
-            }
-            ChangeOwner { assignment, .. } => Some(SetOwner(assignment)),
-            SetLastDayFromTable { user, until } => Some(SetLastDay { user, until: Some(until) }),
-            SetLogin { .. } | OnStaffList(_) => None,
-            older => Some(older),
+        if self.version() >= StateVersion::FACTS || change.version() < StateVersion::FACTS {
+            Some(change)
+        } else if let RecordLinkWithFacts { record, note, renews, .. } = change {
+            Some(RecordLink { record, note, renews, limits: None })
+        } else if let ChangeOwner { assignment, .. } = change {
+            Some(SetOwner(assignment))
+        } else if let SetLastDayFromTable { user, until } = change {
+            Some(SetLastDay { user, until: Some(until) })
+        } else {
+            None
         }
     }
 
@@ -175,7 +175,9 @@ impl State {
 
     fn record_facts(&mut self, record: &TokenRecord, facts: LinkFacts) {
         if self.has_record(record) {
-            self.parts.link_facts.links.insert(record.token, facts);
+            // A run records a link again with the outcome of its email, and does not repeat this.
+            let is_from_run = facts.is_from_run || self.is_from_run(record.token);
+            self.parts.link_facts.links.insert(record.token, LinkFacts { is_from_run, ..facts });
         }
     }
 
