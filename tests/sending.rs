@@ -67,8 +67,8 @@ impl MailingServer {
     /// Returns the addresses that have a working link, sorted.
     fn mailboxes_with_links(&self) -> String {
         let (list, _) = self.run("list --format csv", 0);
-        let sent = list.lines().filter(|row| row.ends_with(",sent"));
-        let mut found: Vec<_> = sent.map(|row| row.rsplit(',').nth(2).unwrap()).collect();
+        let sent = list.lines().filter(|row| row.ends_with(",sent,"));
+        let mut found: Vec<_> = sent.map(|row| row.rsplit(',').nth(3).unwrap()).collect();
         found.sort_unstable();
         found.join(" ")
     }
@@ -306,7 +306,7 @@ fn revoking_a_device_names_the_links_that_still_work() {
 }
 
 #[test]
-fn revoking_a_strangers_device_does_not_name_the_link_in_the_users_mailbox() {
+fn revoking_a_strangers_device_names_the_users_own_link_and_leaves_it() {
     let server = MailingServer::new();
     let (wrong, _) = server.email("maria", "mario@example.com");
     assert_eq!(fetch(&server.0.node(), &wrong).0, 200);
@@ -316,7 +316,8 @@ fn revoking_a_strangers_device_does_not_name_the_link_in_the_users_mailbox() {
 
     let revoke = jeton(&server.0.node(), &["device", "revoke", device, "--wait", "0"]).output();
     let notes = text(&revoke.unwrap().stderr);
-    assert!(!notes.contains("working link"), "{notes}");
+    assert!(notes.contains("maria still has 1 working link"), "{notes}");
+    assert_eq!(server.mailboxes_with_links(), "maria@example.com");
     assert!(!server.run("device list --user maria", 0).0.contains(device), "{notes}");
 }
 

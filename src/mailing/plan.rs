@@ -129,7 +129,9 @@ impl MailingPlan {
                 let row = OutdatedRow { listed: (*first).clone(), stored: stored.clone() };
                 self.outdated.insert(user.clone(), row);
             } else {
-                let is_news = addresses.iter().any(|to| !journal.has_tried(user, to));
+                let is_stored = |to| known.stored_address(user).is_some_and(|it| it.is_same(to));
+                let is_news =
+                    addresses.iter().any(|&to| !journal.has_tried(user, to) && !is_stored(to));
                 let planned = PlannedCorrection::new(user, first, listed, known, unknown, is_news);
                 self.corrections.extend(planned.map(|planned| (user.clone(), planned)));
             }
