@@ -300,6 +300,14 @@ impl World {
             return Ok(());
         }
 
+        self.scene.office.register(RegistryChange::OnStaffList(compared.newly_listed.clone()));
+        for (login, _) in rows.clone().filter(|(_, it)| matches!(it, Some(Spelling::Exact))) {
+            let login = user(login);
+            if self.has_access(&login, |_| true) && !must_be_out(self.state(), &login) {
+                self.known_staff.insert(login);
+            }
+        }
+
         let plan = EndingPlan::of_staff(&compared);
         let leavers =
             Vec::from_iter(rows.filter(|(_, it)| it.is_none()).map(|(login, _)| user(login)));
@@ -315,7 +323,11 @@ impl World {
         if self.carry_out(&plan, is_quick) {
             // A certificate without an owner need not be a person's, so `sync` only remarks on it.
             let is_personal = |it: &Credential| it.older.is_none_or(|older| older.has_owner);
-            for leaver in &leavers {
+            let is_contractor = |name: &UserName| {
+                let until = self.state().registry().access_until(name);
+                until.is_some_and(|until| self.now() < until) && !self.known_staff.contains(name)
+            };
+            for leaver in leavers.iter().filter(|name| !is_contractor(name)) {
                 prop_assert!(
                     !self.has_access(leaver, is_personal),
                     "exit code 0, but {leaver} stays"

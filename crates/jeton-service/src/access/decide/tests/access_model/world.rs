@@ -75,6 +75,8 @@ pub(super) struct World {
     pub(super) links: Vec<Link>,
     pub(super) blocked: BTreeSet<UserName>,
     pub(super) last_days: BTreeMap<UserName, UnixSeconds>,
+    /// The users whom a sync has found on the staff list.
+    pub(super) known_staff: BTreeSet<UserName>,
     /// How often the address of each person has changed.
     pub(super) address_changes: BTreeMap<UserName, usize>,
     /// The rows of the tables of owners so far.
@@ -113,6 +115,7 @@ impl World {
             links: Vec::new(),
             blocked: BTreeSet::new(),
             last_days: BTreeMap::new(),
+            known_staff: BTreeSet::new(),
             address_changes: BTreeMap::new(),
             rows: Vec::new(),
             crls: Default::default(),
