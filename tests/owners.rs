@@ -38,17 +38,17 @@ fn each_form_gives_owners_and_a_wrong_one_changes_nothing() {
 
     expect(node, "device assign", false, "--as-named");
     expect(node, "device assign --as-named", false, "add --yes to assign 3 certificates");
-    expect(node, "device assign gus nobody --user carl", false, "device 2 of 2: no device");
+    expect(node, "device assign gus nobody --user cecil", false, "device 2 of 2: no device");
     let (_, table) = run(node, "device list --unassigned --format csv");
-    fs::write(node.join("owners.csv"), "name,user\ngus,carl\nnobody,dora\n").unwrap();
+    fs::write(node.join("owners.csv"), "name,user\ngus,cecil\nnobody,dora\n").unwrap();
     expect(node, "device assign --csv owners.csv", false, "line 3: no device");
     assert_eq!(unassigned(node), ["alice", "bob", "gus"]);
 
     assert!(run(node, "status").1.contains(notice));
-    let edited = table.replacen(",,gus,", ",carl,gus,", 1).replacen(",,bob,", ",bob,bob,", 1);
+    let edited = table.replacen(",,gus,", ",cecil,gus,", 1).replacen(",,bob,", ",bob,bob,", 1);
     fs::write(node.join("owners.csv"), edited).unwrap();
     expect(node, "device assign --csv owners.csv", true, "assigned 2 certificates; 1 certificate");
-    assert!(expect(node, "device list --user carl", true, "carl.pki-").contains("(gus)"));
+    assert!(expect(node, "device list --user cecil", true, "cecil.pki-").contains("(gus)"));
     expect(node, "device assign gus --user dora", true, "now belongs to dora");
     expect(node, "device assign --csv owners.csv", false, "takes the certificate gus from dora");
     expect(node, "user block gus --wait 0", false, "named gus belongs to dora");

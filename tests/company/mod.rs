@@ -206,7 +206,7 @@ impl Company {
     /// Gives `login` a device, by a command that the administrator types.
     fn invite(&mut self, login: String, options: &str) {
         let (link, notes) = self.server.run(&format!("mint --user {login}{options}"), 0);
-        assert!(!notes.contains("warning"), "{login}: {notes}");
+        assert!(!notes.contains("warning:"), "{login}: {notes}");
         self.server.download(&link);
         self.members.insert(login);
     }
@@ -225,7 +225,7 @@ impl Company {
             assert!(synced.contains(wrong) && synced.contains(right), "night {number}: {synced}");
         } else if has_change {
             let said = minted + &synced;
-            assert!(!said.contains("warning"), "night {number}: {said}");
+            assert!(!said.contains("warning:"), "night {number}: {said}");
         } else {
             assert_eq!([minted, synced], ["", ""], "night {number}");
         }

@@ -293,7 +293,7 @@ mod tests {
             csv.lines().nth(2),
             Some(
                 "AQEBAQMDAwMDAwMDAwMDAw,3f2a9c01,01010101,bob,autologin,unlimited,0,unlimited,unused,,\
-                 2026-11-23T12:00:00Z,2026-11-23T13:00:00Z,,2026-11-23T13:00:00Z,,,"
+                 2026-11-23T12:00:00Z,2026-11-23T13:00:00Z,,2026-11-23T13:00:00Z,,,,"
             )
         );
     }

@@ -154,8 +154,8 @@ pub(crate) fn plan<'a>(
         if device.is_working() && !people.user(&user).is_some_and(Person::must_be_out) {
             let earlier = given.insert((device.id, user.clone()), device);
             // Certificates that already share an owner may still be confirmed.
-            twin =
-                twin.or(earlier.filter(|it| it.older.key != Some(key) && it.user != device.user));
+            let earlier = earlier.filter(|it| it.older.key != Some(key) && it.user != device.user);
+            twin = twin.or(earlier);
         }
         if let Some(twin) = twin {
             return Err(at(AssignmentFault::SharedSerial(device.described(), twin.described())));

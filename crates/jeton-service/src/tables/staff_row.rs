@@ -294,11 +294,11 @@ impl<'a> RowRules<'a> {
         for column in self.date_columns() {
             match self.day_in(people, line, column) {
                 Some(LeavingDay::Coming(day)) if self.today < day => {
-                    coming.push((Some(day), column))
+                    coming.push((Some(day), column));
                 }
                 Some(LeavingDay::Past(_) | LeavingDay::Coming(_)) => return RowFate::Left(left),
                 Some(LeavingDay::ComingUnclear | LeavingDay::Ambiguous) => {
-                    coming.push((None, column))
+                    coming.push((None, column));
                 }
                 None if self.leaving_dates.contains(&column) => coming.push((None, column)),
                 // An unnamed column such as `Termination reason` need not contain dates.

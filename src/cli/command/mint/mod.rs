@@ -202,7 +202,8 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     if orders.count == 0 {
         orders.remarks.iter().for_each(|remark| output::remark(remark));
         output::remark("Nothing was minted, because every row is skipped.");
-        return args.store_last_days(&mut last_days, service, global).and(blocked.conclude());
+        args.store_last_days(&mut last_days, service, global)?;
+        return blocked.conclude();
     }
     let is_stopped = !args.unchecked && refused::warn(&users, args.link.profile_type, global, now);
     let has_lost_key = service.is_some_and(|service| service.warn_of_lost_keys(&orders));

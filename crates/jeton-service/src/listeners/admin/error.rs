@@ -224,9 +224,7 @@ impl AdminError {
             }
             Self::Request(RequestFault::NoAddress { .. }) => ("request", ADDRESS_HINT),
             Self::Request(_) => ("request", "see /openapi.json for the fields and their formats"),
-            Self::TooLarge => {
-                ("too_large", "send at most 16 KiB, 8 MiB of names, or a staff list of 32 MiB")
-            }
+            Self::TooLarge => ("too_large", TOO_LARGE_HINT),
             Self::ContentType => ("content_type", "send `Content-Type: application/json`"),
             Self::NotFound => ("not_found", "see /openapi.json for the paths"),
             Self::Method => ("method", "the header `Allow` lists the supported methods"),
@@ -235,10 +233,7 @@ impl AdminError {
                 "use `jeton mint` where the key is, or set `admin.signing_key` in jeton.toml",
             ),
             Self::NoMail => ("no_mail", NO_MAIL_HINT),
-            Self::UntrustedSigningKey => (
-                "untrusted_signing_key",
-                "copy its public key into the directory `profile` of `keys.trusted`",
-            ),
+            Self::UntrustedSigningKey => ("untrusted_signing_key", TRUST_KEY_HINT),
             Self::NeedAutologin => ("need_autologin", "an admin can allow it for this user"),
             Self::NoProfile(ProfileError::BypassesRule { .. }) => ("no_profile", RULES_HINT),
             Self::NoProfile(_) => ("no_profile", "GET /api/v1/users says who has a profile"),
@@ -348,6 +343,8 @@ const fn enforcement_status(error: &EnforcementError) -> StatusCode {
     }
 }
 
+const TOO_LARGE_HINT: &str = "send at most 16 KiB, 8 MiB of names, or a staff list of 32 MiB";
+const TRUST_KEY_HINT: &str = "copy its public key into the directory `profile` of `keys.trusted`";
 const LEDGER_AHEAD_HINT: &str = "wait until then; jeton resumes by itself. If you cannot wait, the \
     help of this command says how to start over with new keys";
 const RESTORE_LEDGER: &str = "run `jeton ledger restore` on jeton's machine";

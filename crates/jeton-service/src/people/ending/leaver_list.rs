@@ -77,7 +77,7 @@ impl EndingPlan {
                 self.unchanged.push((user.clone(), "is already blocked".to_owned()));
             }
             Fate::Unclear(cause) | Fate::Notice { until: None, cause } => {
-                self.undone.push(UndoneEnd::unclear(user, cause.clone()))
+                self.undone.push(UndoneEnd::unclear(user, cause.clone()));
             }
             Fate::Leaves { until, cause } | Fate::Notice { until: Some(until), cause } => {
                 match name.until.and_then(|it| EarlierDay::find(user, it, false, Some(*until))) {

@@ -126,11 +126,11 @@ fn a_staff_plan_keeps_the_decisions_of_the_service() {
         "users": 4, "matched": 3, "at_most": 3, "refusal": null,
         "block": [{ "user": "gone", "disabled": false, "devices": 0, "cause": "" }],
         "spared": [
-            { "user": "kim", "reason": "kept", "cause": "" },
+            { "user": "kim", "reason": "kept", "cause": "", "undone": false },
             { "user": "ida", "reason": "listed_twice", "cause": "", "undone": true },
             { "user": "tess", "reason": "earlier_last_day", "cause": "", "undone": true },
         ],
-        "listed_but_blocked": ["ria"], "unused_patterns": [], "warnings": [],
+        "listed_but_blocked": ["ria"], "reissued": [], "unused_patterns": [], "warnings": [],
     }));
 
     let plan = EndingPlan::of_staff(&staff.unwrap());

@@ -34,7 +34,9 @@ impl<'a> StaffRows<'a> {
                 *fits_user.entry(address).or_insert_with(|| !logins.users_of(address).is_empty())
             }) {
                 rows.nameless.get_or_insert(row);
-                rows.anonymous = rows.anonymous.or(row.addresses.is_empty().then_some(row));
+                if row.addresses.is_empty() {
+                    rows.anonymous.get_or_insert(row);
+                }
             }
             if row.meaning.is_doubtful() {
                 let names = row.user.iter().chain(&row.addresses).filter(|it| doubted.insert(*it));

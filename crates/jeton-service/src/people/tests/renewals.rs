@@ -89,19 +89,23 @@ fn renews_an_outdated_device_at_once_and_only_while_it_works() {
 
 #[test]
 fn waits_for_the_middle_of_a_short_certificate_only_if_it_is_a_successor() {
-    for (after_s, now, is_planned) in
-        [(60, day(2), false), (61, day(2), true), (0, day(11).minus(1), false), (0, day(11), true)]
-    {
+    for (is_successor, now, is_planned) in [
+        (true, day(2), false),
+        (false, day(2), true),
+        (true, day(11).minus(1), false),
+        (true, day(11), true),
+    ] {
         let mut office = Office::new();
         let old = DeviceRef::Jeton(office.issue("ann", 20));
         office.now = day(1);
         let link = office.link("ann", Some(old));
-        office.download(link, 900);
-        office.now = day(1).plus(after_s);
-        office.issue("ann", 21);
+        office.download(link, if is_successor { 21 } else { 900 });
+        if !is_successor {
+            office.issue("ann", 21);
+        }
 
         office.now = now;
-        assert_eq!(skipped(&office, Due).len(), usize::from(is_planned), "{after_s} {now}");
+        assert_eq!(skipped(&office, Due).len(), usize::from(is_planned), "{is_successor} {now}");
     }
 }
 

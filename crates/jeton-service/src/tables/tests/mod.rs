@@ -150,6 +150,7 @@ fn a_user_without_access_needs_no_profile() {
     let limits = serde_json::json!({
         "blocked": ["gone"],
         "last_days": [{ "user": "old", "until": NOW }],
+        "born_at": NOW,
     });
     let limits = serde_json::from_value(limits).unwrap();
     let check = OrderCheck::from_users(order_check::tests::users(), Permissions::Unknown);

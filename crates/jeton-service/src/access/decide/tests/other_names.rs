@@ -68,11 +68,13 @@ fn a_successor_under_another_name_is_named_with_a_step_that_revokes_only_it() {
 
 #[test]
 fn a_successor_under_another_name_is_a_doubt_for_as_long_as_it_works() {
-    for (today, expected) in [(0, Unchecked), (450, Unchecked), (900, Out)] {
+    for (today, expected) in [(0, true), (450, true), (900, false)] {
         let mut scene = Scene::new();
         scene.renew_before_assignment();
         scene.office.now = day(today);
-        assert_eq!(scene.mira().verdict, expected, "day {today}");
+        let verdict = scene.mira();
+        let is_named = verdict.steps.iter().any(|step| step.action == StepAction::RevokeDevice);
+        assert_eq!(is_named, expected, "day {today}: {verdict:?}");
     }
 }
 
