@@ -11,11 +11,11 @@ const STAFF: usize = 200;
 
 // Within each list, no name is one edit from another. So many colleagues share a surname or are two
 // edits apart, as in a real company, but none is a typo of another.
-const FIRST_NAMES: &str = "anna aaron boris clara david elena farid greta hugo irene john jane \
+const FIRST_NAMES: &str = "anna aaron boris clara david edith farid greta hugo irene john jane \
                            karl lena maria miguel nadia oscar priya rosa stefan tomas ursula wendy";
-const SURNAMES: &str = "smith jones moses brown braun miller muller-lang walker parker carter \
+const SURNAMES: &str = "smith jones moses brown braun miller lindqvist walker parker carter \
                         garcia martin nguyen patel chen khan novak rossi birch vale lark weber \
-                        wagner silva cohen";
+                        wagner silva levy";
 
 #[derive(Clone, Copy)]
 pub(super) enum LoginStyle {
