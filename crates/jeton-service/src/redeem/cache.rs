@@ -1,9 +1,9 @@
 //! Caches that save work. Losing an entry never changes a decision.
 //!
-//! There are four bounded caches: verified tokens, which saves the signature check; dead tokens,
+//! There are three bounded caches: verified tokens, which saves the signature check; dead tokens,
 //! the same for tokens that are used up or revoked, so that requests for them evict no live one;
-//! rendered profiles; and the QR codes of share pages. After every hit, the clock and the ledger's
-//! state decide whether a token is expired, revoked or used up.
+//! and rendered profiles. After every hit, the clock and the ledger's state decide whether a token
+//! is expired, revoked or used up.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -16,11 +16,9 @@ use jeton_core::token::{
     VerifyError,
 };
 use parking_lot::Mutex;
-use zeroize::Zeroizing;
 
 use super::profile_facts::{ProfileFacts, SharedBasis};
 use crate::digest_cache::{DigestCache, KeyDigest};
-use crate::texts::qr::QrDrawing;
 
 /// How many entries each cache may hold.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -196,33 +194,6 @@ impl RenderedProfiles {
         let rendered = Arc::new(Rendered { profile, files, seen_at, facts: OnceLock::new() });
         self.rendered.insert(key, Arc::clone(&rendered));
         Ok(rendered)
-    }
-}
-
-/// How many QR codes are kept, some 10 KiB each.
-const QR_CODES_MAX: u64 = 500;
-
-/// The QR codes of links, by the SHA-256 of the link. Drawing one takes longer than a download.
-#[derive(Debug)]
-pub(crate) struct QrCodes(DigestCache<QrCode>);
-
-/// A QR code as an SVG path. It contains a token, so there is no `Debug`.
-pub(crate) struct QrCode {
-    /// The width and height in modules.
-    pub(crate) side: usize,
-    pub(crate) path: Zeroizing<String>,
-}
-
-impl QrCodes {
-    pub(crate) fn new() -> Self {
-        Self(DigestCache::new(QR_CODES_MAX))
-    }
-
-    /// Returns the code of a link, or `None` if the link is too long for one.
-    pub(crate) fn of(&self, link: &str) -> Option<Arc<QrCode>> {
-        let code =
-            |drawing: QrDrawing| QrCode { side: drawing.side(), path: drawing.path().into() };
-        self.0.get_or_insert(KeyDigest::from_key(link), || QrDrawing::of(link).map(code)).ok()
     }
 }
 

@@ -18,6 +18,7 @@ use zeroize::Zeroizing;
 
 use super::limits::PublicLimits;
 use super::link_history::{self, LinkHistory};
+use super::qr_codes::QrCodes;
 use super::redemption_log::{RedemptionLog, RequestContext};
 use super::refusal::Denial;
 use super::request_id::RequestIds;
@@ -29,7 +30,6 @@ use crate::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedL
 use crate::net::presence::Presence;
 use crate::net::rate_limit::{Subnet, SubnetRates};
 use crate::people::{ViewOf, ViewScope};
-use crate::redeem::cache::QrCodes;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt, RepeatState};
 use crate::service::Service;
 use crate::sign_in::{SessionText, SignIn};

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! profile          GET and HEAD of a profile; attachment is the response
-//! share            the page for people, and its download button
+//! share            the page for people, and its download button; qr_codes caches its QR code
 //! begun_download   the cookie with which a browser repeats that download
 //! link_history     what the pages tell about the past of a link
 //! account_page     the pages of users who sign in
@@ -38,6 +38,7 @@ mod notice;
 mod page;
 mod platform;
 mod profile;
+mod qr_codes;
 mod redemption_log;
 mod refusal;
 mod request_id;

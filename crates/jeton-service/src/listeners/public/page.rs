@@ -21,7 +21,7 @@ use sha2::{Digest as _, Sha256};
 use super::listener::PublicListener;
 use super::notice::{Notice, free_repeat_terms};
 use super::platform::{ClientApp, ClientSystem};
-use crate::redeem::cache::QrCode;
+use super::qr_codes::QrCode;
 use crate::texts::share::{Html, Language, LocalizedTime, Sender};
 
 /// The style of all pages.
