@@ -35,7 +35,7 @@ use jeton_ledger::raft::{
     Identity, Options, PeerAddress, RaftLedger, Reply, Transport, create, create_joined,
 };
 use jeton_ledger::{Membership as _, NodeId};
-use jeton_service::certificates::issuing::NoPeers;
+use jeton_redeem::issuing::NoPeers;
 use jeton_service::listeners::cluster::{
     self, Authority, ClusterListener, Invites, NodeCertificate, PeerNetwork,
 };

@@ -25,7 +25,7 @@ use jeton_ledger::{
     Command, DownloadRule, Entry, Issuance, NodeId, Note, PublicKeyHash, RequestId, State,
     StateFilter, StateVersion, TokenQuery, TokenRecord, TokenState, snapshot,
 };
-use jeton_service::certificates::ca::{CertificateAuthority, NewAuthority};
+use jeton_redeem::ca::{CertificateAuthority, NewAuthority};
 use sha2::{Digest as _, Sha256};
 
 use self::support::figures::{is_filtered, size};

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::keyring::encode_any_private;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UnixSeconds;
-use jeton_service::certificates::ca::{CertificateAuthority, NewAuthority};
+use jeton_redeem::ca::{CertificateAuthority, NewAuthority};
 use jeton_service::node::config::{Config, Environment};
 use tempfile::TempDir;
 

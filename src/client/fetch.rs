@@ -8,7 +8,7 @@ use jeton_core::os::durable;
 use jeton_core::text::file_name;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Claims, ProfileKind, Purpose, UntrustedToken};
-use jeton_service::certificates::ca::certificate_request;
+use jeton_redeem::ca::certificate_request;
 use zeroize::Zeroizing;
 
 use crate::client::public::PublicClient;

@@ -7,7 +7,7 @@ use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::token::{AdminRole, Token};
 use jeton_ledger::Note;
-use jeton_service::activity::Reason;
+use jeton_redeem::Reason;
 use jeton_service::api::inspection::Forecast;
 use jeton_service::api::tokens::{
     LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX, RecordedToken,

@@ -7,7 +7,7 @@ use jeton_core::os::{durable, input};
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::pki::read_certificates;
-use jeton_service::certificates::ca::self_signed;
+use jeton_redeem::ca::self_signed;
 
 use super::staging::Staging;
 

@@ -83,7 +83,7 @@ fn find_all(text: &[u8]) -> Result<Vec<(Range<usize>, Certificate)>, BundleError
 
 #[cfg(test)]
 mod tests {
-    use jeton_service::certificates::ca::{CertificateChain, NewAuthority, renew};
+    use jeton_redeem::ca::{CertificateChain, NewAuthority, renew};
 
     use super::*;
     use crate::test_machine::{DAY_S, Machine, NOW};

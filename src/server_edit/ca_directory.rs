@@ -180,7 +180,7 @@ fn file_for(ca: &Certificate, dir: &Path) -> Option<PathBuf> {
 #[cfg(test)]
 mod tests {
     use jeton_core::token::UnixSeconds;
-    use jeton_service::certificates::ca::NewAuthority;
+    use jeton_redeem::ca::NewAuthority;
 
     use super::*;
     use crate::test_machine::{ISSUE, Machine, NOW};

@@ -13,7 +13,7 @@ use jeton_openvpn::pki::{
     PkiSearch, ca_certificate_file, certificates_at, has_index, read_certificates,
 };
 use jeton_openvpn::server::{PemSource, VpnServer};
-use jeton_service::certificates::ca::CaError;
+use jeton_redeem::ca::CaError;
 
 use super::ca_bundle::{BundleChange, BundleError, with_ca};
 use super::ca_trust_check::TrustScope;

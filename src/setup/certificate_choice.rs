@@ -4,7 +4,7 @@ use jeton_core::failure::Failure;
 use jeton_core::x509::Certificate;
 use jeton_openvpn::pki::{ca_certificate_file, read_certificates};
 use jeton_openvpn::server::{ConfigLine, VpnServer};
-use jeton_service::certificates::ca::CaError;
+use jeton_redeem::ca::CaError;
 
 use crate::host::plan::{NoteKind, PlanStep};
 use crate::init::openvpn_server::{FoundServer, SearchError};

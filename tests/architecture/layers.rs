@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::imports::Imports;
-use super::source::{CRATES, Source, planted};
+use super::source::{CRATES, Names, Source, planted};
 
 /// Modules by layer, the lowest first. A module may import from lower layers, and from the modules
 /// of its own layer that are named after it.
@@ -16,9 +16,9 @@ const LAYERED: [(&str, &str, &Layers); 9] = [
     ("jeton-ledger", "raft/", RAFT_LAYERS),
     ("jeton-mint", "", MINT),
     ("jeton-openvpn", "", OPENVPN),
+    ("jeton-redeem", "", REDEEM),
     ("jeton-service", "", SERVICE),
     ("jeton-service", "listeners/", LISTENERS),
-    ("jeton-service", "certificates/", CERTIFICATES),
     ("jeton", "", PROGRAM),
     ("jeton", "setup/", SETUP),
 ];
@@ -48,19 +48,20 @@ const OPENVPN: &Layers = &[
     &[("lib", &[])],
 ];
 
+const REDEEM: &Layers = &[
+    &[("digest_cache", &[]), ("fake_profiles", &[]), ("reason", &[]), ("wait_queue", &[])],
+    &[("ca", &[]), ("presence", &[])],
+    &[("issuing", &[])],
+    &[("redeemer", &[])],
+    &[("lib", &[])],
+];
+
 const SERVICE: &Layers = &[
     &[("wake", &[])],
-    &[
-        ("digest_cache", &[]),
-        ("error", &[]),
-        ("names", &[]),
-        ("net", &[]),
-        ("peers", &[]),
-        ("texts", &[]),
-    ],
+    &[("error", &[]), ("names", &[]), ("net", &[]), ("peers", &[]), ("texts", &[])],
     &[("activity", &[]), ("api", &["activity"])],
     &[("certificates", &[]), ("mint", &[]), ("tables", &["mint"])],
-    &[("redeem", &[]), ("mail", &[])],
+    &[("mail", &[])],
     &[("people", &[]), ("enforce", &["people"])],
     &[("sign_in", &[])],
     &[("access", &[])],
@@ -71,9 +72,6 @@ const SERVICE: &Layers = &[
 ];
 
 const LISTENERS: &Layers = &[&[("public", &[]), ("admin", &[]), ("cluster", &[])], &[("mod", &[])]];
-
-const CERTIFICATES: &Layers =
-    &[&[("ca", &[]), ("acme", &[])], &[("issuing", &[])], &[("mod", &[])]];
 
 const PROGRAM: &Layers = &[
     &[("client", &[])],
@@ -218,7 +216,7 @@ fn the_files_of_a_module_form_no_circle() {
 fn the_code_of_root_imports_only_what_is_listed() {
     let is_of_root =
         |file: &str| file.starts_with("enforce/") && !file.starts_with("enforce/coordinator/");
-    let listed = ["api/", "certificates/ca/", "names/", "people/connections/", "wake/"];
+    let listed = ["api/", "names/", "people/connections/", "wake/"];
     let imports = Imports::with_re_exports(&CRATES["jeton-service"]).into_iter();
     let foreign: Vec<_> =
         imports.filter(|(from, to)| is_of_root(from) && !is_of_root(to)).collect();
@@ -228,6 +226,15 @@ fn the_code_of_root_imports_only_what_is_listed() {
     for directory in listed {
         assert!(foreign.iter().any(|(_, to)| to.starts_with(directory)), "{directory} is unused");
     }
+
+    // Of `jeton-redeem`, it may import only `ca`, and no re-export may disguise the rest.
+    let is_of_redeem = |path: &&Names| path.first().is_some_and(|name| name == "jeton_redeem");
+    let service = &CRATES["jeton-service"];
+    let named = service.iter().filter(|file| is_of_root(&file.path)).flat_map(Source::named);
+    let modules = named.filter(is_of_redeem).map(|path| path.get(1).map(String::as_str));
+    assert_eq!(modules.collect::<BTreeSet<_>>(), BTreeSet::from([Some("ca")]));
+    let re_exports = service.iter().flat_map(|file| &file.uses).filter(|used| used.re_exports);
+    assert_eq!(re_exports.map(|used| &used.path).find(is_of_redeem), None);
 }
 
 #[test]

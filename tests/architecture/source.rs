@@ -55,9 +55,17 @@ pub(crate) static CRATES: LazyLock<BTreeMap<&str, Vec<Source>>> = LazyLock::new(
         let sources = read_all(&|path| fs::read_to_string(dir.join("src").join(path)).ok());
         (name, sources.unwrap())
     };
-    ["jeton-core", "jeton-ledger", "jeton-mint", "jeton-openvpn", "jeton-service", "jeton"]
-        .map(read)
-        .into()
+    [
+        "jeton-core",
+        "jeton-ledger",
+        "jeton-mint",
+        "jeton-openvpn",
+        "jeton-redeem",
+        "jeton-service",
+        "jeton",
+    ]
+    .map(read)
+    .into()
 });
 
 /// Returns the production code of all crates.

@@ -14,7 +14,7 @@ from collections import Counter
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-ROOMS = ["crates/jeton-core/src/token", "crates/jeton-ledger/src", "crates/jeton-service/src/redeem"]
+ROOMS = ["crates/jeton-core/src/token", "crates/jeton-ledger/src", "crates/jeton-redeem/src/redeemer"]
 FOR_TESTS = re.compile(r"/(tests|fuzzing|volatile)\b")
 GOAL = 0.95
 

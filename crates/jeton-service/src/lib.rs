@@ -1,7 +1,7 @@
-//! jeton's service, which redeems links and revokes access.
+//! jeton's service: HTTP and administration around [`jeton_redeem`], which decides whether a link
+//! delivers a profile.
 //!
-//! Start reading at [`redeem::Redeemer::redeem`], which decides whether to deliver a profile.
-//! Then read [`service::Service`], which connects the components and backs the admin API.
+//! Start reading at [`service::Service`], which connects the components and backs the admin API.
 //!
 //! A module imports only from the modules below it in this table.
 //!
@@ -17,8 +17,7 @@
 //! | [`mail`] | sends links by email |
 //! | [`tables`] | reads CSV files and workbooks |
 //! | [`mint`] | turns requests into tokens and links |
-//! | [`redeem`] | turns a token into a profile |
-//! | [`certificates`] | runs jeton's CA, issues device certificates, and implements ACME |
+//! | [`certificates`] | gets and renews the certificate of the links |
 //! | [`api`] | defines the JSON of the admin API |
 //! | [`activity`] | keeps recent events, the audit log and metrics |
 //! | [`peers`] | queries other nodes |
@@ -39,7 +38,6 @@ pub(crate) mod access;
 pub mod activity;
 pub mod api;
 pub mod certificates;
-pub(crate) mod digest_cache;
 pub mod enforce;
 mod error;
 pub mod listeners;
@@ -50,7 +48,6 @@ pub mod net;
 pub mod node;
 pub mod peers;
 pub mod people;
-pub mod redeem;
 pub mod service;
 pub mod sign_in;
 pub mod tables;

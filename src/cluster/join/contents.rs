@@ -11,7 +11,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::durable;
 use jeton_core::token::KeyPurpose;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::certificates::ca::self_signed;
+use jeton_redeem::ca::self_signed;
 use jeton_service::listeners::cluster::TrustedKeyFile;
 use jeton_service::node::config::NODE_KEY_DIR;
 use jeton_service::peers::node_files::{

@@ -2,7 +2,7 @@
 
 use jeton_core::keyring;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_service::certificates::ca::self_signed;
+use jeton_redeem::ca::self_signed;
 use jeton_service::peers::node_files::SensitiveTopic::{self, Proxies, PublicUrl, SignIn};
 use jeton_service::peers::node_files::{FileContent, NodeComparison, OfferedCertificate};
 

@@ -9,7 +9,7 @@ use jeton_core::token::{KeyId, Nonce, ProfileKind, UserName};
 use jeton_ledger::TimeRange;
 use jeton_openvpn::findings::Sampling;
 use jeton_openvpn::probe::Probe;
-use jeton_service::certificates::issuing::ProbeCertificate;
+use jeton_redeem::issuing::ProbeCertificate;
 use jeton_service::node::config::{Config, source};
 use jeton_service::node::opening;
 use jeton_service::node::vpn_watch::examine_source;

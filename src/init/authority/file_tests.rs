@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use jeton_core::failure::Failure;
 use jeton_core::token::UnixSeconds;
-use jeton_service::certificates::ca::{self, NewAuthority};
+use jeton_redeem::ca::{self, NewAuthority};
 use jeton_service::mint::signing::passphrase::Passphrase;
 
 use super::files::AuthorityFiles;

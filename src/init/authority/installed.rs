@@ -10,9 +10,7 @@ use jeton_core::profile::PkiLayout;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{CLIENT_AUTH, Certificate, SERVER_AUTH};
 use jeton_openvpn::pki::{ca_certificate_file, read_certificates};
-use jeton_service::certificates::ca::{
-    CaError, CertificateAuthority, CertificateChain, NewAuthority,
-};
+use jeton_redeem::ca::{CaError, CertificateAuthority, CertificateChain, NewAuthority};
 use jeton_service::mint::signing::passphrase::Passphrase;
 
 /// Returns `true` if `dir` contains such a CA. jeton must not take over a CA that has issued other

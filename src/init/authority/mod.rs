@@ -1,7 +1,7 @@
 //! Creates and renews the CA that gives each device a certificate.
 //!
 //! Whatever writes the files of jeton's CA belongs here. The certificates themselves are built in the
-//! service crate's `certificates/ca`, and `setup/ca` decides when a CA is replaced.
+//! module `jeton_redeem::ca`, and `setup/ca` decides when a CA is replaced.
 
 #[cfg(test)]
 mod file_tests;
@@ -15,7 +15,7 @@ use std::path::Path;
 use jeton_core::failure::Failure;
 use jeton_core::keyring::{Encryption, encode_any_private};
 use jeton_core::token::UnixSeconds;
-use jeton_service::certificates::ca::{AuthorityName, NAME_LEN_MAX, NewAuthority};
+use jeton_redeem::ca::{AuthorityName, NAME_LEN_MAX, NewAuthority};
 
 use self::files::KEY;
 use self::parent::Parent;

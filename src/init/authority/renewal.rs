@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::token::UnixSeconds;
-use jeton_service::certificates::ca::{self, CaError, CertificateChain};
+use jeton_redeem::ca::{self, CaError, CertificateChain};
 use jeton_service::mint::signing::passphrase::Passphrase;
 
 use super::files::AuthorityFiles;

@@ -39,7 +39,7 @@ use jeton_openvpn::client::{VpnAddress, login};
 use jeton_openvpn::findings::new_crl_remedy;
 use jeton_openvpn::pki::{ca_key_file, certificates_at, follow_link};
 use jeton_openvpn::server::{VpnServer, port_number};
-use jeton_service::certificates::ca::{AuthorityName, NewAuthority};
+use jeton_redeem::ca::{AuthorityName, NewAuthority};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use zeroize::Zeroizing;
 

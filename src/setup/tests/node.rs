@@ -7,7 +7,7 @@ use jeton_core::keyring::encode_any_private;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::x509::params::{certificate_params, generate_key};
 use jeton_openvpn::findings::CA_BACKDATED_S;
-use jeton_service::certificates::ca::NewAuthority;
+use jeton_redeem::ca::NewAuthority;
 use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::net::tls::fault_of_file;
 use rcgen::{BasicConstraints, IsCa};

@@ -1,7 +1,7 @@
 //! What `setup --undo` takes back, and what it says of the devices that stay.
 
 use jeton_core::failure::Failure;
-use jeton_service::certificates::ca::{CertificateChain, NewAuthority};
+use jeton_redeem::ca::{CertificateChain, NewAuthority};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use crate::dialog::ConsentQuestions;

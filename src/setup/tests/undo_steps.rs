@@ -1,7 +1,7 @@
 //! The steps with which `setup --undo` says to revoke in the PKI: lines for easy-rsa, or words.
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_service::certificates::ca::{CertificateAuthority, CertificateChain, NewAuthority};
+use jeton_redeem::ca::{CertificateAuthority, CertificateChain, NewAuthority};
 use rustix::process::{getegid, geteuid};
 
 use super::undo::plan;

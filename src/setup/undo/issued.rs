@@ -11,7 +11,7 @@ use jeton_ledger::raft::Identity;
 use jeton_openvpn::pki;
 use jeton_openvpn::pki::PkiCommands;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::certificates::ca::CertificateChain;
+use jeton_redeem::ca::CertificateChain;
 use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::device_count::DeviceCount;

@@ -1,6 +1,6 @@
 //! Chooses among the CRLs of one CA. Pure.
 //!
-//! Only the service's `crl_choice` has a rule of its own, for the CRLs that jeton's CA signs.
+//! Only `crl_choice` in `jeton-redeem` has a rule of its own, for the CRLs that jeton's CA signs.
 //!
 //! Source: OpenSSL 3.0, `get_crl_sk`, `get_crl_score` and `cert_crl` in `crypto/x509/x509_vfy.c`.
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use jeton_core::os::{durable, input};
 use jeton_core::token::{AdminRole, UnixSeconds, UserName};
 use jeton_ledger::{Ledger, State};
+use jeton_redeem::ProfileStore;
 use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 
@@ -18,7 +19,6 @@ use crate::activity::{Activity, Event, EventKind};
 use crate::enforce::coordinator::Coordinator;
 use crate::peers::caller::NodeCaller;
 use crate::people::sources::PeopleSources;
-use crate::redeem::ProfileStore;
 
 /// What [`Access`] shares with the rest of the service.
 pub(crate) struct AccessParts {

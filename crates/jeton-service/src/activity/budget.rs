@@ -11,10 +11,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use jeton_core::token::TokenId;
+use jeton_redeem::Reason;
 
 use super::event::{Event, EventKind};
 use super::line::EventName;
-use super::reason::Reason;
 use crate::net::rate_limit::{RateLimiter, Subnet};
 
 /// How many events one client can cause for one topic at once: more than a class room behind one

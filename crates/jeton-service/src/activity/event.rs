@@ -4,10 +4,10 @@ use std::net::IpAddr;
 
 use jeton_core::profile::UseNumber;
 use jeton_core::token::{AdminRole, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
+use jeton_redeem::Reason;
 
 use super::access_event::AccessEvent;
 use super::action::OperatorAction;
-use super::reason::Reason;
 
 /// Something that happened.
 #[derive(Clone, Debug, Eq, PartialEq)]

@@ -8,6 +8,7 @@ use jeton_core::profile::DownloadName;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{AdminRole, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 use jeton_ledger::{Checkpoint, EmailOutcome};
+use jeton_redeem::Reason;
 use serde::{Deserialize, Deserializer, Serialize};
 use thiserror::Error;
 use utoipa::ToSchema;
@@ -16,7 +17,6 @@ use super::access_event::AccessEvent;
 use super::action::{ActionKind, EmailFacts, LinkAction, LinkStep, OperatorAction};
 use super::event::{Event, EventKind, TokenSeen};
 use super::older_lines;
-use super::reason::Reason;
 
 /// An event as JSON. Fields that do not apply to an event are absent.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]

@@ -3,9 +3,8 @@
 //!
 //! Memory holds a bounded number of recent events for the admin listener. Every event also goes to the
 //! audit log, if one is configured (`audit_log`, `audit_file`), which `audit_reader` reads.
-//! `budget` leaves out what clients repeat. `line` is the JSON form of an event, `filter` selects
-//! events, and `reason` lists why a request got no profile. No event holds a token, a key or a
-//! profile. [`metrics`] counts the events for Prometheus.
+//! `budget` leaves out what clients repeat. `line` is the JSON form of an event, and `filter` selects
+//! events. No event holds a token, a key or a profile. [`metrics`] counts the events for Prometheus.
 
 mod access_event;
 mod action;
@@ -19,7 +18,6 @@ mod last_seen;
 mod line;
 pub mod metrics;
 mod older_lines;
-mod reason;
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -43,7 +41,6 @@ pub use event::{Event, EventKind, TokenSeen};
 pub use filter::EventFilter;
 pub use last_seen::LastSeen;
 pub use line::{EventLine, EventName, UnknownEvent};
-pub use reason::Reason;
 
 /// How many views are kept.
 const VIEWED_MAX: usize = 1_000;
@@ -203,6 +200,7 @@ impl Activity {
 #[cfg(test)]
 mod tests {
     use jeton_core::token::{AdminRole, UnixSeconds, UserName};
+    use jeton_redeem::Reason;
 
     use super::*;
 

@@ -4,11 +4,11 @@ use std::net::IpAddr;
 
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_redeem::Reason;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::schemas;
-use crate::activity::Reason;
 
 /// A download to judge.
 #[derive(Serialize, ToSchema)]

@@ -8,13 +8,13 @@ use jeton_core::failure::Failure;
 use jeton_core::os::durable;
 use jeton_core::x509::openssl::decimal_serial;
 use jeton_core::x509::{Certificate, Crl, PkiSerial};
+use jeton_redeem::ca::crl_file::KEPT_HEADER;
+use jeton_redeem::ca::crl_file::replacement::with_crl;
 
 use super::crl_readers::CrlReaders;
 use super::paths::kept_path;
 use super::shared_file::{ATTEMPTS, ReplaceError, STABLE_AFTER, SharedFile};
 use super::{crl_access, root_files};
-use crate::certificates::ca::crl_file::KEPT_HEADER;
-use crate::certificates::ca::crl_file::replacement::with_crl;
 
 /// Gives the file at `path` the content that `edit` makes of its present content, and lets those of
 /// the servers in `server_files` read it that name it. Returns `false` if nothing had to change.

@@ -15,6 +15,8 @@ use jeton_core::problem::Problem;
 use jeton_core::text::format_version::NewerFormat;
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::server::{ServerFault, ServerFaultKind};
+use jeton_redeem::ca::crl_file::{CrlFileState, CrlInputs, CrlPlan, KEPT_HEADER, plan_crl_file};
+use jeton_redeem::ca::{CaError, CertificateChain, Shortfall};
 
 use super::control_loop::{EnforcementSettings, EnforcementTarget};
 use super::crl_access;
@@ -24,11 +26,6 @@ use super::root_files;
 use super::shared_file::{ATTEMPTS, FileReading, ReplaceError, STABLE_AFTER, SharedFile};
 use crate::api::connections::CrlGap;
 use crate::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
-use crate::certificates::ca::crl_choice::Shortfall;
-use crate::certificates::ca::crl_file::{
-    CrlFileState, CrlInputs, CrlPlan, KEPT_HEADER, plan_crl_file,
-};
-use crate::certificates::ca::{CaError, CertificateChain};
 use crate::people::connections::note_gap;
 
 /// After how many seconds without a change an incomplete file counts as abandoned. A program that

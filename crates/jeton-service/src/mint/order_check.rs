@@ -231,9 +231,10 @@ impl OrderError {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use jeton_redeem::fake_profiles::FakeProfiles;
+
     use super::*;
     use crate::mint::samples::order;
-    use crate::redeem::fake_profiles::FakeProfiles;
 
     /// Returns a node's list: `alice` may have autologin, `bob` may not, and `gone` has no profile.
     pub(crate) fn users() -> UserList {

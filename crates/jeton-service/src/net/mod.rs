@@ -4,12 +4,10 @@ pub(crate) mod connection_limit;
 pub mod http_server;
 pub mod https_client;
 pub mod listener;
-pub(crate) mod presence;
 pub(crate) mod rate_limit;
 pub mod tls;
 pub mod trusted_roots;
 pub mod visit;
-pub(crate) mod wait_queue;
 pub(crate) mod web_security;
 
 #[doc(hidden)]

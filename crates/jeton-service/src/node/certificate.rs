@@ -8,10 +8,10 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::NodeId;
+use jeton_redeem::ca::self_signed;
 use zeroize::Zeroizing;
 
 use crate::certificates::acme::{Acme, AcmeStatus};
-use crate::certificates::ca::self_signed;
 use crate::net::tls::{CertificateFault, ReloadingCertificate};
 use crate::node::config::{Config, Public};
 use crate::peers::calls::NodeCalls;

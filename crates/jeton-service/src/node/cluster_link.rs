@@ -11,12 +11,13 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::url::PublicUrl;
 use jeton_ledger::raft::{Identity, JOINED, Options, RaftLedger};
 use jeton_ledger::{Ledger as _, MemberRole, Membership as _, NodeId, Unready};
+use jeton_redeem::KeyStore;
+use jeton_redeem::issuing::IssuingPeers;
 use rustls::ServerConfig;
 use zeroize::Zeroizing;
 
 use super::inviting::{GreetedMember, InvitingNode};
 use crate::certificates::acme::Acme;
-use crate::certificates::issuing::IssuingPeers;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
 use crate::listeners::cluster::{
     Authority, AuthorityError, ClusterListener, Greeter, Invites, Issuers, NodeAddress,
@@ -25,7 +26,6 @@ use crate::listeners::cluster::{
 use crate::node::config::{ClusterConfig, Config};
 use crate::peers::calls::NodeCalls;
 use crate::peers::node_files::{InvitationSecrets, is_own_key};
-use crate::redeem::KeyStore;
 use crate::service::Service;
 
 /// How much longer than a failover a leader that stops waits for the transfer of its leadership.

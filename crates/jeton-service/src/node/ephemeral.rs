@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use jeton_core::token::{ProfileKind, UserName};
 use jeton_ledger::Ledger as _;
+use jeton_redeem::issuing::IssuingError;
 use tokio::time::{sleep, timeout};
 
 use super::Runner;
-use crate::certificates::issuing::IssuingError;
 
 /// How often to check that some node can sign certificates.
 const SIGNER_CHECKED_EVERY: Duration = Duration::from_secs(1);

@@ -50,6 +50,7 @@ use jeton_core::token::KeyPurpose;
 use jeton_core::token::url::PublicUrl;
 use jeton_ledger::raft::{Identity, RaftLedger};
 use jeton_ledger::{Ledger, Unready};
+use jeton_redeem::Redeemer;
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use sd_notify::NotifyState;
@@ -72,7 +73,6 @@ use crate::listeners::public::{
 };
 use crate::net::tls::{ReloadingCertificate, TlsError};
 use crate::node::config::Config;
-use crate::redeem::Redeemer;
 use crate::service::Service;
 
 /// The time limit for writing the last lines of the audit log.

@@ -25,12 +25,12 @@ use jeton_ledger::raft::{
     SnapshotFileError,
 };
 use jeton_ledger::snapshot::SnapshotError;
+use jeton_redeem::ca::CertificateAuthority;
+use jeton_redeem::issuing::Issuer;
 use tokio::time::{Instant, sleep};
 
 use super::audit_target;
 use crate::activity::Activity;
-use crate::certificates::ca::CertificateAuthority;
-use crate::certificates::issuing::Issuer;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::net::listener;
 use crate::net::tls::{CertificateStore, ReloadingCertificate};

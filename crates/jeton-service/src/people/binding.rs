@@ -3,10 +3,10 @@
 use jeton_core::problem::Problem;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{AccountHash, BindingRefusal, RegistryChange, State};
+use jeton_redeem::ca::COMMON_NAME_LEN_MAX;
 use thiserror::Error;
 
 use super::person::are_links_revoked;
-use crate::certificates::ca::COMMON_NAME_LEN_MAX;
 use crate::names::in_any_case;
 
 /// The name of the command line in the audit log, if it has no login name.

@@ -15,6 +15,7 @@ use jeton_openvpn::findings::{
 };
 use jeton_openvpn::pki::reader::{PkiPlaces, PkiReader};
 use jeton_openvpn::pki::{PkiClient, PkiIndex};
+use jeton_redeem::ProfileStore;
 use parking_lot::Mutex;
 
 use super::connections::ConnectionTable;
@@ -24,7 +25,6 @@ use super::older::with_owners;
 use crate::activity::Activity;
 use crate::api::servers::node_beside;
 use crate::people::{ClientNames, Evidence, People, ViewOf, ViewScope};
-use crate::redeem::ProfileStore;
 
 /// While only time passes, the summary is renewed every minute for up to this many devices, every two
 /// minutes for twice as many, and so on.

@@ -10,12 +10,12 @@ use jeton_core::keyring::Keyring;
 use jeton_core::text::plain_text::error_chain;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::PeerAddress;
+use jeton_redeem::ca::self_signed;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
 use super::{ServedCertificate, Service};
-use crate::certificates::ca::self_signed;
 use crate::net::tls::{CertificateFault, ReloadingCertificate};
 use crate::net::trusted_roots::system_roots;
 use crate::peers::calls::NodeTopic;

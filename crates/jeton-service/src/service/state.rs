@@ -9,6 +9,7 @@ use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::raft::DailyBackups;
 use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
+use jeton_redeem::Redeemer;
 use tokio::sync::watch;
 
 use super::health::links::checks::LinkChecks;
@@ -26,7 +27,6 @@ use crate::net::tls::ReloadingCertificate;
 use crate::peers::caller::NodeCaller;
 use crate::peers::node_files::Comparisons;
 use crate::people::sources::PeopleSources;
-use crate::redeem::Redeemer;
 use crate::sign_in::{ACCOUNT_PATH, AccountSources, SignIn, SignInSettings};
 
 /// All that the listeners and the background work of a node share.

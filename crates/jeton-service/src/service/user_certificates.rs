@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use jeton_core::profile::ProfileError;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_redeem::ProfileStore;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use super::Service;
 use super::lists::SOON_S;
-use crate::redeem::ProfileStore;
 
 /// How long to wait between two counts.
 const PERIOD: Duration = Duration::from_hours(1);

@@ -11,6 +11,7 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{AdminRole, Nonce, TokenId, UnixSeconds, UserName};
 use jeton_ledger::{AccessChange, AccountHash, Ledger, RegistryChange, Revocation, State};
 use jeton_openvpn::findings::ServerNames;
+use jeton_redeem::KeyStore;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
@@ -28,7 +29,6 @@ use crate::mint::Minter;
 use crate::net::rate_limit::RateLimiter;
 use crate::people::binding::former_address_removal;
 use crate::people::sources::PeopleSources;
-use crate::redeem::KeyStore;
 
 /// How many requests a signed-in user can make at once, and how many changes.
 const USER_BURST: NonZeroU32 = NonZeroU32::new(300).unwrap();

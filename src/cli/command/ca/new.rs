@@ -6,7 +6,7 @@ use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UnixSeconds;
-use jeton_service::certificates::ca::{AuthorityName, NewAuthority};
+use jeton_redeem::ca::{AuthorityName, NewAuthority};
 use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use jeton_service::texts::humanize::local_time;
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::token::UnixSeconds;
-use jeton_service::certificates::ca::CertificateChain;
+use jeton_redeem::ca::CertificateChain;
 use jeton_service::mint::signing::passphrase::Passphrase;
 
 use crate::cli::global::Global;

@@ -6,7 +6,7 @@ use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
-use jeton_service::certificates::ca::{CertificateChain, sign_request};
+use jeton_redeem::ca::{CertificateChain, sign_request};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::texts::humanize::local_time;
 

@@ -8,8 +8,8 @@ use jeton_core::os::file_version::FileWatch;
 use jeton_core::text::counted;
 use jeton_openvpn::findings::Publisher;
 use jeton_openvpn::server::{ManagementSettings, VpnServer};
+use jeton_redeem::ca::CertificateChain;
 use jeton_service::api::enforcement::EnforcementReport;
-use jeton_service::certificates::ca::CertificateChain;
 use jeton_service::enforce::{
     EnforcementLoop, EnforcementSettings, Enforcer, StateSource as _, instance_names,
 };

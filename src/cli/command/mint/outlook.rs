@@ -2,7 +2,7 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::token::KeyId;
-use jeton_service::activity::Reason;
+use jeton_redeem::Reason;
 use jeton_service::api::inspection::Forecast;
 
 /// The future of a link that was just minted.

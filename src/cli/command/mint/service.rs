@@ -14,7 +14,7 @@ use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Token, UnixSeconds, UserName};
 use jeton_ledger::Note;
-use jeton_service::activity::Reason;
+use jeton_redeem::Reason;
 use jeton_service::api::access_limits::AccessLimits;
 use jeton_service::api::inspection::Forecast;
 use jeton_service::api::notice::ServiceNotice;

@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_service::certificates::ca::{
-    CertificateAuthority, CertificateChain, NewAuthority, renew,
-};
+use jeton_redeem::ca::{CertificateAuthority, CertificateChain, NewAuthority, renew};
 
 use super::{RESTART, changing_nothing, installed, parse, pipe, terminal};
 use crate::cli::command::ca::TrustArgs;

@@ -11,6 +11,7 @@ use jeton_core::x509::Certificate;
 use jeton_ledger::{
     DeviceRef, NodeId, PkiDevice, PkiSerial, RevocationPosition, StateFilter, TokenQuery,
 };
+use jeton_redeem::ProfileStore;
 use tokio::task::{spawn_blocking, yield_now};
 
 use crate::access::decide::doubt::Limitation;
@@ -27,7 +28,6 @@ use crate::error::ServiceError;
 use crate::names::NameHistory;
 use crate::people::connections::ServerTunnels;
 use crate::people::{People, ViewOf, ViewScope, must_be_out};
-use crate::redeem::ProfileStore;
 use crate::wake;
 
 /// How often to look whether a repeated probe of the other addresses is due.

@@ -8,6 +8,7 @@ use jeton_ledger::{
     AccessChange, DeviceRef, IndexGap, Ledger as _, NodeId, RegistryChange, RevocationCause,
 };
 use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome};
+use jeton_redeem::ca::self_signed;
 use tokio::time::Instant;
 
 use super::site::{Site, add_pki};
@@ -17,7 +18,6 @@ use crate::access::gather::machine::{AdmissionSource as _, ServerFiles};
 use crate::access::{AccessSettings, Judged};
 use crate::api::revocations::NewRevocation;
 use crate::api::ways_in::{PkiQuery, WayInKind};
-use crate::certificates::ca::self_signed;
 use crate::people::tests::{Office, day, user};
 use crate::people::{ViewOf, ViewScope};
 

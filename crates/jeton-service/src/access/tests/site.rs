@@ -22,6 +22,8 @@ use jeton_ledger::{
 use jeton_openvpn::findings::{Admissions, CaKind, ServerAdmission, ServerTrust, TrustedCa};
 use jeton_openvpn::pki::reader::PkiPlaces;
 use jeton_openvpn::probe::ProbeOutcome;
+use jeton_redeem::Redeemer;
+use jeton_redeem::cache::CacheSizes;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -38,8 +40,6 @@ use crate::enforce::coordinator::Coordinator;
 use crate::people::sources::{PeopleSettings, PeopleSources};
 use crate::people::tests::{day, user};
 use crate::people::{ViewOf, ViewScope};
-use crate::redeem::Redeemer;
-use crate::redeem::cache::CacheSizes;
 
 /// How long a test waits for what must happen.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);

@@ -22,9 +22,9 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::{Registry, Unit};
 
-use crate::activity::Reason;
 use cluster::gauges;
 pub use cluster::{ClusterReadings, MemberReading};
+use jeton_redeem::Reason;
 pub use timed_ledger::TimedLedger;
 
 /// The `Content-Type` of the text.

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use jeton_core::text::hex;
 use jeton_core::text::plain_text::error_chain;
 use jeton_ledger::RevocationPosition;
+use jeton_redeem::issuing::{self, IssuingError};
 use sha2::{Digest as _, Sha256};
 
 use super::error::EnforcementError;
 use super::state::{Coordinator, LastDigest};
 use crate::api::enforcement::{AdoptionRequest, DesiredState, DesiredStateQuery, RevokedBy};
 use crate::api::servers::MachineName;
-use crate::certificates::issuing::{self, IssuingError};
 use crate::people::must_be_out;
 
 /// What a desired state is needed for.

@@ -3,9 +3,8 @@
 use jeton_core::failure::Failure;
 use jeton_core::text::plain_text::error_chain;
 use jeton_ledger::{LedgerError, SERVERS_MAX, ServerNameError};
+use jeton_redeem::issuing::IssuingError;
 use thiserror::Error;
-
-use crate::certificates::issuing::IssuingError;
 
 /// How many servers one machine may report for.
 pub(super) const INSTANCES_MAX: usize = 16;

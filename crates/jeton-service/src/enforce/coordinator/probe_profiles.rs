@@ -8,10 +8,10 @@ use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::AccessChange;
 use jeton_openvpn::probe::{ProbeProfiles, remotes};
+use jeton_redeem::issuing::{IssuingError, ProbeCertificate};
 use zeroize::Zeroizing;
 
 use super::state::Coordinator;
-use crate::certificates::issuing::{IssuingError, ProbeCertificate};
 
 /// By how many seconds the TLS key of the revoked profile is backdated. The rule that revokes it
 /// then spares the devices of a running `jeton doctor`, which have the same user.

@@ -7,6 +7,8 @@ use std::time::{Duration, Instant};
 
 use jeton_ledger::raft::RollbackGuard;
 use jeton_ledger::{DownloadRules, Ledger, Membership, RevocationPosition};
+use jeton_redeem::ProfileStore;
+use jeton_redeem::issuing::Issuing;
 use parking_lot::Mutex;
 use rustix::process::geteuid;
 
@@ -15,8 +17,6 @@ use super::probe_records::ProbeRecords;
 use super::repeated_reports::RepeatedReports;
 use super::work_signal::WorkSignal;
 use crate::api::enforcement::{EnforcementReport, ServerFacts};
-use crate::certificates::issuing::Issuing;
-use crate::redeem::ProfileStore;
 
 /// How long a node leaves a server to `jeton enforce` after the last report of that process. It
 /// takes over at its next re-check, before the server counts as silent.

@@ -25,12 +25,12 @@ use jeton_core::x509::Crl;
 use jeton_openvpn::findings::TrustCheck;
 use jeton_openvpn::pki::{ca_certificate_file, read_certificates};
 use jeton_openvpn::server::VpnServer;
+use jeton_redeem::ca::crl_file::replacement::{CrlReplacement, parse_new_crls};
 
 pub use self::installed::InstalledCrl;
 pub(super) use self::refusal::shared_key;
 use self::signer::ServerBefore;
 use self::target::{CrlTarget, WriteTerms};
-use crate::certificates::ca::crl_file::replacement::{CrlReplacement, parse_new_crls};
 
 /// What to install, and where.
 pub struct CrlInstallation<'a> {

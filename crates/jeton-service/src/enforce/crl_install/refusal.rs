@@ -6,8 +6,7 @@ use jeton_core::failure::Failure;
 use jeton_core::x509::Crl;
 use jeton_openvpn::findings::{LockOutCause, TrustEffects};
 use jeton_openvpn::server::VpnServer;
-
-use crate::certificates::ca::crl_file::replacement::{CrlRefusal, NEW_CRLS_MAX};
+use jeton_redeem::ca::crl_file::replacement::{CrlRefusal, NEW_CRLS_MAX};
 
 const NEW_CRL: &str = "make a new CRL that is valid for years, and install that";
 

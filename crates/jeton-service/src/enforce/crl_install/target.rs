@@ -8,12 +8,12 @@ use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{CaCrls, Crl};
 use jeton_openvpn::findings::TrustCheck;
 use jeton_openvpn::server::{CrlVerify, VpnServer};
+use jeton_redeem::ca::crl_file::replacement::{CrlReplacement, ReplacedCrls, replace_crls};
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
 use super::installed::InstalledCrl;
 use super::refusal::{check_effects, explain};
-use crate::certificates::ca::crl_file::replacement::{CrlReplacement, ReplacedCrls, replace_crls};
 use crate::enforce::crl_update::{forget_earlier_crls, serial_file, update_file, write_public};
 use crate::enforce::paths::{damaged_path, kept_path};
 use crate::enforce::root_files;

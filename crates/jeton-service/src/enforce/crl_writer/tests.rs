@@ -8,10 +8,10 @@ use std::time::UNIX_EPOCH;
 
 use jeton_core::keyring::encode_any_private;
 use jeton_ledger::{DownloadSerial, RevokedDates};
+use jeton_redeem::ca::{CertificateAuthority, NewAuthority};
 use tempfile::TempDir;
 
 use super::*;
-use crate::certificates::ca::{CertificateAuthority, NewAuthority};
 
 const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
 

@@ -10,9 +10,9 @@ use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{CaCrls, Certificate, Crl, is_jeton_crl};
 use jeton_ledger::PkiSerial;
 use jeton_openvpn::server::{CrlVerify, VpnServer, remember_crls};
+use jeton_redeem::ca::CertificateAuthority;
+use jeton_redeem::ca::crl_file::replacement::with_crl;
 
-use crate::certificates::ca::CertificateAuthority;
-use crate::certificates::ca::crl_file::replacement::with_crl;
 use crate::enforce::crl_update::{serial_file, update_file, write_public};
 use crate::enforce::{crl_install, root_files};
 

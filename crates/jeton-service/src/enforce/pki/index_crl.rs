@@ -14,9 +14,9 @@ use jeton_core::os::clock::Clock;
 use jeton_core::profile::IndexEditor;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::PkiSerial;
+use jeton_redeem::ca::CertificateAuthority;
 
 use super::crl::CrlPlaces;
-use crate::certificates::ca::CertificateAuthority;
 use crate::enforce::shared_file::ATTEMPTS;
 
 /// A signed CRL, and the index whose revocations it lists.

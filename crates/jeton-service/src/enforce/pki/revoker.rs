@@ -19,6 +19,7 @@ use jeton_core::x509::Certificate;
 use jeton_ledger::PkiSerial;
 use jeton_openvpn::pki::{ca_certificate_file, ca_key_file, read_certificates, servers_of};
 use jeton_openvpn::server::{CrlVerify, VpnServer};
+use jeton_redeem::ca::{CaError, CertificateAuthority};
 use rustix::process::geteuid;
 use zeroize::Zeroizing;
 
@@ -29,7 +30,6 @@ use super::lost_rows::LostRowCheck;
 use super::saved_requests::PkiRecords;
 use super::target::PkiTarget;
 use crate::api::ways_in::PkiObstacle;
-use crate::certificates::ca::{CaError, CertificateAuthority};
 
 /// The most certificates that root revokes on the word of the service: within 24 hours by itself,
 /// and in one command.

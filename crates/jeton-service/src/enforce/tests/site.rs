@@ -10,13 +10,12 @@ use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Crl;
 use jeton_core::x509::params::{certificate_params, generate_key};
 use jeton_ledger::PkiSerial;
+use jeton_redeem::ca::CertificateAuthority;
 use rcgen::{
     BasicConstraints, CertificateParams, CrlIssuingDistributionPoint, ExtendedKeyUsagePurpose,
     IsCa, Issuer, KeyPair,
 };
 use tempfile::TempDir;
-
-use crate::certificates::ca::CertificateAuthority;
 
 pub(crate) const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
 pub(crate) const DAY_S: u64 = 86_400;

@@ -8,6 +8,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::os::input;
 use jeton_core::token::AdminRole;
 use jeton_ledger::RevocationPosition;
+use jeton_redeem::issuing::IssuingError;
 use serde::de::DeserializeOwned;
 
 use crate::api::connections::{ConnectionOrders, ConnectionReport};
@@ -17,7 +18,6 @@ use crate::api::enforcement::{
 use crate::api::probe::ProbeJob;
 use crate::api::servers::MachineName;
 use crate::api::ways_in::PkiRequests;
-use crate::certificates::issuing::IssuingError;
 use crate::enforce::coordinator::{EnforcementError, ProberKind, StateScope};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, client_address};

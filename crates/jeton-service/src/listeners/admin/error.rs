@@ -7,6 +7,7 @@ use jeton_core::os::random::NoRandomness;
 use jeton_core::profile::ProfileError;
 use jeton_core::token::{AdminRole, TimeError, UnixSeconds, UserNameError};
 use jeton_ledger::{LedgerError, MembershipError, NodeId, Unavailable, Unready};
+use jeton_redeem::Refusal;
 use thiserror::Error;
 
 use super::request_fault::RequestFault;
@@ -17,7 +18,6 @@ use crate::mint::withholding::Withholding;
 use crate::people::PeopleError;
 use crate::people::assignment::AssignmentError;
 use crate::people::binding::AdoptionError;
-use crate::redeem::Refusal;
 use crate::service::ServiceError;
 use crate::service::link_records::RecordError;
 use crate::sign_in::SignInRefusal;

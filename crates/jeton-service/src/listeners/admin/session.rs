@@ -15,11 +15,11 @@ use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jeton_core::os::random::NoRandomness;
 use jeton_core::token::{TrustedKey, UnixSeconds, VerifiedToken};
+use jeton_redeem::digest_cache::{DigestCache, KeyDigest};
 use parking_lot::Mutex;
 use thiserror::Error;
 
 use super::cookies::CookieForm;
-use crate::digest_cache::{DigestCache, KeyDigest};
 use crate::net::web_security::{host_cookie, request_cookies};
 use crate::sign_in::OperatorAccount;
 

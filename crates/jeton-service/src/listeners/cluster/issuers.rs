@@ -10,6 +10,9 @@ use futures_util::StreamExt as _;
 use futures_util::stream::{self, FuturesUnordered};
 use jeton_ledger::raft::PeerAddress;
 use jeton_ledger::{Membership, NodeId};
+use jeton_redeem::issuing::{
+    IssuerNeeds, IssuingAnswer, IssuingError, IssuingPeers, IssuingQuestion, IssuingReply,
+};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -17,9 +20,6 @@ use zeroize::Zeroizing;
 
 use super::listener::ISSUING_PATH;
 use super::peers::PeerNetwork;
-use crate::certificates::issuing::{
-    IssuerNeeds, IssuingAnswer, IssuingError, IssuingPeers, IssuingQuestion, IssuingReply,
-};
 
 /// How long to wait for an answer.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(3);

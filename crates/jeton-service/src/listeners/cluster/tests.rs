@@ -17,6 +17,7 @@ use jeton_ledger::{
     MemberList, MemberRole, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
     OutcomeUnknown,
 };
+use jeton_redeem::issuing::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply};
 use rustls::client::ResolvesClientCert;
 use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, SignatureScheme};
@@ -30,7 +31,6 @@ use super::listen::{StrangerLimits, accept};
 use super::listener::{ISSUING_PATH, ListeningNode, MESSAGE_PATH};
 use super::welcome::JOIN_PATH;
 use super::*;
-use crate::certificates::issuing::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply};
 use crate::peers::calls::{NodeCallError, NodeCalls as _, NodeTopic};
 use crate::peers::node_files::InvitationSecrets;
 

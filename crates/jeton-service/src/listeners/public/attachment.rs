@@ -8,12 +8,12 @@ use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use jeton_core::profile::Profile;
 use jeton_core::text::file_name;
 use jeton_core::token::UserName;
+use jeton_redeem::Delivery;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::listener::PublicListener;
 use super::refusal::Denial;
 use super::response;
-use crate::redeem::Delivery;
 
 /// OpenVPN GUI compares the whole value with this, so it has no parameters.
 const PROFILE_TYPE: HeaderValue = HeaderValue::from_static("application/x-openvpn-profile");

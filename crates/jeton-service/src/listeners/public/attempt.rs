@@ -6,6 +6,9 @@ use std::sync::Arc;
 
 use actix_web::HttpRequest;
 use jeton_ledger::RequestId;
+use jeton_redeem::ca::ClientPublicKey;
+use jeton_redeem::presence::Presence;
+use jeton_redeem::{Delivery, Intent, Refusal, RefusedAttempt};
 
 use super::agent::UserAgent;
 use super::intent;
@@ -13,10 +16,7 @@ use super::listener::{PublicListener, WorkerListener};
 use super::platform::client_platform;
 use super::redemption_log::RequestContext;
 use super::refusal::Denial;
-use crate::certificates::ca::ClientPublicKey;
 use crate::net::http_server::{UnknownClient, wait_for_worker};
-use crate::net::presence::Presence;
-use crate::redeem::{Delivery, Intent, Refusal, RefusedAttempt};
 
 /// Redeems the token that a route found in its request. A missing token is refused here as well.
 pub(super) async fn redeem(

@@ -4,13 +4,12 @@
 //! `locales/`.
 
 use jeton_core::token::UnixSeconds;
+use jeton_redeem::{Reason, Refusal};
 
 use super::link_history::{DeliveredFiles, LinkHistory};
 use super::platform::ClientSystem;
 use super::refusal::Denial;
-use crate::activity::Reason;
 use crate::net::http_server::UnknownClient;
-use crate::redeem::Refusal;
 use crate::texts::share::{Html, Language, LocalizedTime};
 
 /// A page without a profile.

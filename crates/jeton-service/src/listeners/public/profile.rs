@@ -10,12 +10,12 @@ use actix_web::http::Method;
 use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::token::url::{REST_PATH, UrlError, token_in_path, token_in_query};
 use jeton_ledger::RequestId;
+use jeton_redeem::Intent;
 
 use super::agent::UserAgent;
 use super::listener::{PublicListener, WorkerListener};
 use super::refusal::Denial;
 use crate::listeners::public::{attachment, attempt, share};
-use crate::redeem::Intent;
 
 /// Answers `GET` and `HEAD`.
 pub(super) async fn get(

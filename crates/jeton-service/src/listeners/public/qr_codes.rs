@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use jeton_redeem::digest_cache::{DigestCache, KeyDigest};
 use zeroize::Zeroizing;
 
-use crate::digest_cache::{DigestCache, KeyDigest};
 use crate::texts::qr::QrDrawing;
 
 /// How many QR codes are kept, some 10 KiB each.

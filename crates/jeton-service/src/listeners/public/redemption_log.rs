@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use jeton_core::token::{ProfileKind, Purpose, UnixSeconds, VerifiedToken};
 use jeton_ledger::RequestId;
+use jeton_redeem::{Delivery, Intent};
 use tracing::field;
 
 use super::refusal::{Denial, RefusalRow, Severity};
 use super::request_id;
 use crate::activity::metrics::Metrics;
 use crate::activity::{Activity, Event, EventKind, TokenSeen};
-use crate::redeem::{Delivery, Intent};
 
 /// Records decisions.
 #[derive(Clone, Debug)]

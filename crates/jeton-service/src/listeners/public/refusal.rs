@@ -15,11 +15,10 @@ use actix_web::http::StatusCode;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::VerifiedToken;
 use jeton_core::token::url::UrlError;
+use jeton_redeem::ca::RequestError;
+use jeton_redeem::{Reason, Refusal, RefusedAttempt};
 
-use crate::activity::Reason;
-use crate::certificates::ca::RequestError;
 use crate::net::http_server::UnknownClient;
-use crate::redeem::{Refusal, RefusedAttempt};
 
 /// Why a request gets no profile.
 #[derive(Debug)]
@@ -316,9 +315,9 @@ mod tests {
     use jeton_core::profile::ProfileError;
     use jeton_core::token::{ProfileKind, UnixSeconds, UserName, VerifyError};
     use jeton_ledger::{LedgerError, OutcomeUnknown, Unavailable};
+    use jeton_redeem::issuing::IssuingError;
 
     use super::*;
-    use crate::certificates::issuing::IssuingError;
 
     fn every_refusal() -> Vec<(Refusal, u16, &'static str)> {
         let at = UnixSeconds::new(1_000_000_000);

@@ -5,6 +5,7 @@
 
 use actix_web::http::{StatusCode, header};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
+use jeton_redeem::{Reason, RepeatState};
 
 use super::agent::UserAgent;
 use super::begun_download::{self, AGAIN};
@@ -14,9 +15,7 @@ use super::notice::Notice;
 use super::page::Site;
 use super::platform::ClientSystem;
 use super::refusal::Denial;
-use crate::activity::Reason;
 use crate::net::http_server::Unserved;
-use crate::redeem::RepeatState;
 use crate::sign_in::ACCOUNT_PATH;
 use crate::texts::share::Language;
 

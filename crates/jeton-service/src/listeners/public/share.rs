@@ -30,6 +30,8 @@ use jeton_core::text::percent::{self, Plus};
 use jeton_core::token::VerifiedToken;
 use jeton_core::token::url::{REST_PATH, SHARE_PATH, token_in_path};
 use jeton_ledger::{DeviceId, Platform, RequestId};
+use jeton_redeem::ca::{ClientPublicKey, REQUEST_LEN_MAX};
+use jeton_redeem::{Delivery, Intent, Refusal, RefusedAttempt, RepeatState};
 
 use super::agent::UserAgent;
 use super::begun_download::{AGAIN, FILE};
@@ -38,11 +40,9 @@ use super::listener::{PublicListener, WorkerListener};
 use super::page::{DownloadStart, FreeRepeat, KindTexts, SharePage, Site};
 use super::platform::{ClientApp, ClientSystem};
 use super::refusal::Denial;
-use crate::certificates::ca::{ClientPublicKey, REQUEST_LEN_MAX};
 use crate::listeners::public::{attachment, attempt, begun_download, intent, request_id, response};
 use crate::net::http_server::body;
 use crate::net::web_security::{SEC_FETCH_SITE, set_cookie, values};
-use crate::redeem::{Delivery, Intent, Refusal, RefusedAttempt, RepeatState};
 use crate::texts::share::Language;
 
 /// The maximum size of the form in bytes. It has no fields, but some browsers send a few bytes.

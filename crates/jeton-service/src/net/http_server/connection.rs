@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use actix_web::dev::RequestHead;
 use actix_web::http::ConnectionType;
+use jeton_redeem::presence::{ClientEnd, Presence};
 use memchr::memchr_iter;
 use rustls::ProtocolVersion;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -27,7 +28,6 @@ use super::shedding::Shedder;
 use super::unread_body::UnreadBody;
 use super::unserved::Unserved;
 use crate::net::connection_limit::Slot;
-use crate::net::presence::{ClientEnd, Presence};
 
 /// How much input is read at a time, in bytes. What follows a request is held back.
 const PIECE: usize = 4 * 1024;

@@ -9,10 +9,9 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use jeton_redeem::presence::ClientEnd;
 use tokio::io::AsyncWrite;
 use tokio::time::{Sleep, sleep};
-
-use crate::net::presence::ClientEnd;
 
 /// The start of every response, whatever its status and version.
 const START: &[u8] = b"HTTP/1.";

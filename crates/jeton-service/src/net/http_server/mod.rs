@@ -38,6 +38,7 @@ use actix_service::{
 use actix_web::dev::AppConfig;
 use actix_web::web::ServiceConfig;
 use actix_web::{App, HttpRequest};
+use jeton_redeem::presence::Presence;
 use rustls::{ProtocolVersion, ServerConfig};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
@@ -52,7 +53,6 @@ use self::on_demand::OnDemand;
 use self::shedding::{HealthCheckers, Shedder};
 pub(crate) use self::unserved::{Unserved, UnservedLog};
 use crate::net::connection_limit::{ConnectionLimit, Eviction};
-use crate::net::presence::Presence;
 use crate::net::tls::TLS_ALPN_PROTOCOL;
 use crate::net::web_security::security_headers;
 

@@ -9,12 +9,11 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
+use jeton_redeem::wait_queue::WaitQueue;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::yield_now;
 use tokio::time::Instant;
-
-use crate::net::wait_queue::WaitQueue;
 
 /// How long a round may take before new work has to wait. Shorter rounds cost CPU time, because
 /// fewer uses share an entry of the ledger.

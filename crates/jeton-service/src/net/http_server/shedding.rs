@@ -11,13 +11,13 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_redeem::presence::Presence;
+use jeton_redeem::wait_queue::QUEUE_TIME_MAX;
 use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep};
 
 use super::pacer::{Lane, Pacer};
-use crate::net::presence::Presence;
-use crate::net::wait_queue::QUEUE_TIME_MAX;
 
 /// How many addresses of health checkers are remembered.
 const HEALTH_CHECKERS_MAX: usize = 64;

@@ -125,10 +125,10 @@ mod tests {
     use jeton_core::os::clock::ManualClock;
     use jeton_core::os::durable;
     use jeton_core::x509::params::{certificate_params, generate_key};
+    use jeton_redeem::ca::self_signed;
     use rcgen::{BasicConstraints, IsCa, Issuer, KeyPair, SanType};
 
     use super::*;
-    use crate::certificates::ca::self_signed;
 
     const HOST: &str = "links.example.com";
     const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);

@@ -4,9 +4,10 @@ use std::convert::identity;
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::time::Duration;
 
+use jeton_redeem::cache::CacheSizes;
+
 use super::document::Settings;
 use crate::listeners::public;
-use crate::redeem::cache::CacheSizes;
 
 /// `[limits]`. The rooms that enforce the limits define their defaults.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]

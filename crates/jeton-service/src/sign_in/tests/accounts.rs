@@ -4,9 +4,9 @@ use futures_util::future::join_all;
 use jeton_core::os::random;
 use jeton_core::token::AdminRole;
 use jeton_ledger::{Note, Platform, RequestId, Revocation};
+use jeton_redeem::{Attempt, Delivery, Intent, Refusal};
 
 use super::*;
-use crate::redeem::{Attempt, Delivery, Intent, Refusal};
 
 impl World {
     async fn change(

@@ -3,6 +3,7 @@
 use jeton_core::x509::Certificate;
 use jeton_ledger::{BasisDigest, CertificateKey, PkiDevice, ProfileBasis, RevocationCause};
 use jeton_openvpn::findings::{FormerCa, PkiAcceptance, TrustedRoots};
+use jeton_redeem::ca::NewAuthority;
 
 use super::scene::{Change, Scene, assert_verdicts};
 use crate::access::decide::cases::Judged;
@@ -11,7 +12,6 @@ use crate::api::renewals::RenewalReason;
 use crate::api::revocations::NewRevocation;
 use crate::api::servers::ServerState;
 use crate::api::ways_in::Verdict::{self, Open, Out, Unchecked};
-use crate::certificates::ca::NewAuthority;
 use crate::people::tests::{day, user};
 
 fn trust(scene: &mut Scene, key: &str, since: u64) {

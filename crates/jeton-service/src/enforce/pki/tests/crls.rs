@@ -9,9 +9,9 @@ use jeton_core::os::clock::ManualClock;
 use jeton_core::x509::Crl;
 use jeton_openvpn::pki::{read_certificates, servers_of};
 use jeton_openvpn::server::VpnServer;
+use jeton_redeem::ca::crl_file::replacement::with_crl;
 
 use super::{Machine, assert_refused, assert_revoked};
-use crate::certificates::ca::crl_file::replacement::with_crl;
 use crate::enforce::crl_update::update_file;
 use crate::enforce::pki::crl::CrlPlaces;
 use crate::enforce::pki::index_crl::IndexCrl;

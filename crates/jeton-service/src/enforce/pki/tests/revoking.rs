@@ -7,9 +7,9 @@ use std::path::Path;
 use rcgen::ExtendedKeyUsagePurpose::{ClientAuth, CodeSigning, ServerAuth};
 
 use jeton_core::keyring::{self, Encryption};
+use jeton_redeem::ca::CaError;
 
 use super::{ADMINISTRATOR, Machine, assert_refused, assert_revoked, numbers, target};
-use crate::certificates::ca::CaError;
 use crate::enforce::pki::saved_requests::PkiRecords;
 use crate::enforce::pki::{Authorization, check_can_revoke};
 use crate::enforce::tests::site::{NOW, chmod, params, read, revoked_in, serial, write};

@@ -4,6 +4,7 @@ use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_core::token::{AdminRole, Purpose, VerifiedToken};
 use jeton_ledger::Platform;
+use jeton_redeem::{Attempt, Intent, Refusal};
 
 use super::body::RequestBody;
 use super::error_responses::BodyErrors;
@@ -11,7 +12,6 @@ use super::fields::Fields;
 use crate::api::inspection::{Forecast, Question, Would};
 use crate::listeners::admin::listener::client_address;
 use crate::listeners::admin::{AdminError, AdminListener};
-use crate::redeem::{Attempt, Intent, Refusal};
 
 /// Check a link without using it
 ///

@@ -8,6 +8,7 @@ use actix_web::web::{self, Data, Json};
 use futures_util::future::try_join_all;
 use jeton_core::token::{AdminRole, ProfileKind, Purpose, TimeError, VerifiedToken, VerifyError};
 use jeton_ledger::EmailOutcome;
+use jeton_redeem::Refusal;
 
 use super::body::RequestBody;
 use super::error_responses::RecordErrors;
@@ -21,7 +22,6 @@ use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::links::recording::record_one;
 use crate::listeners::admin::links::renewed::renewed_device;
 use crate::listeners::admin::listener::AdminListener;
-use crate::redeem::Refusal;
 
 /// Record links that were minted elsewhere
 ///

@@ -9,6 +9,7 @@ use jeton_core::profile::Passwords;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{Claims, ProfileKind, TokenId, UnixSeconds};
 use jeton_ledger::{LedgerError, Note, Platform};
+use jeton_redeem::{Attempt, Delivery, Intent, Refusal};
 
 use super::corrections::{correct_address, end_links, stored_address, used_elsewhere};
 use super::mailing::MailRequest;
@@ -21,7 +22,6 @@ use crate::listeners::admin::request_fault::RequestFault;
 use crate::mint::{Minted, Minter, Order, token_record};
 use crate::people::address_correction::AddressCorrection;
 use crate::people::{Device, PeopleError, Person};
-use crate::redeem::{Attempt, Delivery, Intent, Refusal};
 use crate::service::link_records::{RenewedDevice, UnrecordedLink};
 use crate::texts::qr::QrDrawing;
 

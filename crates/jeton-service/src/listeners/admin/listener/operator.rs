@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use jeton_core::token::{AdminRole, KeyId, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken};
 use jeton_ledger::Ledger;
+use jeton_redeem::KeyStore;
 
 use crate::activity::{AccessEvent, Activity, Event, EventKind, OperatorAction};
-use crate::redeem::KeyStore;
 
 /// An admitted operator. Only `AdminListener::enter` creates one, after it has checked the admin
 /// token or the session.

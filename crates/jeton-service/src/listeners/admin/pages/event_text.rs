@@ -5,11 +5,11 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::{Nonce, UserName};
 use jeton_ledger::EmailOutcome;
+use jeton_redeem::Reason;
 
 use super::frame::Frame;
 use crate::activity::{
-    AccessEvent, ActionKind, Event, EventKind, LinkAction, LinkStep, OperatorAction, Reason,
-    TokenSeen,
+    AccessEvent, ActionKind, Event, EventKind, LinkAction, LinkStep, OperatorAction, TokenSeen,
 };
 use crate::people::binding::COMMAND_LINE_USER;
 

@@ -10,13 +10,13 @@ use jeton_core::text::plain_text::STEERING;
 use jeton_core::token::{
     AdminRole, Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName,
 };
+use jeton_redeem::Reason;
 use regex_lite::Regex;
 use serde_json::{Value, json};
 
 use super::{LOGIN, admin, minting_world};
 use crate::activity::{
-    EmailFacts, Event, EventKind, EventLine, LinkAction, LinkStep, OperatorAction, Reason,
-    TokenSeen,
+    EmailFacts, Event, EventKind, EventLine, LinkAction, LinkStep, OperatorAction, TokenSeen,
 };
 use crate::listeners::admin::api::{DOCUMENT, ROUTES};
 

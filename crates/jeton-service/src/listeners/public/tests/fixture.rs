@@ -19,6 +19,8 @@ use jeton_core::token::{
 };
 use jeton_ledger::RequestId;
 use jeton_ledger::volatile::VolatileLedger;
+use jeton_redeem::Redeemer;
+use jeton_redeem::cache::CacheSizes;
 use rustls::ServerConfig;
 use tokio::sync::oneshot;
 use zeroize::Zeroizing;
@@ -28,8 +30,6 @@ use crate::activity::metrics::{Metrics, TimedLedger};
 use crate::listeners::public::{
     PublicLimits, PublicListener, Rate, RedemptionLog, RequestIds, TrustedProxies, run,
 };
-use crate::redeem::Redeemer;
-use crate::redeem::cache::CacheSizes;
 
 pub(super) const NOW: UnixSeconds = UnixSeconds::new(1_800_000_000);
 
