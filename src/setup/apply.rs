@@ -8,7 +8,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::pki::read_certificates;
-use jeton_service::certificates::acme::AcmeSettings;
+use jeton_service::acme::AcmeSettings;
 use jeton_service::net::visit::Visit;
 use jeton_service::node::config::Config;
 

@@ -60,7 +60,7 @@ const SERVICE: &Layers = &[
     &[("wake", &[])],
     &[("error", &[]), ("names", &[]), ("net", &[]), ("peers", &[]), ("texts", &[])],
     &[("activity", &[]), ("api", &["activity"])],
-    &[("certificates", &[]), ("mint", &[]), ("tables", &["mint"])],
+    &[("acme", &[]), ("mint", &[]), ("tables", &["mint"])],
     &[("mail", &[])],
     &[("people", &[]), ("enforce", &["people"])],
     &[("sign_in", &[])],

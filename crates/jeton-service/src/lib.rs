@@ -17,7 +17,7 @@
 //! | [`mail`] | sends links by email |
 //! | [`tables`] | reads CSV files and workbooks |
 //! | [`mint`] | turns requests into tokens and links |
-//! | [`certificates`] | gets and renews the certificate of the links |
+//! | [`acme`] | gets and renews the certificate of the links |
 //! | [`api`] | defines the JSON of the admin API |
 //! | [`activity`] | keeps recent events, the audit log and metrics |
 //! | [`peers`] | queries other nodes |
@@ -35,9 +35,9 @@
 #![expect(missing_docs, clippy::missing_errors_doc, reason = "only jeton's own crates call it")]
 
 pub(crate) mod access;
+pub mod acme;
 pub mod activity;
 pub mod api;
-pub mod certificates;
 pub mod enforce;
 mod error;
 pub mod listeners;

@@ -25,7 +25,7 @@ use jeton_core::token::{KeyPurpose, TrustedKeys as _, UnixSeconds};
 use jeton_ledger::raft::{self, Identity, OpenError};
 use jeton_openvpn::findings::expired_ca;
 use jeton_redeem::ca::{CaError, CertificateAuthority};
-use jeton_service::certificates::acme;
+use jeton_service::acme;
 use jeton_service::listeners::cluster::{Authority, SharedSecrets};
 use jeton_service::node::config::{
     Config, ConfigFault, LocalSettings, ProfilesConfig, Public, source,

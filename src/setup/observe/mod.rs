@@ -13,7 +13,7 @@ use jeton_core::failure::Failure;
 use jeton_core::problem::ProblemName;
 use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::certificates::acme::LETS_ENCRYPT;
+use jeton_service::acme::LETS_ENCRYPT;
 use jeton_service::node::config::{Config, ProfilesConfig, with_value};
 
 use self::surroundings::Surroundings;

@@ -11,7 +11,7 @@ use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::findings::roots_lacking;
 use jeton_openvpn::pki::ca_certificate_file;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::certificates::acme;
+use jeton_service::acme;
 use jeton_service::node::config::{Config, Environment, source};
 use serde_json::Value;
 

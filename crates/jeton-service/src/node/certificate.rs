@@ -11,7 +11,7 @@ use jeton_ledger::NodeId;
 use jeton_redeem::ca::self_signed;
 use zeroize::Zeroizing;
 
-use crate::certificates::acme::{Acme, AcmeStatus};
+use crate::acme::{Acme, AcmeStatus};
 use crate::net::tls::{CertificateFault, ReloadingCertificate};
 use crate::node::config::{Config, Public};
 use crate::peers::calls::NodeCalls;

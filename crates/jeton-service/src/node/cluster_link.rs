@@ -17,7 +17,7 @@ use rustls::ServerConfig;
 use zeroize::Zeroizing;
 
 use super::inviting::{GreetedMember, InvitingNode};
-use crate::certificates::acme::Acme;
+use crate::acme::Acme;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
 use crate::listeners::cluster::{
     Authority, AuthorityError, ClusterListener, Greeter, Invites, Issuers, NodeAddress,

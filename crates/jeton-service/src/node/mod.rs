@@ -64,8 +64,8 @@ use self::open_files::Connections;
 use self::public_port::PublicPort;
 use self::socket_units::SocketUnits;
 use self::vpn_watch::VpnWatch;
+use crate::acme::Acme;
 use crate::activity::metrics::{Metrics, TimedLedger};
-use crate::certificates::acme::Acme;
 use crate::listeners::admin::{self, AdminListener, AdminSocket};
 use crate::listeners::cluster;
 use crate::listeners::public::{

@@ -3,9 +3,9 @@
 use jeton_core::token::{TrustedKey, UnixSeconds};
 
 use super::Service;
+use crate::acme::AcmeStatus;
 use crate::api::node::{KeyInfo, StatusReport};
 use crate::api::people::ProblemInfo;
-use crate::certificates::acme::AcmeStatus;
 
 impl Service {
     /// Returns the state of this node.

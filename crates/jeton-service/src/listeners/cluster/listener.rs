@@ -34,7 +34,7 @@ use super::greeting::GREETING_PATH;
 use super::invite::Invites;
 use super::shared_secret::ChannelBinding;
 use super::welcome::{self, NodeSupplies, TrustedKeyFile, Welcome};
-use crate::certificates::acme::Acme;
+use crate::acme::Acme;
 use crate::net::connection_limit::Slot;
 use crate::peers::answers::NodeAnswers;
 use crate::peers::calls::NodeTopic;

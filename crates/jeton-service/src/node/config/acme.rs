@@ -7,9 +7,7 @@ use jeton_core::token::url::PublicUrl;
 
 use super::document::Settings;
 use super::setting::{FromSetting, Raw};
-use crate::certificates::acme::{
-    AcmeSettings, ChallengeMethod, HTTP_PORT, HTTPS_PORT, LETS_ENCRYPT,
-};
+use crate::acme::{AcmeSettings, ChallengeMethod, HTTP_PORT, HTTPS_PORT, LETS_ENCRYPT};
 
 /// Returns the settings; `None` if the section has none, or they are incomplete. `listen` is the
 /// public listener, and `is_plain` says that it has no TLS.

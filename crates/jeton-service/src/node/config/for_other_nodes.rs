@@ -13,7 +13,7 @@ use super::document::{Environment, Settings};
 use super::profiles::{ControlKey, ProfilesConfig};
 use super::setting::{FromSetting, Raw, list};
 use super::{Config, EXAMPLE};
-use crate::certificates::acme::LETS_ENCRYPT;
+use crate::acme::LETS_ENCRYPT;
 use crate::peers::node_files::{
     FileSources, NodeFile, PUBLIC_URL, SecretSettings, SettingValues, SharedSetting, Sharing,
     ValueKind, section_of,

@@ -44,7 +44,7 @@ use jeton_openvpn::pki;
 use jeton_openvpn::pki::reader::PkiPlaces;
 use rustix::process::geteuid;
 
-use crate::certificates::acme::AcmeSettings;
+use crate::acme::AcmeSettings;
 use crate::mail::{MailConfig, Mailer};
 use crate::net::tls::CertificateStore;
 use crate::sign_in::SignInSettings;

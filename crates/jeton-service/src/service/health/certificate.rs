@@ -2,7 +2,7 @@
 
 use jeton_core::problem::{Level, Problem, ProblemName};
 
-use crate::certificates::acme::AcmeStatus;
+use crate::acme::AcmeStatus;
 use crate::service::Service;
 
 const SEE_GUIDE: &str = "see \"HTTPS\" in the manual";
@@ -74,7 +74,7 @@ mod tests {
     use jeton_core::token::UnixSeconds;
 
     use super::*;
-    use crate::certificates::acme::ReloadEffect;
+    use crate::acme::ReloadEffect;
 
     #[test]
     fn a_failed_order_explains_a_self_signed_certificate() {

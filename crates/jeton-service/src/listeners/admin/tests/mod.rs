@@ -63,13 +63,13 @@ impl ServedCertificate for ValidUntil2100 {
         false
     }
 
-    fn renewal(&self) -> Option<crate::certificates::acme::AcmeStatus> {
+    fn renewal(&self) -> Option<crate::acme::AcmeStatus> {
         let next_attempt = UnixSeconds::new(4_000_000_000);
-        Some(crate::certificates::acme::AcmeStatus {
+        Some(crate::acme::AcmeStatus {
             has_certificate: true,
             next_attempt,
             last_error: None,
-            reload: crate::certificates::acme::ReloadEffect::Orders { left: 5 },
+            reload: crate::acme::ReloadEffect::Orders { left: 5 },
         })
     }
 }

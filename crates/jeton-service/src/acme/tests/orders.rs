@@ -17,8 +17,8 @@ use tokio::time::sleep;
 
 use super::mock_server::{Fault, MockClient, MockServer, problem};
 use super::{START, settings};
-use crate::certificates::acme::schedule::{DAY, HOUR, MINUTE, WEEK};
-use crate::certificates::acme::{Acme, AcmeSettings, AcmeStatus, ChallengeMethod};
+use crate::acme::schedule::{DAY, HOUR, MINUTE, WEEK};
+use crate::acme::{Acme, AcmeSettings, AcmeStatus, ChallengeMethod};
 use crate::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 
 const ALWAYS: u32 = u32::MAX;

@@ -5,12 +5,12 @@ use std::path::Path;
 use instant_acme::Problem;
 
 use super::{START, mock_server, settings};
-use crate::certificates::acme::ChallengeMethod;
-use crate::certificates::acme::error::{AcmeError, AcmeStep, OrderEffect, shorten};
-use crate::certificates::acme::http::parse_retry_after;
-use crate::certificates::acme::order::ChallengeResponse;
-use crate::certificates::acme::peers::ChallengeNews;
-use crate::certificates::acme::schedule::WEEK;
+use crate::acme::ChallengeMethod;
+use crate::acme::error::{AcmeError, AcmeStep, OrderEffect, shorten};
+use crate::acme::http::parse_retry_after;
+use crate::acme::order::ChallengeResponse;
+use crate::acme::peers::ChallengeNews;
+use crate::acme::schedule::WEEK;
 use crate::node::config::{Config, Environment};
 
 fn problem(status: u16, kind: &str, detail: &str) -> Problem {

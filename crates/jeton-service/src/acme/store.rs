@@ -223,7 +223,7 @@ impl StoredPair {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::certificates::acme::tests::settings;
+    use crate::acme::tests::settings;
 
     const STATE_1: &str = r#"jeton acme state 1
 {"directory":"https://ca.test/dir","host":"vpn.test","revision":4,"account":"{}","schedule":{"attempted_at":"2027-01-15T08:00:00Z","failures":1,"paused_until":"2027-01-15T08:01:00Z","refused_until":"2027-01-15T08:00:00Z","failed":["2027-01-15T09:00:00Z"],"issued":[],"due_at":"1970-01-01T00:00:00Z","last_error":"refused"}}

@@ -8,13 +8,13 @@ use instant_acme::{Account, Order, OrderStatus};
 use zeroize::Zeroizing;
 
 use super::Acme;
-use crate::certificates::acme::ChallengeMethod;
-use crate::certificates::acme::error::{AcmeError, OrderEffect};
-use crate::certificates::acme::order::{ChallengeResponse, OpenOrder, OrderStage};
-use crate::certificates::acme::peers::ChallengeNews;
-use crate::certificates::acme::schedule::Schedule;
-use crate::certificates::acme::server::{self, AcmeServer};
-use crate::certificates::acme::store::StoredPair;
+use crate::acme::ChallengeMethod;
+use crate::acme::error::{AcmeError, OrderEffect};
+use crate::acme::order::{ChallengeResponse, OpenOrder, OrderStage};
+use crate::acme::peers::ChallengeNews;
+use crate::acme::schedule::Schedule;
+use crate::acme::server::{self, AcmeServer};
+use crate::acme::store::StoredPair;
 
 impl Acme {
     /// Continues the open order or begins a new order, and notes the result.

@@ -17,7 +17,7 @@ use x509_cert::der::Decode as _;
 use x509_cert::request::CertReq;
 
 use super::START;
-use crate::certificates::acme::http::ResponseFuture;
+use crate::acme::http::ResponseFuture;
 
 /// How the server behaves, and what it has seen. Times are seconds since `START`.
 #[derive(Default)]
