@@ -9,8 +9,8 @@ use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{CaCrls, Certificate, Crl};
 
 use super::finding::{FindingName, VpnFinding};
-use super::inspection::ServerInspection;
-use super::pki_inspection::PkiInspection;
+use super::reading::inspection::ServerInspection;
+use super::reading::pki_inspection::PkiInspection;
 use crate::client::{ClientRemote, ProfileEdit, ProfileFix, ProfileRule, remotes};
 use crate::pki::{PkiCommands, install_crl, make_crl_by_hand, make_crl_elsewhere};
 use crate::server::{CrlVerify, VpnServer};

@@ -6,9 +6,9 @@ use super::Site;
 use super::lost_revocations::revoke;
 use super::pki::{NOW, TestCert};
 use crate::findings::ServerInspection;
-use crate::findings::loading::LoadedServers;
 use crate::findings::pair::Calendar;
-use crate::findings::published::PublishedInspection;
+use crate::findings::reading::loading::LoadedServers;
+use crate::findings::reading::published::PublishedInspection;
 
 /// Returns what the service knows if root has published the `site` just before a `change`. The
 /// service does not see the named PKIs.

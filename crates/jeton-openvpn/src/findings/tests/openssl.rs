@@ -12,7 +12,7 @@ use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use tempfile::TempDir;
 
-use crate::findings::trust_files::{ChainJudgment, ClientFate};
+use crate::findings::ca_change::trust_files::{ChainJudgment, ClientFate};
 use crate::findings::{ServerTrust, TrustFiles};
 use crate::server::VpnServer;
 

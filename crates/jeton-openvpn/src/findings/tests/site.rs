@@ -14,8 +14,8 @@ use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use tempfile::TempDir;
 
 use super::pki::{NOW, TestCert, day};
-use crate::findings::loading::LoadedServers;
 use crate::findings::pair::Calendar;
+use crate::findings::reading::loading::LoadedServers;
 use crate::findings::{Examination, Examiner, IssuedTerms, Sampling, ServerInspection};
 
 /// The user of jeton's service, who owns no file of the site.
