@@ -11,21 +11,22 @@ permissions:
 concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+env:
+  # Pinned, because each new clippy finds new warnings in unchanged code.
+  RUSTUP_TOOLCHAIN: 1.100.1
 jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: Swatinem/rust-cache@v2
       - run: make test simulate-short
 
   lint:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    env:
-      # Pinned, because each new clippy finds new warnings in unchanged code.
-      RUSTUP_TOOLCHAIN: 1.100.1
     steps:
       - uses: actions/checkout@v6
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
@@ -43,5 +44,8 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
+      # On Windows, rustup cannot reliably replace itself while it runs.
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
+        shell: bash
       - uses: Swatinem/rust-cache@v2
       - run: cargo test --locked -p jeton-mint

@@ -7,12 +7,15 @@ on:
   workflow_dispatch:
 permissions:
   contents: read
+env:
+  RUSTUP_TOOLCHAIN: 1.100.1
 jobs:
   engine:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v6
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: make test-ledger
 
   simulation:
@@ -20,6 +23,7 @@ jobs:
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v6
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: make simulate SEEDS=3000 FIRST=$((GITHUB_RUN_NUMBER * 3000))
 
   # Fails if a planted bug no longer compiles, has lost its effect, or is no longer found.
@@ -28,6 +32,7 @@ jobs:
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v6
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: make planted
 
   fuzz:
@@ -35,6 +40,7 @@ jobs:
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v6
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: cargo install --locked cargo-fuzz
       - run: make fuzz S=120
       - name: Keep the input that has failed
