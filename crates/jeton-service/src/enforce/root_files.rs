@@ -3,7 +3,6 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
-use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf, absolute};
 use std::thread;
 use std::time::Duration;
@@ -11,7 +10,7 @@ use std::time::Duration;
 use jeton_core::failure::Failure;
 use jeton_core::os::file_access::{LINKS_MAX, check_writers};
 use jeton_core::os::{durable, input};
-use rustix::fs::{FlockOperation, Mode, OFlags, fchmod, flock, open, openat};
+use rustix::fs::{Mode, OFlags, fchmod, open, openat};
 use rustix::process::geteuid;
 
 pub(super) use crate::people::connections::AS_ROOT;
@@ -137,11 +136,11 @@ fn remedy(path: &Path, error: &io::Error, is_root: bool) -> String {
 /// Keeps other jeton processes out of the directory of `path` until the result is dropped. Any user
 /// can hold this lock, so the function gives up after a second. The lock only spares writers a
 /// second attempt: each has its own temporary file, and notices the changes of the others.
-pub(super) fn lock(path: &Path) -> Option<OwnedFd> {
-    let dir =
-        open(durable::parent(path), OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty()).ok()?;
+pub(super) fn lock(path: &Path) -> Option<File> {
+    let flags = OFlags::DIRECTORY | OFlags::CLOEXEC;
+    let dir = File::from(open(durable::parent(path), flags, Mode::empty()).ok()?);
     for _ in 0..LOCK_ATTEMPTS {
-        if flock(&dir, FlockOperation::NonBlockingLockExclusive).is_ok() {
+        if dir.try_lock().is_ok() {
             return Some(dir);
         }
         thread::sleep(LOCK_PAUSE);

@@ -8,7 +8,6 @@ use jeton_core::os::clock::{Clock, ManualClock};
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Crl;
 use jeton_openvpn::pki::read_certificates;
-use rustix::fs::{FlockOperation, flock};
 
 use super::crls::install_beside;
 use super::{ADMINISTRATOR, Machine, assert_revoked, target};
@@ -123,10 +122,7 @@ impl Clock for LockCheckingClock<'_> {
     }
 
     fn wait_for_next_second(&self) {
-        let is_locked = |dir| {
-            let dir = File::open(self.site.join(dir)).unwrap();
-            flock(dir, FlockOperation::NonBlockingLockExclusive).is_err()
-        };
+        let is_locked = |dir| File::open(self.site.join(dir)).unwrap().try_lock().is_err();
         assert_eq!(["pki/jeton-revocations", "pki", "."].map(is_locked), [true, false, false]);
         self.clock.wait_for_next_second();
     }
