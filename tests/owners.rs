@@ -32,7 +32,7 @@ fn unassigned(dir: &Path) -> Vec<String> {
 fn each_form_gives_owners_and_a_wrong_one_changes_nothing() {
     let server = ServerWithGuest::new();
     let node = &server.node();
-    let notice = "3 certificates from before jeton have no owner";
+    let notice = "3 older certificates have no owner";
     assert!(run(node, "setup --yes --no-acme --dir .").1.contains(notice));
     assert!(run(node, "user block anna --wait 0").1.contains(notice));
 

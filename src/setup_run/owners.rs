@@ -10,7 +10,7 @@ use jeton_service::people::count_unassigned;
 use crate::host::plan::{NoteKind, PlanStep};
 use crate::recovery::reading::read_ledger;
 
-/// Returns the note, if a valid certificate from before jeton has no owner.
+/// Returns the note, if a valid older certificate has no owner.
 pub(super) fn note(config: &Config, passphrase: &PassphraseArgs) -> Option<PlanStep> {
     let pkis = PkiReader::default().read(&config.pki_places());
     let has_certificates = pkis.iter().any(|pki| pki.certificates().next().is_some());

@@ -35,7 +35,7 @@ pub(crate) enum SecondHost {
     VpnHost(String),
     /// The host of a new public URL, for profiles that have shared the links' host.
     PublicUrl(String),
-    /// The host in the profiles that were created without jeton, which may be years old.
+    /// The host in the profiles of older certificates, which may be years old.
     OldProfiles(String),
 }
 

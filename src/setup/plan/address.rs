@@ -119,7 +119,7 @@ pub(super) fn renewal_task(old: &Config, new: &[VpnAddress], layout: &Layout) ->
     if old.ca_cert().is_some() {
         text += &format!(
             "jeton device renew{option} --outdated\n\
-             For those that were created without jeton: jeton device renew{option} --from-pki"
+             For older certificates: jeton device renew{option} --from-pki"
         );
     } else {
         text += &format!("jeton device renew{option} --all");

@@ -1,4 +1,4 @@
-"""A block follows the owner of a certificate from before jeton, as the real client shows."""
+"""A block follows the owner of an older certificate, as the real client shows."""
 
 import json
 import unittest
@@ -39,7 +39,7 @@ def a_node_that_does_not_see_the_pki_follows_the_owner(site: Site) -> None:
     profile = site.by_hand("mira")
     said(site.jeton("device", "assign", "mira", "--user", "anna"), 0)
 
-    assert "1 certificate from before jeton has no owner" in said(site.run(*block), 0)
+    assert "1 older certificate has no owner" in said(site.run(*block), 0)
     assert revoked(site) == ["mira"]
     assert not site.connects(profile, wait_s=REFUSED_S)
 

@@ -1,4 +1,4 @@
-//! The users to whom an administrator has assigned the certificates from before jeton. Pure.
+//! The users to whom an administrator has assigned the older certificates. Pure.
 
 use jeton_core::token::{UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};

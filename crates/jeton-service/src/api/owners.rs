@@ -1,4 +1,4 @@
-//! Assigning the certificates from before jeton to their owners.
+//! Assigning the older certificates to their owners.
 
 use jeton_core::text::counted;
 use jeton_core::text::plain_fields::plain;
@@ -135,5 +135,5 @@ pub struct AssignedDevice {
 /// Says that `count` working certificates have no owner.
 pub fn unassigned_notice(count: usize) -> String {
     let have = if count == 1 { "has" } else { "have" };
-    format!("{} from before jeton {have} no owner", counted(count, "certificate"))
+    format!("{} {have} no owner", counted(count, "older certificate"))
 }

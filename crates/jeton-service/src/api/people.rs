@@ -346,7 +346,7 @@ pub struct Overview {
     pub devices: usize,
     /// How many devices are due for renewal.
     pub due: usize,
-    /// How many certificates from before jeton work and need an owner.
+    /// How many older certificates work and need an owner.
     pub unassigned: usize,
     /// The number of connections; `null` if no server reports them to this node.
     pub connections: Option<usize>,

@@ -50,7 +50,7 @@ pub struct StaffList {
     /// does not matter.
     #[schema(max_items = 100, required = false)]
     pub keep: Vec<UserName>,
-    /// Whether to also block missing users who have only certificates from before jeton.
+    /// Whether to also block missing users who have only older certificates.
     #[schema(required = false)]
     pub include_pki: bool,
     /// The most users to block; the default is a tenth of the users, but at least 3.
@@ -312,13 +312,13 @@ pub enum SparingReason {
     LetterCase,
     /// The list has the name both as enabled and as disabled.
     ListedTwice,
-    /// The list lacks the user, who has only certificates from before jeton.
+    /// The list lacks the user, who has only older certificates.
     PkiOnly,
     /// The list lacks the user, whose last day of access is still to come, as a contractor's is.
     LastDay,
     /// The list lacks the user, but has a name that matches nobody and is a typo of the user's.
     Typo,
-    /// The list lacks the user, who has only certificates from before jeton and is their owner.
+    /// The list lacks the user, who has only older certificates and is their owner.
     Assigned,
     /// The user's row has a status that no option names, or an unreadable cell.
     UnclearRow,

@@ -1,6 +1,6 @@
 //! Finds the names that contain the words of a user's name. Pure.
 //!
-//! A certificate from before jeton may be called `iphone_mira`, `MiraPhone` or `mira_holt`. That is
+//! An older certificate may be called `iphone_mira`, `MiraPhone` or `mira_holt`. That is
 //! weaker evidence than a [`super::NameRelation`], because `anna.smith` contains `smith` in the same
 //! way, and it holds in one direction only.
 //!

@@ -1,4 +1,4 @@
-//! `jeton device assign`: gives the certificates from before jeton their owners.
+//! `jeton device assign`: gives the older certificates their owners.
 
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -44,7 +44,7 @@ const OTHER_FORMS: &str = "`jeton device list --unassigned` lists the certificat
     assign DEVICE --user NAME` for each that is named after no person, and `jeton device assign \
     --as-named` for the others";
 
-/// Give the certificates from before jeton their owners
+/// Give the older certificates their owners
 ///
 /// An assigned certificate is a device of its owner, so a block or a last day revokes it. While any
 /// works without an owner, jeton cannot say that a blocked user is out.

@@ -44,7 +44,7 @@ pub(super) struct DeviceListArgs {
     #[arg(long)]
     due: bool,
 
-    /// Only the certificates from before jeton that work and have no owner
+    /// Only the older certificates that work and have no owner
     #[arg(long, conflicts_with_all = ["all", "due"])]
     unassigned: bool,
 

@@ -40,7 +40,7 @@ Examples:
   jeton device renew --mail                # email the links to the stored addresses
   jeton device renew > links.csv           # pass the links on yourself
   jeton device renew --outdated --mail     # after a new TLS key, address or port
-  jeton device renew --from-pki --mail     # replace the profiles from before jeton
+  jeton device renew --from-pki --mail     # replace the older certificates
   jeton device renew --all --mail          # after another change, such as asking for passwords
 
 Without --all, it is safe to run this each day. With the packages:

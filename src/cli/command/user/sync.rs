@@ -60,7 +60,7 @@ pub(super) struct SyncArgs {
     #[command(flatten)]
     keep: KeepArgs,
 
-    /// Also block missing users who have only certificates from before jeton
+    /// Also block missing users who have only older certificates
     #[arg(long)]
     include_pki: bool,
 

@@ -18,7 +18,7 @@
 //!   reasons        why a subject is not out
 //!   judge, remedy  the reasons that follow from the files, and the commands that remove them
 //!   appliance      the same for a server from which jeton has only exported profiles
-//!   older          the doubts about certificates from before jeton, and their owners
+//!   older          the doubts about older certificates, and their owners
 //!   unlisted       what a revocation may miss while the ledger is not whole
 //!   cases          all reasons that one node finds for a subject
 //! the results

@@ -1,4 +1,4 @@
-//! What the certificates from before jeton mean for the verdict about a user. Pure.
+//! What the older certificates mean for the verdict about a user. Pure.
 //!
 //! No rule can tell whose `client1` is. So `out` needs an owner for each certificate that works.
 

@@ -37,7 +37,7 @@ pub(crate) struct JudgedUser {
     pub(crate) is_known: bool,
     /// The users with access who may be the same person.
     pub(crate) related: Vec<UserName>,
-    /// The working certificates from before jeton whose names contain the user's words, such as
+    /// The working older certificates whose names contain the user's words, such as
     /// `iphone_mira`.
     #[serde(rename = "prefixed", default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) older_certificates: Vec<UserName>,

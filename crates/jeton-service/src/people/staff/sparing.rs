@@ -166,7 +166,7 @@ impl<'a> ListedUser<'a> {
         if includes_pki || !has_only_older_certificates(person) {
             return None;
         }
-        let cause = "not in the list, but has only certificates from before jeton";
+        let cause = "not in the list, but has only older certificates";
         // An owner's name is probably a login, but a router needs an owner, too.
         if person.working_devices().any(|device| device.older.has_owner()) {
             return Some(

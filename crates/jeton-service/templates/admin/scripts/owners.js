@@ -1,4 +1,4 @@
-// Assigns the certificates from before jeton to their owners.
+// Assigns the older certificates to their owners.
 import { api } from "./api.js";
 import { ask, openForm, showOutcome } from "./dialogs.js";
 import { $, asSentence, busy, byReason, listed, message, showError, showToast, subject, withUnit } from "./dom.js";

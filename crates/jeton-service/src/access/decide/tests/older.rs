@@ -1,4 +1,4 @@
-//! Verdicts beside the certificates from before jeton, with and without owners.
+//! Verdicts beside the older certificates, with and without owners.
 
 use jeton_ledger::{CertificateKey, DeviceId, PkiDevice, RevocationCause};
 use jeton_openvpn::pki::PkiClient;
@@ -112,7 +112,7 @@ fn similar_names_stay_a_doubt_unless_another_owner_was_chosen() {
 fn one_doubt_counts_all_and_names_those_that_resemble_the_user() {
     let scene = Scene::after_all(&[CLIENT1, IN_MIRAS_FILE, |scene| drop(scene.older("laptop"))]);
     let [doubt] = &scene.mira().doubts[..] else { panic!("{:?}", scene.mira()) };
-    let start = "2 certificates from before jeton have no owner, among them client1.pki-01 \
+    let start = "2 older certificates have no owner, among them client1.pki-01 \
                  (filed as mira-old). ";
     assert!(doubt.starts_with(start) && doubt.contains("`jeton device assign`"), "{doubt}");
 

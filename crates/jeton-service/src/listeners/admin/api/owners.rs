@@ -1,4 +1,4 @@
-//! `POST /api/v1/devices/owners`: assigns the certificates from before jeton to their owners.
+//! `POST /api/v1/devices/owners`: assigns the older certificates to their owners.
 
 use std::collections::BTreeSet;
 
