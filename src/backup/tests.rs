@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::path::Path;
@@ -149,7 +150,7 @@ fn refusal(version: u32, entries: &[(&str, EntryType)]) -> Option<ArchiveError> 
 fn refuses_a_newer_version_and_entries_that_jeton_never_writes() {
     use EntryType::{Char, Directory, Link, Regular, Symlink};
     assert!(refusal(1, &[("a", Directory), ("a/b", Regular)]).is_none());
-    assert!(matches!(refusal(2, &[]), Some(ArchiveError::Newer(_))));
+    assert_matches!(refusal(2, &[]), Some(ArchiveError::Newer(_)));
     for entries in [
         &[("../a", Regular)][..],
         &[("/a", Regular)],
@@ -159,7 +160,7 @@ fn refuses_a_newer_version_and_entries_that_jeton_never_writes() {
         &[("a", Char)],
         &[("jeton-backup/service/a", Symlink)],
     ] {
-        assert!(matches!(refusal(1, entries), Some(ArchiveError::Unexpected(_))), "{entries:?}");
+        assert_matches!(refusal(1, entries), Some(ArchiveError::Unexpected(_)), "{entries:?}");
     }
 }
 

@@ -324,6 +324,7 @@ pub(crate) fn admin_beside(public: SocketAddr) -> SocketAddr {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::fs;
     use std::os::unix::fs::PermissionsExt as _;
     use std::path::PathBuf;
@@ -384,7 +385,7 @@ mod tests {
         let (config, faults) = Config::examine(Some(&file), &Environment::default()).unwrap();
         assert_eq!(faults, []);
         assert_eq!(config.public.listen, "127.0.0.1:8443".parse().unwrap());
-        assert!(matches!(config.profiles, Some(ProfilesConfig::EasyRsa { .. })));
+        assert_matches!(config.profiles, Some(ProfilesConfig::EasyRsa { .. }));
     }
 
     #[test]

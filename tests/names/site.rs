@@ -1,5 +1,6 @@
 //! A running service, with as many users as the matrix needs.
 
+use std::assert_matches;
 use std::time::Duration;
 use std::{fs, thread};
 
@@ -153,7 +154,7 @@ impl Site {
         // Without a PATH, no command finds an OpenVPN client, and so none sends a packet to a server.
         let output = jeton(&self.server.node(), &[]).args(&words).env("PATH", "").output().unwrap();
         let said = text(&output.stdout) + &text(&output.stderr);
-        assert!(matches!(output.status.code(), Some(0 | 1)), "{words:?}: {said}");
+        assert_matches!(output.status.code(), Some(0 | 1), "{words:?}: {said}");
         Answer { succeeds: output.status.success(), output: said }
     }
 

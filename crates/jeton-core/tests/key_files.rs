@@ -5,6 +5,7 @@
 #![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "helpers of tests, not only tests")]
 
+use std::assert_matches;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -284,7 +285,7 @@ fn refuses_a_private_key_that_others_can_access() {
     for mode in [0o660, 0o604, 0o620, 0o602, 0o644, 0o666] {
         write(&path, &encode_private(&key(1), None), mode);
         let refused = SigningKeys::load(&at.signing, None).unwrap_err();
-        assert!(matches!(refused, KeyringError::Exposed { .. }), "{mode:o}");
+        assert_matches!(refused, KeyringError::Exposed { .. }, "{mode:o}");
         assert!(refused.to_string().ends_with(&format!(": chmod 600 {}", path.display())));
     }
     for mode in [0o600, 0o400] {
@@ -312,7 +313,7 @@ fn refuses_a_directory_or_public_key_that_others_can_write_to() {
         fs::set_permissions(path, good).unwrap();
     }
     fs::set_permissions(&at.signing, Permissions::from_mode(0o770)).unwrap();
-    assert!(matches!(SigningKeys::load(&at.signing, None), Err(KeyringError::Writable { .. })));
+    assert_matches!(SigningKeys::load(&at.signing, None), Err(KeyringError::Writable { .. }));
 }
 
 #[test]
@@ -340,21 +341,19 @@ fn refuses_a_directory_with_one_bad_file_and_names_it() {
     assert_eq!(refused, format!("{} is not a regular file", bad.display()));
     fs::remove_dir(&bad).unwrap();
     std::os::unix::fs::symlink("nowhere", &bad).unwrap();
-    assert!(
-        matches!(Keyring::load(&at.trusted), Err(KeyringError::Io { path, .. }) if path == bad)
-    );
+    assert_matches!(Keyring::load(&at.trusted), Err(KeyringError::Io { path, .. }) if path == bad);
 }
 
 #[test]
 fn refuses_a_key_without_a_purpose() {
     let at = directories();
     write(&at.trusted.join("stray.pem"), &encode_public(key(1).verifying_key()), 0o644);
-    assert!(matches!(Keyring::load(&at.trusted), Err(KeyringError::NoPurpose { .. })));
+    assert_matches!(Keyring::load(&at.trusted), Err(KeyringError::NoPurpose { .. }));
     for name in ["mine.pem", "profile.pem", "profiles-1.pem", "Admin-1.pem"] {
         let path = at.signing.join(name);
         write(&path, &encode_private(&key(1), None), 0o600);
         let refused = SigningKeys::load(&at.signing, None);
-        assert!(matches!(refused, Err(KeyringError::NoPurpose { .. })), "{name}");
+        assert_matches!(refused, Err(KeyringError::NoPurpose { .. }), "{name}");
         fs::remove_file(path).unwrap();
     }
 }
@@ -372,7 +371,7 @@ fn ignores_other_file_names() {
     fs::remove_dir_all(at.trusted.join("admin")).unwrap();
     assert!(Keyring::load(&at.trusted).unwrap().is_empty());
     fs::remove_dir_all(&at.trusted).unwrap();
-    assert!(matches!(Keyring::load(&at.trusted), Err(KeyringError::Io { .. })));
+    assert_matches!(Keyring::load(&at.trusted), Err(KeyringError::Io { .. }));
 }
 
 #[test]
@@ -389,7 +388,7 @@ fn refuses_one_key_for_two_purposes() {
         write(&at.signing.join(name), &encode_private(&key(1), None), 0o600);
     }
     let refused = SigningKeys::load(&at.signing, None);
-    assert!(matches!(refused, Err(KeyringError::Duplicate { .. })));
+    assert_matches!(refused, Err(KeyringError::Duplicate { .. }));
 }
 
 #[test]
@@ -431,7 +430,7 @@ fn chooses_the_newest_key_unless_an_id_is_given() {
     age("profile-a.pem", 1);
     let keys = SigningKeys::load(&at.signing, None).unwrap();
     let tie = keys.choose(KeyPurpose::Profile, None);
-    assert!(matches!(tie, Err(KeyringError::Ambiguous { .. })));
+    assert_matches!(tie, Err(KeyringError::Ambiguous { .. }));
     assert!(keys.choose(KeyPurpose::Profile, Some(id(1))).is_ok());
 }
 
@@ -443,10 +442,10 @@ fn needs_a_passphrase_only_for_encrypted_keys_of_the_purpose() {
     write(&at.signing.join("admin-b.pem"), &encrypted, 0o600);
     assert!(SigningKeys::load_for(&at.signing, &[KeyPurpose::Profile], None).is_ok());
     let refused = SigningKeys::load(&at.signing, None);
-    assert!(matches!(
+    assert_matches!(
         refused,
         Err(KeyringError::File { source: KeyFileError::PassphraseNeeded, .. })
-    ));
+    );
     assert_eq!(SigningKeys::load(&at.signing, Some(PASSPHRASE)).unwrap().iter().count(), 2);
 }
 
@@ -461,8 +460,8 @@ fn writes_a_new_key_once_and_trusts_it() {
     assert_eq!(pair.public, trusted.join(format!("profile/{id}.pem")));
     let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
     assert_eq!((mode(&pair.private), mode(&signing)), (0o600, 0o700));
-    assert!(matches!(new(KeyPurpose::Profile, 1), Err(KeyringError::Exists { .. })));
-    assert!(matches!(new(KeyPurpose::Admin, 1), Err(KeyringError::Duplicate { .. })));
+    assert_matches!(new(KeyPurpose::Profile, 1), Err(KeyringError::Exists { .. }));
+    assert_matches!(new(KeyPurpose::Admin, 1), Err(KeyringError::Duplicate { .. }));
     new(KeyPurpose::Admin, 2).unwrap();
     let ring = Keyring::load(&trusted).unwrap();
     assert_eq!((ring.len(), ring.has(KeyPurpose::Admin)), (2, true));
@@ -488,7 +487,7 @@ fn a_retired_key_does_not_sign_but_its_tokens_still_verify() {
     assert_eq!(SigningKeys::load(&at.signing, None).unwrap().iter().count(), 0);
     let ring = Keyring::load(&at.trusted).unwrap();
     assert!(verify(token.as_str(), &ring).is_ok());
-    assert!(matches!(retire(&at.signing, id, None), Err(KeyringError::NoPrivateKey { .. })));
+    assert_matches!(retire(&at.signing, id, None), Err(KeyringError::NoPrivateKey { .. }));
     // Without the public half, the key is not trusted.
     fs::remove_file(at.trusted.join(format!("profile/{id}.pem"))).unwrap();
     let ring = Keyring::load(&at.trusted).unwrap();
@@ -502,6 +501,6 @@ fn retires_a_key_with_another_name_by_its_id() {
     let id = key(4).verifying_key().id();
     assert_eq!(retire(&at.signing, id, None).unwrap(), at.signing.join("retired/admin-mine.pem"));
     write(&at.signing.join("admin-mine.pem"), &encode_private(&key(4), None), 0o600);
-    assert!(matches!(retire(&at.signing, id, None), Err(KeyringError::Exists { .. })));
+    assert_matches!(retire(&at.signing, id, None), Err(KeyringError::Exists { .. }));
     assert!(at.signing.join("admin-mine.pem").exists());
 }

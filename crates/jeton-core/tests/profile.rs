@@ -3,6 +3,7 @@
 #![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
+use std::assert_matches;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -131,7 +132,7 @@ fn a_line_that_some_clients_reject_is_named_by_its_number_in_the_template() {
 fn a_key_of_another_certificate_is_not_delivered() {
     let pki = Pki::new();
     fs::copy(pki.path("private/alice.key"), pki.path("private/bob.key")).unwrap();
-    assert!(matches!(pki.load_error("bob"), ProfileError::WrongKey { .. }));
+    assert_matches!(pki.load_error("bob"), ProfileError::WrongKey { .. });
     assert!(pki.load("alice", ProfileKind::UserLocked).is_ok());
 }
 
@@ -142,7 +143,7 @@ fn a_server_without_passwords_has_no_server_locked_profiles() {
     let load = |kind| source.load(&user("alice"), kind, NOW);
     let profile = load(ProfileKind::UserLocked).unwrap();
     assert_eq!(line_count(&profile, "auth-user-pass"), 0);
-    assert!(matches!(load(ProfileKind::ServerLocked), Err(ProfileError::NotFound { .. })));
+    assert_matches!(load(ProfileKind::ServerLocked), Err(ProfileError::NotFound { .. }));
 }
 
 #[test]
@@ -189,12 +190,12 @@ fn rejects_a_revoked_user() {
     let pki = Pki::new();
     for kind in ProfileKind::ALL {
         let moved_away = pki.load("carol", kind).unwrap_err();
-        assert!(matches!(moved_away, ProfileError::CertificateRevoked { .. }), "{moved_away}");
+        assert_matches!(moved_away, ProfileError::CertificateRevoked { .. });
     }
     fs::copy(data("pki/carol-revoked.crt"), pki.path("issued/carol.crt")).unwrap();
     for kind in ProfileKind::ALL {
         let in_place = pki.load("carol", kind).unwrap_err();
-        assert!(matches!(in_place, ProfileError::CertificateRevoked { .. }), "{in_place}");
+        assert_matches!(in_place, ProfileError::CertificateRevoked { .. });
     }
     assert_eq!(names(&pki.open()), ["alice", "bob"]);
 }
@@ -215,7 +216,7 @@ fn rejects_a_certificate_that_the_index_does_not_list() {
         kept.collect::<String>()
     };
     pki.edit("index.txt", without_alice);
-    assert!(matches!(pki.load_error("alice"), ProfileError::CertificateUnlisted { .. }));
+    assert_matches!(pki.load_error("alice"), ProfileError::CertificateUnlisted { .. });
     assert_eq!(names(&pki.open()), ["bob"]);
 }
 
@@ -227,7 +228,7 @@ fn a_damaged_or_missing_index_blocks_all_profiles() {
         pki.edit("index.txt", |text| format!("{text}{damage}"));
         for kind in ProfileKind::ALL {
             let error = source.load(&user("alice"), kind, NOW).unwrap_err();
-            assert!(matches!(error, ProfileError::Index { .. }), "{damage:?}: {error}");
+            assert_matches!(error, ProfileError::Index { .. }, "{damage:?}: {error}");
         }
         assert!(source.users().is_err());
         assert!(EasyRsa::open(pki.files()).is_err());
@@ -244,21 +245,21 @@ fn rejects_a_certificate_outside_its_validity() {
     let pki = Pki::new();
     for kind in ProfileKind::ALL {
         let late = pki.open().load(&user("alice"), kind, TOO_LATE).unwrap_err();
-        assert!(matches!(late, ProfileError::CertificateExpired { .. }), "{late}");
+        assert_matches!(late, ProfileError::CertificateExpired { .. });
         let early = pki.open().load(&user("alice"), kind, UnixSeconds::new(0)).unwrap_err();
-        assert!(matches!(early, ProfileError::CertificateNotYetValid { .. }), "{early}");
+        assert_matches!(early, ProfileError::CertificateNotYetValid { .. });
     }
     pki.edit("index.txt", |text| text.replacen("V\t", "E\t", 2));
-    assert!(matches!(pki.load_error("alice"), ProfileError::CertificateExpired { .. }));
+    assert_matches!(pki.load_error("alice"), ProfileError::CertificateExpired { .. });
 }
 
 #[test]
 fn rejects_the_certificate_of_another_user_and_of_a_server() {
     let pki = Pki::new();
     fs::copy(pki.path("issued/bob.crt"), pki.path("issued/alice.crt")).unwrap();
-    assert!(matches!(pki.load_error("alice"), ProfileError::WrongCertificate { .. }));
-    assert!(matches!(pki.load_error("server"), ProfileError::WrongCertificate { .. }));
-    assert!(matches!(pki.load_error("absent"), ProfileError::NotFound { .. }));
+    assert_matches!(pki.load_error("alice"), ProfileError::WrongCertificate { .. });
+    assert_matches!(pki.load_error("server"), ProfileError::WrongCertificate { .. });
+    assert_matches!(pki.load_error("absent"), ProfileError::NotFound { .. });
 }
 
 #[test]
@@ -277,7 +278,7 @@ fn rejects_an_autologin_profile_with_an_encrypted_key() {
     assert_eq!(findings.0[0].rule, Rule::EncryptedKey);
     assert!(pki.load("alice", ProfileKind::UserLocked).is_ok());
     pki.edit("private/alice.key", |_| "nothing".to_owned());
-    assert!(matches!(pki.load_error("alice"), ProfileError::NoPem { what: "private key", .. }));
+    assert_matches!(pki.load_error("alice"), ProfileError::NoPem { what: "private key", .. });
 }
 
 #[test]
@@ -448,7 +449,7 @@ fn rejects_an_expired_certificate_in_a_stored_profile() {
     let source = Directory::open(stored.dir.path()).unwrap();
     for kind in ProfileKind::ALL {
         let late = source.load(&user("alice"), kind, TOO_LATE).unwrap_err();
-        assert!(matches!(late, ProfileError::CertificateExpired { .. }), "{late}");
+        assert_matches!(late, ProfileError::CertificateExpired { .. });
     }
 }
 
@@ -459,12 +460,12 @@ fn a_user_whose_name_looks_like_a_file_name_is_not_confused_with_another() {
     let source = Directory::open(stored.dir.path()).unwrap();
     assert_eq!(names(&source), ["alice", "bob.ovpn"]);
     let bob = stored.load("bob", ProfileKind::Autologin).unwrap_err();
-    assert!(matches!(bob, ProfileError::NotFound { .. }), "{bob}");
+    assert_matches!(bob, ProfileError::NotFound { .. });
     // The parent, `alice.ovpn`, is a file.
     let odd = stored.load("alice.ovpn", ProfileKind::Autologin).unwrap_err();
-    assert!(matches!(odd, ProfileError::NotFound { .. }), "{odd}");
+    assert_matches!(odd, ProfileError::NotFound { .. });
     let other = stored.load("bob.ovpn", ProfileKind::Autologin).unwrap_err();
-    assert!(matches!(other, ProfileError::WrongCertificate { .. }), "{other}");
+    assert_matches!(other, ProfileError::WrongCertificate { .. });
 }
 
 #[test]
@@ -488,9 +489,9 @@ fn a_certificate_on_the_list_gives_no_stored_profile() {
         _ => format!("{line}\n"),
     });
     fs::write(&list, revoked.collect::<String>()).unwrap();
-    assert!(matches!(load(), Err(ProfileError::CertificateRevoked { .. })));
+    assert_matches!(load(), Err(ProfileError::CertificateRevoked { .. }));
     fs::write(&list, "damaged").unwrap();
-    assert!(matches!(load(), Err(ProfileError::Index { .. })));
+    assert_matches!(load(), Err(ProfileError::Index { .. }));
 }
 
 #[test]

@@ -10,6 +10,7 @@
 #[path = "support/sim_disk.rs"]
 mod sim_disk;
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::sync::mpsc;
@@ -80,7 +81,7 @@ fn state_of(records: &[Record]) -> LogState {
 fn append(log: &mut Log, batch: &[Record]) -> Result<(), LogError> {
     let mut result = log.append(batch);
     while matches!(result, Err(LogError::NoSpace(_))) {
-        assert!(matches!(log.append(batch), Err(LogError::Unfinished)));
+        assert_matches!(log.append(batch), Err(LogError::Unfinished));
         result = log.resume();
     }
     result
@@ -95,9 +96,9 @@ fn run(disk: &SimDisk, batches: &[Vec<Record>]) -> (usize, Option<LogError>) {
     };
     for (acknowledged, batch) in batches.iter().enumerate() {
         if let Err(error) = append(&mut log, batch) {
-            assert!(matches!(log.append(batch), Err(LogError::Poisoned(_))));
-            assert!(matches!(log.resume(), Err(LogError::Poisoned(_))));
-            assert!(matches!(log.append(&[vote(9)]), Err(LogError::Poisoned(_))));
+            assert_matches!(log.append(batch), Err(LogError::Poisoned(_)));
+            assert_matches!(log.resume(), Err(LogError::Poisoned(_)));
+            assert_matches!(log.append(&[vote(9)]), Err(LogError::Poisoned(_)));
             return (acknowledged, Some(error));
         }
     }
@@ -201,7 +202,7 @@ fn an_error_at_any_operation_poisons_the_log_or_is_repeated_and_keeps_acknowledg
             let disk = SimDisk::new();
             disk.plan(n, DiskFailure::Error(kind));
             let (acknowledged, error) = run(&disk, &batches);
-            assert!(matches!(error, None | Some(LogError::Io { .. })), "operation {n}: {error:?}");
+            assert_matches!(error, None | Some(LogError::Io { .. }), "operation {n}: {error:?}");
             repeated += usize::from(error.is_none());
             // The power fails, too, before the log is opened again ...
             for survivors in all_survivors() {
@@ -234,8 +235,8 @@ fn a_full_disk_has_room_for_a_segment_of_records_and_the_log_continues_when_spac
         next += 1;
     }
     assert!(next as usize * 100 > segment_len().bytes(), "only {next} entries");
-    assert!(matches!(log.keep_reserve(), Err(LogError::Io { .. })));
-    assert!(matches!(log.resume(), Err(LogError::NoSpace(_))));
+    assert_matches!(log.keep_reserve(), Err(LogError::Io { .. }));
+    assert_matches!(log.resume(), Err(LogError::NoSpace(_)));
     let crashed = disk.reboot(Survivors::Everything);
     assert_eq!(open(&crashed).unwrap().1, state);
 
@@ -293,7 +294,7 @@ fn a_full_disk_that_copies_what_is_written_lets_the_log_wait_for_space() {
         log.append(&[entry(index, 100)]).err()
     };
     let failed = (0..).find_map(append).unwrap();
-    assert!(matches!(failed, LogError::NoSpace(_)), "{failed:?}");
+    assert_matches!(failed, LogError::NoSpace(_));
     disk.fill(2 * segment_len().bytes());
     log.resume().unwrap();
 }
@@ -509,7 +510,7 @@ fn refuses_missing_or_swapped_segments_and_those_of_another_ledger() {
 
     let other = LedgerId([8; 16]);
     let error = Log::open(Box::new(SimDisk::with_files(&files)), other, segment_len()).unwrap_err();
-    assert!(matches!(error, LogError::OtherLedger(path) if path.ends_with(first)));
+    assert_matches!(error, LogError::OtherLedger(path) if path.ends_with(first));
 }
 
 #[test]
@@ -558,12 +559,12 @@ fn last_byte(files: &BTreeMap<String, Vec<u8>>) -> usize {
 #[test]
 fn create_and_open_report_a_missing_existing_or_locked_log() {
     let disk = SimDisk::new();
-    assert!(matches!(open(&disk), Err(LogError::Missing)));
+    assert_matches!(open(&disk), Err(LogError::Missing));
     let log = create(&disk).unwrap();
-    assert!(matches!(open(&disk), Err(LogError::Locked)));
-    assert!(matches!(create(&disk), Err(LogError::Exists)));
+    assert_matches!(open(&disk), Err(LogError::Locked));
+    assert_matches!(create(&disk), Err(LogError::Exists));
     drop(log);
-    assert!(matches!(create(&disk), Err(LogError::Exists)));
+    assert_matches!(create(&disk), Err(LogError::Exists));
     open(&disk).unwrap();
 }
 
@@ -572,7 +573,7 @@ fn a_missing_directory_is_a_missing_log_and_a_file_is_an_error_with_a_path() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("log");
     let read = || Log::read(&FileDisk::new(&dir), LEDGER).unwrap_err();
-    assert!(matches!(read(), LogError::Missing));
+    assert_matches!(read(), LogError::Missing);
     std::fs::write(&dir, "").unwrap();
     assert_eq!(read().dir(), Some(parent.path()));
 }
@@ -590,9 +591,9 @@ fn a_refused_batch_is_not_written_and_does_not_poison_the_log() {
     let mut log = create(&disk).unwrap();
     let before = disk.files();
     let gap = [entry(0, 1), entry(2, 1)];
-    assert!(matches!(log.append(&gap), Err(LogError::Rejected(_))));
+    assert_matches!(log.append(&gap), Err(LogError::Rejected(_)));
     let long = [entry(0, 1), entry(1, log.record_len_max() - 16)];
-    assert!(matches!(log.append(&long), Err(LogError::TooLong { .. })));
+    assert_matches!(log.append(&long), Err(LogError::TooLong { .. }));
     assert_eq!(disk.files(), before);
     log.append(&[entry(0, log.record_len_max() - 17)]).unwrap();
 }
@@ -609,10 +610,10 @@ fn the_writer_fails_every_submission_after_the_first_failure() {
     submit(vec![entry(0, 1)]).unwrap();
     assert!(writer.failure().is_none());
     disk.plan(1, DiskFailure::Error(ErrorKind::Other));
-    assert!(matches!(submit(vec![entry(1, 1)]), Err(LogError::Io { doing: "sync", .. })));
-    assert!(matches!(writer.failure().as_deref(), Some(LogError::Io { doing: "sync", .. })));
+    assert_matches!(submit(vec![entry(1, 1)]), Err(LogError::Io { doing: "sync", .. }));
+    assert_matches!(writer.failure().as_deref(), Some(LogError::Io { doing: "sync", .. }));
     let syncs = disk.syncs();
-    assert!(matches!(submit(vec![entry(2, 1)]), Err(LogError::Poisoned(_))));
+    assert_matches!(submit(vec![entry(2, 1)]), Err(LogError::Poisoned(_)));
     assert_eq!(disk.syncs(), syncs, "a sync was retried");
     drop(writer);
     open(&disk).unwrap();

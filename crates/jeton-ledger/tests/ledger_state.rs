@@ -2,6 +2,7 @@
 #![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
+use std::assert_matches;
 use std::collections::{HashMap, HashSet};
 use std::num::NonZeroU32;
 
@@ -701,7 +702,7 @@ fn refuses_a_damaged_or_truncated_snapshot() {
         }
     }
     let longer = snapshot::decode(&[&whole[..], &[0]].concat()).unwrap_err();
-    assert!(matches!(longer, SnapshotError::Damaged { offset, .. } if offset == whole.len()));
+    assert_matches!(longer, SnapshotError::Damaged { offset, .. } if offset == whole.len());
 }
 
 #[derive(Clone, Debug)]

@@ -103,6 +103,8 @@ fn has_alternative_file(name: &str, local: &LocalSettings) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use jeton_service::node::config::{Config, ControlKey, Environment, ProfilesConfig};
     use serde_json::{Value, json};
 
@@ -153,12 +155,12 @@ mod tests {
     #[test]
     fn local_profile_settings_replace_the_alternatives_of_the_cluster() {
         let profiles = |own| merged(own, issuing("public.plain_http")).unwrap().profiles.unwrap();
-        assert!(matches!(
+        assert_matches!(
             profiles("[profiles]\ntls_auth = \"ta.key\""),
             ProfilesConfig::Issue { control_key: Some(ControlKey::TlsAuth(_)), ca_key: None, .. }
-        ));
+        );
         let directory = profiles("[profiles]\nsource = \"directory\"\nroot = \"/p\"");
-        assert!(matches!(directory, ProfilesConfig::Directory { .. }));
+        assert_matches!(directory, ProfilesConfig::Directory { .. });
     }
 
     #[test]

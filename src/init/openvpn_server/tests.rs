@@ -1,6 +1,7 @@
 mod addresses;
 mod generated;
 
+use std::assert_matches;
 use std::fs;
 
 use jeton_core::token::UnixSeconds;
@@ -241,9 +242,9 @@ fn tells_a_path_without_a_server_from_a_server_that_cannot_be_used() {
     let machine = Machine::with("");
     machine.write("a/b/client.conf", CLIENT).write("c/d/server.conf", SERVER);
     for path in ["missing", "a/b", "a/b/client.conf"] {
-        assert!(matches!(machine.search(path, false, false), Err(SearchError::NoServer(_))));
+        assert_matches!(machine.search(path, false, false), Err(SearchError::NoServer(_)));
     }
-    assert!(matches!(machine.search("c/d", false, false), Err(SearchError::Other(_))));
+    assert_matches!(machine.search("c/d", false, false), Err(SearchError::Other(_)));
 }
 
 #[test]

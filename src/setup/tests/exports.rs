@@ -1,5 +1,6 @@
 //! `jeton setup --profiles`, from the exported files to what the configured source delivers.
 
+use std::assert_matches;
 use std::fs;
 
 use jeton_core::failure::Failure;
@@ -240,7 +241,7 @@ fn checks_the_stored_files_again_before_writing_and_before_delivering() {
     assert!(outdated.write().is_err() && run.delivers("ann", &ann));
 
     run.machine.write("node/profiles/eve.ovpn", &ann);
-    assert!(matches!(run.deliver("eve", UserLocked), Err(ProfileError::WrongCertificate { .. })));
+    assert_matches!(run.deliver("eve", UserLocked), Err(ProfileError::WrongCertificate { .. }));
     assert_eq!(run.deliver("ann", UserLocked).unwrap().not_after(), Some(NOW.plus(DAY_S)));
     run.machine.write(
         "node/profiles/ann.ovpn",
@@ -349,7 +350,7 @@ fn the_setting_needs_a_directory_reaches_other_nodes_and_respects_a_crl() {
             source.load(&UserName::new(user).unwrap(), UserLocked, NOW.plus(100 * DAY_S))
         });
     assert_eq!(alice.unwrap().exported_kind(), UserLocked, "the key has a passphrase");
-    assert!(matches!(carol, Err(ProfileError::CertificateRevoked { .. })));
+    assert_matches!(carol, Err(ProfileError::CertificateRevoked { .. }));
 }
 
 #[test]
@@ -373,7 +374,7 @@ fn gives_a_file_to_the_chosen_user_and_a_later_run_on_the_folder_follows() {
 
     // The choice covers one certificate, so a misplaced copy still gives nobody another person's key.
     run.machine.write("node/profiles/mira.ovpn", &second);
-    assert!(matches!(run.deliver("mira", UserLocked), Err(ProfileError::WrongCertificate { .. })));
+    assert_matches!(run.deliver("mira", UserLocked), Err(ProfileError::WrongCertificate { .. }));
 }
 
 #[test]
@@ -406,7 +407,7 @@ fn reads_version_1_of_an_assignment() {
     let source = source::open(&run.config().unwrap().profiles.unwrap()).unwrap();
     let load = || source.load(&UserName::new("mira").unwrap(), UserLocked, NOW.plus(100 * DAY_S));
 
-    assert!(matches!(load(), Err(ProfileError::WrongCertificate { .. })));
+    assert_matches!(load(), Err(ProfileError::WrongCertificate { .. }));
     run.machine.write("node/profiles/mira.ovpn.assigned", &data("exports/alice.ovpn.assigned"));
     assert!(load().is_ok());
 }

@@ -1,5 +1,6 @@
 //! The public items of `jeton::profile`.
 
+use std::assert_matches;
 use std::error::Error;
 use std::fmt::{Debug, Display};
 use std::hash::Hash;
@@ -233,7 +234,7 @@ impl ProfileSource for MixedUp {
 #[test]
 fn a_source_needs_no_list_of_files() {
     let problems = check_all(&MixedUp, UnixSeconds::new(0));
-    assert!(matches!(&problems[..], [only] if only.is_warning()), "{problems:?}");
+    assert_matches!(&problems[..], [only] if only.is_warning(), "{problems:?}");
 }
 
 #[test]

@@ -184,13 +184,15 @@ pub(super) fn io_error(action: &'static str, path: &Path) -> impl Fn(io::Error) 
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn refuses_to_write_an_existing_file() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let refused = write_new_file(file.path(), 0o600, "a key").unwrap_err();
-        assert!(matches!(refused, KeyringError::Exists(_)), "{refused:?}");
+        assert_matches!(refused, KeyringError::Exists(_));
     }
 
     #[test]

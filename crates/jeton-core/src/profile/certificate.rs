@@ -126,6 +126,8 @@ impl Certificate {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     const ALICE: &str = include_str!("../../../../tests/data/pki/issued/alice.crt");
@@ -152,16 +154,12 @@ mod tests {
     fn the_validity_window_includes_not_before_and_excludes_not_after() {
         let alice = read(ALICE);
         let validate = |now| alice.validate_time(&user("alice"), now);
-        assert!(matches!(
-            validate(alice.not_before.minus(1)),
-            Err(ProfileError::CertificateNotYetValid { from, .. }) if from == alice.not_before
-        ));
+        assert_matches!(validate(alice.not_before.minus(1)),
+            Err(ProfileError::CertificateNotYetValid { from, .. }) if from == alice.not_before);
         assert!(validate(alice.not_before).is_ok());
         assert!(validate(alice.not_after.minus(1)).is_ok());
-        assert!(matches!(
-            validate(alice.not_after),
-            Err(ProfileError::CertificateExpired { at, .. }) if at == alice.not_after
-        ));
+        assert_matches!(validate(alice.not_after),
+            Err(ProfileError::CertificateExpired { at, .. }) if at == alice.not_after);
     }
 
     #[test]
@@ -177,12 +175,12 @@ mod tests {
         let path = Path::new("x.crt");
         let cut = ALICE.replace("-----END", "-----CUT");
         for text in ["", "hello", &cut] {
-            assert!(matches!(Certificate::first_in(text, path), Err(ProfileError::NoPem { .. })));
+            assert_matches!(Certificate::first_in(text, path), Err(ProfileError::NoPem { .. }));
         }
         let damaged = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
-        assert!(matches!(
+        assert_matches!(
             Certificate::first_in(damaged, path),
             Err(ProfileError::Certificate { .. })
-        ));
+        );
     }
 }

@@ -111,6 +111,8 @@ fn attribute_to_user(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::profile::Directory;
 
@@ -120,10 +122,8 @@ mod tests {
             let root = tempfile::tempdir().unwrap();
             std::fs::write(root.path().join(format!("{name}.ovpn")), b"client\n\xff\n").unwrap();
             let problems = check_all(&Directory::open(root.path()).unwrap(), UnixSeconds::new(0));
-            assert!(
-                matches!(&problems[..], [ProfileError::OfUser { user, .. }] if user.as_str() == name),
-                "{name}: {problems:?}"
-            );
+            assert_matches!(&problems[..], [ProfileError::OfUser { user, .. }] if user.as_str() == name,
+                "{name}: {problems:?}");
         }
     }
 }

@@ -134,6 +134,8 @@ fn read_up_to(path: &Path, len_max: usize) -> Result<Zeroizing<Vec<u8>>, Profile
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -163,8 +165,8 @@ mod tests {
     #[test]
     fn a_directory_cannot_be_read_as_a_file() {
         let dir = tempfile::tempdir().unwrap();
-        assert!(matches!(read_text(dir.path()), Err(ProfileError::Io { .. })));
-        assert!(matches!(read_text(&dir.path().join("none")), Err(ProfileError::Io { .. })));
+        assert_matches!(read_text(dir.path()), Err(ProfileError::Io { .. }));
+        assert_matches!(read_text(&dir.path().join("none")), Err(ProfileError::Io { .. }));
     }
 
     #[test]

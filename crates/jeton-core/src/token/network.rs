@@ -166,6 +166,8 @@ fn masked(address: IpAddr, prefix: u8) -> IpAddr {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn network(text: &str) -> IpNetwork {
@@ -192,6 +194,6 @@ mod tests {
         for text in ["", "192.0.2.0/", "192.0.2.0/-1", "192.0.2/24", "x/1"] {
             assert_eq!(text.parse::<IpNetwork>(), Err(NetworkError::Syntax), "{text}");
         }
-        assert!(matches!("1.2.3.4/33".parse::<IpNetwork>(), Err(NetworkError::Prefix { .. })));
+        assert_matches!("1.2.3.4/33".parse::<IpNetwork>(), Err(NetworkError::Prefix { .. }));
     }
 }

@@ -239,6 +239,8 @@ pub(super) fn len_without_zeros(bytes: &[u8]) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     const LIMIT: usize = 8 * SECTOR;
@@ -289,7 +291,7 @@ mod tests {
     #[test]
     fn a_payload_with_a_sector_of_zeros_is_not_torn() {
         let (mut segment, _) = segment(64, &[0; 3 * SECTOR]);
-        assert!(matches!(find(&segment, 64, LINK), Ok(Found::Frame { .. })));
+        assert_matches!(find(&segment, 64, LINK), Ok(Found::Frame { .. }));
         segment[2 * SECTOR + 100] = 1;
         assert_eq!(find(&segment, 64, LINK).unwrap_err().offset, 64);
     }
@@ -344,7 +346,7 @@ mod tests {
     fn a_whole_header_with_another_length_is_damage() {
         let (mut segment, end) = segment(64, b"payload");
         segment[64 + HEADER_LEN..end].fill(0);
-        assert!(matches!(find(&segment, 64, LINK), Ok(Found::Torn { .. })));
+        assert_matches!(find(&segment, 64, LINK), Ok(Found::Torn { .. }));
         segment[64 + LINK_LEN] ^= 1;
         assert_eq!(find(&segment, 64, LINK).unwrap_err().offset, 64);
     }
@@ -387,7 +389,7 @@ mod tests {
     fn a_sector_without_its_mark_in_the_middle_is_damage() {
         let (mut segment, _) = segment(64, &payload(1400));
         segment[64..512].fill(0);
-        assert!(matches!(find(&segment, 64, LINK), Ok(Found::Torn { .. })));
+        assert_matches!(find(&segment, 64, LINK), Ok(Found::Torn { .. }));
         segment[1023] = 0;
         assert_eq!(find(&segment, 64, LINK).unwrap_err().offset, 64);
     }

@@ -301,6 +301,7 @@ impl Drop for FailWhenEnded {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::path::Path;
 
     use super::super::{FileDisk, LedgerId, ReplayError, SegmentLen};
@@ -409,10 +410,10 @@ mod tests {
         };
         writer.submit(vec![entry(4), entry(6)], done());
         let gap = ReplayError::Gap { expected: 5, found: 6 };
-        assert!(matches!(receiver.recv().unwrap(), Err(LogError::Rejected(e)) if e == gap));
+        assert_matches!(receiver.recv().unwrap(), Err(LogError::Rejected(e)) if e == gap);
         let long = Record::Entry { index: 4, bytes: vec![0; 1024].into() };
         writer.submit(vec![entry(3), long], done());
-        assert!(matches!(receiver.recv().unwrap(), Err(LogError::TooLong { len: 1041, .. })));
+        assert_matches!(receiver.recv().unwrap(), Err(LogError::TooLong { len: 1041, .. }));
         assert_eq!(*writer.state(), LogState::default());
         assert!(writer.failure().is_none());
         writer.submit(vec![entry(3)], done());

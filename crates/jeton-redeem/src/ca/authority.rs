@@ -274,6 +274,7 @@ fn check_key_kind(certificate: &Certificate, path: &Path) -> Result<(), CaError>
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::fs;
     use std::os::unix::fs::PermissionsExt as _;
     use std::path::PathBuf;
@@ -374,21 +375,21 @@ mod tests {
             written(dir.path(), name, &NewAuthority::root(name, NOW, NOW.plus(DAY)).unwrap())
         });
         let mixed = (one.0.clone(), other.1);
-        assert!(matches!(read(&mixed), Err(CaError::OtherKey { .. })));
+        assert_matches!(read(&mixed), Err(CaError::OtherKey { .. }));
         let later = CertificateAuthority::read(&one.0, &one.1, None, NOW.plus(DAY));
-        assert!(matches!(later, Err(CaError::Expired { at, .. }) if at == NOW.plus(DAY)));
+        assert_matches!(later, Err(CaError::Expired { at, .. }) if at == NOW.plus(DAY));
         let authority = read(&one).unwrap();
         let key = ClientKey::generate().unwrap();
         let client = authority.issue(&download(1, key.public()), "alice", key.public()).unwrap();
         fs::write(&one.0, client).unwrap();
-        assert!(matches!(read(&one), Err(CaError::NotAnAuthority(_))));
+        assert_matches!(read(&one), Err(CaError::NotAnAuthority(_)));
         fs::write(&one.0, "nothing").unwrap();
-        assert!(matches!(read(&one), Err(CaError::NoCertificate(_))));
+        assert_matches!(read(&one), Err(CaError::NoCertificate(_)));
         fs::set_permissions(&one.1, fs::Permissions::from_mode(0o644)).unwrap();
         fs::copy(&other.0, &one.0).unwrap();
-        assert!(matches!(read(&one), Err(CaError::Key(_))));
+        assert_matches!(read(&one), Err(CaError::Key(_)));
         let long = "a".repeat(COMMON_NAME_LEN_MAX + 1);
         let issued = authority.issue(&download(1, key.public()), &long, key.public());
-        assert!(matches!(issued, Err(CaError::NameTooLong(..))));
+        assert_matches!(issued, Err(CaError::NameTooLong(..)));
     }
 }

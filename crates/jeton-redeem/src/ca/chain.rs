@@ -224,6 +224,7 @@ fn is_same_ca(left: &Certificate, right: &Certificate) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::fs::{self, Permissions};
     use std::os::unix::fs::PermissionsExt as _;
 
@@ -263,8 +264,8 @@ mod tests {
         let server = NewAuthority::root("server", NOW, NOW.plus(YEAR)).unwrap().certificates;
         let own = NewAuthority::under(&root, "own", NOW, NOW.plus(YEAR)).unwrap().certificates;
         let own = &own[..own.len() - root_pem.certificates.len()];
-        assert!(matches!(parse(&format!("{own}{server}")), Err(CaError::Incomplete(_))));
-        assert!(matches!(parse("text"), Err(CaError::NoCertificate(_))));
+        assert_matches!(parse(&format!("{own}{server}")), Err(CaError::Incomplete(_)));
+        assert_matches!(parse("text"), Err(CaError::NoCertificate(_)));
         let chain = parse(&format!("text\n{own}{server}{}{own}", root_pem.certificates)).unwrap();
         assert_eq!(chain.to_pem().unwrap(), format!("{own}{}{server}", root_pem.certificates));
         assert_eq!((chain.name(), chain.issuer()), ("CN=own".to_owned(), "CN=root".to_owned()));
@@ -276,7 +277,7 @@ mod tests {
         let own = include_str!("../../../../tests/data/x509/sha-1.crt");
         let root = include_str!("../../../../tests/data/x509/version-1.crt");
         let error = parse(&[own, root].concat()).unwrap_err();
-        assert!(matches!(error, CaError::UnknownSignature { how, .. } if how == "SHA-1 or MD5"));
+        assert_matches!(error, CaError::UnknownSignature { how, .. } if how == "SHA-1 or MD5");
     }
 
     #[test]
@@ -287,10 +288,10 @@ mod tests {
         let last = open(dir.path(), &new);
         let below = NewAuthority::under(&last, "below", NOW, NOW.plus(YEAR)).unwrap();
         let all = below.certificates + &new.certificates;
-        assert!(matches!(parse(&all), Err(CaError::PathLength(_))));
+        assert_matches!(parse(&all), Err(CaError::PathLength(_)));
         for (parent, name) in [(&root, "root"), (&last, "last")] {
             let same = NewAuthority::under(parent, name, NOW, NOW.plus(YEAR));
-            assert!(matches!(same, Err(CaError::SameName(_))), "{name}");
+            assert_matches!(same, Err(CaError::SameName(_)), "{name}");
         }
     }
 
@@ -310,7 +311,7 @@ mod tests {
         assert_eq!(old.renewed(&signed, at).unwrap().validity().1, NOW.plus(2 * YEAR));
         let other = NewAuthority::under(&root, "own", NOW, NOW.plus(YEAR)).unwrap();
         let other = old.renewed(&other.certificates, at);
-        assert!(matches!(other, Err(CaError::NotRenewed(_))));
+        assert_matches!(other, Err(CaError::NotRenewed(_)));
     }
 
     #[test]
@@ -349,9 +350,7 @@ mod tests {
             );
         }
         let error = old.renewed(&sign(2, &[3]), at).unwrap_err();
-        assert!(
-            matches!(error, CaError::OtherKeyIdentifier { expected, .. } if expected == "0102")
-        );
+        assert_matches!(error, CaError::OtherKeyIdentifier { expected, .. } if expected == "0102");
     }
 
     #[test]
@@ -360,7 +359,7 @@ mod tests {
         let (_dir, _, other) = root("root", 9);
         let chain = CertificateChain::read(&dir.path().join("ca.crt")).unwrap();
         let until = NOW.plus(20 * YEAR);
-        assert!(matches!(renew(&chain, &other, NOW, until), Err(CaError::OtherIssuer(_))));
+        assert_matches!(renew(&chain, &other, NOW, until), Err(CaError::OtherIssuer(_)));
         let renewed = renew(&chain, &first, NOW, until).unwrap();
         // The old certificate is gone, so that its end does not matter.
         let renewed = chain.renewed(&format!("{renewed}{}", chain.to_pem().unwrap()), dir.path());

@@ -6,6 +6,7 @@ mod overload;
 mod replica;
 mod simulation;
 
+use std::assert_matches;
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
 use std::num::NonZeroU32;
@@ -160,7 +161,7 @@ async fn a_client_that_repeats_its_request_gets_the_same_file_from_each_node() {
     assert_eq!(issued(&world).len(), 2);
     // The issuer did not make that key, and nobody else is there to ask.
     let repeated = redeem(issuer, &token, request(2)).await;
-    assert!(matches!(repeated, Err(Refusal::NotRepeatable { uses_left: Some(1) })));
+    assert_matches!(repeated, Err(Refusal::NotRepeatable { uses_left: Some(1) }));
     // The other way round, the node asks the one that made it.
     let third = redeem(issuer, &token, request(3)).await.unwrap();
     assert_eq!(redeem(second, &token, request(3)).await.unwrap().profile, third.profile);
@@ -183,9 +184,9 @@ async fn the_download_of_a_revoked_device_is_neither_offered_nor_delivered_again
     world.ledger.end_downloads(rule).await.unwrap();
     assert_eq!(states(), [RepeatState::Revoked, RepeatState::Free]);
     let repeated = redeem(node, &text, request(1)).await;
-    assert!(matches!(repeated, Err(Refusal::NotRepeatable { uses_left: Some(1) })));
+    assert_matches!(repeated, Err(Refusal::NotRepeatable { uses_left: Some(1) }));
     assert!(redeem(node, &text, request(3)).await.is_ok());
-    assert!(matches!(redeem(node, &text, request(1)).await, Err(Refusal::UsedUp)));
+    assert_matches!(redeem(node, &text, request(1)).await, Err(Refusal::UsedUp));
 }
 
 /// A node that does not lead applies a spend a round trip after the leader has confirmed it.
@@ -225,7 +226,7 @@ async fn without_an_issuer_nothing_is_spent() {
                 is_import: false,
             };
             let refusal = node.redeem(attempt).await.unwrap_err().refusal;
-            assert!(matches!(refusal, Refusal::NoIssuer(_)), "{refusal}");
+            assert_matches!(refusal, Refusal::NoIssuer(_));
         }
     }
     assert!(issued(&world).is_empty());
@@ -238,7 +239,7 @@ async fn nothing_is_spent_while_the_date_of_a_certificate_is_uncertain() {
     assert!(redeem(&world.nodes[0], &token, request(1)).await.is_ok());
     world.clock.set(NOW);
     let refused = redeem(&world.nodes[0], &token, request(2)).await;
-    assert!(matches!(refused, Err(Refusal::ClockUncertain)));
+    assert_matches!(refused, Err(Refusal::ClockUncertain));
     assert_eq!(issued(&world).len(), 1);
 }
 
@@ -366,7 +367,7 @@ async fn a_download_that_is_ended_in_advance_gets_no_certificate() {
     world.ledger.end_downloads(rule).await.unwrap();
     issuer.issuing.crl().await.unwrap();
     let refusal = redeem(issuer, &token(1, 2), request(1)).await.unwrap_err();
-    assert!(matches!(refusal, Refusal::NotIssued(IssuingError::NotAllowed)), "{refusal}");
+    assert_matches!(refusal, Refusal::NotIssued(IssuingError::NotAllowed));
     assert_eq!(
         crate::ca::RevocationList::from_pem(&second.issuing.crl().await.unwrap())
             .unwrap()
@@ -383,7 +384,7 @@ async fn spends_no_use_while_the_issuer_does_not_trust_the_key_of_the_link() {
     let other = TrustedKey { purpose: KeyPurpose::Profile, key: other };
     world.nodes[0].keys.replace(Keyring::new([("other".into(), other)]).unwrap());
     let refusal = redeem(&world.nodes[1], &token(1, 1), request(1)).await.unwrap_err();
-    assert!(matches!(refusal, Refusal::NoIssuer(_)), "{refusal}");
+    assert_matches!(refusal, Refusal::NoIssuer(_));
     assert_eq!(issued(&world), []);
 }
 
@@ -413,7 +414,7 @@ async fn spends_no_use_between_a_new_authority_and_the_reload() {
     let world = world();
     new_issuer(world.dir.path());
     let refusal = redeem(&world.nodes[0], &token(1, 1), request(1)).await.unwrap_err();
-    assert!(matches!(refusal, Refusal::ProfileUnreadable(ProfileError::AuthorityReplaced { .. })));
+    assert_matches!(refusal, Refusal::ProfileUnreadable(ProfileError::AuthorityReplaced { .. }));
     assert_eq!(issued(&world), []);
 }
 
@@ -475,6 +476,6 @@ async fn a_list_of_revoked_certificates_is_as_new_as_the_node_that_returns_it() 
 
     *world.ledger.cut_off.lock().unwrap() = Duration::from_secs(60);
     for node in [issuer, second] {
-        assert!(matches!(node.issuing.crl().await, Err(IssuingError::Stale)));
+        assert_matches!(node.issuing.crl().await, Err(IssuingError::Stale));
     }
 }

@@ -389,6 +389,7 @@ impl IssuingPeers for Redeemer {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::num::NonZeroU32;
     use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -513,9 +514,9 @@ mod tests {
         let text = format!("{name}\n# valid until 2026-09-21T14:30:00Z\nprofile of alice");
         assert_eq!((delivery.profile.text(), delivery.uses_left), (&*text, Some(1)));
         assert_eq!(world.spend(&token).await.unwrap().uses_left, Some(0));
-        assert!(matches!(world.refusal(&token).await, Refusal::UsedUp));
+        assert_matches!(world.refusal(&token).await, Refusal::UsedUp);
         let looked = world.attempt(&token, Intent::Look).await.unwrap_err();
-        assert!(matches!(looked.refusal, Refusal::UsedUp));
+        assert_matches!(looked.refusal, Refusal::UsedUp);
     }
 
     /// Otherwise the time of the response could show whether the user exists.
@@ -577,7 +578,7 @@ mod tests {
         assert!(world.attempt(&token, begun).await.is_ok());
         world.ledger.revoke(Revocation::Batch(claims(1).nonce.batch())).await.unwrap();
         let refused = world.attempt(&token, begun).await.unwrap_err();
-        assert!(matches!(refused.refusal, Refusal::Revoked));
+        assert_matches!(refused.refusal, Refusal::Revoked);
     }
 
     #[tokio::test(flavor = "local")]
@@ -594,20 +595,16 @@ mod tests {
             ..claims(6)
         };
         let admin = Claims { purpose: Purpose::Admin(AdminRole::Admin), ..claims(7) };
-        assert!(matches!(world.refusal(&text(&no_profile)).await, Refusal::NoProfile(_)));
-        assert!(matches!(world.refusal(&text(&outside)).await, Refusal::OutsideNetwork(_)));
-        assert!(matches!(world.refusal(&text(&autologin)).await, Refusal::AutologinDenied));
-        assert!(matches!(world.refusal(&text(&old)).await, Refusal::BeforeLedger));
+        assert_matches!(world.refusal(&text(&no_profile)).await, Refusal::NoProfile(_));
+        assert_matches!(world.refusal(&text(&outside)).await, Refusal::OutsideNetwork(_));
+        assert_matches!(world.refusal(&text(&autologin)).await, Refusal::AutologinDenied);
+        assert_matches!(world.refusal(&text(&old)).await, Refusal::BeforeLedger);
         let old_unlimited = Claims { uses: UseLimit::Unlimited, ..old };
-        assert!(matches!(world.refusal(&text(&old_unlimited)).await, Refusal::BeforeLedger));
-        assert!(
-            matches!(world.refusal(&text(&early)).await, Refusal::NotYet(at) if at.get() == NOW + 1)
-        );
-        assert!(
-            matches!(world.refusal(&text(&late)).await, Refusal::Expired(at) if at.get() == NOW)
-        );
-        assert!(matches!(world.refusal(&text(&admin)).await, Refusal::NotAProfileToken));
-        assert!(matches!(world.refusal("x").await, Refusal::Unverified(_)));
+        assert_matches!(world.refusal(&text(&old_unlimited)).await, Refusal::BeforeLedger);
+        assert_matches!(world.refusal(&text(&early)).await, Refusal::NotYet(at) if at.get() == NOW + 1);
+        assert_matches!(world.refusal(&text(&late)).await, Refusal::Expired(at) if at.get() == NOW);
+        assert_matches!(world.refusal(&text(&admin)).await, Refusal::NotAProfileToken);
+        assert_matches!(world.refusal("x").await, Refusal::Unverified(_));
         assert!(world.listed(0).is_empty());
     }
 
@@ -649,11 +646,11 @@ mod tests {
         let token =
             text(&Claims { purpose: Purpose::Profile(ProfileKind::Autologin), ..claims(1) });
         let alice = UserName::new("alice").unwrap();
-        assert!(matches!(world.refusal(&token).await, Refusal::AutologinDenied));
+        assert_matches!(world.refusal(&token).await, Refusal::AutologinDenied);
         world.ledger.permit(alice.clone(), true).await.unwrap();
         assert_eq!(world.spend(&token).await.unwrap().kind, ProfileKind::Autologin);
         world.ledger.permit(alice, false).await.unwrap();
-        assert!(matches!(world.refusal(&token).await, Refusal::AutologinDenied));
+        assert_matches!(world.refusal(&token).await, Refusal::AutologinDenied);
     }
 
     #[tokio::test(flavor = "local")]
@@ -664,16 +661,17 @@ mod tests {
         assert!(world.spend(&token).await.is_ok());
         let revocation = Revocation::Token { nonce: revoked.nonce, expires_at: None };
         world.ledger.revoke(revocation).await.unwrap();
-        assert!(matches!(world.refusal(&token).await, Refusal::Revoked));
-        assert!(
-            matches!(world.refusal(&token).await, Refusal::Revoked),
+        assert_matches!(world.refusal(&token).await, Refusal::Revoked);
+        assert_matches!(
+            world.refusal(&token).await,
+            Refusal::Revoked,
             "also from the cache of dead tokens"
         );
 
         let expiring = text(&claims(2));
         assert!(world.spend(&expiring).await.is_ok());
         world.clock.set(UnixSeconds::new(NOW + 3_600));
-        assert!(matches!(world.refusal(&expiring).await, Refusal::Expired(_)));
+        assert_matches!(world.refusal(&expiring).await, Refusal::Expired(_));
         world.clock.set(UnixSeconds::new(NOW));
 
         let other = text(&claims(3));
@@ -683,7 +681,7 @@ mod tests {
             let trusted = purpose.map(|purpose| TrustedKey { purpose, key: signer });
             let keys = trusted.map(|trusted| ("moved".into(), trusted));
             world.redeemer.keys.replace(Keyring::new(keys).unwrap());
-            assert!(matches!(world.refusal(&other).await, Refusal::Unverified(_)), "{purpose:?}");
+            assert_matches!(world.refusal(&other).await, Refusal::Unverified(_), "{purpose:?}");
         }
     }
 
@@ -699,7 +697,7 @@ mod tests {
         world.clock.set(UnixSeconds::new(NOW + 10));
         world.ledger.permit(alice, false).await.unwrap();
         world.clock.set(UnixSeconds::new(NOW));
-        assert!(matches!(world.refusal(&short).await, Refusal::Expired(_)));
+        assert_matches!(world.refusal(&short).await, Refusal::Expired(_));
     }
 
     #[tokio::test(flavor = "local")]
@@ -757,7 +755,7 @@ mod tests {
         let [used, seen] = [1, 2].map(|n| text(&Claims { uses: UseLimit::ONCE, ..claims(n) }));
         assert!(world.spend(&used).await.is_ok());
         for _ in 0..3 {
-            assert!(matches!(world.refusal(&used).await, Refusal::UsedUp));
+            assert_matches!(world.refusal(&used).await, Refusal::UsedUp);
         }
         assert_eq!(world.redeemer.keys.cache_lookups(), Lookups { hits: 2, misses: 2 });
         assert!(world.attempt(&seen, Intent::Look).await.is_ok());
@@ -776,7 +774,7 @@ mod tests {
         assert_eq!(world.spend(&token).await.unwrap().uses_left, Some(1));
         assert_eq!(world.spend(&token).await.unwrap().uses_left, Some(0));
         for _ in 0..3 {
-            assert!(matches!(world.refusal(&token).await, Refusal::UsedUp));
+            assert_matches!(world.refusal(&token).await, Refusal::UsedUp);
         }
     }
 }

@@ -147,6 +147,7 @@ fn io_error(path: &Path, source: io::Error) -> AuditError {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::fs::Permissions;
     use std::os::unix::fs::PermissionsExt as _;
 
@@ -162,15 +163,15 @@ mod tests {
         assert_eq!(fs::metadata(&path).unwrap().mode() & 0o777, 0o600);
         check_audit_log(&path).unwrap();
         fs::set_permissions(&path, Permissions::from_mode(0o604)).unwrap();
-        assert!(matches!(check_audit_log(&path), Err(AuditError::Exposed { mode: 0o604, .. })));
-        assert!(matches!(AuditFile::open(&path), Err(AuditError::Exposed { .. })));
+        assert_matches!(check_audit_log(&path), Err(AuditError::Exposed { mode: 0o604, .. }));
+        assert_matches!(AuditFile::open(&path), Err(AuditError::Exposed { .. }));
     }
 
     #[test]
     fn rejects_a_path_that_cannot_be_written() {
         let dir = tempfile::tempdir().unwrap();
         for path in [dir.path().to_owned(), dir.path().join("no/audit.jsonl")] {
-            assert!(matches!(check_audit_log(&path), Err(AuditError::Io { .. })), "{path:?}");
+            assert_matches!(check_audit_log(&path), Err(AuditError::Io { .. }), "{path:?}");
             assert!(AuditFile::open(&path).is_err(), "{path:?}");
         }
     }

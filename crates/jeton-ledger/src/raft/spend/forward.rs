@@ -298,6 +298,8 @@ fn not_written(error: WriteError) -> BatchResult {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use openraft::errors::{ForwardReason, ForwardToLeader};
 
     use super::*;
@@ -310,6 +312,6 @@ mod tests {
             reason: ForwardReason::NotLeader,
         };
         let error = RaftError::APIError(ClientWriteError::LogEntryDiscarded(new_leader));
-        assert!(matches!(not_written(error), BatchResult::Unknown(OutcomeUnknown::LeaderChanged)));
+        assert_matches!(not_written(error), BatchResult::Unknown(OutcomeUnknown::LeaderChanged));
     }
 }

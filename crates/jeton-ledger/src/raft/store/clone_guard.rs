@@ -185,6 +185,7 @@ fn has_stable_inodes(f_type: Option<u32>) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::fs;
     use std::path::PathBuf;
 
@@ -281,7 +282,7 @@ mod tests {
             damaged[index] ^= 1;
             fs::write(&path, &damaged).unwrap();
             let refused = check_clone_guard(dir.path()).unwrap_err();
-            assert!(matches!(refused, OpenError::CloneGuard(_)), "byte {index}: {refused:?}");
+            assert_matches!(refused, OpenError::CloneGuard(_), "byte {index}: {refused:?}");
         }
     }
 }

@@ -135,6 +135,8 @@ impl IdentityFile {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -145,7 +147,7 @@ mod tests {
             node_id: NodeId(9),
             born_at: UnixSeconds::new(1_790_000_000),
         };
-        assert!(matches!(Identity::read(dir.path()), Err(IdentityError::Missing(_))));
+        assert_matches!(Identity::read(dir.path()), Err(IdentityError::Missing(_)));
         let (name, text) = identity.to_file();
         let path = dir.path().join(name);
         std::fs::write(&path, &text).unwrap();
@@ -161,7 +163,7 @@ mod tests {
             assert_ne!(damaged, text, "{from}");
             std::fs::write(&path, damaged).unwrap();
             let read = Identity::read(dir.path());
-            assert!(matches!(read, Err(IdentityError::Damaged(_))), "{from}: {read:?}");
+            assert_matches!(read, Err(IdentityError::Damaged(_)), "{from}: {read:?}");
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Copies of a ledger directory on a real disk: their refusal, and what a restored ledger takes
 //! from them.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt as _;
 
@@ -50,20 +51,20 @@ async fn a_copy_is_refused_and_left_unchanged_until_it_is_accepted() {
     let before = files(&dir);
     for _ in 0..2 {
         let refused = open(&dir).await.unwrap_err();
-        assert!(matches!(refused, OpenError::Copied(_)), "{refused:?}");
+        assert_matches!(refused, OpenError::Copied(_));
     }
     assert_eq!(files(&dir), before);
     let ledger = open(&moved).await.unwrap();
     let refused = accept_clone(&moved).unwrap_err();
-    assert!(matches!(refused, OpenError::Log { source: LogError::Locked, .. }), "{refused:?}");
+    assert_matches!(refused, OpenError::Log { source: LogError::Locked, .. });
     ledger.close().await;
     assert!(!accept_clone(&moved).unwrap());
     let none = accept_clone(parent.path()).unwrap_err();
-    assert!(matches!(none, OpenError::Identity(IdentityError::Missing(_))), "{none:?}");
+    assert_matches!(none, OpenError::Identity(IdentityError::Missing(_)));
     assert!(accept_clone(&dir).unwrap());
     fs::write(dir.join("log/place"), "not ours").unwrap();
     let refused = open(&dir).await.unwrap_err();
-    assert!(matches!(refused, OpenError::CloneGuard(_)), "{refused:?}");
+    assert_matches!(refused, OpenError::CloneGuard(_));
     assert!(accept_clone(&dir).unwrap());
     open(&dir).await.unwrap().close().await;
 }
@@ -82,7 +83,7 @@ async fn an_older_log_in_the_original_directory_is_refused() {
             fs::remove_file(dir.join("log/place")).unwrap();
         }
         let refused = open(&dir).await.unwrap_err();
-        assert!(matches!(refused, OpenError::Copied(_)), "{refused:?}");
+        assert_matches!(refused, OpenError::Copied(_));
         fs::remove_dir_all(&old).unwrap();
         assert!(accept_clone(&dir).unwrap());
     }
@@ -100,7 +101,7 @@ async fn an_older_log_that_was_written_into_the_same_files_is_refused() {
         fs::write(dir.join(path.strip_prefix(&old).unwrap()), bytes).unwrap();
     }
     let refused = open(&dir).await.unwrap_err();
-    assert!(matches!(refused, OpenError::Copied(_)), "{refused:?}");
+    assert_matches!(refused, OpenError::Copied(_));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -137,7 +138,7 @@ async fn a_ledger_behind_its_own_checkpoint_refuses_links_for_good_but_still_rev
         assert_eq!(joined, Err(MembershipError::RolledBack));
         ledger.close().await;
     }
-    assert!(matches!(check_ledger(&old), Err(OpenError::RolledBack(_))));
+    assert_matches!(check_ledger(&old), Err(OpenError::RolledBack(_)));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -147,7 +148,7 @@ async fn creating_a_ledger_does_not_remove_an_existing_staging_directory() {
     fs::rename(&dir, &staging).unwrap();
     let before = files(&staging);
     let refused = create(&parent.path().join("ledger"), identity(), clock()).await.unwrap_err();
-    assert!(matches!(refused, OpenError::Unfinished(_)), "{refused:?}");
+    assert_matches!(refused, OpenError::Unfinished(_));
     assert_eq!(files(&staging), before);
 }
 
@@ -163,7 +164,7 @@ async fn a_restored_ledger_keeps_revocations_and_refuses_earlier_tokens() {
     ledger.permit(alice(), true).await.unwrap();
     ledger.revoke(Revocation::Batch(Batch([7; 4]))).await.unwrap();
     let in_use = LedgerCopy::read(&dir).unwrap_err();
-    assert!(matches!(in_use, OpenError::Log { source: LogError::Locked, .. }), "{in_use:?}");
+    assert_matches!(in_use, OpenError::Log { source: LogError::Locked, .. });
     ledger.close().await;
 
     let before = files(&dir);
@@ -201,7 +202,7 @@ async fn a_restored_ledger_keeps_revocations_and_refuses_earlier_tokens() {
     fs::remove_dir_all(new.join("snapshot")).unwrap();
     FileDisk::create_dir(&new.join("snapshot")).unwrap();
     let refused = open(&new).await.unwrap_err();
-    assert!(matches!(refused, OpenError::SnapshotMissing(_)), "{refused:?}");
+    assert_matches!(refused, OpenError::SnapshotMissing(_));
 }
 
 #[test]
@@ -232,7 +233,7 @@ async fn an_incomplete_or_damaged_copy_is_not_restored() {
     ledger.close().await;
     LedgerCopy::read(&dir).unwrap();
     let none = LedgerCopy::read(&parent.path().join("none")).unwrap_err();
-    assert!(matches!(none, OpenError::Identity(IdentityError::Missing(_))), "{none:?}");
+    assert_matches!(none, OpenError::Identity(IdentityError::Missing(_)));
     for part in ["identity.toml", "log", "snapshot"] {
         let (path, away) = (dir.join(part), parent.path().join(part));
         fs::rename(&path, &away).unwrap();
@@ -268,7 +269,7 @@ async fn a_backup_has_the_state_and_the_addresses_of_the_others() {
         for end in [5, 30, bytes.len() - 1] {
             fs::write(&file, &bytes[..end]).unwrap();
             let refused = LedgerCopy::read(&file).unwrap_err();
-            assert!(matches!(refused, OpenError::Backup { .. }), "{refused:?}");
+            assert_matches!(refused, OpenError::Backup { .. });
         }
     }
 }
@@ -285,7 +286,7 @@ async fn a_node_that_joins_waits_and_one_that_was_never_founded_is_refused() {
     }
     fs::remove_file(dir.join(JOINED)).unwrap();
     let refused = open(&dir).await.unwrap_err();
-    assert!(matches!(refused, OpenError::NotFounded(_)), "{refused:?}");
+    assert_matches!(refused, OpenError::NotFounded(_));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -294,6 +295,6 @@ async fn a_ledger_that_others_can_read_is_neither_opened_nor_restored() {
     fs::set_permissions(&dir, fs::Permissions::from_mode(0o755)).unwrap();
     for refused in [open(&dir).await.map(drop), LedgerCopy::read(&dir).map(drop)] {
         let refused = refused.unwrap_err();
-        assert!(matches!(refused, OpenError::Permissions(_)), "{refused:?}");
+        assert_matches!(refused, OpenError::Permissions(_));
     }
 }

@@ -1,5 +1,7 @@
 //! Recovery from damaged files, and the daily backups that it falls back on.
 
+use std::assert_matches;
+
 use jeton_core::failure::{Failure, NEWER};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -175,7 +177,7 @@ async fn a_log_that_ends_before_its_backup_is_damaged_and_stays_unchanged() {
 
         let before = used.files();
         for error in [open(&used.dir).await.unwrap_err(), check_ledger(&used.dir).unwrap_err()] {
-            assert!(matches!(error, OpenError::BehindBackup { .. }), "{error:?}");
+            assert_matches!(error, OpenError::BehindBackup { .. });
             assert!(error.is_damage());
         }
         assert!(used.files() == before);

@@ -1,5 +1,7 @@
 //! How long a command waits, and what becomes of a spend whose client leaves.
 
+use std::assert_matches;
+
 use tokio::time::{Instant, sleep};
 
 use super::world::{World, simulate};
@@ -45,7 +47,7 @@ fn a_spend_whose_answers_are_lost_is_resent_for_15_seconds_even_without_its_clie
             let began = Instant::now();
             let spending = async { (spend_once(&world, follower, 1).await, began.elapsed()) };
             let ((spent, took), ()) = tokio::join!(spending, heal_after(&world, lost_s));
-            assert!(matches!(spent, Ok(_) | Err(LedgerError::OutcomeUnknown(_))), "{spent:?}");
+            assert_matches!(spent, Ok(_) | Err(LedgerError::OutcomeUnknown(_)));
             assert_eq!(spent.ok(), granted);
             assert!(took.as_secs() <= 17, "{took:?}");
             assert_eq!(world.converged().await.token(spend(1, 1, 1).token).unwrap().used, 1);
@@ -65,7 +67,7 @@ fn an_appended_spend_waits_for_20_seconds_and_any_other_command_for_5() {
             async { (ledger.revoke(revocation).await.unwrap_err(), began.elapsed()) },
         );
         for ((error, took), seconds) in [(spent, 20), (revoked, 5)] {
-            assert!(matches!(error, LedgerError::OutcomeUnknown(_)), "{error:?}");
+            assert_matches!(error, LedgerError::OutcomeUnknown(_));
             assert_eq!(took.as_secs(), seconds);
         }
     });
@@ -81,7 +83,7 @@ fn a_spend_that_no_leader_has_seen_ends_after_5_seconds_or_when_its_client_leave
             }
             let began = Instant::now();
             let spent = spend_once(&world, follower, patience_s).await;
-            assert!(matches!(spent, Err(LedgerError::Unavailable(_))), "{spent:?}");
+            assert_matches!(spent, Err(LedgerError::Unavailable(_)));
             assert_eq!((began.elapsed() + Duration::from_millis(500)).as_secs(), expected_s);
         });
     }
@@ -91,7 +93,7 @@ fn a_spend_that_no_leader_has_seen_ends_after_5_seconds_or_when_its_client_leave
 fn counts_nothing_for_a_client_that_has_left() {
     simulate(1, |world| async move {
         world.create_cluster(1).await;
-        assert!(matches!(spend_once(&world, 1, 0).await, Err(LedgerError::Unavailable(_))));
+        assert_matches!(spend_once(&world, 1, 0).await, Err(LedgerError::Unavailable(_)));
         assert!(world.converged().await.token(spend(1, 1, 1).token).is_none());
     });
 }

@@ -1,5 +1,6 @@
 //! Disks that are full, hang or fail.
 
+use std::assert_matches;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -83,7 +84,7 @@ fn a_full_disk_refuses_spends_unspent_takes_revocations_and_recovers_without_a_r
             }
         };
         assert!(revoked > 20, "there was room for only {revoked} revocations");
-        assert!(matches!(unknown, LedgerError::OutcomeUnknown(_)), "{unknown:?}");
+        assert_matches!(unknown, LedgerError::OutcomeUnknown(_));
 
         log.fill(MIB);
         sleep(Duration::from_secs(3)).await;
@@ -174,7 +175,7 @@ fn a_node_whose_engine_has_stopped_says_why_and_the_leader_misses_it_within_ten_
             }
             sleep(Duration::from_secs(20)).await;
             let ready = world.node(stopped).status().ready;
-            assert!(matches!(ready, Err(Unready::Log(_))), "{ready:?}");
+            assert_matches!(ready, Err(Unready::Log(_)));
             assert_eq!(world.node(stopped).peers.refusal(), None);
         });
     }

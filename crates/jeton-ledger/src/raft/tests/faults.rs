@@ -1,5 +1,6 @@
 //! Spends under a single fault.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -175,9 +176,9 @@ fn a_second_copy_of_a_forward_is_never_carried_out() {
         let command = Command::Spend(spend(1, 3, 1));
         let request = Request::Forward(world.node(leader).forwarder.log_time(), vec![command]);
         let head = world.node(leader).peers.head(NodeId(next), None).unwrap();
-        assert!(matches!(deliver(&world, &head, &request).await, Response::NotLeader));
+        assert_matches!(deliver(&world, &head, &request).await, Response::NotLeader);
         world.node(next).transfer_leader(Some(NodeId(next))).await.unwrap();
-        assert!(matches!(deliver(&world, &head, &request).await, Response::Failed(_)));
+        assert_matches!(deliver(&world, &head, &request).await, Response::Failed(_));
         assert!(world.converged().await.token(spend(1, 3, 1).token).is_none());
     });
 }
@@ -329,10 +330,10 @@ fn nothing_is_granted_without_a_majority() {
             world.crash(node).await;
         }
         let refused = world.node(leader).spend(spend(1, 1, 1)).await.unwrap_err();
-        assert!(matches!(refused, LedgerError::OutcomeUnknown(_)), "{refused:?}");
+        assert_matches!(refused, LedgerError::OutcomeUnknown(_));
         sleep(Duration::from_secs(10)).await;
         let refused = world.node(leader).spend(spend(1, 1, 2)).await.unwrap_err();
-        assert!(matches!(refused, LedgerError::Unavailable(_)), "{refused:?}");
+        assert_matches!(refused, LedgerError::Unavailable(_));
         assert!(world.node(leader).status().ready.is_err());
     });
 }

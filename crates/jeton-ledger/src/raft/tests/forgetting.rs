@@ -1,5 +1,6 @@
 //! Disks that lack what their node has acknowledged, and engines that have panicked.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
@@ -256,7 +257,7 @@ fn no_answer_counts_of_a_node_that_has_learned_meanwhile_that_its_disk_is_old() 
         world.node(2).peers.incarnations.mark_old().unwrap();
         let to = PeerAddress { node_id: NodeId(2), address: "node-2".to_owned() };
         let asked = world.node(1).peers.ask(&to, &Request::Members, Duration::from_secs(1)).await;
-        assert!(matches!(asked, Err(CallError::Unknown(_))), "{asked:?}");
+        assert_matches!(asked, Err(CallError::Unknown(_)));
         assert!(world.node(1).peer_errors().iter().any(|error| error.cause.contains("old disk")));
     });
 }
@@ -399,7 +400,7 @@ async fn a_lone_node_whose_engine_has_panicked_is_not_ready_and_grants_nothing()
     let panicked = ledger.raft.with_raft_state::<_, ()>(|_| panic!("planted")).await;
     panicked.unwrap_err();
     let ready = ledger.status().ready.unwrap_err();
-    assert!(matches!(&ready, Unready::Stopped(why) if why.contains("panicked")), "{ready:?}");
+    assert_matches!(&ready, Unready::Stopped(why) if why.contains("panicked"));
     let spent = ledger.spend(spend(1, 9, 2)).await.unwrap_err();
     assert_eq!(spent, LedgerError::Unavailable(Unavailable::Stopped));
     assert!(ledger.status().staleness.age > Some(Duration::ZERO));
@@ -416,7 +417,7 @@ async fn a_node_whose_state_is_half_changed_is_not_ready() {
     let change = || ledger.applied.tamper(|_| panic!("planted"));
     std::panic::catch_unwind(std::panic::AssertUnwindSafe(change)).unwrap_err();
     let ready = ledger.status().ready.unwrap_err();
-    assert!(matches!(&ready, Unready::Stopped(_)), "{ready:?}");
+    assert_matches!(&ready, Unready::Stopped(_));
     ledger.close().await;
 }
 
@@ -429,7 +430,7 @@ fn another_node_leads_after_a_panic_of_the_leader() {
             world.plant_panic(leader, is_main_task).await;
             let [one, _] = others(leader);
             assert_eq!(granted(&world, one, 1).await, 1);
-            assert!(matches!(world.node(leader).status().ready, Err(Unready::Stopped(_))));
+            assert_matches!(world.node(leader).status().ready, Err(Unready::Stopped(_)));
             assert_ne!(world.leader_of(one).await, leader);
             world.crash(leader).await;
             world.start(leader).await;

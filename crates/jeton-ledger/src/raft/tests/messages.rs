@@ -1,5 +1,6 @@
 //! What a node believes of the messages that reach it, and when it takes part.
 
+use std::assert_matches;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -42,11 +43,11 @@ fn a_second_copy_of_a_refused_forward_is_never_carried_out() {
         let history = History::new(vec![before.incarnation, incarnation], before.acknowledged);
         let number = before.number + 1;
         let second = Envelope { number, introduction: Some(history), ..first.clone() };
-        assert!(matches!(deliver(&world, &first, &forward).await, Response::Introduce));
+        assert_matches!(deliver(&world, &first, &forward).await, Response::Introduce);
         let introduced = deliver(&world, &second, &Request::Members).await;
-        assert!(matches!(introduced, Response::MembersWithTraits(_)), "{introduced:?}");
+        assert_matches!(introduced, Response::MembersWithTraits(_));
         let again = deliver(&world, &first, &forward).await;
-        assert!(matches!(again, Response::Failed(_)), "{again:?}");
+        assert_matches!(again, Response::Failed(_));
         assert!(world.converged().await.token(spend(1, 3, 1).token).is_none());
     });
 }

@@ -46,6 +46,7 @@ pub(super) mod trace;
 mod upgrade;
 mod world;
 
+use std::assert_matches;
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
@@ -245,11 +246,11 @@ async fn after_one_failed_sync_nothing_is_granted_until_a_restart() {
     disk.plan(1, DiskFailure::Error(io::ErrorKind::Other));
     let syncs = disk.syncs();
     let unknown = ledger.spend(spend(1, 9, 2)).await.unwrap_err();
-    assert!(matches!(unknown, LedgerError::OutcomeUnknown(_)), "{unknown:?}");
+    assert_matches!(unknown, LedgerError::OutcomeUnknown(_));
     assert_eq!(disk.syncs(), syncs + 1);
     for request in 3..20 {
         let refused = ledger.spend(spend(1, 9, request)).await.unwrap_err();
-        assert!(matches!(refused, LedgerError::Unavailable(_)), "{refused:?}");
+        assert_matches!(refused, LedgerError::Unavailable(_));
     }
     assert!(ledger.status().ready.is_err());
     ledger.close().await;
@@ -284,7 +285,7 @@ async fn a_snapshot_replaces_the_log_and_loses_nothing() {
     fs::remove_dir_all(dir.join("snapshot")).unwrap();
     FileDisk::create_dir(&dir.join("snapshot")).unwrap();
     let refused = open(&dir).await.unwrap_err();
-    assert!(matches!(refused, OpenError::SnapshotMissing(_)), "{refused:?}");
+    assert_matches!(refused, OpenError::SnapshotMissing(_));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -443,7 +444,7 @@ async fn an_open_ledger_cannot_be_opened_again() {
     let (_parent, dir) = created().await;
     let ledger = open(&dir).await.unwrap();
     let refused = open(&dir).await.unwrap_err();
-    assert!(matches!(refused, OpenError::Log { source: LogError::Locked, .. }), "{refused:?}");
+    assert_matches!(refused, OpenError::Log { source: LogError::Locked, .. });
     ledger.close().await;
     open(&dir).await.unwrap().close().await;
 }
@@ -460,16 +461,16 @@ async fn a_ledger_that_is_dropped_closes_by_itself() {
 async fn an_incomplete_ledger_is_refused_and_left_unchanged() {
     let (parent, dir) = created().await;
     let exists = create(&dir, identity(), clock()).await.unwrap_err();
-    assert!(matches!(exists, OpenError::Exists(_)), "{exists:?}");
+    assert_matches!(exists, OpenError::Exists(_));
 
     let none = open(&parent.path().join("none")).await.unwrap_err();
-    assert!(matches!(none, OpenError::Identity(IdentityError::Missing(_))), "{none:?}");
+    assert_matches!(none, OpenError::Identity(IdentityError::Missing(_)));
 
     fs::remove_dir_all(dir.join("log")).unwrap();
     assert!(open(&dir).await.is_err());
     FileDisk::create_dir(&dir.join("log")).unwrap();
     let empty = open(&dir).await.unwrap_err();
-    assert!(matches!(empty, OpenError::Log { source: LogError::Missing, .. }), "{empty:?}");
+    assert_matches!(empty, OpenError::Log { source: LogError::Missing, .. });
     assert!(
         fs::read_dir(dir.join("log")).unwrap().all(|entry| entry.unwrap().file_name() == "lock")
     );

@@ -1,5 +1,7 @@
 //! What nodes send each other, what they learn from it, and what they report.
 
+use std::assert_matches;
+
 use openraft::ChangeMembers;
 use openraft::vote::RaftLeaderId as _;
 use tokio::time::sleep;
@@ -147,7 +149,7 @@ fn a_restarted_node_introduces_itself_and_an_old_disk_is_reported() {
             world.start(2).await;
             assert!(!reaches(&world, from, to).await, "{from} to {to}");
             let errors = world.node(4).peer_errors();
-            assert!(matches!(&errors[..], [one] if one.cause.contains("old disk")), "{errors:?}");
+            assert_matches!(&errors[..], [one] if one.cause.contains("old disk"), "{errors:?}");
         });
     }
 }
@@ -174,7 +176,7 @@ fn refuses_a_sender_that_lacks_the_state_version() {
         let head = world.node(2).peers.head(NodeId(1), None).unwrap();
         let head = Envelope { newest_version: StateVersion::FIRST, ..head };
         let answer = deliver(&world, &head, &Request::Members).await;
-        assert!(matches!(answer, Response::Refused(PeerRefusal::StateVersion(_))), "{answer:?}");
+        assert_matches!(answer, Response::Refused(PeerRefusal::StateVersion(_)));
     });
 }
 

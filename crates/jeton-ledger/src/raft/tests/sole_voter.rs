@@ -3,6 +3,7 @@
 //! It grants from that disk until a learner contacts it, so these runs count no uses. They check
 //! that the old disk is detected in the end, and that no other disk is taken for an old one.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use tokio::time::sleep;
@@ -94,7 +95,7 @@ async fn inject(world: &World, injector: &mut FaultInjector, numbers: impl Itera
 async fn grant_and_remember(world: &World) {
     world.converged().await;
     let granted = world.call(VOTER, async |ledger| ledger.spend(spend(1, 1, 1)).await).await;
-    assert!(matches!(granted, Some(Ok(Ok(_)))), "{granted:?}");
+    assert_matches!(granted, Some(Ok(Ok(_))));
     wait_secs(12).await;
 }
 

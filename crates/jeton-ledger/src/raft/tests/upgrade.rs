@@ -1,5 +1,6 @@
 //! Upgrades to a version of jeton with a higher state version and another message format.
 
+use std::assert_matches;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -113,7 +114,7 @@ fn a_node_that_returns_to_an_older_version_is_refused_and_says_why() {
         world.stop(3).await;
         world.install(3, old);
         let refused = world.try_start(3).await.unwrap_err();
-        assert!(matches!(refused, OpenError::StateVersion(_)), "{refused:?}");
+        assert_matches!(refused, OpenError::StateVersion(_));
 
         for node in [3, 4] {
             restart_with(&world, node, &new).await;
@@ -183,7 +184,7 @@ fn a_node_that_has_not_applied_its_log_does_not_take_the_cluster_for_an_older_on
         let rule = DownloadRule::Token(token.nonce);
         for answer in [ledger.permit(user.clone(), true).await, ledger.end_downloads(rule).await] {
             let Err(LedgerError::Unavailable(why)) = answer else { panic!("{answer:?}") };
-            assert!(matches!(why, Unavailable::Unready(Unready::Stale(_))), "{why}");
+            assert_matches!(why, Unavailable::Unready(Unready::Stale(_)));
         }
         world.converged().await;
         ledger.permit(user, true).await.unwrap();
@@ -210,10 +211,10 @@ async fn a_lone_node_does_not_open_a_ledger_that_a_newer_version_has_served() {
         fs::write(&backup, encode_backup(&newer.copy().state, &[])).unwrap();
         newer.close().await;
         let refused = open(&dir).await.unwrap_err();
-        assert!(matches!(refused, OpenError::StateVersion(_)), "{refused:?}");
+        assert_matches!(refused, OpenError::StateVersion(_));
         for copy in [&dir, &backup] {
             let refused = LedgerCopy::read(copy).unwrap_err();
-            assert!(matches!(refused, OpenError::StateVersion(_)), "{refused:?}");
+            assert_matches!(refused, OpenError::StateVersion(_));
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Certificates for a user who has a last day of access.
 
+use std::assert_matches;
+
 use jeton_ledger::RegistryChange;
 
 use super::*;
@@ -20,6 +22,6 @@ async fn the_signed_certificate_expires_with_the_access_and_later_requests_spend
 
     world.clock.set(until);
     let refused = redeem(&world.nodes[1], &token(1, 2), request(2)).await;
-    assert!(matches!(refused, Err(Refusal::AccessEnded)));
+    assert_matches!(refused, Err(Refusal::AccessEnded));
     assert_eq!(world.ledger.token(delivery.token.id()).unwrap().used, 1);
 }

@@ -1,5 +1,7 @@
 //! Downloads while the ledger or the signer is slow.
 
+use std::assert_matches;
+
 use jeton_ledger::{DeviceOrigin, DeviceSpend};
 use tokio::task::JoinHandle;
 
@@ -42,7 +44,7 @@ async fn sheds_what_does_not_fit_and_admits_more_once_downloads_finish() {
     for (uses, waited_s) in [(1, 4), (0, 1)] {
         let began = Instant::now();
         let shed = start(&world, 99, uses, Arc::default()).await.unwrap();
-        assert!(matches!(shed, Err(Refusal::LedgerOverloaded)), "{shed:?}");
+        assert_matches!(shed, Err(Refusal::LedgerOverloaded));
         assert_eq!(began.elapsed().as_secs(), waited_s);
     }
     let waiting = start(&world, 99, 1, Arc::default());
@@ -68,7 +70,7 @@ async fn checks_a_link_again_after_it_has_waited() {
     admitted.iter().for_each(JoinHandle::abort);
     // The ledger is still stalled, so this refusal is the node's own.
     let refused = tokio::time::timeout(SECOND, waiting).await.unwrap().unwrap();
-    assert!(matches!(refused, Err(Refusal::Expired(_))), "{refused:?}");
+    assert_matches!(refused, Err(Refusal::Expired(_)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -78,7 +80,7 @@ async fn a_download_stops_waiting_when_its_client_leaves() {
     let waiting = start(&world, 99, 1, Arc::clone(&presence));
     sleep(SECOND).await;
     presence.advance(ClientEnd::Gone);
-    assert!(matches!(waiting.await.unwrap(), Err(Refusal::ClientGone)));
+    assert_matches!(waiting.await.unwrap(), Err(Refusal::ClientGone));
 }
 
 /// How a signer fails.

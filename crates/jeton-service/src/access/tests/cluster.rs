@@ -1,5 +1,6 @@
 //! Verdicts with a second member.
 
+use std::assert_matches;
 use std::fs;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -297,7 +298,7 @@ async fn a_member_leaves_the_servers_of_the_asking_node_out_of_its_answer() {
 
     let people = first.access.view(ViewScope::Everything, ViewOf::All).await.unwrap();
     let files = first.access.file_evidence(&people, vec![], &[].into()).await.unwrap();
-    assert!(matches!(files.facts.blind_spots[..], [Doubt::ServerElsewhere { .. }]));
+    assert_matches!(files.facts.blind_spots[..], [Doubt::ServerElsewhere { .. }]);
 }
 
 #[tokio::test]

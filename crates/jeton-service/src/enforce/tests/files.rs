@@ -1,5 +1,6 @@
 //! Files that root shares with other users and programs.
 
+use std::assert_matches;
 use std::fs::{self, File};
 use std::os::unix::fs::{MetadataExt as _, symlink};
 use std::path::{Path, PathBuf};
@@ -22,7 +23,7 @@ fn replaces_no_file_that_has_changed_or_appeared_since_it_was_read() {
         let reading = file.read().unwrap();
 
         let result = file.replace(&reading, b"ours", &mut || write(&path, "theirs"));
-        assert!(matches!(result, Err(ReplaceError::Changed)), "{result:?}");
+        assert_matches!(result, Err(ReplaceError::Changed));
         assert_eq!(read(&path), "theirs");
         assert_eq!(fs::read_dir(site.path("dir")).unwrap().count(), if exists { 1 } else { 2 });
     }

@@ -274,6 +274,7 @@ fn io_error(path: &Path) -> impl FnOnce(io::Error) -> AuthorityError {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
@@ -288,14 +289,14 @@ mod tests {
         made.write(dir.path()).unwrap();
         let read = Authority::read(dir.path(), [7; 16]).unwrap().unwrap();
         assert_eq!(read.fingerprint(), made.fingerprint());
-        assert!(matches!(Authority::read(dir.path(), [8; 16]), Err(AuthorityError::Damaged)));
+        assert_matches!(Authority::read(dir.path(), [8; 16]), Err(AuthorityError::Damaged));
         let key = dir.path().join("cluster/ca-key.pem");
         let mode = |mode| fs::set_permissions(&key, fs::Permissions::from_mode(mode)).unwrap();
         mode(0o604);
-        assert!(matches!(Authority::read(dir.path(), [7; 16]), Err(AuthorityError::Exposed(_))));
+        assert_matches!(Authority::read(dir.path(), [7; 16]), Err(AuthorityError::Exposed(_)));
         mode(0o600);
         fs::write(&key, &*Authority::make([7; 16], NOW).unwrap().key_pem()).unwrap();
-        assert!(matches!(Authority::read(dir.path(), [7; 16]), Err(AuthorityError::Damaged)));
+        assert_matches!(Authority::read(dir.path(), [7; 16]), Err(AuthorityError::Damaged));
     }
 
     #[test]

@@ -201,6 +201,7 @@ impl fmt::Debug for JoinLine {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::sync::Arc;
     use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -341,7 +342,7 @@ mod tests {
                 assert_eq!(wrong.parse::<JoinLine>(), Err(JoinLineError::Incomplete), "{wrong}");
             }
             let newer = text.replacen(":1:", ":2:", 1).parse::<JoinLine>();
-            assert!(matches!(newer, Err(JoinLineError::Newer(_))), "{newer:?}");
+            assert_matches!(newer, Err(JoinLineError::Newer(_)));
             assert!(!format!("{line:?}").contains("BwcH"), "{line:?}");
         }
     }

@@ -1,6 +1,7 @@
 //! The cluster listener and its callers over real sockets: who is admitted, and what a rejected caller
 //! learns.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::future::{Future, ready};
 use std::net::TcpListener;
@@ -415,7 +416,7 @@ async fn a_connection_opened_too_late_is_kept_for_the_next_message() {
     let start = Arc::new(Notify::new());
     let to = proxy_to(&node, Arc::clone(&start)).await;
     let answer = two.call(&to, b"late".to_vec(), SECOND / 5).await;
-    assert!(matches!(answer, Err(TransportError::NotDelivered(_))), "{answer:?}");
+    assert_matches!(answer, Err(TransportError::NotDelivered(_)));
     start.notify_one();
     wait_for_answer(&two, &to).await;
     assert_eq!(
@@ -434,7 +435,7 @@ async fn a_late_answer_keeps_its_connection_for_the_next_message() {
     let to = proxy_to(&node, start).await;
     wait_for_answer(&two, &to).await;
     let answer = two.call(&to, b"wait".to_vec(), SECOND).await;
-    assert!(matches!(answer, Err(TransportError::Unknown(_))), "{answer:?}");
+    assert_matches!(answer, Err(TransportError::Unknown(_)));
     node.echo.go.notify_one();
     wait_for_answer(&two, &to).await;
 }
@@ -449,7 +450,7 @@ async fn an_invited_node_is_admitted_once() {
     assert_eq!(authority.fingerprint(), line.fingerprint);
     assert_eq!((welcome.born_at, welcome.trusted.len()), (5, 1));
     let refused = join(&line, NodeId(0xabd), &own_address(), "1.2.3").await.unwrap_err();
-    assert!(matches!(&refused, JoinError::Refused { hint, .. } if hint.contains("invite")));
+    assert_matches!(&refused, JoinError::Refused { hint, .. } if hint.contains("invite"));
     assert_eq!(node.members.added.lock().unwrap().len(), 1);
 }
 
@@ -480,9 +481,9 @@ async fn the_key_of_the_ca_travels_only_in_the_join_that_redeems_its_invitation(
 
     for id in [3, 4] {
         let again = join_with_files(&signer, NodeId(id), &address, "1", None).await;
-        assert!(matches!(again, Err(JoinError::Refused { .. })), "{again:?}");
+        assert_matches!(again, Err(JoinError::Refused { .. }));
     }
-    assert!(matches!(invitation_terms(&signer).await, Err(JoinError::Refused { .. })));
+    assert_matches!(invitation_terms(&signer).await, Err(JoinError::Refused { .. }));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -505,7 +506,7 @@ async fn an_invitation_gives_no_key_to_a_caller_that_names_a_member() {
     let node = TestNode::new();
     join(&node.invite(1), NodeId(2), &own_address(), "1.2.3").await.unwrap();
     let refused = join(&node.invite(2), NodeId(2), &own_address(), "1.2.3").await.unwrap_err();
-    assert!(matches!(refused, JoinError::Refused { .. }), "{refused:?}");
+    assert_matches!(refused, JoinError::Refused { .. });
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -514,7 +515,7 @@ async fn an_invitation_stays_valid_if_the_membership_cannot_change() {
     let line = node.invite(1);
     *node.members.refuses.lock().unwrap() = Some(MembershipError::InProgress);
     let refused = join(&line, NodeId(2), &own_address(), "1.2.3").await.unwrap_err();
-    assert!(matches!(refused, JoinError::Refused { .. }), "{refused:?}");
+    assert_matches!(refused, JoinError::Refused { .. });
     *node.members.refuses.lock().unwrap() = None;
     join(&line, NodeId(2), &own_address(), "1.2.3").await.unwrap();
 }
@@ -526,11 +527,11 @@ async fn the_secret_is_sent_only_to_the_authority_of_the_join_line() {
     let fingerprint = line.fingerprint;
     line.fingerprint = Authority::make(LEDGER, now()).unwrap().fingerprint();
     let refused = join(&line, NodeId(2), &own_address(), "1.2.3").await.unwrap_err();
-    assert!(matches!(refused, JoinError::OtherCluster(_)), "{refused:?}");
+    assert_matches!(refused, JoinError::OtherCluster(_));
     line.fingerprint = fingerprint;
     line.secret = Secret::new([9; 32]);
     let refused = join(&line, NodeId(2), &own_address(), "1.2.3").await.unwrap_err();
-    assert!(matches!(refused, JoinError::Refused { .. }), "{refused:?}");
+    assert_matches!(refused, JoinError::Refused { .. });
     assert!(node.members.added.lock().unwrap().is_empty());
 }
 

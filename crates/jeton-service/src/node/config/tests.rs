@@ -1,5 +1,6 @@
 //! The configuration as a whole.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
@@ -132,9 +133,7 @@ fn accepts_one_control_channel_key() {
     let (config, faults) = parse(&format!("{easy}tls_crypt = \"k\""));
     assert_eq!(faults, [""; 0]);
     let key = Some(ControlKey::TlsCrypt("/etc/jeton/k".into()));
-    assert!(
-        matches!(&config.profiles, Some(ProfilesConfig::EasyRsa { control_key, .. }) if *control_key == key)
-    );
+    assert_matches!(&config.profiles, Some(ProfilesConfig::EasyRsa { control_key, .. }) if *control_key == key);
     let (_, faults) = parse(&format!("{easy}tls_crypt = \"k\"\ntls_auth = \"a\""));
     assert_eq!(faults.len(), 1, "{faults:?}");
 }

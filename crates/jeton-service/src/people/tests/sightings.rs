@@ -1,5 +1,7 @@
 //! When users and devices were last connected.
 
+use std::assert_matches;
+
 use jeton_ledger::{PkiDevice, RegistryChange, RevocationCause};
 
 use super::office::{Office, day, user};
@@ -115,7 +117,7 @@ fn a_connection_leaves_the_owner_of_a_profile_file_to_its_first_download() {
     office.pki("client1", 900, None);
     office.clients.last_listed.insert("client1".to_owned(), day(0));
     let changes = office.view().unrecorded_sightings(&office.state, true);
-    assert!(matches!(changes[..], [RegistryChange::Seen { device: None, .. }]), "{changes:?}");
+    assert_matches!(changes[..], [RegistryChange::Seen { device: None, .. }], "{changes:?}");
 }
 
 #[test]

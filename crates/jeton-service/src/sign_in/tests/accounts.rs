@@ -1,5 +1,7 @@
 //! Bindings, sessions and devices. Each request of a user goes through the node that relays.
 
+use std::assert_matches;
+
 use futures_util::future::join_all;
 use jeton_core::os::random;
 use jeton_core::token::AdminRole;
@@ -200,8 +202,8 @@ async fn the_limit_is_exact_and_a_replacement_stays_within_it() {
     for link in &links[..3] {
         assert_eq!(world.download(link).await.unwrap().valid_until, Some(NOW.plus(20 * DAY)));
     }
-    assert!(matches!(world.download(&links[3]).await, Err(Refusal::DeviceLimit)));
-    assert!(matches!(world.redeem(&links[3], Intent::Look).await, Err(Refusal::DeviceLimit)));
+    assert_matches!(world.download(&links[3]).await, Err(Refusal::DeviceLimit));
+    assert_matches!(world.redeem(&links[3], Intent::Look).await, Err(Refusal::DeviceLimit));
     assert_eq!(world.link(&session, None).await, Err(SignInRefusal::DeviceLimit));
 
     let before = world.device_names(&session).await;
@@ -210,8 +212,8 @@ async fn the_limit_is_exact_and_a_replacement_stays_within_it() {
     assert_eq!(world.device_names(&session).await, before);
     assert!(world.redeem(&second, Intent::Look).await.is_ok());
     assert!(world.download(&first).await.is_ok());
-    assert!(matches!(world.redeem(&second, Intent::Look).await, Err(Refusal::DeviceLimit)));
-    assert!(matches!(world.download(&second).await, Err(Refusal::DeviceLimit)));
+    assert_matches!(world.redeem(&second, Intent::Look).await, Err(Refusal::DeviceLimit));
+    assert_matches!(world.download(&second).await, Err(Refusal::DeviceLimit));
     let after = world.device_names(&session).await;
     assert!(after.len() == 3 && !after.contains(&before[0]), "{after:?}");
 
@@ -255,7 +257,7 @@ async fn signing_out_revokes_the_links_of_all_sessions_until_the_end_of_its_own(
         world.clock.set(NOW.plus(signs_out_after));
         drop(world.ask(AccountRequest::SignOut(session.clone())).await);
         for link in [unused, other] {
-            assert!(matches!(world.download(&link).await, Err(Refusal::Revoked)));
+            assert_matches!(world.download(&link).await, Err(Refusal::Revoked));
         }
 
         world.clock.set(NOW.plus(900));

@@ -1,5 +1,7 @@
 //! When the provider is called, and how often.
 
+use std::assert_matches;
+
 use tokio::time::Instant;
 
 use super::*;
@@ -22,7 +24,7 @@ async fn starts_without_the_provider_and_finds_it_later() {
     world.provider.lock().is_down = true;
     for _ in 0..100 {
         let refusal = world.sign_in(&member("1", "mira")).await.err();
-        assert!(matches!(refusal, Some(SignInRefusal::Unavailable(_))), "{refusal:?}");
+        assert_matches!(refusal, Some(SignInRefusal::Unavailable(_)));
     }
     assert!(world.calls("/") <= 1 + seconds_since(start));
     assert!(world.relaying.overview().await.unwrap().problem.is_some());
@@ -98,7 +100,7 @@ async fn a_sign_in_ends_once_and_only_in_the_browser_that_began_it() {
 
     let mut injected = callback.clone();
     injected.state = other.proofs(SignInTarget::Account).state;
-    assert!(matches!(finish(&other, &injected).await, Some(SignInRefusal::BadAnswer(_))));
+    assert_matches!(finish(&other, &injected).await, Some(SignInRefusal::BadAnswer(_)));
     let foreign = Callback::parse(&format!("code=0&iss=other&state={}", callback.state)).unwrap();
     assert_eq!(finish(&own, &foreign).await, Some(OidcError::CallbackIssuer.into()));
 

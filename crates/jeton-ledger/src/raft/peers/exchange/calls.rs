@@ -204,6 +204,7 @@ impl Peers {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::sync::Arc;
 
     use jeton_core::os::clock::ManualClock;
@@ -307,7 +308,7 @@ mod tests {
     #[tokio::test]
     async fn an_answer_from_before_a_known_restart_leaves_the_outcome_unknown() {
         let (asked, _) = ask(INCARNATION + 1, Between(2, 1)).await;
-        assert!(matches!(asked, Err(CallError::Unknown(NoAnswer::OtherIncarnation))), "{asked:?}");
+        assert_matches!(asked, Err(CallError::Unknown(NoAnswer::OtherIncarnation)));
     }
 
     #[tokio::test]
@@ -323,7 +324,7 @@ mod tests {
     async fn an_answer_in_another_format_is_reported_and_leaves_the_outcome_unknown() {
         let (asked, peers) = ask(INCARNATION, NextFormat).await;
         let errors = peers.errors.list();
-        assert!(matches!(asked, Err(CallError::Unknown(_))), "{asked:?}");
-        assert!(matches!(&errors[..], [(NodeId(2), why)] if why.contains("different versions")));
+        assert_matches!(asked, Err(CallError::Unknown(_)));
+        assert_matches!(&errors[..], [(NodeId(2), why)] if why.contains("different versions"));
     }
 }

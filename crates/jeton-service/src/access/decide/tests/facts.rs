@@ -1,5 +1,6 @@
 //! Which servers count on a machine.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use jeton_ledger::NodeId;
@@ -79,12 +80,12 @@ fn knows_the_pki_only_if_it_has_read_one_and_failed_to_read_none() {
 fn a_pki_that_a_server_does_not_trust_explains_none_of_its_cas() {
     let mut scene = Scene::after(|it| it.facts.servers[0].trust.add_unlisted("CA"));
     scene.facts.add_pkis(&scene.office.view());
-    assert!(matches!(scene.case("mira").reasons.doubts[..], [Doubt::OtherCa { .. }]));
+    assert_matches!(scene.case("mira").reasons.doubts[..], [Doubt::OtherCa { .. }]);
 }
 
 #[test]
 fn a_pki_that_a_server_trusts_and_the_view_lacks_is_a_doubt() {
     let mut scene = Scene::after(|it| it.facts.servers[0].trust.add_pki("/branch/pki", []));
     scene.facts.add_pkis(&scene.office.view());
-    assert!(matches!(scene.case("mira").reasons.doubts[..], [Doubt::PkiNotListed { .. }]));
+    assert_matches!(scene.case("mira").reasons.doubts[..], [Doubt::PkiNotListed { .. }]);
 }

@@ -1,5 +1,7 @@
 //! The renewal of a CRL that is about to expire.
 
+use std::assert_matches;
+
 use jeton_core::x509::Crl;
 
 use super::Machine;
@@ -49,7 +51,7 @@ fn leaves_the_crl_alone_if_the_pki_is_damaged_or_in_use() {
         let machine = Machine::new();
         let before = read(&machine.site.path("crl.pem"));
         write(&machine.pki.path(file), "damaged\n");
-        assert!(matches!(renew(&machine, 3_640)[..], [Some(_)]), "{file}");
+        assert_matches!(renew(&machine, 3_640)[..], [Some(_)], "{file}");
         assert_eq!(read(&machine.site.path("crl.pem")), before);
     }
 }

@@ -1,5 +1,6 @@
 //! The thread that follows the node's requests, and the tunnels of revoked certificates.
 
+use std::assert_matches;
 use std::cell::RefCell;
 use std::fs;
 
@@ -59,7 +60,7 @@ fn reports_a_server_without_a_socket_only_if_there_are_users() {
     let machine = Machine::new();
     assert!(disconnect(&machine, &[]).is_empty());
     let failures = disconnect(&machine, &["mira"]);
-    assert!(matches!(failures[..], [(_, ManagementError::Missing)]), "{failures:?}");
+    assert_matches!(failures[..], [(_, ManagementError::Missing)], "{failures:?}");
 }
 
 #[test]

@@ -256,6 +256,7 @@ async fn revoke_user_with_downloads(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::sync::Arc;
 
     use jeton_core::os::clock::ManualClock;
@@ -317,6 +318,6 @@ mod tests {
     #[test]
     fn operators_cannot_fill_the_memory() {
         assert!(check_count(BY_OPERATORS_MAX - 1).is_ok());
-        assert!(matches!(check_count(BY_OPERATORS_MAX), Err(AdminError::TooManyRevocations)));
+        assert_matches!(check_count(BY_OPERATORS_MAX), Err(AdminError::TooManyRevocations));
     }
 }

@@ -1,5 +1,7 @@
 //! Invalid requests are rejected with the name of the field, and only after admission.
 
+use std::assert_matches;
+
 use actix_web::http::header;
 
 use super::*;
@@ -129,7 +131,7 @@ async fn the_body_is_not_judged_before_admission() {
     for bearer in [String::new(), admin(AdminRole::Viewer)] {
         let sent = Sent { content_type: None, body: b"{".to_vec(), bearer };
         let (status, _) = send(sent).await;
-        assert!(matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN), "{status}");
+        assert_matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN);
     }
 }
 

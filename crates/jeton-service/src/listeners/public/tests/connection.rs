@@ -1,5 +1,6 @@
 //! Connections: bodies, slow clients, health checks and shutdown.
 
+use std::assert_matches;
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
 use std::num::NonZeroUsize;
@@ -86,7 +87,7 @@ fn disconnects_a_client_whose_body_never_ends() {
         stream.write_all(format!("{method} {head}5\r\n\r\n").as_bytes()).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
         let read = stream.read_to_end(&mut Vec::new()).map_err(|error| error.kind());
-        assert!(matches!(read, Ok(1..) | Err(ErrorKind::ConnectionReset)), "{method}: {read:?}");
+        assert_matches!(read, Ok(1..) | Err(ErrorKind::ConnectionReset), "{method}: {read:?}");
     }
 }
 
@@ -175,7 +176,7 @@ fn disconnects_a_client_that_reads_nothing() {
             break error.kind();
         }
     };
-    assert!(matches!(end, ErrorKind::ConnectionReset | ErrorKind::BrokenPipe), "{end:?}");
+    assert_matches!(end, ErrorKind::ConnectionReset | ErrorKind::BrokenPipe);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! A token has one spelling. Every other one spends nothing and delivers nothing.
 
+use std::assert_matches;
+
 use jeton_core::token::Token;
 use jeton_core::token::url::REST_PATH as R;
 
@@ -155,7 +157,7 @@ fn rejects_bytes_that_no_link_contains() {
             target.extend_from_slice(stray);
             let head = [b"GET ", &target[..], b" HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"];
             let response = server.send(head.concat());
-            assert!(matches!(response.status, 400 | 404), "{stray:?}: {}", response.status);
+            assert_matches!(response.status, 400 | 404, "{stray:?}: {}", response.status);
             assert_eq!(fixture.used(&token), 0, "{stray:?}");
         }
     }

@@ -1,5 +1,6 @@
 //! TLS, also while the certificate is replaced.
 
+use std::assert_matches;
 use std::io::Write as _;
 use std::net::TcpStream;
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
@@ -198,18 +199,18 @@ fn keeps_the_old_pair_when_the_new_one_is_bad() {
     let reload = || certificate.reload().unwrap_err();
 
     write(&chain, &new.certificate.pem(), 0o644);
-    assert!(matches!(reload(), TlsError::Pair { .. }));
+    assert_matches!(reload(), TlsError::Pair { .. });
     write(&chain, "no certificate", 0o644);
-    assert!(matches!(reload(), TlsError::NoCertificate { .. }));
+    assert_matches!(reload(), TlsError::NoCertificate { .. });
     fs::remove_file(&chain).unwrap();
-    assert!(matches!(reload(), TlsError::Io { .. }));
+    assert_matches!(reload(), TlsError::Io { .. });
     write(&chain, &new.certificate.pem(), 0o644);
     write(&key, &new.certificate.pem(), 0o600);
-    assert!(matches!(reload(), TlsError::NoKey { .. }));
+    assert_matches!(reload(), TlsError::NoKey { .. });
     for mode in [0o660, 0o604, 0o620, 0o602] {
         write(&key, &new.key.serialize_pem(), 0o600);
         fs::set_permissions(&key, fs::Permissions::from_mode(mode)).unwrap();
-        assert!(matches!(reload(), TlsError::KeyMode { mode: m, .. } if m == mode));
+        assert_matches!(reload(), TlsError::KeyMode { mode: m, .. } if m == mode);
     }
     assert_eq!(certificate.not_after(), YEAR_2030);
 
@@ -245,7 +246,7 @@ fn keeps_a_good_certificate_when_clients_would_refuse_the_new_one() {
     let (directory, certificate, clock) = loaded_at(&make(2), YEAR_2030.plus(DAY));
     for bad in [make(0), make_for("other.test", 3)] {
         bad.write(directory.path());
-        assert!(matches!(certificate.reload(), Err(TlsError::Unusable { .. })));
+        assert_matches!(certificate.reload(), Err(TlsError::Unusable { .. }));
         assert_eq!(certificate.not_after(), YEAR_2030.plus(2 * DAY));
     }
     // Once clients refuse both, the files decide again.
