@@ -5,6 +5,7 @@
 //! anything is spent. [`KeyStore`] holds the trusted keys and [`ProfileStore`] the profiles, and both
 //! save work with a [`cache`].
 
+mod attempt;
 pub mod cache;
 mod checks;
 mod key_dates;
@@ -17,16 +18,16 @@ mod spending;
 mod stages;
 pub(crate) mod window;
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jeton_core::keyring::Keyring;
 use jeton_core::profile::{Download, DownloadName, Profile, ProfileSource};
 use jeton_core::token::{Claims, ProfileKind, Purpose, UnixSeconds, UseLimit, VerifiedToken};
-use jeton_ledger::{DeviceId, DownloadId, Ledger, NodeId, Platform, RequestId, TokenRecord};
+use jeton_ledger::{DeviceId, DownloadId, Ledger, NodeId, TokenRecord};
 use tokio::task::yield_now;
 
+pub use self::attempt::{Attempt, Intent};
 use self::cache::CacheSizes;
 use self::checks::{check_standing, check_stops, check_time_and_network};
 use self::key_dates::KeyDates;
@@ -36,7 +37,6 @@ pub use self::refusal::Refusal;
 pub use self::repeating::RepeatState;
 use self::stages::{CheckedAttempt, PlannedCertificate, PreparedProfile, Spent};
 use self::window::{DownloadPermit, DownloadWindow};
-use crate::ca::ClientPublicKey;
 use crate::issuing::{Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
 use crate::presence::Presence;
 
@@ -55,42 +55,6 @@ pub struct Redeemer {
     pub issuing: Arc<Issuing>,
     ledger: Arc<dyn Ledger>,
     window: DownloadWindow,
-}
-
-/// One attempt to redeem a token.
-#[derive(Clone, Copy)]
-pub struct Attempt<'a> {
-    /// The text of the token, not verified.
-    pub token: &'a str,
-    /// The address the request came from.
-    pub client: IpAddr,
-    /// Whether to spend a use.
-    pub intent: Intent,
-    /// The client's own public key, for which a certificate is to be issued.
-    pub public_key: Option<&'a ClientPublicKey>,
-    /// What the client claims to run on.
-    pub platform: Platform,
-    /// Whether the client is a VPN app, which imports the profile and keeps no file if that fails.
-    pub is_import: bool,
-}
-
-impl Attempt<'_> {
-    /// Returns `true` if the client can retry this download without spending another use.
-    fn is_repeatable(&self) -> bool {
-        self.public_key.is_some()
-            || matches!(self.intent, Intent::Spend(id) | Intent::Repeat(id) if id.made_at().is_some())
-    }
-}
-
-/// What an attempt is for.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Intent {
-    /// Decides as [`Intent::Spend`] would, but spends nothing.
-    Look,
-    /// Spends one use. The ID is an idempotency key: a retry for the same profile is free.
-    Spend(RequestId),
-    /// Delivers again what [`Intent::Spend`] has counted with this ID, and never spends a use.
-    Repeat(RequestId),
 }
 
 /// A profile to deliver, and what the holder may know about the token.
@@ -400,7 +364,8 @@ mod tests {
     };
     use jeton_ledger::volatile::VolatileLedger;
     use jeton_ledger::{
-        LedgerError, ListedToken, OutcomeUnknown, Revocation, StateFilter, TokenQuery, Unavailable,
+        LedgerError, ListedToken, OutcomeUnknown, Platform, RequestId, Revocation, StateFilter,
+        TokenQuery, Unavailable,
     };
 
     use super::cache::Lookups;

@@ -6,7 +6,7 @@ use jeton_core::profile::{AuthorityId, Profile, UseNumber};
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName, VerifiedToken};
 use jeton_ledger::{DeviceId, DeviceOrigin, DownloadId, Standing};
 
-use super::Attempt;
+use super::attempt::Attempt;
 use super::cache::Rendered;
 use super::checks::profile_end;
 use super::key_dates::KeyDates;
