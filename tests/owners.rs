@@ -47,7 +47,7 @@ fn each_form_gives_owners_and_a_wrong_one_changes_nothing() {
     assert!(run(node, "status").1.contains(notice));
     let edited = table.replacen(",,gus,", ",cecil,gus,", 1).replacen(",,bob,", ",bob,bob,", 1);
     fs::write(node.join("owners.csv"), edited).unwrap();
-    expect(node, "device assign --csv owners.csv", true, "assigned 2 certificates; 1 certificate");
+    expect(node, "device assign --csv owners.csv", true, "assigned 2 certificates; 1 older");
     assert!(expect(node, "device list --user cecil", true, "cecil.pki-").contains("(gus)"));
     expect(node, "device assign gus --user dora", true, "now belongs to dora");
     expect(node, "device assign --csv owners.csv", false, "takes the certificate gus from dora");

@@ -113,6 +113,11 @@ impl Site {
                 let days = names.iter().map(|name| json!({ "user": name, "until": until }));
                 self.must("POST", "last-days", &json!({ "last_days": Vec::from_iter(days) }));
                 thread::sleep(Duration::from_secs(LAST_DAY_S));
+                // Otherwise the service would revoke the devices while a cell looks at them.
+                for part in names.chunks(BLOCKS_MAX) {
+                    let users = json!({ "users": part, "wait": 0 });
+                    self.must("POST", "last-days/confirmations", &users);
+                }
             }
         }
     }
