@@ -28,7 +28,7 @@ impl LinkNetwork {
     }
 }
 
-/// What the sender of a link's record knows beside the [`TokenRecord`].
+/// What the sender of a link's record knows beside the [`TokenRecord`](crate::TokenRecord).
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct LinkFacts {
     /// The only network from which the link works.

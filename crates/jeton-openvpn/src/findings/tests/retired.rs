@@ -30,7 +30,7 @@ fn the_index_of_a_pki_counts_once_no_server_has_loaded_its_root() {
         (
             "the server is not restarted",
             |site, _| {
-                site.observe(|it| it.restart = Some(Restart::Pending(["ca".to_owned()].into())))
+                site.observe(|it| it.restart = Some(Restart::Pending(["ca".to_owned()].into())));
             },
             false,
         ),

@@ -58,7 +58,7 @@ pub(super) const CASES: &[Case] = &[
     })
     .saying("has lost 1 revocation"),
     warning(PkiRevocationsMissing, "the PKI has no trace of it", |site| {
-        drop(drop_revocation(site))
+        drop(drop_revocation(site));
     }),
     absent(PkiRevocationsMissing, "the dropped certificate has expired", |site| {
         let row =

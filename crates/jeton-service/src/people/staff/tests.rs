@@ -190,7 +190,7 @@ fn finds_a_user_who_was_renamed_at_the_provider_by_the_address_of_the_last_sign_
         office.register(RegistryChange::SetEmail { user: user(name), email });
     }
     let fates_by = |office: &Office, staff: &str, disabled| {
-        fates(&compare(&office, &list(&format!("ann bob {staff}"), disabled, "")))
+        fates(&compare(office, &list(&format!("ann bob {staff}"), disabled, "")))
     };
     for (staff, disabled, expected) in [
         ("paul.roth Mira.Berg", "", "mira.holt:OtherName"),
