@@ -19,7 +19,6 @@ await runScenario(async (browser, options) => {
   };
   const emailTo = async (address) => {
     await dialog.getByLabel(/^email to/i).fill(address);
-    await dialog.getByLabel('Works from anywhere').check();
     return make(dialog);
   };
   const works = async (url) => (await page.request.get(url)).ok();

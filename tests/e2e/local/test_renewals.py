@@ -134,8 +134,9 @@ class Renewals(unittest.TestCase):
         api.must("POST", "devices/revocations", {"device": device["name"], "wait": 0})
         statuses = {user: self.world.download(token).status for user, token in tokens.items()}
         self.assertEqual(statuses, {"mira": 410, "noor": 200})
-        later = api.mint("mira", renews=device["name"])
-        self.assertEqual(self.world.download(later.token).status, 200)
+        renewal = api.request("POST", "/api/v1/tokens", {"user": "mira", "renews": device["name"]})
+        self.assertEqual(renewal.status, 409, renewal)
+        self.assertEqual(self.world.download(api.mint("mira").token).status, 200)
 
     def test_unblocking_can_keep_the_stored_address(self) -> None:
         Operator(self.world).must("POST", "blocks", {"users": ["mira"], "wait": 0})

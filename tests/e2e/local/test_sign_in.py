@@ -209,10 +209,12 @@ class Devices(SignInCase):
             self.assertIn(label, text_of(answer))
             self.assertNotIn(b"<marquee", answer.body)
         self.assertNotIn("<script", alice.page())
-        for bad in "two\nlines", "\x1b[2J", "x" * 300:
-            answer = alice.submit("rename", device=device, label=bad)
-            self.assert_says(answer, 400, "bad-label-text")
+        answer = alice.submit("rename", device=device, label="x" * 300)
+        self.assert_says(answer, 400, "bad-label-text")
         self.assertEqual(alice.devices(), {device: label})
+        for typed, stored in ("two\nlines", "two lines"), ("\x1b[2J", "[2J"):
+            alice.submit("rename", device=device, label=typed)
+            self.assertEqual(alice.devices(), {device: stored})
 
     def test_the_renewal_mail_has_no_token_and_is_sent_once(self):
         world, mailbox, clock = self.world, Mailbox(self.world.config), Clock(self.world)
