@@ -74,6 +74,13 @@ impl Drop for RunningService {
     }
 }
 
+/// A running service creates and removes temporary files in its PKI, which would make `cp` fail.
+fn start_after_copying_pki(from: &ModelMachine, to: &ModelMachine) -> RunningService {
+    let paths = [from.machine.path("vpn/pki"), to.machine.path("vpn")];
+    assert!(Command::new("cp").arg("-a").args(paths).status().unwrap().success());
+    RunningService::start(from)
+}
+
 fn is_revoked(model: &ModelMachine, user: &str) -> bool {
     let index = model.machine.read("vpn/pki/index.txt");
     index.lines().any(|line| line.starts_with('R') && line.ends_with(user))
@@ -86,12 +93,7 @@ fn a_vpn_host_with_an_old_pki_revokes_a_blocked_user_after_consent_to_that_step(
         free_address()
     ));
     let mut second = vpn_host(false);
-    let copy = Command::new("cp")
-        .arg("-a")
-        .args([first.machine.path("vpn/pki"), second.machine.path("vpn")])
-        .status();
-    assert!(copy.unwrap().success());
-    let service = RunningService::start(&first);
+    let service = start_after_copying_pki(&first, &second);
     crate::client::blocks::block(&service.client, &["bob".parse().unwrap()]).unwrap();
     let passphrase = PassphraseArgs::default();
     let invitation = cluster::invite(
@@ -149,9 +151,8 @@ fn a_rule_for_the_other_node_does_not_leave_the_port_of_the_cluster_closed() {
     let address = free_address();
     let first =
         RunningService::prepare(&format!("[cluster]\nlisten = '{address}'\naddress = '{address}'"));
-    let (service, second) = (RunningService::start(&first), vpn_host(true));
-    let copy = [first.machine.path("vpn/pki"), second.machine.path("vpn")];
-    assert!(Command::new("cp").arg("-a").args(copy).status().unwrap().success());
+    let second = vpn_host(true);
+    let service = start_after_copying_pki(&first, &second);
 
     for (rule, effect) in
         [("Anywhere  ALLOW IN  192.0.2.7", "allows"), ("22/tcp  ALLOW IN  192.0.2.7", "closes")]
