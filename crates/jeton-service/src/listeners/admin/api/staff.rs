@@ -150,7 +150,7 @@ pub(super) fn read_table(fields: &mut Fields) -> Result<NewStaffTable, AdminErro
             "columns",
         )?,
         ignore_columns: fields.list_or_empty("ignore_columns", ANSWERS_MAX, "columns")?,
-        drop_domain: fields.has("drop_domain") && fields.boolean("drop_domain")?,
+        drop_domain: fields.switch("drop_domain")?,
         with_rows: fields.switch("with_rows")?,
     })
 }
@@ -163,7 +163,7 @@ pub(super) fn read(fields: &mut Fields) -> Result<StaffList, AdminError> {
         rows: fields.objects_within("rows", 0..=STAFF_MAX, read_row)?,
         has_leaving_dates: fields.switch("has_leaving_dates")?,
         keep: fields.list_or_empty("keep", KEEP_MAX, "patterns")?,
-        include_pki: fields.has("include_pki") && fields.boolean("include_pki")?,
+        include_pki: fields.switch("include_pki")?,
         at_most: fields.number("at_most", 0..=1_000_000_000)?,
         remember: fields.switch("remember")?,
     })

@@ -250,7 +250,7 @@ fn changed(
 fn usual_end(listener: &AdminListener, device: &Device) -> Option<UnixSeconds> {
     let created_at = device.created_at.filter(|_| !device.details.is_self_service)?;
     let profile = listener.service.redeemer.profiles.load(&device.user, device.kind?).ok()?;
-    Some(UnixSeconds::new(profile.certificate_until(created_at)?.get().saturating_sub(86_400)))
+    Some(profile.certificate_until(created_at)?.minus(86_400))
 }
 
 async fn revoke_links(
