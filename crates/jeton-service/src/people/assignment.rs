@@ -54,16 +54,6 @@ enum AssignmentFault {
     NoOwner(String),
 }
 
-impl AssignmentError {
-    /// Returns the error if `state` shows that another assignment has come before `change`, which
-    /// was to give an owner to the certificate `name`.
-    pub(crate) fn if_overtaken(change: &Assignment, name: &str, state: &State) -> Option<Self> {
-        let owner = state.owners().get(&change.key).filter(|owner| **owner != change.user)?;
-        let fault = AssignmentFault::OwnerChanged(name.to_owned(), owner.clone());
-        Some(Self { place: String::new(), fault })
-    }
-}
-
 /// One assignment, and the device before it.
 #[derive(Debug)]
 pub(crate) struct PlannedOwner<'a> {
@@ -214,7 +204,7 @@ fn check_expected_owner(
 }
 
 /// Returns the common name of the older certificate `device` for a message.
-pub(crate) fn certificate_name(device: &Device) -> String {
+fn certificate_name(device: &Device) -> String {
     one_line(device.older.common_name(&device.user))
 }
 

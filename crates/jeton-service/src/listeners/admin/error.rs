@@ -7,6 +7,7 @@ use jeton_core::os::random::NoRandomness;
 use jeton_core::profile::ProfileError;
 use jeton_core::token::{AdminRole, TimeError, UnixSeconds, UserNameError};
 use jeton_ledger::{LedgerError, MembershipError, NodeId, Unavailable, Unready};
+use jeton_openvpn::findings::some_of;
 use jeton_redeem::Refusal;
 use thiserror::Error;
 
@@ -103,6 +104,9 @@ pub(super) enum AdminError {
     People(#[from] PeopleError),
     #[error(transparent)]
     Assignment(#[from] AssignmentError),
+    /// Another node has assigned certificates while the request was on its way to the ledger.
+    #[error("somebody else has meanwhile assigned {}", some_of(.0))]
+    Overtaken(Vec<String>),
     #[error(transparent)]
     Enforcement(#[from] EnforcementError),
 }
@@ -265,6 +269,10 @@ impl AdminError {
             Self::Assignment(_) => {
                 ("invalid_assignment", "nothing was changed; see `jeton device list --unassigned`")
             }
+            Self::Overtaken(_) => (
+                "invalid_assignment",
+                "any other assignments of the request were made; see `jeton device list`",
+            ),
             Self::Cluster(error) => membership_code_and_hint(error),
             Self::Ledger(error) => ledger_code_and_hint(error),
             Self::LedgerAhead(_) => ("ledger_unavailable", LEDGER_AHEAD_HINT),
@@ -474,6 +482,7 @@ impl ResponseError for AdminError {
             | Self::Dead(_)
             | Self::People(_)
             | Self::Assignment(_)
+            | Self::Overtaken(_)
             | Self::UnsafeName(_)
             | Self::OwnPlace(_)
             | Self::ReplacementIsVoter(_)

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Payload};
 use jeton_core::token::AdminRole;
-use jeton_ledger::{RegistryChange, Revocation, State, TokenRecord};
+use jeton_ledger::{Assignment, RegistryChange, Revocation, State, TokenRecord};
 
 use super::body::RequestBody;
 use super::error_responses::OwnerErrors;
@@ -16,7 +16,7 @@ use crate::api::owners::{
 };
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::people::assignment::{self, AssignmentError, PlannedOwner};
+use crate::people::assignment::{self, PlannedOwner};
 use crate::people::owner_changes::OwnerChanges;
 use crate::people::{People, ViewOf, ViewScope};
 
@@ -72,7 +72,8 @@ pub(super) async fn assign(
     };
     if !new.dry_run {
         revoke_links(&listener, &operator, stale_links).await?;
-        record(&listener, &operator, &planned, changes).await?;
+        let wanted = planned.iter().map(|one| (one.change.clone(), one.device.described()));
+        record(&listener, &operator, wanted.collect(), changes).await?;
     }
     Ok(Json(done))
 }
@@ -108,31 +109,35 @@ async fn revoke_links(
         }
         Ok::<_, AdminError>(())
     };
-    listener.change_all(actions, revoke).await
+    listener.change_all(actions, revoke, |(), _| true).await
 }
 
+/// Stores the `changes` for the `wanted` assignments, each of which has its certificate's description.
 async fn record(
     listener: &AdminListener,
     operator: &Operator,
-    planned: &[PlannedOwner<'_>],
+    wanted: Vec<(Assignment, String)>,
     changes: Vec<RegistryChange>,
 ) -> Result<(), AdminError> {
-    let (mut wanted, mut actions) = (Vec::new(), Vec::new());
-    for PlannedOwner { device, change, .. } in planned {
-        wanted.push((change.clone(), assignment::certificate_name(device)));
-        let what = format!("assigned the certificate {} to {}", device.described(), change.user);
-        let event = AccessEvent::Owner(change.clone());
-        actions.push((operator.clone().about(&change.user).changing(event), what));
-    }
+    let actions = Vec::from_iter(wanted.iter().map(|(one, certificate)| {
+        let what = format!("assigned the certificate {certificate} to {}", one.user);
+        (operator.clone().about(&one.user).changing(AccessEvent::Owner(one.clone())), what)
+    }));
     let register = |node: Changeable| async move {
         node.ledger.register(changes).await?;
-        // Another node may have assigned one of the certificates since the plan.
+        // Another node may have assigned some of the certificates since the plan.
         let state = node.ledger.copy().state;
-        let overtaken =
-            wanted.iter().find_map(|(one, name)| AssignmentError::if_overtaken(one, name, &state));
-        overtaken.map_or(Ok(()), |error| Err(AdminError::from(error)))
+        let overtaken = wanted.iter().map(|(one, certificate)| {
+            let owner = state.owners().get(&one.key).filter(|owner| **owner != one.user)?;
+            Some(format!("{certificate} to {owner}"))
+        });
+        Ok::<_, AdminError>(Vec::from_iter(overtaken))
     };
-    listener.change_all(actions, register).await
+    let outcomes = listener
+        .change_all(actions, register, |overtaken, index| overtaken.get(index) == Some(&None))
+        .await?;
+    let overtaken = Vec::from_iter(outcomes.into_iter().flatten());
+    if overtaken.is_empty() { Ok(()) } else { Err(AdminError::Overtaken(overtaken)) }
 }
 
 pub(super) fn read(fields: &mut Fields) -> Result<NewOwners, AdminError> {
@@ -149,4 +154,56 @@ pub(super) fn read(fields: &mut Fields) -> Result<NewOwners, AdminError> {
         })
     })?;
     Ok(NewOwners { assignments, dry_run: fields.switch("dry_run")? })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::assert_matches;
+
+    use actix_web::test::TestRequest;
+    use jeton_core::token::{UnixSeconds, UserName};
+    use jeton_ledger::{CertificateKey, Ledger as _};
+
+    use super::*;
+    use crate::activity::EventFilter;
+    use crate::listeners::admin::tests::{NOW, admin, world};
+
+    fn assignment(serial: u8, owner: &str) -> Assignment {
+        Assignment {
+            key: CertificateKey {
+                serial: format!("{serial:02}").parse().unwrap(),
+                digest: [1; 32],
+            },
+            not_after: UnixSeconds::new(NOW + 86_400),
+            from: UserName::new(&format!("client{serial}")).unwrap(),
+            user: UserName::new(owner).unwrap(),
+        }
+    }
+
+    #[tokio::test]
+    async fn an_overtaken_assignment_is_named_and_only_the_others_are_logged() {
+        let world = world();
+        let request = TestRequest::default()
+            .peer_addr("127.0.0.1:9".parse().unwrap())
+            .insert_header(("Authorization", format!("Bearer {}", admin(AdminRole::Admin))))
+            .to_http_request();
+        let operator = world.listener.enter(&request, AdminRole::Admin).unwrap();
+        let wanted = [assignment(1, "anna"), assignment(2, "bob"), assignment(3, "carol")];
+        let changes = wanted
+            .clone()
+            .map(|assignment| RegistryChange::ChangeOwner { assignment, expected: None });
+        let described = wanted.clone().map(|one| (one.clone(), one.from.to_string()));
+        world.ledger.register(vec![RegistryChange::SetOwner(assignment(2, "dave"))]).await.unwrap();
+
+        let result = record(&world.listener, &operator, described.into(), changes.into()).await;
+
+        assert_matches!(result, Err(AdminError::Overtaken(which)) if which == ["client2 to dave"]);
+        let state = world.ledger.copy().state;
+        let owners = wanted.map(|one| state.owners().get(&one.key).unwrap().to_string());
+        assert_eq!(owners, ["anna", "dave", "carol"]);
+        let events = world.listener.recent_events(AdminRole::Admin, 10, &EventFilter::default());
+        let logged = Vec::from_iter(events.into_iter().filter_map(|event| event.access));
+        let expected = [assignment(3, "carol"), assignment(1, "anna")];
+        assert_eq!(logged, expected.map(|one| Box::new(AccessEvent::Owner(one))));
+    }
 }

@@ -40,14 +40,16 @@ impl AdminListener {
         Changed: Future<Output = Result<T, Failed>> + Send + 'static,
         Failed: Into<AdminError>,
     {
-        self.change_all(vec![(operator, what.into())], change).await
+        self.change_all(vec![(operator, what.into())], change, |_, _| true).await
     }
 
     /// Does what [`Self::change`] does for one `change` that consists of several `actions`.
+    /// `took_effect` says whether the result includes the action with some index.
     pub(in crate::listeners::admin) async fn change_all<T, Changed, Failed>(
         &self,
         actions: Vec<(Operator, impl Into<OperatorAction> + Send + 'static)>,
         change: impl FnOnce(Changeable) -> Changed,
+        took_effect: fn(&T, usize) -> bool,
     ) -> Result<T, AdminError>
     where
         T: Send + 'static,
@@ -61,13 +63,13 @@ impl AdminListener {
         });
         let task = tokio::spawn(async move {
             let changed = changed.await.map_err(Into::into);
-            for (operator, what) in actions {
+            for (index, (operator, what)) in actions.into_iter().enumerate() {
                 match &changed {
-                    Ok(_) => operator.did(what),
+                    Ok(result) if took_effect(result, index) => operator.did(what),
                     Err(error) if error.is_outcome_unknown() => {
                         operator.did(OperatorAction { is_uncertain: true, ..what.into() });
                     }
-                    Err(_) => {}
+                    Ok(_) | Err(_) => {}
                 }
             }
             changed
