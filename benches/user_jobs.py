@@ -44,6 +44,8 @@ MEASURED_S, RUNS_MAX = 1, 50
 # The ledger forgets recent outcomes after 30 seconds, and the allocator returns their memory after 10.
 RELEASED_WITHIN_S = 45
 CLIENTS = 16
+# How much more a job may cost for ten times the users. Sorting 20,000 takes 13 times as long as 2,000.
+ONE_USER_RATIO_MAX, ALL_USERS_RATIO_MAX, MEMORY_RATIO_MAX = 2, 13, 11
 # The profile cache grows with the users, to its default size at 20,000. A fixed cache would hold ten
 # times the share of the smaller company, so a job with a constant cost per user would exceed its limit.
 USERS_PER_CACHED_PROFILE = 20
@@ -188,7 +190,7 @@ class Job:
 
     @property
     def ratio_max(self) -> int:
-        return 2 if self.is_about_one else 11
+        return ONE_USER_RATIO_MAX if self.is_about_one else ALL_USERS_RATIO_MAX
 
     def applies_to(self, company: Company) -> bool:
         return company.source in self.sources
@@ -380,7 +382,8 @@ JOBS = {
         lambda it: show_page(it, "/downloads?state=unassigned"),
         sources=WITH_PKI,
     ),
-    "assign one": Job("one assignment, by the API", assign_one, True, WITH_PKI),
+    # This and "first link" scan the server's files, to see whom it admits.
+    "assign one": Job("one assignment, by the API", assign_one, sources=WITH_PKI),
     "assign": Job(
         "`device assign --csv`",
         lambda it: assign_all(it, it.names),
@@ -402,7 +405,7 @@ JOBS = {
     "block": Job("`user block`", block_one, True, ISSUING, prepare=Company.wait_until_idle),
     "verdict": Job("one verdict, by the API", ask_for_verdict, True, ISSUING),
     # This precedes the blocks of the next job, because `mint` fetches all blocks.
-    "first link": Job("`mint` for a new name", mint_first_link, True, ISSUING),
+    "first link": Job("`mint` for a new name", mint_first_link, sources=ISSUING),
     "blocks": Job(
         "`user sync` blocks a tenth",
         block_a_tenth,

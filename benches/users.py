@@ -1,7 +1,7 @@
 """`make bench-users`: how the processor time of each job grows from 2,000 to 20,000 users. Fails if
-a job about one user takes more than twice as long, or a job about all users more than eleven times
-the time or the memory, or if the service then keeps more than 1.5 times the memory that it needs
-after a restart. It only prints its table.
+a job about one user takes more than twice as long, or a job that scans all users more than 13 times
+the time or 11 times the memory, or if the service then keeps more than 1.5 times the memory that it
+needs after a restart. It only prints its table.
 
 A tenth as many certificates as there are users are revoked, and a tenth of the users' certificates
 are due for renewal. These certificates are copies of one, each with its own name and serial number,
@@ -28,6 +28,7 @@ from user_jobs import (
     DIRECTORIES,
     ISSUING,
     JOBS,
+    MEMORY_RATIO_MAX,
     NAME,
     SERIAL,
     SOURCES,
@@ -128,8 +129,9 @@ def compare(job: Job, few: Company, many: Company) -> tuple[list[str], bool]:
     memory = median(large.memory / small.memory for small, large in rounds)
     sizes = zip(*rounds, strict=True)
     cells = [f"{1e3 * median(cost.seconds for cost in size):,.1f} ms" for size in sizes]
-    cells += [f"{time:.1f}", "" if job.is_about_one else f"{memory:.1f}", str(job.ratio_max)]
-    return cells, time <= job.ratio_max and (job.is_about_one or memory <= job.ratio_max)
+    cells += [f"{time:.1f}", "" if job.is_about_one else f"{memory:.1f}"]
+    cells += [str(job.ratio_max) if job.is_about_one else f"{job.ratio_max} and {MEMORY_RATIO_MAX}"]
+    return cells, time <= job.ratio_max and (job.is_about_one or memory <= MEMORY_RATIO_MAX)
 
 
 def run_jobs(names: list[str], few: Company, many: Company) -> list[str]:
