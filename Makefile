@@ -16,12 +16,13 @@ ENGINE_QUICK = $(patsubst %,raft::tests::%::,bytes copies damage deadlines disks
 ENGINE_SLOW = $(shell grep '^[a-z]' xtask/slow-engine-tests.txt)
 # With an example beside it, the program has the dependencies that `cargo test` builds.
 BUILD_TESTED = $(CARGO) build --locked --bin jeton --bin jeton-mint --example inspect
-# `release` builds quickly. `dist` gives the fastest program.
+# `release` builds quickly, `dist` gives a faster program, and `guided` is `dist` after a training.
 PROFILE = release
 # With ARCH, the binary is for that architecture and needs only glibc 2.28. Without, it is for this machine.
 CPU = $(if $(ARCH),$(or $(filter x86_64 aarch64,$(subst amd64,x86_64,$(subst arm64,aarch64,$(ARCH)))), \
     $(error ARCH=$(ARCH) is not supported. Use ARCH=amd64 or ARCH=arm64; jeton needs a 64-bit system)))
-BUILT = $${CARGO_TARGET_DIR:-target}/$(CPU:%=%-unknown-linux-gnu/)$(PROFILE:dev=debug)/jeton
+BUILDS = $${CARGO_TARGET_DIR:-target}$(CPU:%=/%-unknown-linux-gnu)
+BUILT = $(BUILDS)/$(PROFILE:dev=debug)/jeton
 PYTHON = PYTHONPATH=tests/e2e/harness:xtask tests/e2e/.venv/bin/python -B
 # Installs nothing: fails if a tool of a group is missing, and names it.
 NEEDS = @tests/e2e/install.sh --check
@@ -49,8 +50,12 @@ run: ## build jeton and run its demo: working links on this machine
 	$(BUILD_TESTED)
 	$${CARGO_TARGET_DIR:-target}/debug/jeton demo
 
-build: ## build jeton and jeton-mint in target/release. For the fastest binary: PROFILE=dist, also for deb and rpm
+build: ## build jeton and jeton-mint in target/release. For the fastest binary: PROFILE=guided, also for deb and rpm
+ifeq ($(PROFILE),guided)
+	$(MAKE) guided
+else
 	$(if $(CPU),packaging/cross.sh build $(CPU) $(PROFILE),$(CARGO) build --profile $(PROFILE) --locked)
+endif
 
 deb: ## build the Debian package: target/dist/jeton_*.deb. For other systems: ARCH=arm64, ARCH=amd64
 rpm: ## build the RPM package: target/dist/jeton-*.rpm. Also with ARCH

@@ -39,7 +39,7 @@ parser.add_argument(
     metavar="NAME=PROGRAM",
     help="another build of jeton for the parts downloads, certificates, peak and overload",
 )
-parser.add_argument("--profile", default="dist", help="the build profile of jeton, for the captions")
+parser.add_argument("--profile", default="guided", help="the build profile of jeton, for the captions")
 parser.add_argument("--peers", metavar="PROGRAM", help="a build of benches/peers; by default, it is built")
 parser.add_argument("--smoke", action="store_true", help="debug builds, for a moment; writes nothing")
 OPTIONS = parser.parse_intermixed_args()
@@ -92,8 +92,9 @@ def in_turns(contenders, rounds=ROUNDS):
 
 
 def run_line(command):
-    if OPTIONS.profile != "dist":
-        command += f" BENCH_PROFILE={OPTIONS.profile}"
+    command += f" BENCH_PROFILE={OPTIONS.profile}"
+    if os.environ.get("ARCH"):
+        command += f" ARCH={os.environ['ARCH']}"
     if BESIDE:
         command += f' BESIDE="{" ".join(f"{name}=PATH" for name in BESIDE)}"'
     return f"`{command}`: {must([JETON, '--version']).strip()}, {here_and_now()}."
@@ -232,7 +233,8 @@ def certificates(report, contenders):
         for name, others in runs.items():
             ratio = "" if others is ours else spread(ratios(ours, others))
             rows.append([name, others[0].exchange, spread([run.cost for run in others], " us"), ratio])
-        head = ["", "key exchange", "CPU time", "first row / this row"]
+            rows[-1].append("" if name == "cfssl" else spread(ratios(others, runs["cfssl"])))
+        head = ["", "key exchange", "CPU time", "first row / this row", "this row / cfssl"]
         report.table(f"certificates, {connection}", head, rows)
 
 

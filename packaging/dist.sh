@@ -2,9 +2,9 @@
 # Builds what a release consists of, in target/dist: the static binaries, the list of the
 # packages in them (CycloneDX), and their checksums.
 #
-#   dist.sh [TARGET]        by default, musl for this processor
+#   dist.sh [TARGET [guided]]        by default, musl for this processor
 #
-# reproduce.sh checks that they do not depend on the directory.
+# reproduce.sh checks that they do not depend on the directory. Guided ones differ with each training.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 target=${1:-$(uname -m)-unknown-linux-musl}
@@ -14,7 +14,12 @@ cargo=${CARGO:-cargo}
     exit 1
 }
 
-packaging/static.sh "$target"
+if [ "${2:-}" = guided ]; then
+    CARGO_TARGET_DIR=target make guided TARGET="$target" ARCH=
+    install -D -m 755 -t target/dist "target/$target/guided"/{jeton,jeton-mint}
+else
+    packaging/static.sh "$target"
+fi
 
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH

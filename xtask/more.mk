@@ -2,10 +2,18 @@
 
 ## Releases
 
-dist: ## build the static binary, its bill of materials and checksums (needs cargo-cyclonedx)
-	packaging/dist.sh $(TARGET)
+guided: ## build, train and build again: target/guided/jeton. For glibc 2.28: ARCH=amd64. Static: TARGET=x86_64-unknown-linux-musl
+	$(NEEDS) guided
+	packaging/guided.sh $(BUILDS)$(TARGET:%=/%)/guided $(if $(CPU),portable $(CPU),$(TARGET:%=static %))
 
-reproduce: ## build a release in two directories, and check that the files are the same
+guided-deps: ## install what `make guided` needs: Rust's llvm-tools, and easy-rsa and OpenVPN for the training
+	tests/e2e/install.sh guided
+	rustup component add llvm-tools
+
+dist: ## build the static binary, its bill of materials and checksums (needs cargo-cyclonedx). Also with PROFILE=guided
+	packaging/dist.sh '$(TARGET)' $(filter guided,$(PROFILE))
+
+reproduce: ## run `make dist` in two directories, and check that the files are the same
 	packaging/reproduce.sh $(TARGET)
 
 release-deps: ## install the tools for ARM packages, Rust's libraries for other systems, and cargo-about
@@ -222,30 +230,32 @@ bots: ## update the names of preview bots from the npm package crawler-user-agen
 
 ## Measurements
 
-BENCH_PROFILE = dist
+BENCH_PROFILE = guided
+MEASURED = JETON=$$(realpath $(BUILDS)/$(BENCH_PROFILE)/jeton) $(PYTHON)
+
 bench: bench-deps fastest ## write docs/performance.md (root). Some parts: PARTS="downloads one_node". Other builds: BESIDE="old=PATH"
-	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/bench.py --profile $(BENCH_PROFILE) $(PARTS) $(BESIDE:%=--beside %)
+	$(MEASURED) benches/bench.py --profile $(BENCH_PROFILE) $(PARTS) $(BESIDE:%=--beside %)
 
 bench-revocation: fastest ## the time until a revocation is confirmed, compared with easy-rsa (root)
-	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/revocation.py
+	$(MEASURED) benches/revocation.py
 
 bench-failover: fastest ## the time without counted links after the leader fails, compared with a single node's restart
-	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/failover.py
+	$(MEASURED) benches/failover.py
 
-bench-users: fastest ## compare jobs for 2,000 and 20,000 users; fails above twice the time for one user, or eleven times for all
-	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/users.py
+bench-users: fastest ## compare jobs for 2,000 and 20,000 users; fails above twice the time for one user, or 13 times for all
+	$(MEASURED) benches/users.py
 
 bench-minter: ## the size of jeton-mint, and its time for a link compared with minisign and openssl (needs both, and hyperfine)
 	$(CARGO) build --release --locked -p jeton-mint
 	benches/minter.sh target/release/jeton-mint
 
 bench-idle: fastest ## CPU, wake-ups and disk writes of the three idle processes; takes half an hour (root)
-	JETON=$$PWD/target/$(BENCH_PROFILE)/jeton $(PYTHON) benches/idle.py
+	$(MEASURED) benches/idle.py
 
 fastest:
 	$(MAKE) build PROFILE=$(BENCH_PROFILE)
 
-bench-deps: ## install nginx, Redis, PostgreSQL, etcd and cfssl, which the benchmarks compare jeton with
+bench-deps: guided-deps ## install nginx, Redis, PostgreSQL, etcd and cfssl, which the benchmarks compare jeton with
 	tests/e2e/install.sh bench
 
 bench-smoke-rust: ## run each benchmark that needs no other server for a moment

@@ -58,7 +58,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        arch: [amd64, arm64]
+        include:
+          - { arch: amd64, profile: guided }
+          - { arch: arm64, profile: dist }
     # The packages do not depend on the runner's CPU or glibc, because Zig links them.
     runs-on: ubuntu-24.04
     timeout-minutes: 120
@@ -76,7 +78,9 @@ jobs:
           python3 -m venv "$RUNNER_TEMP/zig"
           "$RUNNER_TEMP/zig/bin/pip" install --requirement packaging/requirements.txt
           echo "$RUNNER_TEMP/zig/bin" >> "$GITHUB_PATH"
-      - run: make deb rpm PROFILE=dist ARCH=${{ matrix.arch }}
+      - if: matrix.profile == 'guided'
+        run: make guided-deps
+      - run: make deb rpm PROFILE=${{ matrix.profile }} ARCH=${{ matrix.arch }}
       - uses: actions/upload-artifact@v6
         with:
           name: part-packages-${{ matrix.arch }}
@@ -91,8 +95,8 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { os: ubuntu-24.04, file: jeton-linux-x86_64 }
-          - { os: ubuntu-24.04-arm, file: jeton-linux-arm64 }
+          - { os: ubuntu-24.04, file: jeton-linux-x86_64, profile: guided }
+          - { os: ubuntu-24.04-arm, file: jeton-linux-arm64, profile: dist }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 120
     steps:
@@ -103,9 +107,11 @@ jobs:
           sudo apt-get install --yes --no-install-recommends musl-tools
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --target "$(uname -m)-unknown-linux-musl"
           cargo install --locked cargo-cyclonedx@0.5.9
+      - if: matrix.profile == 'guided'
+        run: make guided-deps
       - name: Build
         run: |
-          make dist
+          make dist PROFILE=${{ matrix.profile }}
           cp target/dist/jeton "${{ matrix.file }}"
           cp target/dist/jeton.cdx.json "${{ matrix.file }}.cdx.json"
       - uses: actions/upload-artifact@v6
@@ -116,22 +122,27 @@ jobs:
 
   # image.yml pushes these archives to the registry when the draft is published.
   image:
-    needs: version
+    needs: [version, static]
     strategy:
       fail-fast: false
       matrix:
         include:
-          - { os: ubuntu-24.04, arch: amd64 }
-          - { os: ubuntu-24.04-arm, arch: arm64 }
+          - { os: ubuntu-24.04, arch: amd64, binary: jeton-linux-x86_64 }
+          - { os: ubuntu-24.04-arm, arch: arm64, binary: jeton-linux-arm64 }
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 120
+    timeout-minutes: 15
     env:
       IMAGE: jeton:${{ needs.version.outputs.version }}-${{ matrix.arch }}
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/download-artifact@v7
+        with:
+          name: part-${{ matrix.binary }}
+          path: packaging/static
       - name: Build
         run: |
-          docker build --file packaging/container/Dockerfile --tag "$IMAGE" --build-arg "SOURCE_COMMIT=$GITHUB_SHA" \
+          docker build --file packaging/container/Dockerfile --tag "$IMAGE" \
+            --build-arg JETON_BINARY=packaging/static/${{ matrix.binary }} \
             --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
           docker run --rm "$IMAGE" --version
           docker save "$IMAGE" | gzip > jeton-image-${{ matrix.arch }}.tar.gz

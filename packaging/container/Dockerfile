@@ -18,7 +18,10 @@ RUN apt-get update && \
 WORKDIR /src
 COPY . .
 ARG SOURCE_COMMIT
-RUN packaging/static.sh && packaging/container/root.sh target/dist/jeton /image
+# The path of a finished static binary below packaging/, such as that of `make guided`.
+ARG JETON_BINARY
+RUN if [ -z "$JETON_BINARY" ]; then packaging/static.sh; fi && \
+    packaging/container/root.sh "${JETON_BINARY:-target/dist/jeton}" /image
 
 FROM scratch AS compiled
 COPY --from=build /image/ /

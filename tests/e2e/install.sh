@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # Installs the tools of the tests, or only says which are missing.
 #
-#   install.sh [--check] [GROUP...]      by default, all groups but bench and release
+#   install.sh [--check] [GROUP...]      by default, all groups but guided, bench and release
 #
 #   python   the packages of requirements.txt: linters, mdbook, schemathesis
 #   lint     those, cargo-deny and actionlint
 #   e2e      for make test-e2e, with the packages of browser/package-lock.json
 #   system   for make test-system, with two Debian systems that only root can make
 #   long     for make test-long
+#   guided   for the training of make guided
 #   bench    the servers that the benchmarks compare jeton with
 #   release  a cross linker and an emulator for ARM, cargo-about, Kubernetes, podman, and Rust's standard
 #            libraries for ARM, Windows and macOS
@@ -21,7 +22,7 @@ is_check=false
 [ "${1:-}" != --check ] || { is_check=true && shift; }
 groups=" ${*:-lint e2e system long} "
 for group in $groups; do
-    [[ $group =~ ^(python|lint|e2e|system|long|bench|release)$ ]] || { echo "error: no group $group" >&2; exit 2; }
+    [[ $group =~ ^(python|lint|e2e|system|long|guided|bench|release)$ ]] || { echo "error: no group $group" >&2; exit 2; }
 done
 
 # wants GROUP...: returns 0 if one of them was asked for.
@@ -54,9 +55,8 @@ missing_packages() {
         # Debian's python3 package lacks these two modules.
         python3 -c 'import ensurepip, venv' 2>/dev/null || echo python3-venv
     fi
-    if wants e2e system bench; then
-        lacking curl openssl openvpn setfacl:acl strace /usr/bin/time:time /usr/share/easy-rsa/easyrsa:easy-rsa
-    fi
+    if wants e2e system guided bench; then lacking openssl openvpn /usr/share/easy-rsa/easyrsa:easy-rsa; fi
+    if wants e2e system bench; then lacking curl setfacl:acl strace /usr/bin/time:time; fi
     if wants e2e system; then
         lacking wget aria2c:aria2 axel lftp haproxy faketime ip:iproute2 prometheus xz:xz-utils
         lacking chromium zbarimg:zbar-tools node:nodejs npm
@@ -215,8 +215,10 @@ give_up() {
 # provide TOOL DESCRIPTION
 provide() {
     ! "has_$1" || return 0
-    local tier=test
-    if wants bench; then tier=bench; elif wants release; then tier=release; fi
+    local tier=test group
+    for group in guided release bench; do
+        if wants "$group"; then tier=$group; fi
+    done
     ! "$is_check" || give_up "$2" "make $tier-deps"
     echo "installing: $2" >&2
     "install_$1"

@@ -106,6 +106,15 @@ class Podman(Case):
         wait_until("bob's tunnel", self.has_tunnel)
         self.assertIn("bob is out", self.shell(f"{JETON_IN_COMPOSE} user block bob --wait=60s"))
 
+    def test_the_image_takes_a_finished_binary_as_the_release_workflow_gives_it(self):
+        # An artifact loses its permissions.
+        self.shell("mkdir packaging/static; echo guided > packaging/static/jeton")
+        given = "--build-arg JETON_BINARY=packaging/static/jeton"
+        self.shell(f"docker build -f packaging/container/Dockerfile {given} -t released .")
+
+        self.shell("podman cp $(podman create released):/usr/bin/jeton copied")
+        self.assertEqual(self.shell("cat copied; stat --format %a copied"), "guided\n755\n")
+
     def test_compose_starts_from_a_released_image_without_compiling(self):
         self.shell("docker build -f packaging/container/Dockerfile -t released .")
         # Without Rust's image and the cached layers, any attempt to compile fails.
