@@ -266,13 +266,8 @@ impl AdminError {
             }
             Self::Enforcement(error) => enforcement_code_and_hint(error),
             Self::People(error) => people_code_and_hint(error),
-            Self::Assignment(_) => {
-                ("invalid_assignment", "nothing was changed; see `jeton device list --unassigned`")
-            }
-            Self::Overtaken(_) => (
-                "invalid_assignment",
-                "any other assignments of the request were made; see `jeton device list`",
-            ),
+            Self::Assignment(_) => ("invalid_assignment", NOT_ASSIGNED_HINT),
+            Self::Overtaken(_) => ("invalid_assignment", PARTLY_ASSIGNED_HINT),
             Self::Cluster(error) => membership_code_and_hint(error),
             Self::Ledger(error) => ledger_code_and_hint(error),
             Self::LedgerAhead(_) => ("ledger_unavailable", LEDGER_AHEAD_HINT),
@@ -281,6 +276,9 @@ impl AdminError {
     }
 }
 
+const NOT_ASSIGNED_HINT: &str = "nothing was changed; see `jeton device list --unassigned`";
+const PARTLY_ASSIGNED_HINT: &str =
+    "any other assignments of the request were made; see `jeton device list`";
 const RULES_HINT: &str = "see \"Rules for one user\" in the manual";
 
 const fn people_code_and_hint(error: &PeopleError) -> (&'static str, &'static str) {

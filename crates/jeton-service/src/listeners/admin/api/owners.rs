@@ -175,7 +175,7 @@ mod tests {
                 digest: [1; 32],
             },
             not_after: UnixSeconds::new(NOW + 86_400),
-            from: UserName::new(&format!("client{serial}")).unwrap(),
+            from: UserName::new(format!("client{serial}")).unwrap(),
             user: UserName::new(owner).unwrap(),
         }
     }
