@@ -51,13 +51,13 @@ struct Costs {
 }
 
 const MEASURED: Costs = Costs {
-    download: 371_135,
-    entry: 94_003,
-    spend: 10_349,
-    message: 86_990,
-    message_spend: 3_708,
-    write: 69_584,
-    sync: 81_017,
+    download: 458_659,
+    entry: 103_387,
+    spend: 15_485,
+    message: 67_641,
+    message_spend: 6_126,
+    write: 132_864,
+    sync: 151_902,
     message_len: 105,
     spend_len: 55,
 };
