@@ -5,6 +5,7 @@ use std::io::{self, IsTerminal as _, Write};
 use std::ops::ControlFlow;
 
 use jeton_core::failure::Failure;
+#[cfg(unix)]
 use jeton_core::problem::Problem;
 use jeton_core::text::plain_text::{steers, visible_json};
 use serde::Serialize;
