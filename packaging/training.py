@@ -2,7 +2,7 @@
 certificate for each device and has a download node, and the other delivers those of its easy-rsa PKI.
 
 The compiler optimizes for size what the training does not run, so each common job belongs here. All
-servers listen on loopback. It fails if a step fails, or if a process leaves no counts.
+servers listen on loopback. It fails if a step fails, or if the commands or the nodes leave no counts.
 """
 
 import argparse
