@@ -6,6 +6,7 @@
 #   guided.sh DIRECTORY portable CPU     as cross.sh builds, for glibc 2.28
 #   guided.sh DIRECTORY static TARGET    as static.sh builds
 #
+# TRAINING_USERS shortens the training for a trial.
 # A profile names functions by symbols that depend on the target, so each kind of binary has its own.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -48,13 +49,14 @@ build() (
 rm -f "$result"/{jeton,jeton-mint}
 build -Cprofile-generate
 # No two trainings count the same, so a needless one would compile everything again.
-if ! [ "$trained/jeton.profdata" -nt packaging/training.py ] || ! cmp -s "$built/jeton" "$trained/jeton"; then
+inputs="$(cat "$built/jeton" packaging/training.py | sha256sum) ${TRAINING_USERS:-}"
+if [ ! -e "$trained/inputs" ] || [ "$(cat "$trained/inputs")" != "$inputs" ]; then
     rm -rf "$trained"
     install -D -t "$trained" "$built"/{jeton,jeton-mint}
     JETON=$trained/jeton PATH=$PATH:/usr/sbin PYTHONPATH=tests/e2e/harness:xtask:benches \
         python3 -B packaging/training.py "$trained/counts" ${TRAINING_USERS:+--users "$TRAINING_USERS"}
-    "$profdata" merge --output "$trained/merged" "$trained/counts"
-    mv "$trained/merged" "$trained/jeton.profdata"
+    "$profdata" merge --output "$trained/jeton.profdata" "$trained/counts"
+    echo "$inputs" >"$trained/inputs"
 fi
 build "-Cprofile-use=$trained/jeton.profdata"
 install -t "$result" "$built"/{jeton,jeton-mint}
