@@ -1,5 +1,6 @@
-"""The training of `make guided`: uses the binary that JETON names as two companies would. One issues a
-certificate for each device and has a download node, and the other delivers those of its easy-rsa PKI.
+"""The training of `make guided`: uses the binary that JETON names as three companies would. One issues a
+certificate for each device and has a download node, one delivers those of its easy-rsa PKI, and one has
+a directory of exported profiles.
 
 The compiler optimizes for size what the training does not run, so each common job belongs here. All
 servers listen on loopback. It fails if a step fails, or if the commands or the nodes leave no counts.
@@ -22,13 +23,13 @@ from pathlib import Path
 
 import mail_servers
 from accounts import Visitor, add_sign_in
-from fixtures import World, easy_rsa_source
+from fixtures import World
 from fleet import download_node_of, share_secret
 from operators import Operator, admin_token
 from processes import ENVIRONMENT, JETON, JETON_MINT, TIMEOUT_S, must, run
 from scripted_provider import ScriptedProvider, account
-from user_jobs import NAME
-from users import issuing_sections, write_users
+from user_jobs import BESIDE_SERVER, DIRECTORIES, NAME
+from users import section, write_users
 from web import REST
 
 USERS, USERS_MIN = 3_000, 20
@@ -202,8 +203,7 @@ def use_own_devices_page(company: Company, provider: ScriptedProvider) -> None:
         visitor.page()
 
 
-def issue_certificates(stack: ExitStack, root: Path, older: list[str], counts: Path) -> None:
-    world = stack.enter_context(World(issuing_sections(root, has_server=True)))
+def issue_certificates(stack: ExitStack, world: World, older: list[str], counts: Path) -> None:
     provider = stack.enter_context(ScriptedProvider())
     mail = stack.enter_context(mail_servers.ScriptedServer())
     add_sign_in(share_secret(world.with_signing_key()).config, provider.issuer)
@@ -239,10 +239,7 @@ def issue_certificates(stack: ExitStack, root: Path, older: list[str], counts: P
     stop(world)
 
 
-def deliver_existing_certificates(
-    stack: ExitStack, root: Path, staff: list[str], counts: Path
-) -> None:
-    world = stack.enter_context(World(easy_rsa_source(root)))
+def deliver_existing_certificates(world: World, staff: list[str], counts: Path) -> None:
     company = Company(world, staff, counts)
     company.start(world)
     roll_out(company, world, staff)
@@ -264,12 +261,16 @@ def main() -> None:
     ENVIRONMENT["LLVM_PROFILE_FILE"] = str(counts / "commands-%m.profraw")
 
     names = [NAME.format(number) for number in range(options.users)]
-    for company in issue_certificates, deliver_existing_certificates:
-        print(f"training: {company.__name__.replace('_', ' ')}", flush=True)
+    for source in *BESIDE_SERVER, "easy-rsa", DIRECTORIES[-1]:
+        print(f"training: {source}", flush=True)
         with ExitStack() as stack:
             root = Path(stack.enter_context(tempfile.TemporaryDirectory()))
             write_users(root, options.users)
-            company(stack, root, names, counts)
+            world = stack.enter_context(World(section(source, root)))
+            if source in BESIDE_SERVER:
+                issue_certificates(stack, world, names, counts)
+            else:
+                deliver_existing_certificates(world, names, counts)
 
     for process in "commands", "node":
         if not any(file.stat().st_size for file in counts.glob(f"{process}-*.profraw")):
