@@ -67,6 +67,8 @@ class Company:
         # The most memory of a command since the last reset, in KiB.
         self.command_memory = 0
         self.runs = self.blocked = 0
+        # The users whom jobs have added. They stay on the staff list.
+        self.newcomers = ["signed-in"]
         # The users whom `block_one` has not blocked yet.
         self.leavers = iter(self.tenth(7))
 
@@ -335,7 +337,7 @@ def renew(company: Company) -> None:
 
 def block_a_tenth(company: Company) -> None:
     company.blocked += len(company.tenth(0))
-    staff = company.table("user", [*company.names[company.blocked :], "signed-in"])
+    staff = company.table("user", company.names[company.blocked :] + company.newcomers)
     # The users' certificates in the PKI stay valid, so the command ends with 1.
     company.jeton("user", "sync", staff, "--yes", "--at-most", company.count, codes=(0, 1))
     assert company.operator.must("GET", f"users/{company.names[company.blocked - 1]}")["blocked"]
@@ -348,8 +350,9 @@ def plan_blocks(company: Company) -> None:
 
 
 def mint_first_link(company: Company) -> None:
-    company.runs += 1
-    company.jeton("mint", "--user", f"newcomer-{company.runs}", "--record")
+    name = f"newcomer-{len(company.newcomers)}"
+    company.newcomers.append(name)
+    company.jeton("mint", "--user", name, "--record")
 
 
 def people(company: Company) -> Path:
