@@ -55,7 +55,7 @@ impl KeyStore {
         error.into()
     }
 
-    /// Verifies a token. The signature of a cached token is not checked again.
+    /// Verifies a token and caches it. The signature of a cached token is not checked again.
     ///
     /// # Errors
     ///

@@ -1,12 +1,12 @@
 //! `POST /api/v1/records`: records tokens that were minted elsewhere, so that lists show them
 //! before their first use.
 
-use std::sync::Arc;
-
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json};
 use futures_util::future::try_join_all;
-use jeton_core::token::{AdminRole, ProfileKind, Purpose, TimeError, VerifiedToken, VerifyError};
+use jeton_core::token::{
+    self, AdminRole, ProfileKind, Purpose, TimeError, VerifiedToken, VerifyError,
+};
 use jeton_ledger::EmailOutcome;
 use jeton_redeem::Refusal;
 
@@ -46,9 +46,10 @@ pub(super) async fn record(
     let is_one = matches!(asked, RecordRequest::One(_));
     let links = asked.into_links();
 
+    // A batch would fill the cache of verified tokens with links that nobody has been sent yet.
+    let keys = listener.service.redeemer.keys.keyring();
+    let verify = move |link: LinkRecord| (token::verify(&link.token, &*keys), link);
     // The listener has one thread, and signatures take most of this request's time.
-    let redeemer = Arc::clone(&listener.service.redeemer);
-    let verify = move |link: LinkRecord| (redeemer.keys.verify(&link.token), link);
     let verified: Vec<_> = web::block(move || links.into_iter().map(verify).collect()).await?;
 
     let renewals = verified.iter().filter(|(_, link)| link.renews.is_some());
@@ -117,8 +118,8 @@ impl RecordRequest {
 /// Returns a token that still gives profiles, and their kind.
 fn check(
     listener: &AdminListener,
-    token: Result<Arc<VerifiedToken>, VerifyError>,
-) -> Result<(Arc<VerifiedToken>, ProfileKind), AdminError> {
+    token: Result<VerifiedToken, VerifyError>,
+) -> Result<(VerifiedToken, ProfileKind), AdminError> {
     let token = token.map_err(|_| AdminError::NotAProfileToken)?;
     let Purpose::Profile(kind) = token.claims().purpose else {
         return Err(AdminError::NotAProfileToken);

@@ -20,7 +20,7 @@ use crate::service::link_records::{RenewedDevice, UnrecordedLink, store_email};
 pub(in crate::listeners::admin) async fn record_one(
     listener: &AdminListener,
     operator: Operator,
-    token: Arc<VerifiedToken>,
+    token: VerifiedToken,
     kind: ProfileKind,
     details: LinkRecord,
     device: Option<&Device>,

@@ -196,6 +196,22 @@ async fn a_record_is_listed_before_its_first_use() {
 }
 
 #[tokio::test(flavor = "local")]
+async fn recording_leaves_a_link_out_of_the_cache_of_verified_tokens() {
+    let (world, operator) = (world(), admin(AdminRole::Operator));
+    let link = token(&claims(Purpose::Profile(ProfileKind::UserLocked)));
+    let (status, answer) = world.post("/api/v1/records", &operator, json!({ "token": link })).await;
+    assert_eq!(status, StatusCode::OK, "{answer}");
+
+    let keys = &world.listener.service.redeemer.keys;
+    let is_cached = || {
+        let hits = keys.cache_lookups().hits;
+        keys.verify(&link).unwrap();
+        keys.cache_lookups().hits > hits
+    };
+    assert_eq!([is_cached(), is_cached()], [false, true]);
+}
+
+#[tokio::test(flavor = "local")]
 async fn one_token_gives_one_record_and_a_list_gives_a_list() {
     let (world, operator) = (world(), admin(AdminRole::Operator));
     let link = token(&claims(Purpose::Profile(ProfileKind::UserLocked)));
