@@ -23,9 +23,9 @@ use crate::digest_cache::{DigestCache, KeyDigest};
 /// How many entries each cache may hold.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct CacheSizes {
-    /// Verified tokens, some 300 bytes each.
+    /// Verified tokens, some 700 bytes each.
     pub verified_tokens: u64,
-    /// Verified tokens that are used up or revoked, some 300 bytes each.
+    /// Verified tokens that are used up or revoked, some 700 bytes each.
     pub dead_tokens: u64,
     /// Rendered profiles, some 10 KiB each.
     pub profiles: u64,
