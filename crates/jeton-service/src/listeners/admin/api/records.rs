@@ -46,7 +46,7 @@ pub(super) async fn record(
     let is_one = matches!(asked, RecordRequest::One(_));
     let links = asked.into_links();
 
-    // A batch would fill the cache of verified tokens with links that nobody has been sent yet.
+    // A batch would fill the cache of verified tokens with links that nobody has opened yet.
     let keys = listener.service.redeemer.keys.keyring();
     let verify = move |link: LinkRecord| (token::verify(&link.token, &*keys), link);
     // The listener has one thread, and signatures take most of this request's time.
