@@ -2,7 +2,7 @@
 CARGO ?= cargo
 MAKEFLAGS += --no-print-directory
 # The last release, which the tests of upgrades run beside the present program.
-RELEASE = 163716cb
+RELEASE = 11939eb0
 TEST = $(CARGO) test --locked --no-fail-fast
 # Selecting this package builds nothing more, and gives one crate the features of the whole workspace.
 SAME_FEATURES = -p jeton-benches

@@ -12,7 +12,7 @@ use crate::log::Record;
 use crate::{Command, Entry, Membership as _};
 
 /// What the release before this one supports. A release moves these three forward.
-const STATE_VERSION_BEFORE: StateVersion = StateVersion::OWNERS;
+const STATE_VERSION_BEFORE: StateVersion = StateVersion::FACTS;
 const MESSAGE_FORMAT_BEFORE: u16 = 4;
 /// How the files begin that it reads.
 const STARTS_BEFORE: [&[u8]; 4] =
