@@ -75,7 +75,7 @@ impl StateVersion {
     /// [users](super::UserFacts), from this version on.
     pub const FACTS: Self = Self(8);
     /// The lowest version with which this jeton delivers profiles and accepts commands.
-    pub const OLDEST_SERVED: Self = Self(7);
+    pub const OLDEST_SERVED: Self = Self::FACTS;
     /// The highest version that this jeton supports.
     pub const NEWEST: Self = Self::FACTS;
 

@@ -31,26 +31,6 @@ impl State {
         self.tokens.iter()
     }
 
-    /// Returns `change` as the state version in force can store it. Until all members of a cluster
-    /// are upgraded, that is the change without its newer facts, or `None` if nothing else is left.
-    #[must_use]
-    pub fn storable(&self, change: RegistryChange) -> Option<RegistryChange> {
-        use RegistryChange::{
-            ChangeOwner, RecordLink, RecordLinkWithFacts, SetLastDay, SetLastDayFromTable, SetOwner,
-        };
-        if self.version() >= StateVersion::FACTS || change.version() < StateVersion::FACTS {
-            Some(change)
-        } else if let RecordLinkWithFacts { record, note, renews, .. } = change {
-            Some(RecordLink { record, note, renews, limits: None })
-        } else if let ChangeOwner { assignment, .. } = change {
-            Some(SetOwner(assignment))
-        } else if let SetLastDayFromTable { user, until } = change {
-            Some(SetLastDay { user, until: Some(until) })
-        } else {
-            None
-        }
-    }
-
     pub(crate) fn register(&mut self, change: &RegistryChange) {
         let now = self.event_time();
         let registry = &mut self.parts.registry;

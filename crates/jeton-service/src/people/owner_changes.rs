@@ -25,8 +25,7 @@ impl OwnerChanges {
         for one in planned {
             stale_links.extend(one.stale_renewals(state, people.now));
             let expected = state.owners().get(&one.change.key).cloned();
-            let change = RegistryChange::ChangeOwner { assignment: one.change.clone(), expected };
-            changes.extend(state.storable(change));
+            changes.push(RegistryChange::ChangeOwner { assignment: one.change.clone(), expected });
         }
         Self { questions: questions(people, state, planned), stale_links, changes }
     }

@@ -51,8 +51,7 @@ impl UnrecordedLink {
             LinkFacts { network, is_from_run: renewed.as_ref().is_some_and(|it| it.is_exclusive) };
         let renews = renewed.map(|renewed| renewed.device);
         let change = RegistryChange::RecordLinkWithFacts { record, note, renews, facts };
-        let storable = ledger.copy().state.storable(change);
-        ledger.register(Vec::from_iter(storable)).await
+        ledger.register(vec![change]).await
     }
 }
 

@@ -236,7 +236,7 @@ impl Accounts {
                 RegistryChange::SetLogin { account: account.hash, user: user.clone(), login };
             // An operator may be signing in because the ledger accepts no changes.
             if let Err(error) =
-                self.sources.ledger.register(Vec::from_iter(state.storable(change))).await
+                self.sources.ledger.register(vec![change]).await
             {
                 tracing::warn!(%error, "login not stored");
             }

@@ -19,10 +19,12 @@ fn set_login(account: AccountHash) -> RegistryChange {
     RegistryChange::SetLogin { account, user: alice(), login: name("asommer") }
 }
 
+fn assignment(user: &str) -> Assignment {
+    Assignment { key: key(1), not_after: day(100), from: alice(), user: name(user) }
+}
+
 fn change_owner(user: &str, expected: Option<&str>) -> RegistryChange {
-    let assignment =
-        Assignment { key: key(1), not_after: day(100), from: alice(), user: name(user) };
-    RegistryChange::ChangeOwner { assignment, expected: expected.map(name) }
+    RegistryChange::ChangeOwner { assignment: assignment(user), expected: expected.map(name) }
 }
 
 fn each_new_change() -> [RegistryChange; 6] {
@@ -47,20 +49,11 @@ fn with_account(version: StateVersion) -> TestLedger {
 }
 
 #[test]
-fn version_7_ignores_the_new_changes_and_stores_them_without_their_facts() {
+fn version_7_ignores_the_changes_of_version_8() {
     let mut ledger = with_account(StateVersion::OWNERS);
     let before = snapshot::encode(&ledger.state);
     each_new_change().into_iter().for_each(|change| ledger.register(change));
     assert_eq!(snapshot::encode(&ledger.state), before);
-
-    let storable = each_new_change().map(|change| ledger.state.storable(change));
-    storable.into_iter().flatten().for_each(|change| ledger.register(change));
-    let state = &ledger.state;
-    assert_eq!(state.registry().access_until(&alice()), Some(day(50)));
-    assert_eq!(state.owners().get(&key(1)), Some(&name("anna")));
-    assert_eq!(state.renewal_links(DeviceId::Pki(pki_device(1).serial)).count(), 1);
-    assert_eq!(state.link_network(link(1).token), LinkNetwork::Unknown);
-    assert_eq!(*state.user_facts(&alice()), UserFacts::default());
 }
 
 #[test]
@@ -129,7 +122,7 @@ fn a_certificate_takes_its_last_connection_away_from_its_former_owner() {
         if let Some(at) = later {
             ledger.register(RegistryChange::Seen { user: alice(), device: None, at });
         }
-        ledger.register(ledger.state.storable(change_owner("anna", None)).unwrap());
+        ledger.register(RegistryChange::SetOwner(assignment("anna")));
         assert_eq!(ledger.settings().last_seen, expected, "{version} {later:?}");
     }
 }

@@ -1,7 +1,7 @@
 //! Decides whether a spared user needs an administrator's decision, and words the reason. Pure.
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{State, StateVersion};
+use jeton_ledger::State;
 
 use super::mentions::{Mentions, StaffEntry};
 use super::rows::StaffRows;
@@ -178,11 +178,9 @@ impl<'a> ListedUser<'a> {
         is_unassigned.then(|| self.spared(SparingReason::PkiOnly, &cause))
     }
 
-    /// Returns `true` if no sync has found the user on the staff list. Until a cluster can store that,
-    /// anyone may have been on it.
+    /// Returns `true` if no sync has found the user on the staff list.
     fn is_contractor(&self) -> bool {
-        self.state.version() >= StateVersion::FACTS
-            && !self.state.user_facts(&self.person.name).was_on_staff_list
+        !self.state.user_facts(&self.person.name).was_on_staff_list
     }
 
     /// Spares a missing user, because `cell` may be a typo of that user's name.

@@ -58,16 +58,15 @@ pub(super) async fn plan(
     Ok(Json(plan))
 }
 
-/// Stores that `users` have been on the staff list, if the ledger's state version allows that.
+/// Stores that `users` have been on the staff list.
 async fn remember(
     listener: &AdminListener,
     operator: Operator,
     users: &[UserName],
 ) -> Result<(), AdminError> {
-    let state = listener.service.ledger.copy().state;
     let marks =
         users.chunks(MARKS_PER_CHANGE).map(|part| RegistryChange::OnStaffList(part.to_vec()));
-    let changes = Vec::from_iter(marks.filter_map(|change| state.storable(change)));
+    let changes = Vec::from_iter(marks);
     if changes.is_empty() {
         return Ok(());
     }

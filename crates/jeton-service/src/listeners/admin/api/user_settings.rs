@@ -188,8 +188,6 @@ async fn store(
     };
     let (changes, descriptions): (Vec<_>, Vec<_>) =
         changes(user, new, is_leaving_date).into_iter().unzip();
-    let state = listener.service.ledger.copy().state;
-    let changes = Vec::from_iter(changes.into_iter().filter_map(|change| state.storable(change)));
     if changes.is_empty() {
         return Ok(());
     }
