@@ -31,9 +31,9 @@ use jeton_core::token::{
     TrustedKey, UnixSeconds, UseLimit, UserName, sign, verify,
 };
 use jeton_ledger::{Ledger, Platform, RequestId};
+use jeton_mint::Minter;
 use jeton_redeem::cache::CacheSizes;
 use jeton_redeem::{Attempt, Intent, Redeemer};
-use jeton_service::mint::Minter;
 use sha2::{Digest as _, Sha256};
 
 use self::support::figures::{is_filtered, print_rates, report, size};

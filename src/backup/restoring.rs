@@ -9,7 +9,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::durable;
 use jeton_core::token::{CLOCK_ALLOWANCE, UnixSeconds};
 use jeton_ledger::CLOCK_OFFSET_MAX;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 
 use super::plan::{RestoreOptions, RestorePlan};

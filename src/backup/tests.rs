@@ -1,7 +1,6 @@
-use std::assert_matches;
-use std::fs;
 use std::io::{Read as _, Write as _};
 use std::path::Path;
+use std::{assert_matches, fs};
 
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
@@ -9,7 +8,7 @@ use jeton_core::os::acl::{Acl, READ};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_ledger::raft::{LedgerCopy, encode_backup};
 use jeton_ledger::{DownloadSerial, RevokedDates};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 use tar::EntryType;
 

@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use jeton_core::failure::Failure;
 use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::mint::signing::signing_key::{load, load_file};
 
 use crate::cli::global::Global;

@@ -40,10 +40,10 @@ mod tests {
 
     use clap::ValueEnum as _;
     use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UseLimit};
+    use jeton_mint::Order;
+    use jeton_mint::permission::Permissions;
     use jeton_mint::time::local_time;
-    use jeton_service::mint::Order;
     use jeton_service::mint::order_check::OrderCheck;
-    use jeton_service::mint::permission::Permissions;
     use jeton_service::tables::{TableOptions, orders_csv};
 
     use super::*;

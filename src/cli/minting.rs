@@ -15,10 +15,10 @@ use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Batch, CLOCK_ALLOWANCE, KeyPurpose, UnixSeconds, UseLimit};
 use jeton_ledger::Note;
 use jeton_ledger::raft::Identity;
-use jeton_mint::link_text;
-use jeton_service::mint::permission::Permissions;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
-use jeton_service::mint::{Minter, users_file};
+use jeton_mint::keys::passphrase::PassphraseArgs;
+use jeton_mint::permission::Permissions;
+use jeton_mint::{Minter, link_text};
+use jeton_service::mint::users_file;
 use jeton_service::node::config::{Config, ProfilesConfig, source};
 use jeton_service::tables::orders_csv::Orders;
 

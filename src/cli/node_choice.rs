@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::ValueHint;
 use jeton_core::failure::Failure;
 use jeton_core::token::KeyPurpose;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 
 use crate::cli::global::Global;

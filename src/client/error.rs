@@ -3,8 +3,8 @@
 use std::io;
 
 use jeton_core::failure::{Failure, SUDO};
+use jeton_mint::MintError;
 use jeton_service::api::error::ErrorBody;
-use jeton_service::mint::MintError;
 use thiserror::Error;
 
 use super::endpoint::Endpoint;

@@ -5,11 +5,11 @@ use std::time::Duration;
 use jeton_core::failure::Failure;
 use jeton_core::text::percent;
 use jeton_core::token::{AdminRole, KeyPurpose, UserName};
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::api::access_limits::AccessLimits;
 use jeton_service::api::notice::ServiceNotice;
 use jeton_service::api::renewals::{RenewalPlan, RenewalQuery};
 use jeton_service::api::users::UserList;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::signing::signing_key;
 use jeton_service::node::config::Config;
 

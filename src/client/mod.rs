@@ -53,14 +53,14 @@ use jeton_core::token::{
     AdminRole, KeyId, KeyPurpose, Lifetime, NewUserName, Nonce, SigningKey, Token, UserName,
 };
 use jeton_ledger::{Cursor, DownloadCursor, Note, StateFilter};
+use jeton_mint::MintError;
+use jeton_mint::keys::passphrase::{Passphrase, PassphraseArgs};
 use jeton_service::api::downloads::DownloadList;
 use jeton_service::api::inspection::{Forecast, Question};
 use jeton_service::api::revocations::{EndedDownloads, NewRevocation, RevocationInfo};
 use jeton_service::api::tokens::{NewRecords, TokenInfo, TokenList};
 use jeton_service::api::users::{BlockInfo, NewBlock, Permission, UserList};
-use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use jeton_service::mint::signing::signing_key;
-use jeton_service::mint::{self, MintError};
 use jeton_service::node::config::Config;
 use jeton_service::people::binding::COMMAND_LINE_USER;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -348,7 +348,8 @@ impl AdminClient {
         let user = login_name::get()
             .unwrap_or_else(|| NewUserName::new(COMMAND_LINE_USER).expect("it is a user name"));
         let lifetime = Lifetime::from_seconds(TOKEN_LIFETIME).map_err(MintError::from)?;
-        let token = mint::mint_admin(key, role, user, lifetime, SystemClock.now(), random::fill)?;
+        let token =
+            jeton_mint::mint_admin(key, role, user, lifetime, SystemClock.now(), random::fill)?;
         Ok(Zeroizing::new(format!("Bearer {}", token.as_str())))
     }
 

@@ -8,8 +8,8 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{durable, input};
 use jeton_core::token::url::PublicUrl;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_redeem::ca::{CaError, CertificateAuthority};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::net::tls::{CertificateFault, examine_pair};
 use jeton_service::node::config::{Config, ProfilesConfig};
 use jeton_service::peers::node_files::{

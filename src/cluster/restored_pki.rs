@@ -9,12 +9,12 @@ use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::CertificateKey;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::pki::PkiClient;
 use jeton_openvpn::pki::reader::PkiReader;
 use jeton_service::api::ways_in::{PkiQuery, PkiRequest};
 use jeton_service::enforce::EnforcementSettings;
 use jeton_service::enforce::pki::PkiTarget;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 
 use crate::client::AdminClient;

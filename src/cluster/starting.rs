@@ -10,9 +10,9 @@ use jeton_core::os::{durable, input};
 use jeton_core::text::shell;
 use jeton_core::token::AdminRole;
 use jeton_ledger::MemberRole;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::probe::routes::wait;
 use jeton_service::api::cluster::{MemberInfo, Members, MembersChanged, NewMemberChange, Removal};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::local_servers::LocalServers;

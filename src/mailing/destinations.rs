@@ -8,7 +8,7 @@ use jeton_core::text::{counted, shell};
 use jeton_core::token::UserName;
 use jeton_service::mail::Destination;
 use jeton_service::mail::recipients::MAILS_MAX;
-use jeton_service::tables::Recipient;
+use jeton_service::mint::recipient::Recipient;
 use jeton_service::tables::orders_csv::Orders;
 use jeton_service::texts::share::Language;
 

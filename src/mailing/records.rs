@@ -8,12 +8,12 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{Nonce, UserName};
 use jeton_ledger::Note;
+use jeton_mint::Minter;
 use jeton_service::api::people::NewUserSettings;
 use jeton_service::api::tokens::{CORRECTED_MAX, EarlierLink, LinkRecord, RecordedToken};
 use jeton_service::mail::journal::{Addressee, JournaledLink};
 use jeton_service::mail::recipients::Posting;
 use jeton_service::mail::run::LinkKeeper;
-use jeton_service::mint::Minter;
 
 use super::plan::{MailingPlan, PlannedCorrection};
 use crate::client::ClientError;

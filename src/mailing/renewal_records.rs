@@ -9,12 +9,12 @@ use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::os::random;
 use jeton_core::token::{Batch, Nonce};
+use jeton_mint::{Links, Minted, Minter};
 use jeton_service::api::renewals::PlannedRenewal;
 use jeton_service::api::revocations::NewRevocation;
 use jeton_service::api::tokens::LinkRecord;
 use jeton_service::mail::recipients::Posting;
 use jeton_service::mail::run::LinkKeeper;
-use jeton_service::mint::{Links, Minted, Minter};
 
 use crate::client::recording::Recorder;
 

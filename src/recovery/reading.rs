@@ -4,7 +4,7 @@ use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_ledger::raft::LedgerCopy;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 use jeton_service::node::opening::explain_ledger_of;
 

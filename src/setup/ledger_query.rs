@@ -10,7 +10,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::raft::LedgerCopy;
 use jeton_ledger::{State, TokenQuery};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 
 use crate::client::AdminClient;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Environment};
 
 use super::certificate_choice::{self, CertificateChoice};

@@ -1,7 +1,7 @@
 //! `jeton setup --undo`, and the report that the packages print when they are removed.
 
 use jeton_core::failure::Failure;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 
 use super::plan_restart;
 use crate::dialog::{ConsentQuestions, Dialog, MainQuestion};

@@ -12,11 +12,10 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
 use jeton_core::token::{AdminRole, KeyPurpose, NewUserName, Token, UnixSeconds, url};
-use jeton_service::mint;
-use jeton_service::mint::expiry::Expiry;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::expiry::Expiry;
+use jeton_mint::keys::passphrase::PassphraseArgs;
+use jeton_mint::time::local_time;
 use jeton_service::node::config::Config;
-use jeton_service::texts::humanize::local_time;
 use serde_json::{Value, json};
 
 use crate::backup::services;
@@ -121,7 +120,7 @@ pub(crate) fn run(args: AdminLinkArgs, global: &Global) -> Result<(), Failure> {
     };
     let key = key_choice::choose(args.key.as_ref(), KeyPurpose::Admin, global, &args.passphrase)?;
     let role = args.role;
-    let token = mint::mint_admin(&key, role, user.clone(), lifetime, now, random::fill)?;
+    let token = jeton_mint::mint_admin(&key, role, user.clone(), lifetime, now, random::fill)?;
     let expires_at = now.plus(u64::from(lifetime.seconds()));
     let sign_in = SignIn { token, role, user, issued_at: now, expires_at };
     output::secret().show(&sign_in.formatted(args.format, address.as_ref())?)?;
@@ -228,9 +227,15 @@ mod tests {
     fn sign_in() -> SignIn {
         let (key, user) = (SigningKey::from_seed(&[9; 32]), NewUserName::new("carol").unwrap());
         let lifetime = Lifetime::from_seconds(3_600).unwrap();
-        let token =
-            mint::mint_admin(&key, AdminRole::Viewer, user.clone(), lifetime, NOW, random::fill)
-                .unwrap();
+        let token = jeton_mint::mint_admin(
+            &key,
+            AdminRole::Viewer,
+            user.clone(),
+            lifetime,
+            NOW,
+            random::fill,
+        )
+        .unwrap();
         SignIn { token, role: AdminRole::Viewer, user, issued_at: NOW, expires_at: NOW.plus(3_600) }
     }
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 
 use crate::backup::services::commands_to_finish_move;
 use crate::backup::{MachineBackup, destination};

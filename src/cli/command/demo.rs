@@ -9,7 +9,7 @@ use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
 use jeton_core::text::shell;
-use jeton_service::mint::Minted;
+use jeton_mint::Minted;
 use jeton_service::node::config::LogLevel;
 use jeton_service::node::signals::{Hangup, Signals};
 use jeton_service::node::{Node, logging, startup};

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ConfigError, Environment};
 use serde_json::json;
 

@@ -7,8 +7,8 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{Batch, UserName};
+use jeton_mint::expiry::Expiry;
 use jeton_service::api::downloads::{DownloadInfo, DownloadList};
-use jeton_service::mint::expiry::Expiry;
 use serde_json::Value;
 
 use crate::cli::command::{list, revoke};
@@ -254,9 +254,9 @@ mod tests {
     use std::fs;
 
     use jeton_core::token::UnixSeconds;
-    use jeton_service::mint::Order;
+    use jeton_mint::Order;
+    use jeton_mint::permission::Permissions;
     use jeton_service::mint::order_check::OrderCheck;
-    use jeton_service::mint::permission::Permissions;
     use jeton_service::tables::orders_csv;
 
     use super::*;

@@ -7,7 +7,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Environment, LocalSettings};
 
 use crate::cli::global::Global;

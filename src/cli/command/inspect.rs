@@ -9,10 +9,10 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::Claims;
 use jeton_mint::inspection::Inspection;
 use jeton_mint::keys::file;
+use jeton_mint::keys::passphrase::PassphraseArgs;
+use jeton_mint::time::local_time;
 use jeton_service::api::inspection::{Forecast, Would};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
-use jeton_service::texts::humanize::local_time;
 use serde_json::{Value, json};
 
 use crate::cli::global::Global;

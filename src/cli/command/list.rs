@@ -7,8 +7,8 @@ use jeton_core::os::processors;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, ProfileKind, UserName};
 use jeton_ledger::{EmailOutcome, LinkRefusal, StateFilter, TokenState};
+use jeton_mint::time::local_time;
 use jeton_service::api::tokens::{EmailInfo, TokenInfo, TokenList};
-use jeton_service::texts::humanize::local_time;
 use serde_json::json;
 
 use crate::cli::choice::one_of;

@@ -8,7 +8,7 @@ use clap::{Args, ValueEnum, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::token::NewUserName;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 
 use self::options::{NodeOptions, OfferOptions};
 use crate::cli::global::Global;

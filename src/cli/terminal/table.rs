@@ -253,8 +253,8 @@ fn push_aligned(text: &mut String, row: &[Cow<'_, str>], widths: &[usize]) {
 #[cfg(test)]
 mod tests {
     use jeton_core::token::{NewUserName, UnixSeconds};
+    use jeton_mint::permission::Permissions;
     use jeton_service::mint::order_check::OrderCheck;
-    use jeton_service::mint::permission::Permissions;
     use jeton_service::tables::{TableOptions, orders_csv};
 
     use super::*;

@@ -40,9 +40,9 @@ use jeton_core::os::input;
 use jeton_core::profile::{self, Clients, Rule, Subject};
 use jeton_core::text::encoding::{self, EncodingError};
 use jeton_core::token::SigningKey;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::findings::{self, ServerInspection};
 use jeton_openvpn::server::{VpnServer, openvpn_program};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig, source};
 
 use super::problems::{self, Asker, Diagnosis, ProblemSource};

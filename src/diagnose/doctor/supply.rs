@@ -8,8 +8,8 @@ use jeton_core::token::{
     self, Claims, KeyId, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey,
     UnixSeconds, UseLimit, UserName,
 };
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::probe::Probe;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::signing::signing_key;
 use jeton_service::node::config::Config;
 use zeroize::Zeroizing;

@@ -9,8 +9,8 @@ use jeton_core::os::{durable, input};
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::KeySearch;
+use jeton_mint::keys::passphrase::Passphrase;
 use jeton_redeem::ca::{CaError, CertificateAuthority, CertificateChain};
-use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::node::config::{Config, ConfigError, ProfilesConfig};
 use rustix::process::geteuid;
 

@@ -9,9 +9,9 @@ use jeton_core::os::durable;
 use jeton_core::profile::PkiLayout;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{CLIENT_AUTH, Certificate, SERVER_AUTH};
+use jeton_mint::keys::passphrase::Passphrase;
 use jeton_openvpn::pki::{ca_certificate_file, read_certificates};
 use jeton_redeem::ca::{CaError, CertificateAuthority, CertificateChain, NewAuthority};
-use jeton_service::mint::signing::passphrase::Passphrase;
 
 /// Returns `true` if `dir` contains such a CA. jeton must not take over a CA that has issued other
 /// certificates, because jeton's CRL would replace the CRL of that CA.

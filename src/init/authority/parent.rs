@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::token::UnixSeconds;
+use jeton_mint::keys::passphrase::Passphrase;
 use jeton_openvpn::pki::{ca_certificate_file, ca_key_file};
 use jeton_redeem::ca::{CertificateAuthority, CertificateChain, read_pem};
-use jeton_service::mint::signing::passphrase::Passphrase;
 use zeroize::Zeroizing;
 
 /// The CA of a PKI, with its key.

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::token::UnixSeconds;
+use jeton_mint::keys::passphrase::Passphrase;
 use jeton_redeem::ca::{self, CaError, CertificateChain};
-use jeton_service::mint::signing::passphrase::Passphrase;
 
 use super::files::AuthorityFiles;
 use super::parent::Parent;

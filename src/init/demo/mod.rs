@@ -14,7 +14,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Lifetime, NewUserName, ProfileKind, SigningKey, UseLimit};
-use jeton_service::mint::{Minted, Minter, Order};
+use jeton_mint::{Minted, Minter, Order};
 use jeton_service::node::Node;
 use jeton_service::node::config::{Config, Environment};
 use tempfile::TempDir;

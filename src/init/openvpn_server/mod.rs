@@ -35,12 +35,12 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::text::shell;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::client::{VpnAddress, login};
 use jeton_openvpn::findings::new_crl_remedy;
 use jeton_openvpn::pki::{ca_key_file, certificates_at, follow_link};
 use jeton_openvpn::server::{VpnServer, port_number};
 use jeton_redeem::ca::{AuthorityName, NewAuthority};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use zeroize::Zeroizing;
 
 use self::instances::Instances;

@@ -1,14 +1,13 @@
 //! What `jeton setup` observes apart from files, behind a trait so that tests can model a machine.
 
-use std::net::SocketAddr;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use jeton_core::os::address;
 use jeton_core::token::url::PublicUrl;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::probe::{Hostname, routes};
 use jeton_openvpn::server::VpnServer;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Public};
 use rustix::process::geteuid;
 

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::findings::is_of_pivpn;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, Environment, ProfilesConfig, with_setting};
 
 use crate::host::plan::{ChangeKind, PlanStep};

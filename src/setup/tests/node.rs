@@ -6,9 +6,9 @@ use jeton_core::failure::Failure;
 use jeton_core::keyring::encode_any_private;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::x509::params::{certificate_params, generate_key};
+use jeton_mint::keys::passphrase::Passphrase;
 use jeton_openvpn::findings::CA_BACKDATED_S;
 use jeton_redeem::ca::NewAuthority;
-use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::net::tls::fault_of_file;
 use rcgen::{BasicConstraints, IsCa};
 
@@ -18,9 +18,8 @@ use crate::init::authority::parent::Parent;
 use crate::init::openvpn_server::DevicesAtOnce;
 use crate::server_edit::pool_move::PoolChoice;
 use crate::setup::CertificateChoice::{Device, Pki};
-use crate::setup::RealSurroundings;
 use crate::setup::plan::node::NodePlan;
-use crate::setup::{AcmeOptions, SetupPlan, SetupRequest, parse_organization};
+use crate::setup::{AcmeOptions, RealSurroundings, SetupPlan, SetupRequest, parse_organization};
 use crate::test_machine::{DAY_S, NOW, OPENVPN, assert_has};
 
 const NO_OPTIONS: AcmeOptions<'static> =

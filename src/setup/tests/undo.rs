@@ -1,8 +1,8 @@
 //! What `setup --undo` takes back, and what it says of the devices that stay.
 
 use jeton_core::failure::Failure;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_redeem::ca::{CertificateChain, NewAuthority};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use crate::dialog::ConsentQuestions;
 use crate::dialog::tests::{ScriptedConsole, YES};

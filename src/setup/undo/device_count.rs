@@ -3,7 +3,7 @@
 use jeton_core::text::counted;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::State;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 
 use crate::client::AdminClient;

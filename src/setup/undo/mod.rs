@@ -16,9 +16,9 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_core::token::UnixSeconds;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::pki;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ConfigError, Environment, ProfilesConfig};
 
 use self::device_count::DeviceCount;
@@ -28,8 +28,9 @@ use crate::grant;
 use crate::host::firewall::FirewallRule;
 use crate::host::firewall::opened::OpenedPorts;
 use crate::host::layout::Layout;
-use crate::host::plan::about_server;
-use crate::host::plan::{ChangeKind, Due, NoteKind, PlanStep, RunPlan, StepOffer, TaskKind};
+use crate::host::plan::{
+    ChangeKind, Due, NoteKind, PlanStep, RunPlan, StepOffer, TaskKind, about_server,
+};
 use crate::host::restart::{self, Outage, RestartReasons};
 use crate::host::systemd::{self, SERVICES, ServerStart};
 use crate::host::{config_block, package, wording};

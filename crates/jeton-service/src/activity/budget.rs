@@ -14,7 +14,7 @@ use jeton_core::token::TokenId;
 use jeton_redeem::Reason;
 
 use super::event::{Event, EventKind};
-use super::line::EventName;
+use crate::api::activity::EventName;
 use crate::net::rate_limit::{RateLimiter, Subnet};
 
 /// How many events one client can cause for one topic at once: more than a class room behind one

@@ -3,7 +3,7 @@
 use jeton_core::token::UserName;
 
 use super::event::Event;
-use super::line::EventName;
+use crate::api::activity::EventName;
 
 /// A filter for events. The default accepts all.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]

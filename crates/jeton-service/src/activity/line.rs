@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 use std::net::IpAddr;
-use std::str::FromStr;
 
 use jeton_core::profile::DownloadName;
 use jeton_core::text::mail_address::MailAddress;
@@ -10,13 +9,13 @@ use jeton_core::token::{AdminRole, KeyId, Nonce, ProfileKind, TokenId, UnixSecon
 use jeton_ledger::{Checkpoint, EmailOutcome};
 use jeton_redeem::Reason;
 use serde::{Deserialize, Deserializer, Serialize};
-use thiserror::Error;
 use utoipa::ToSchema;
 
 use super::access_event::AccessEvent;
 use super::action::{ActionKind, EmailFacts, LinkAction, LinkStep, OperatorAction};
 use super::event::{Event, EventKind, TokenSeen};
 use super::older_lines;
+use crate::api::activity::EventName;
 
 /// An event as JSON. Fields that do not apply to an event are absent.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
@@ -119,53 +118,6 @@ enum ActionName {
     Cluster,
     #[serde(other)]
     Other,
-}
-
-/// What happened, in one word.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum EventName {
-    /// A link was looked at. Nothing was spent.
-    Viewed,
-    /// A profile was delivered.
-    Delivered,
-    /// A request got no profile.
-    Refused,
-    /// An operator changed something.
-    Operation,
-    /// A user signed in, or changed an own device.
-    Account,
-}
-
-impl EventName {
-    /// All event names.
-    pub const ALL: [Self; 5] =
-        [Self::Viewed, Self::Delivered, Self::Refused, Self::Operation, Self::Account];
-
-    /// Returns the word.
-    #[must_use]
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Viewed => "viewed",
-            Self::Delivered => "delivered",
-            Self::Refused => "refused",
-            Self::Operation => "operation",
-            Self::Account => "account",
-        }
-    }
-}
-
-/// The error of parsing an event name.
-#[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
-#[error("expected viewed, delivered, refused, operation or account")]
-pub struct UnknownEvent;
-
-impl FromStr for EventName {
-    type Err = UnknownEvent;
-
-    fn from_str(name: &str) -> Result<Self, Self::Err> {
-        Self::ALL.into_iter().find(|event| event.as_str() == name).ok_or(UnknownEvent)
-    }
 }
 
 impl EventLine {

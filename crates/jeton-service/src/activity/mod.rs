@@ -40,7 +40,7 @@ pub use audit_reader::{AuditEnd, audit_files, read_audit_events};
 pub use event::{Event, EventKind, TokenSeen};
 pub use filter::EventFilter;
 pub use last_seen::LastSeen;
-pub use line::{EventLine, EventName, UnknownEvent};
+pub use line::EventLine;
 
 /// How many views are kept.
 const VIEWED_MAX: usize = 1_000;

@@ -2,7 +2,7 @@
 //! `contributing/node-protocol.md` specifies it; it is no part of the admin API.
 
 use jeton_core::text::plain_fields::plain;
-use jeton_openvpn::management::PresentedCertificate;
+use jeton_openvpn::management::{PresentedCertificate, VpnConnection};
 use jeton_openvpn::server::{ClientDetails, TunnelNames};
 use serde::{Deserialize, Serialize};
 
@@ -86,6 +86,12 @@ impl Tunnel {
 pub struct TunnelKey {
     pub id: u64,
     pub since: u64,
+}
+
+impl From<&VpnConnection> for TunnelKey {
+    fn from(client: &VpnConnection) -> Self {
+        Self { id: client.id.number(), since: client.since }
+    }
 }
 
 /// Whether jeton can list and close the tunnels of a server.

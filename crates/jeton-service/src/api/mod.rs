@@ -5,6 +5,7 @@
 
 pub mod access_limits;
 pub(crate) mod access_server;
+pub mod activity;
 pub mod cluster;
 pub mod connections;
 pub mod downloads;

@@ -3,6 +3,7 @@
 use jeton_core::profile::DownloadName;
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{Batch, KeyId, Nonce, UnixSeconds, UserName};
+use jeton_ledger::DownloadRule;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -164,6 +165,26 @@ impl NewRevocation {
             | Self::User(RevokeUser { downloads, .. })
             | Self::Key(RevokeKey { downloads, .. }) => *downloads,
             Self::Download(_) => true,
+        }
+    }
+
+    /// Returns `true` for a link or one of its devices, which is how a lost device is revoked.
+    pub(crate) const fn is_about_one_link(&self) -> bool {
+        matches!(self, Self::Token(_) | Self::Download(_))
+    }
+
+    /// Returns the rule for all downloads that it names.
+    pub(crate) fn rule(&self) -> DownloadRule {
+        match self {
+            Self::Token(RevokeToken { token, .. }) => DownloadRule::Token(*token),
+            Self::Batch(RevokeBatch { batch, .. }) => DownloadRule::Batch(*batch),
+            Self::User(RevokeUser { user, .. }) => {
+                DownloadRule::User { user: user.clone(), made_until: UnixSeconds::new(u64::MAX) }
+            }
+            Self::Key(RevokeKey { key, .. }) => DownloadRule::Key(*key),
+            Self::Download(RevokeDownload { download }) => {
+                DownloadRule::Download { token: download.token, number: download.number.get() }
+            }
         }
     }
 }

@@ -9,7 +9,7 @@ use utoipa::openapi::schema::{
     KnownFormat, ObjectBuilder, OneOfBuilder, Schema, SchemaFormat, SchemaType, Type,
 };
 
-use crate::activity::EventName;
+use crate::api::activity::EventName;
 use crate::texts::share::Language;
 
 schemas! {

@@ -3,14 +3,18 @@
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{
-    Batch, IpNetwork, KeyId, Lifetime, NewUserName, Nonce, ProfileKind, Token, UnixSeconds,
-    UseLimit, UserName,
+    AdminRole, Batch, Claims, IpNetwork, KeyId, Lifetime, NewUserName, Nonce, ProfileKind, Token,
+    TokenId, UnixSeconds, UseLimit, UserName,
 };
-use jeton_ledger::{Cursor, EmailOutcome, LinkRefusal, Note, TokenState};
+use jeton_ledger::{
+    Cursor, EmailOutcome, EmailUpdate, LinkEmail, LinkRefusal, ListedToken, Note, TokenState,
+};
+use jeton_mint::Minted;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{plain_note, schemas};
+use crate::texts::humanize::Titled as _;
 use crate::texts::share::Language;
 
 /// One page of a list.
@@ -77,6 +81,43 @@ impl TokenInfo {
     pub fn hidden_refusal(&self) -> Option<LinkRefusal> {
         self.refusal.filter(|_| self.state.has_uses())
     }
+
+    pub(crate) fn from_listed(
+        ListedToken { token, state, answer, email, network }: ListedToken,
+        reader: AdminRole,
+    ) -> Self {
+        let email = email.map(|email| EmailInfo::new(email, reader));
+        let uses_left = token.uses_left();
+        let record = token.record;
+        Self {
+            id: record.token.nonce,
+            key_id: record.token.key_id,
+            batch: record.token.nonce.batch(),
+            user: record.user,
+            profile_type: record.kind,
+            uses: record.uses.count(),
+            used: token.used,
+            uses_left,
+            state,
+            network: network.limit(),
+            note: token.note,
+            issued_at: record.issued_at,
+            expires_at: record.expires_at,
+            refusal: answer.refusal,
+            ends_at: answer.ends_at,
+            email,
+        }
+    }
+
+    /// Returns `true` if the link will never deliver a profile again.
+    pub(crate) fn is_over(&self) -> bool {
+        !self.state.has_uses() || self.refusal == Some(LinkRefusal::Expired)
+    }
+
+    /// Returns why the link is refused for now.
+    pub(crate) fn remark(&self) -> Option<&'static str> {
+        self.hidden_refusal().filter(|_| !self.is_over()).map(LinkRefusal::title)
+    }
 }
 
 /// An email with a link.
@@ -93,6 +134,24 @@ pub struct EmailInfo {
     #[serde(deserialize_with = "plain")]
     #[schema(required = true)]
     pub problem: Option<String>,
+}
+
+impl EmailInfo {
+    pub(crate) fn new(email: LinkEmail, reader: AdminRole) -> Self {
+        let LinkEmail { to, at, outcome, problem } = email;
+        // The reply of a mail server often quotes the address.
+        let sees_address = reader > AdminRole::Viewer;
+        let problem = (sees_address && !problem.is_empty()).then(|| problem.to_string());
+        Self { to: sees_address.then_some(to), at, outcome, problem }
+    }
+
+    pub(crate) const fn title(&self) -> &'static str {
+        match self.outcome {
+            EmailOutcome::Sent => "Emailed",
+            EmailOutcome::Unknown => "Perhaps emailed",
+            EmailOutcome::Failed => "NOT emailed",
+        }
+    }
 }
 
 /// A link that a new one replaces, or that went to an address that has been corrected.
@@ -203,6 +262,16 @@ impl LinkRecord {
     pub fn new(token: &Token) -> Self {
         Self { token: token.as_str().to_owned(), ..Self::default() }
     }
+
+    pub(crate) fn email(&self, token: TokenId) -> Option<EmailUpdate> {
+        Some(EmailUpdate {
+            token,
+            to: self.mailed_to.clone()?,
+            outcome: self.outcome.unwrap_or(EmailOutcome::Sent),
+            problem: self.problem.clone().unwrap_or_default(),
+            language: self.language.clone(),
+        })
+    }
 }
 
 /// Several tokens or one.
@@ -212,6 +281,18 @@ pub(crate) enum RecordRequest {
     Several(NewRecords),
     One(NewRecord),
     Detailed(NewLinkRecords),
+}
+
+impl RecordRequest {
+    pub(crate) fn into_links(self) -> Vec<LinkRecord> {
+        let (tokens, note) = match self {
+            Self::Detailed(NewLinkRecords { links }) => return links,
+            Self::Several(NewRecords { tokens, note }) => (tokens, note),
+            Self::One(NewRecord { token, note }) => (vec![token], note),
+        };
+        let link = |token| LinkRecord { token, note: note.clone(), ..LinkRecord::default() };
+        tokens.into_iter().map(link).collect()
+    }
 }
 
 /// A list for `tokens` and `links`, one record for `token`.
@@ -256,6 +337,34 @@ pub struct RecordedToken {
     /// links that went to other addresses; missing if there are none. They are not revoked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub used_elsewhere: Vec<EarlierLink>,
+}
+
+impl RecordedToken {
+    pub(crate) fn new(
+        token: TokenId,
+        kind: ProfileKind,
+        claims: &Claims,
+        note: Note,
+        ends_at: UnixSeconds,
+    ) -> Self {
+        Self {
+            id: token.nonce,
+            key_id: token.key_id,
+            batch: token.nonce.batch(),
+            user: claims.user.clone(),
+            profile_type: kind,
+            uses: claims.uses.count(),
+            network: claims.network,
+            note,
+            issued_at: claims.issued_at,
+            expires_at: claims.expires_at(),
+            passed_over: false,
+            stored_email: None,
+            ends_at,
+            earlier_links: Vec::new(),
+            used_elsewhere: Vec::new(),
+        }
+    }
 }
 
 /// A token to mint.
@@ -332,6 +441,26 @@ pub(crate) struct MintedToken {
     /// The result of sending the email, if the request has `email`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) mail: Option<MailReport>,
+}
+
+impl MintedToken {
+    pub(crate) fn new(minted: &Minted, note: Note, qr_svg: String) -> Self {
+        let ends_at = minted.ends_at();
+        let Minted { kind, claims, token, links, .. } = minted;
+        Self {
+            recorded: RecordedToken::new(token.id(), *kind, claims, note, ends_at),
+            token: token.as_str().to_owned(),
+            import_url: links.import.clone(),
+            download_url: links.download.clone(),
+            share_url: links.share.clone(),
+            scan_url: links.scan.clone(),
+            qr_svg,
+            profile_valid_until: None,
+            delivers_lost_key: false,
+            changes_address: false,
+            mail: None,
+        }
+    }
 }
 
 /// The result of emailing a link. The token works either way.

@@ -23,12 +23,11 @@ use jeton_core::token::{
     UseLimit, UserName,
 };
 use jeton_ledger::EmailOutcome;
+use jeton_mint::{Minted, Minter};
 use rustix::fs::OFlags;
 use rustix::process::geteuid;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
-
-use crate::mint::{Minted, Minter};
 
 const HEAD: &str = "jeton mail journal 1\n";
 

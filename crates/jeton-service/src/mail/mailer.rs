@@ -8,13 +8,13 @@ use jeton_core::os::file_access;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::shell;
 use jeton_core::token::{Nonce, UnixSeconds};
+use jeton_mint::Minted;
 
 use super::error::{MailEffect, MailError};
 use super::message::{Destination, Letter, Letterhead, address};
 use super::program;
 use super::settings::{Carrier, MailConfig, Program, Security};
 use super::smtp::{SmtpClient, SmtpSession};
-use crate::mint::Minted;
 use crate::texts::share::{Language, Sender};
 
 /// The most mails over one connection. Servers limit that, and the token of a login expires.

@@ -8,6 +8,7 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::{error_chain, one_line, steers};
 use jeton_core::token::{Claims, Nonce, UnixSeconds};
 use jeton_ledger::Note;
+use jeton_mint::Minted;
 use jiff::tz::TimeZone;
 use lettre::address::{Address, Envelope};
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
@@ -17,7 +18,6 @@ use zeroize::Zeroizing;
 use super::error::{MailEffect, MailError};
 use super::settings::MailConfig;
 use crate::api::renewals::RenewalReason;
-use crate::mint::Minted;
 use crate::texts::share::{Language, Sender};
 
 /// The id by which the HTML refers to the logo.

@@ -4,13 +4,13 @@ use jeton_core::failure::Failure;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{Nonce, UnixSeconds};
 use jeton_ledger::EmailOutcome;
+use jeton_mint::Minted;
 
 use super::error::{MailEffect, MailError};
 use super::journal::Addressee;
 use super::message::Destination;
 use crate::api::tokens::LinkRecord;
-use crate::mint::Minted;
-use crate::tables::Recipient;
+use crate::mint::recipient::Recipient;
 use crate::texts::share::Language;
 
 /// The most mails of one run. All their links are in memory.

@@ -7,13 +7,13 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::Clock;
 use jeton_core::text::counted;
 use jeton_core::token::UnixSeconds;
+use jeton_mint::{Links, Minter};
 
 use super::error::{MailEffect, MailError};
 use super::journal::Journal;
 use super::mailer::{Courier, Mailer};
 use super::queue::{AfterFailure, EQUAL_REFUSALS_MAX, MailQueue};
 use super::recipients::{Posting, PostingState};
-use crate::mint::{Links, Minter};
 
 /// What a run reports while it goes on.
 pub enum RunEvent<'a> {

@@ -6,10 +6,9 @@ use std::str::FromStr;
 
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
+use jeton_mint::expiry::{Expiry, ExpiryError};
 use jiff::civil::Date;
 use thiserror::Error;
-
-use super::expiry::{Expiry, ExpiryError};
 
 /// When the access of a user ends.
 #[derive(Clone, Debug)]

@@ -7,9 +7,9 @@
 use std::fmt;
 
 use jeton_core::token::{UnixSeconds, UserName};
+use jeton_mint::time::local_time;
 
 use super::access_end::set_until_command;
-use crate::texts::humanize::local_time;
 
 /// A stored last day that ends a user's access earlier than a table says.
 #[derive(Debug)]

@@ -4,6 +4,7 @@
 pub mod access_end;
 pub mod earlier_day;
 pub mod order_check;
+pub mod recipient;
 #[cfg(test)]
 #[path = "../../../jeton-mint/tests/support/samples.rs"]
 pub(crate) mod samples;
@@ -12,7 +13,7 @@ pub mod users_file;
 pub mod withholding;
 
 use jeton_ledger::TokenRecord;
-pub use jeton_mint::{Links, MintError, Minted, Minter, Order, expiry, mint_admin, permission};
+use jeton_mint::Minted;
 
 /// Returns the ledger's record of a minted link.
 #[must_use]

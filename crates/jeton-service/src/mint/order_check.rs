@@ -10,12 +10,12 @@ use jeton_core::failure::Failure;
 use jeton_core::profile::{Passwords, ProfileError, ProfileSource};
 use jeton_core::text::shell;
 use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UserName};
+use jeton_mint::Order;
+use jeton_mint::permission::{NeedAutologin, Permissions};
 use thiserror::Error;
 
-use super::permission::{NeedAutologin, Permissions};
 use crate::api::access_limits::AccessLimits;
 use crate::api::users::UserList;
-use crate::mint::Order;
 use crate::names::NameIndex;
 
 /// What is known about the users.

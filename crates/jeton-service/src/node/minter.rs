@@ -6,9 +6,9 @@ use jeton_core::failure::Failure;
 use jeton_core::keyring::Keyring;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyPurpose, SigningKey, TrustedKeys as _};
+use jeton_mint::Minter;
+use jeton_mint::keys::passphrase::{Passphrase, PassphraseArgs};
 
-use crate::mint::Minter;
-use crate::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use crate::mint::signing::signing_key;
 use crate::node::config::Config;
 

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::net::IpAddr;
-use std::net::{SocketAddr, TcpListener};
+use std::net::{IpAddr, SocketAddr, TcpListener};
 use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::sync::Arc;
@@ -25,13 +24,13 @@ use jeton_ledger::raft::{
     SnapshotFileError,
 };
 use jeton_ledger::snapshot::SnapshotError;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_redeem::ca::CertificateAuthority;
 use jeton_redeem::issuing::Issuer;
 use tokio::time::{Instant, sleep};
 
 use super::audit_target;
 use crate::activity::Activity;
-use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::net::listener;
 use crate::net::tls::{CertificateStore, ReloadingCertificate};
 use crate::node::config::{Config, ProfilesConfig, Public, source};

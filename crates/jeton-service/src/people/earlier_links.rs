@@ -13,23 +13,25 @@ pub(crate) fn can_still_deliver(link: &ListedToken) -> bool {
     link.state.has_uses() && link.answer.refusal != Some(LinkRefusal::Expired)
 }
 
-impl EarlierLink {
-    /// Describes a replaced `link` of `person`. Returns `None` if it had ended before, and has left no
-    /// device that works.
-    pub(crate) fn new(link: &ListedToken, fate: LinkFate, person: Option<&Person>) -> Option<Self> {
-        let (id, used) = (link.token.record.token.nonce, link.token.used);
-        let sources = person.filter(|_| used > 0).map(|it| it.devices_from(id)).unwrap_or_default();
-        let devices = working_names(&sources);
-        let may_have_device = used > 0 && (sources.is_empty() || !devices.is_empty());
-        let arrived = link.email.as_ref().filter(|email| email.outcome != EmailOutcome::Failed);
-        (fate != LinkFate::Ended || may_have_device).then(|| Self {
-            id,
-            mailed_to: arrived.map(|email| email.to.clone()),
-            fate,
-            used: if may_have_device { used } else { 0 },
-            devices,
-        })
-    }
+/// Describes a replaced `link` of `person`. Returns `None` if it had ended before, and has left no
+/// device that works.
+pub(crate) fn describe(
+    link: &ListedToken,
+    fate: LinkFate,
+    person: Option<&Person>,
+) -> Option<EarlierLink> {
+    let (id, used) = (link.token.record.token.nonce, link.token.used);
+    let sources = person.filter(|_| used > 0).map(|it| it.devices_from(id)).unwrap_or_default();
+    let devices = working_names(&sources);
+    let may_have_device = used > 0 && (sources.is_empty() || !devices.is_empty());
+    let arrived = link.email.as_ref().filter(|email| email.outcome != EmailOutcome::Failed);
+    (fate != LinkFate::Ended || may_have_device).then(|| EarlierLink {
+        id,
+        mailed_to: arrived.map(|email| email.to.clone()),
+        fate,
+        used: if may_have_device { used } else { 0 },
+        devices,
+    })
 }
 
 impl Person {

@@ -1,9 +1,13 @@
 //! The rows of the view as JSON.
 
+use jeton_core::token::AdminRole;
+use jeton_ledger::ListedToken;
+
 use super::device::{Device, Sighting};
-use super::person::Person;
+use super::person::{Person, UserLink};
 use super::view::People;
 use crate::api::people::DeviceInfo;
+use crate::api::tokens::TokenInfo;
 use crate::api::users::UserInfo;
 
 impl Person {
@@ -57,5 +61,13 @@ impl Device {
             replaces: self.replaces.as_deref().cloned(),
             link_mailed_to: self.link_mailed_to.clone().filter(|_| shows_email),
         }
+    }
+}
+
+impl UserLink {
+    /// Returns the link as a reader with this role may see it.
+    pub(crate) fn to_api(&self, reader: AdminRole) -> TokenInfo {
+        let Self { token, state, answer, email, network, .. } = self.clone();
+        TokenInfo::from_listed(ListedToken { token, state, answer, email, network }, reader)
     }
 }

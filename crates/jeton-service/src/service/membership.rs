@@ -16,7 +16,7 @@ impl Service {
     pub(crate) async fn membership(&self) -> Members {
         let this = self.ledger.status().node_id;
         let list = self.cluster.members().await;
-        let info = |member| MemberInfo::from_status(member, &list, this);
+        let info = |member| member_info(member, &list, this);
         let staleness = self.ledger.status().staleness;
         Members {
             members: list.members.iter().map(info).collect(),
@@ -34,21 +34,19 @@ impl Service {
     }
 }
 
-impl MemberInfo {
-    fn from_status(member: &MemberStatus, list: &MemberList, this: NodeId) -> Self {
-        Self {
-            node_id: member.node_id,
-            address: member.address.clone(),
-            role: member.role,
-            is_leader: member.is_leader,
-            is_this: member.node_id == this,
-            is_reachable: is_reachable(member, list, this),
-            lag: member.lag,
-            clock_offset: member.clock_offset,
-            version: member.version.clone(),
-            is_ephemeral: member.traits.is_ephemeral,
-            hosts_vpn: member.traits.hosts_vpn,
-        }
+fn member_info(member: &MemberStatus, list: &MemberList, this: NodeId) -> MemberInfo {
+    MemberInfo {
+        node_id: member.node_id,
+        address: member.address.clone(),
+        role: member.role,
+        is_leader: member.is_leader,
+        is_this: member.node_id == this,
+        is_reachable: is_reachable(member, list, this),
+        lag: member.lag,
+        clock_offset: member.clock_offset,
+        version: member.version.clone(),
+        is_ephemeral: member.traits.is_ephemeral,
+        hosts_vpn: member.traits.hosts_vpn,
     }
 }
 

@@ -10,6 +10,7 @@ use jeton_core::os::random;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{AdminRole, Nonce, TokenId, UnixSeconds, UserName};
 use jeton_ledger::{AccessChange, AccountHash, Ledger, RegistryChange, Revocation, State};
+use jeton_mint::Minter;
 use jeton_openvpn::findings::ServerNames;
 use jeton_redeem::KeyStore;
 use tokio::task::spawn_blocking;
@@ -25,7 +26,6 @@ use super::refusal::{NameObstacle, RefusedSignIn, SignInRefusal};
 use super::session::{SessionText, UserSession};
 use super::settings::SignInSettings;
 use crate::activity::{AccessEvent, Activity, Event, EventKind};
-use crate::mint::Minter;
 use crate::net::rate_limit::RateLimiter;
 use crate::people::binding::former_address_removal;
 use crate::people::sources::PeopleSources;
@@ -235,9 +235,7 @@ impl Accounts {
             let change =
                 RegistryChange::SetLogin { account: account.hash, user: user.clone(), login };
             // An operator may be signing in because the ledger accepts no changes.
-            if let Err(error) =
-                self.sources.ledger.register(vec![change]).await
-            {
+            if let Err(error) = self.sources.ledger.register(vec![change]).await {
                 tracing::warn!(%error, "login not stored");
             }
         }

@@ -10,6 +10,7 @@ use jeton_core::token::{Lifetime, ProfileKind, UnixSeconds, UseLimit, UserName};
 use jeton_ledger::{
     DeviceId, DownloadRule, Note, RegistryChange, Revocation, TokenRecord, TokenState,
 };
+use jeton_mint::{Minted, Order};
 use tokio::task::spawn_blocking;
 
 use super::accounts::Accounts;
@@ -17,7 +18,7 @@ use super::refusal::SignInRefusal;
 use super::request::{AccountAnswer, AccountChange, AccountView, OwnDevice};
 use super::session::UserSession;
 use crate::activity::AccessEvent;
-use crate::mint::{Minted, Order, token_record};
+use crate::mint::token_record;
 use crate::people::{Device, People, Sighting, ViewOf, ViewScope};
 
 /// How long the link for a new device is valid, in seconds.

@@ -13,6 +13,7 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use jeton_core::token::TrustedKeys as _;
 use jeton_ledger::State;
+use jeton_mint::Minter;
 use tokio::time::timeout;
 
 use super::accounts::{AccountSources, Accounts, OperatorAccount};
@@ -23,7 +24,6 @@ use super::request::{AccountAnswer, AccountRequest};
 use super::settings::SignInSettings;
 use super::trial::LatestTrial;
 use crate::api::sign_in::{SignInOverview, SignInTest};
-use crate::mint::Minter;
 use crate::peers::calls::{NodeCalls, NodeTopic};
 
 /// How long another node may take to say whether it can answer, and to answer.

@@ -14,12 +14,12 @@ use jeton_core::token::{
     session_message,
 };
 use jeton_ledger::{AccountHash, State};
+use jeton_mint::Minter;
 use postcard::SerializerError;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::attempt::labeled_hash;
-use crate::mint::Minter;
 use crate::net::web_security::{host_cookie, removal_cookie, request_cookies};
 
 const COOKIE: &str = "__Host-jeton-account";

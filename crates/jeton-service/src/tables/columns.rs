@@ -5,13 +5,15 @@ use std::fmt::Display;
 
 use jeton_core::token::{IpNetwork, Lifetime, ProfileKind, UnixSeconds, UseLimit};
 use jeton_ledger::Note;
+use jeton_mint::Order;
+use jeton_mint::expiry::{Expiry, ExpiryError};
 use strsim::damerau_levenshtein;
 
 use super::appearance::{CellAddress, CellOrigin};
 use super::cell_rows::TableLine;
+use super::column_names as names;
 use super::column_names::{
-    self as names, ADDRESS_AS_LOGIN, EMAIL, FIRST_NAME, FULL_NAME, LANGUAGE, LAST_NAME, OPTIONS,
-    WRITTEN, key,
+    ADDRESS_AS_LOGIN, EMAIL, FIRST_NAME, FULL_NAME, LANGUAGE, LAST_NAME, OPTIONS, WRITTEN, key,
 };
 use super::excerpts::{excerpt, listed};
 use super::heading::{Heading, TableOptions};
@@ -20,9 +22,8 @@ use super::people_table::PeopleTable;
 use super::staff_row::RowRules;
 use super::status_words::HeadingTopic;
 use super::table_error::{FirstFew, LineError, TableError, warning};
-use crate::mint::Order;
 use crate::mint::access_end::AccessEnd;
-use crate::mint::expiry::{Expiry, ExpiryError};
+use crate::mint::recipient::Recipient;
 use crate::texts::cell::without_apostrophe;
 
 /// The mark in the login of a guest in Entra ID. That login has the form of an address, but
@@ -31,19 +32,6 @@ const ENTRA_GUEST: &str = "#EXT#";
 
 /// The number of lines in which a column with an unknown heading is searched for last days.
 const SAMPLE_LEN: usize = 1_000;
-
-/// The person who gets a link, as far as the table knows. The texts are not checked.
-#[derive(Clone, Debug, Default)]
-pub struct Recipient {
-    /// The line of the table; 0 without one.
-    pub line: u64,
-    pub email: Option<String>,
-    /// The name by which to address the person.
-    pub name: Option<String>,
-    pub language: Option<String>,
-    /// The note with which the link is recorded.
-    pub note: Option<Note>,
-}
 
 /// An order, with what else its line says.
 pub struct OrderRow {

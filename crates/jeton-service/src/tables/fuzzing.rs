@@ -2,11 +2,11 @@
 
 use jeton_core::text::plain_text::steers;
 use jeton_core::token::{Lifetime, NewUserName, ProfileKind, UnixSeconds, UseLimit};
+use jeton_mint::Order;
+use jeton_mint::permission::Permissions;
 
 use super::{OrderRow, TableOptions, orders_csv};
-use crate::mint::Order;
 use crate::mint::order_check::OrderCheck;
-use crate::mint::permission::Permissions;
 
 /// A table gives at most one order for each line, none for autologin without the
 /// permission, and none for a name that can steer a terminal.

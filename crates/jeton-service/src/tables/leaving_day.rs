@@ -3,13 +3,13 @@
 //! Exports write dates in any order and language. To know whether a day has passed, it is enough
 //! that all readings of the cell are on the same side of today.
 
+use jeton_mint::expiry::serial_day;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
 use super::people::is_blank;
 use super::status_words::sounds_like_no_date;
-use crate::mint::expiry::serial_day;
 
 const MONTHS: [&str; 12] =
     ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];

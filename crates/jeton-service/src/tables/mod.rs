@@ -41,10 +41,12 @@ use jeton_core::failure::Failure;
 use jeton_core::os::random;
 use jeton_core::token::{Batch, UnixSeconds};
 
-pub use self::columns::{OrderRow, Recipient};
+use crate::mint::recipient::Recipient;
+
+pub use self::columns::OrderRow;
 pub use self::heading::TableOptions;
 pub use self::name_remarks::NewNames;
-use crate::mint::{Minted, Minter};
+use jeton_mint::{Minted, Minter};
 
 /// How many links are minted together.
 const PART_LEN: usize = 1_000;

@@ -16,6 +16,8 @@ use jeton_core::failure::Failure;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{NewUserName, UnixSeconds, UserName};
+use jeton_mint::Order;
+use jeton_mint::expiry::Expiry;
 
 use super::account_state::AccountState;
 use super::cell_rows::TableLine;
@@ -28,8 +30,6 @@ use super::people_table::{self, PeopleTable, Person};
 use super::skipped_rows::SkippedRows;
 use super::staff_row::{Fate, RowFate, RowRules};
 use super::table_error::{FirstFew, LineError, TableError};
-use crate::mint::Order;
-use crate::mint::expiry::Expiry;
 use crate::mint::order_check::OrderCheck;
 
 /// Orders that have all passed their checks.

@@ -15,13 +15,13 @@ use jeton_core::problem::Problem;
 use jeton_core::profile::Passwords;
 use jeton_core::token::ProfileKind;
 use jeton_core::token::url::PublicUrl;
+use jeton_mint::qr::{QrDrawing, TooLong};
+use jeton_mint::time::local_time;
+use jeton_mint::{Links, Minted};
 use jiff::tz::TimeZone;
 use thiserror::Error;
 
-use super::columns::Recipient;
-use crate::mint::{Links, Minted};
-use crate::texts::humanize::local_time;
-use crate::texts::qr::{QrDrawing, TooLong};
+use crate::mint::recipient::Recipient;
 use crate::texts::share::{Language, Sender};
 
 /// The number of cards that browsers print without problems.

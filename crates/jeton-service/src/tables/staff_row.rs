@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{UnixSeconds, UserName};
+use jeton_mint::time::local_time;
 use jiff::civil::Date;
 
 use super::account_state::answer;
@@ -24,7 +25,6 @@ use super::table_error::{LineError, TableError};
 use crate::api::staff::StaffCell;
 use crate::mint::access_end::AccessEnd;
 use crate::names::plain_letters;
-use crate::texts::humanize::local_time;
 
 /// What a row says about its person. Each text names the cells that say so.
 #[derive(Clone, Debug, Eq, PartialEq)]

@@ -1,7 +1,5 @@
-//! Text and images for people: translations, times in words, QR codes and spreadsheet cells.
+//! Text for people: translations, names and sizes in words, and spreadsheet cells.
 
 pub mod cell;
 pub mod humanize;
 pub mod share;
-
-pub use jeton_mint::qr;

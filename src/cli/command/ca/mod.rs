@@ -12,7 +12,7 @@ mod trust;
 
 use clap::{Args, Subcommand};
 use jeton_core::failure::Failure;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 
 pub(super) use self::trust::TrustArgs;
 use crate::cli::global::Global;

@@ -6,9 +6,9 @@ use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UnixSeconds;
+use jeton_mint::keys::passphrase::{Passphrase, PassphraseArgs};
+use jeton_mint::time::local_time;
 use jeton_redeem::ca::{AuthorityName, NewAuthority};
-use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
-use jeton_service::texts::humanize::local_time;
 
 use super::options::{DirArgs, LifetimeArgs, ParentKeyArgs};
 use crate::cli::global::Global;

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::token::UnixSeconds;
+use jeton_mint::keys::passphrase::Passphrase;
 use jeton_redeem::ca::CertificateChain;
-use jeton_service::mint::signing::passphrase::Passphrase;
 
 use crate::cli::global::Global;
 use crate::init::authority::files::AuthorityFiles;

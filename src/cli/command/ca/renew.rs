@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
-use jeton_service::texts::humanize::local_time;
+use jeton_mint::keys::passphrase::PassphraseArgs;
+use jeton_mint::time::local_time;
 
 use super::options::{DirArgs, LifetimeArgs, ParentKeyArgs};
 use crate::cli::global::Global;

@@ -7,9 +7,9 @@ use jeton_core::failure::Failure;
 use jeton_core::keyring::{KeyFileError, KeyringError};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UnixSeconds;
+use jeton_mint::keys::passphrase::PassphraseArgs;
+use jeton_mint::time::{Moment, local_time};
 use jeton_redeem::ca::{CaError, CertificateAuthority, CertificateChain};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
-use jeton_service::texts::humanize::{Moment, local_time};
 use serde_json::{Value, json};
 
 use super::options::DirArgs;

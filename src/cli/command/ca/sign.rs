@@ -6,9 +6,9 @@ use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
+use jeton_mint::keys::passphrase::PassphraseArgs;
+use jeton_mint::time::local_time;
 use jeton_redeem::ca::{CertificateChain, sign_request};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
-use jeton_service::texts::humanize::local_time;
 
 use super::options::{LifetimeArgs, ParentKeyArgs};
 use crate::cli::terminal::output;

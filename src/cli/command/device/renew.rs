@@ -6,20 +6,18 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::counted;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_mint::link_args;
-use jeton_mint::link_text;
+use jeton_mint::expiry::Expiry;
+use jeton_mint::keys::passphrase::PassphraseArgs;
+use jeton_mint::time::local_time;
+use jeton_mint::{Minted, Minter, link_args, link_text};
 use jeton_service::api::renewals::{
     PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
 };
 use jeton_service::mail::journal::Journal;
 use jeton_service::mail::reminders::{Reminder, ReminderLock};
 use jeton_service::mail::{Destination, RenewalNotice};
-use jeton_service::mint::expiry::Expiry;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
-use jeton_service::mint::{Minted, Minter};
 use jeton_service::node::config::Config;
 use jeton_service::tables::MintedPart;
-use jeton_service::texts::humanize::local_time;
 use jeton_service::texts::share::Language;
 use serde_json::json;
 

@@ -3,10 +3,10 @@
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_core::text::plain_text::one_line;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::api::ways_in::PkiQuery;
 use jeton_service::enforce::pki::{CrlRenewal, PkiOutcome, PkiService, PkiTarget};
 use jeton_service::enforce::{EnforcementSettings, StateSource as _};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 use jeton_service::wake::Waiter;
 

@@ -7,6 +7,7 @@ use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::{UnixSeconds, UserName};
+use jeton_mint::time::local_time;
 use jeton_service::api::access_limits::AccessLimits;
 use jeton_service::api::people::{ChangedUserSettings, LAST_DAYS_MAX, NewLastDay};
 use jeton_service::mint::access_end::AccessEnd;
@@ -14,7 +15,7 @@ use jeton_service::mint::earlier_day::EarlierDay;
 use jeton_service::names::{NameSource, ResolvedName};
 use jeton_service::tables::orders_csv::Orders;
 use jeton_service::tables::{MintedPart, MintedParts};
-use jeton_service::texts::humanize::{NAMED_MAX, local_time};
+use jeton_service::texts::humanize::NAMED_MAX;
 
 use super::service::MintService;
 use crate::cli::command::user::set::{revoked_then, warnings};

@@ -4,9 +4,10 @@ use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::UserName;
+use jeton_mint::time::local_time;
 use jeton_service::mail::recipients::{Posting, PostingState};
 use jeton_service::node::config::Config;
-use jeton_service::texts::humanize::{NAMED_MAX, first_names, local_time};
+use jeton_service::texts::humanize::{NAMED_MAX, first_names};
 
 use super::stored_addresses;
 use crate::cli::command::address_change;

@@ -27,15 +27,15 @@ use jeton_core::profile::ProfileError;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UserName, UserNameError};
 use jeton_mint::link_args::{self, LinkArgs};
+use jeton_mint::permission::Permissions;
 use jeton_openvpn::findings::Stops;
 use jeton_service::mint::access_end::AccessEnd;
 use jeton_service::mint::order_check::OrderCheck;
-use jeton_service::mint::permission::Permissions;
 use jeton_service::names::{NameSource, ResolvedName};
 use jeton_service::node::config::{Config, source};
-use jeton_service::tables::orders_csv::Orders;
+use jeton_service::tables::TableOptions;
+use jeton_service::tables::orders_csv::{self, Orders};
 use jeton_service::tables::staff_table::StaffColumns;
-use jeton_service::tables::{TableOptions, orders_csv};
 use jeton_service::texts::share::Language;
 
 use self::blocked::BlockedOrders;

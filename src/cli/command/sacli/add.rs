@@ -11,11 +11,11 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{local_socket, random};
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
+use jeton_mint::permission::Permissions;
+use jeton_mint::{Links, Minted, Order};
 use jeton_service::api::inspection::Would;
 use jeton_service::mint::order_check::OrderCheck;
-use jeton_service::mint::permission::Permissions;
 use jeton_service::mint::withholding::Withholding;
-use jeton_service::mint::{Links, Minted, Order};
 use jeton_service::names::{NameQuestion, NameSource};
 use jeton_service::node::config::{Config, source};
 use jeton_service::tables::orders_csv::Orders;
@@ -188,10 +188,9 @@ fn cannot_ask(failure: &Failure) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::samples::{mint, order};
-
     use super::*;
     use crate::client::fake_node::{FakeNode, USERS, client_of};
+    use crate::samples::{mint, order};
 
     const DELIVER: &str = r#"{"would":"deliver","reason":null,"uses_left":1}"#;
     const NO: &str = r#"{"error":{"code":"x","message":"no","hint":"ask"}}"#;

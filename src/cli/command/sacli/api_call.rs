@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 
 use jeton_core::failure::Failure;
 use jeton_core::token::{Lifetime, UseLimit};
-use jeton_service::mint::{Links, Order};
+use jeton_mint::{Links, Order};
 use serde::Deserialize;
 use serde_json::json;
 

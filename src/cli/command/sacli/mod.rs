@@ -14,7 +14,7 @@ use std::ffi::OsString;
 use clap::Parser;
 use jeton_core::failure::Failure;
 use jeton_core::token::{NewUserName, UserName};
-use jeton_service::mint::{Links, Order};
+use jeton_mint::{Links, Order};
 
 use crate::cli::error::CliError;
 use crate::cli::global::{Global, VERSION};

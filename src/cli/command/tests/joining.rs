@@ -7,8 +7,8 @@ use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::probe::routes::wait;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::Node;
 use tokio_util::sync::CancellationToken;
 

@@ -2,8 +2,8 @@
 
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_ledger::raft::LedgerCopy;
+use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_service::enforce::{instance_names, progress_files};
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use super::super::restore::MachineRestoreArgs;
 use super::joining::RunningService;

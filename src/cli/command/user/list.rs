@@ -3,9 +3,9 @@
 use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_mint::expiry::{Expiry, ExpiryError};
 use jeton_service::api::users::UserInfo;
 use jeton_service::mint::access_end::AccessEnd;
-use jeton_service::mint::expiry::{Expiry, ExpiryError};
 use jeton_service::mint::users_file;
 use serde_json::json;
 

@@ -7,12 +7,12 @@ use jeton_core::problem::Problem;
 use jeton_core::text::mail_address::{MailAddress, NotAnAddress};
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
+use jeton_mint::time::local_time;
 use jeton_service::api::people::{ChangedUserSettings, NewUserSettings};
 use jeton_service::mint::access_end::{AccessEnd, AccessEndError};
 use jeton_service::names::{NameQuestion, NameSource, given_name};
 use jeton_service::node::config::Config;
 use jeton_service::sign_in::AccountCode;
-use jeton_service::texts::humanize::local_time;
 
 use crate::cli::command::address_change;
 use crate::cli::ending::{self, EndingCommand};

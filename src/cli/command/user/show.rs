@@ -5,8 +5,9 @@ use jeton_core::failure::Failure;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
+use jeton_mint::time::local_time;
 use jeton_service::api::users::{Invitation, UserConnection, UserDetails, UserLinkInfo};
-use jeton_service::texts::humanize::{byte_size, local_time};
+use jeton_service::texts::humanize::byte_size;
 use serde_json::json;
 
 use crate::cli::command::{device, list};

@@ -19,9 +19,7 @@ use super::reasons::Reasons;
 use super::servers::ServerEvidence;
 use super::survey::{RevokedDevices, TunnelScope, TunnelSurvey};
 use super::verdict::{JudgedUser, VerdictSubject};
-use crate::api::revocations::{
-    NewRevocation, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
-};
+use crate::api::revocations::NewRevocation;
 use crate::api::ways_in::{UserAccess, WayIn, WayInKind};
 use crate::people::Device;
 
@@ -334,26 +332,4 @@ fn is_recorded(state: &State, mut rule: DownloadRule) -> bool {
 fn not_recorded() -> WayIn {
     let way = WayIn::new(WayInKind::Device, "no such revocation is recorded", "revoke it again");
     WayIn { closing: true, ..way }
-}
-
-impl NewRevocation {
-    /// Returns `true` for a link or one of its devices, which is how a lost device is revoked.
-    const fn is_about_one_link(&self) -> bool {
-        matches!(self, Self::Token(_) | Self::Download(_))
-    }
-
-    /// Returns the rule for all downloads that it names.
-    pub(crate) fn rule(&self) -> DownloadRule {
-        match self {
-            Self::Token(RevokeToken { token, .. }) => DownloadRule::Token(*token),
-            Self::Batch(RevokeBatch { batch, .. }) => DownloadRule::Batch(*batch),
-            Self::User(RevokeUser { user, .. }) => {
-                DownloadRule::User { user: user.clone(), made_until: UnixSeconds::new(u64::MAX) }
-            }
-            Self::Key(RevokeKey { key, .. }) => DownloadRule::Key(*key),
-            Self::Download(RevokeDownload { download }) => {
-                DownloadRule::Download { token: download.token, number: download.number.get() }
-            }
-        }
-    }
 }

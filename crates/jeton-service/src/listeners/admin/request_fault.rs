@@ -6,9 +6,8 @@ use std::borrow::Cow;
 use std::fmt;
 
 use jeton_core::token::UserNameError;
+use jeton_mint::qr;
 use thiserror::Error;
-
-use crate::texts::qr;
 
 /// What is wrong with a request.
 #[derive(Debug, Error)]

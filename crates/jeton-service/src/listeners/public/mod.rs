@@ -17,6 +17,7 @@
 //! intent           whether a request may spend a use
 //! refusal          the table of refusals; notice is the same for people
 //! response, page   everything that is not a profile; platform is what a browser runs on
+//! negotiation      the language of a page
 //! request_log      one log line for each request; request_id names it
 //! redemption_log   one log line, metric and event for each decision
 //! ```
@@ -34,6 +35,7 @@ mod intent;
 mod limits;
 mod link_history;
 mod listener;
+mod negotiation;
 mod notice;
 mod page;
 mod platform;

@@ -19,6 +19,7 @@ use jeton_ledger::Platform;
 use sha2::{Digest as _, Sha256};
 
 use super::listener::PublicListener;
+use super::negotiation::negotiate;
 use super::notice::{Notice, free_repeat_terms};
 use super::platform::{ClientApp, ClientSystem};
 use super::qr_codes::QrCode;
@@ -167,7 +168,7 @@ struct NoticePage<'a> {
 impl<'a> Site<'a> {
     pub(super) fn for_request(request: &HttpRequest, listener: &'a PublicListener) -> Self {
         let accepted = AcceptLanguage::parse(request).unwrap_or(AcceptLanguage(Vec::new()));
-        let language = listener.sender.languages.negotiate(&accepted);
+        let language = negotiate(&listener.sender.languages, &accepted);
         Self { host: listener.public_url().host(), sender: &listener.sender, language }
     }
 

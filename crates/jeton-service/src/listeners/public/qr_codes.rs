@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
+use jeton_mint::qr::QrDrawing;
 use jeton_redeem::digest_cache::{DigestCache, KeyDigest};
 use zeroize::Zeroizing;
-
-use crate::texts::qr::QrDrawing;
 
 /// How many QR codes are kept, some 10 KiB each.
 const QR_CODES_MAX: u64 = 500;

@@ -11,6 +11,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::ManualClock;
 use jeton_core::os::durable;
 use jeton_core::token::{Batch, SigningKey, UnixSeconds, UseLimit};
+use jeton_mint::{Minted, Minter, Order};
 use tempfile::TempDir;
 
 use super::journal::Journal;
@@ -18,7 +19,6 @@ use super::recipients::{Posting, postings};
 use super::run::{MailRun, RunEvent};
 use super::{Destination, Mailer};
 use crate::mint::samples::{mint, minter, order};
-use crate::mint::{Minted, Minter, Order};
 use crate::node::config::{Config, Environment};
 
 const THEN: u64 = 1_795_435_200;

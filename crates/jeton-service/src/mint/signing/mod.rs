@@ -5,5 +5,3 @@
 
 pub mod key_files;
 pub mod signing_key;
-
-pub use jeton_mint::keys::passphrase;

@@ -7,8 +7,9 @@ use jeton_core::keyring::{self, KeyringError, SigningKeys};
 use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
 pub use jeton_mint::keys::file::load as load_file;
 
+use jeton_mint::keys::passphrase::Passphrase;
+
 use super::key_files::{self, KeyFile};
-use super::passphrase::Passphrase;
 
 /// Reads the signing key for `purpose` with `id` in `directory`, or without an id the newest one.
 pub fn load(

@@ -47,12 +47,6 @@ struct Inner {
     closed_at: watch::Sender<Option<Instant>>,
 }
 
-impl From<&VpnConnection> for TunnelKey {
-    fn from(client: &VpnConnection) -> Self {
-        Self { id: client.id.number(), since: client.since }
-    }
-}
-
 impl TunnelCloser {
     /// Returns the closer that this process has for the server with the configuration `file`.
     pub(crate) fn of_server(file: &Path) -> Self {

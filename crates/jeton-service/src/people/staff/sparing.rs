@@ -2,6 +2,7 @@
 
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::State;
+use jeton_mint::time::local_time;
 
 use super::mentions::{Mentions, StaffEntry};
 use super::rows::StaffRows;
@@ -11,7 +12,6 @@ use crate::mint::earlier_day::EarlierDay;
 use crate::people::device::Device;
 use crate::people::person::Person;
 use crate::people::view::People;
-use crate::texts::humanize::local_time;
 
 /// A user, and all that a staff list says about that user.
 pub(super) struct ListedUser<'a> {

@@ -25,6 +25,7 @@ use jeton_core::token::{KeyPurpose, SigningKey, TrustedKey, UserName};
 use jeton_ledger::raft::PeerAddress;
 use jeton_ledger::volatile::VolatileLedger;
 use jeton_ledger::{AccessChange, AccountHash, Ledger as _, NodeId, RegistryChange};
+use jeton_mint::Minter;
 use jeton_redeem::Redeemer;
 use jeton_redeem::ca::{CertificateAuthority, NewAuthority};
 use jeton_redeem::cache::CacheSizes;
@@ -39,7 +40,6 @@ use super::oidc::http::{ProviderCall, ProviderTransport};
 use super::oidc::messages::ProviderResponse;
 use super::oidc::{AccountClaims, OidcError};
 use super::*;
-use crate::mint::Minter;
 use crate::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 use crate::people::sources::PeopleSources;
 

@@ -1,9 +1,10 @@
 //! The fates of rows, as `user block --csv` and `mint --csv` read them. Today is 2026-11-23.
 
+use jeton_mint::time::local_time;
+
 use super::staff::{given, table, with};
 use super::{NOW, orders_with, users};
 use crate::tables::fates::{self, Fate};
-use crate::texts::humanize::local_time;
 
 const DATED: &str = "--leaving-date-column Exit";
 const BOTH: &str = "--status-column Job --active A --leaving T --leaving-date-column Exit";

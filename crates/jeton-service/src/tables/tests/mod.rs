@@ -10,13 +10,13 @@ use std::path::Path;
 
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{NewUserName, ProfileKind, UseLimit};
+use jeton_mint::Order;
+use jeton_mint::permission::Permissions;
 use proptest::prelude::*;
 
 use super::orders_csv::{Orders, parse, read};
 use super::*;
-use crate::mint::Order;
 use crate::mint::order_check::{self, OrderCheck};
-use crate::mint::permission::Permissions;
 use crate::mint::samples::{minter, order};
 
 const NOW: UnixSeconds = UnixSeconds::new(1_795_435_200);

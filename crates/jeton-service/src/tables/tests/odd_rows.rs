@@ -1,10 +1,11 @@
 //! The rows of a staff list that spoil only themselves. Today is 2026-11-23.
 
+use jeton_mint::time::local_time;
+
 use super::staff::{given, with};
 use super::{NOW, orders_with};
 use crate::tables::fates;
 use crate::tables::staff_table::read_text;
-use crate::texts::humanize::local_time;
 
 const STATUS: &str = "--status-column Job --active A --leaving T";
 const BOTH: &str = "--status-column Job --active A --leaving T --leaving-date-column Exit";

@@ -2,13 +2,13 @@
 
 use std::io::{Cursor, Write as _};
 
+use jeton_mint::Order;
 use jiff::civil::date;
 use jiff::tz::TimeZone;
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
 use super::{NOW, assert_refused, assert_remark, orders, users};
-use crate::mint::Order;
 use crate::tables::{TableOptions, fates, owner_table, staff_table};
 
 const OFFICE: &str = "192.0.2.0/24";

@@ -1,8 +1,7 @@
-//! Times and profile kinds in words, for pages and command output.
+//! Profile kinds, lists of names and sizes in words, for pages and command output.
 
 mod kinds;
 
-pub use jeton_mint::time::{Moment, local_time};
 pub(crate) use kinds::KindWords;
 pub(crate) use kinds::Titled;
 

@@ -78,7 +78,7 @@ impl Language {
     }
 
     /// Returns the language of a tag such as `de`, `de-CH` or `pt_BR.UTF-8`.
-    pub(super) fn from_tag(tag: &str) -> Option<Self> {
+    pub(crate) fn from_tag(tag: &str) -> Option<Self> {
         let primary = tag.split(['-', '_']).next()?;
         Self::all().find(|language| language.tag().eq_ignore_ascii_case(primary))
     }

@@ -6,7 +6,7 @@
 //! contact     whom to ask, and the link to them
 //! logo        the image file
 //! language    the languages, and their files in locales/
-//! offer       the languages of the pages, and the choice by Accept-Language
+//! offer       the languages that the pages are offered in
 //! message     one text with its arguments, plain or as HTML
 //! time        dates, and how long it is until them
 //! ```

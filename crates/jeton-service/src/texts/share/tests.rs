@@ -4,8 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use actix_web::http::header::{ACCEPT_LANGUAGE, AcceptLanguage, Header as _};
-use actix_web::test::TestRequest;
 use fluent_bundle::FluentResource;
 use jeton_core::token::UnixSeconds;
 use jiff::tz::{TimeZone, offset};
@@ -161,27 +159,6 @@ fn parses_tags_and_names() {
     for text in ["", "d", "deu", "sv", "-de"] {
         let error = text.parse::<Language>().unwrap_err().to_string();
         assert!(error.starts_with("expected one of en, de, fr"), "{text}");
-    }
-}
-
-#[test]
-fn chooses_the_offered_language_with_the_greatest_weight() {
-    let two = Languages::new(vec![language("fr"), language("en")]).unwrap();
-    for (header, of_all, of_two) in [
-        ("", "en", "fr"),
-        ("sv", "en", "fr"),
-        ("de-CH,de;q=0.9,en;q=0.8", "de", "en"),
-        ("en;q=0.2, ja ; Q=0.75,fr;q=0.7", "ja", "fr"),
-        ("it,en,fr", "it", "en"),
-        ("fr;q=0", "en", "en"),
-        ("en;q=0.1,*;q=0.5", "de", "fr"),
-        ("de;q=2,pl;q=x,tr;q=,es;q=0.001", "es", "fr"),
-        ("ZH-Hans-CN", "zh", "fr"),
-    ] {
-        let request = TestRequest::default().insert_header((ACCEPT_LANGUAGE, header));
-        let accepted = AcceptLanguage::parse(&request.to_http_request()).unwrap();
-        assert_eq!(Languages::default().negotiate(&accepted).tag(), of_all, "{header}");
-        assert_eq!(two.negotiate(&accepted).tag(), of_two, "{header}");
     }
 }
 

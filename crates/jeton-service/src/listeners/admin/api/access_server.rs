@@ -11,6 +11,7 @@ use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::token::{AdminRole, Lifetime, ProfileKind, UseLimit};
 use jeton_ledger::Note;
+use jeton_mint::Order;
 
 use super::body::RequestBody;
 use super::error_responses::{LoginErrors, MintErrors, RoleErrors};
@@ -23,7 +24,6 @@ use crate::listeners::admin::links::minting::mint_and_record;
 use crate::listeners::admin::listener::{
     AdminListener, LOGIN_PREFIX, is_logged_in, token_in_headers,
 };
-use crate::mint::Order;
 
 /// Log in with Access Server's API
 ///
@@ -91,7 +91,7 @@ pub(super) async fn token_url(
     let has_limits = fields.as_ref().is_ok_and(|body| body.has("lifetime") || body.has("usages"));
     let minting = async {
         let operator = listener.enter(&request, AdminRole::Operator)?;
-        let order = fields?.read(NewTokenUrl::read)?.order();
+        let order = order_of(fields?.read(read)?);
         mint_and_record(&listener, operator, order, Note::default(), None, None, false).await
     };
     let minted = minting.await.map(|(_, answer)| answer);
@@ -136,21 +136,18 @@ pub(super) fn password(fields: &mut Fields) -> Result<String, AdminError> {
     fields.required("password")
 }
 
-impl NewTokenUrl {
-    pub(super) fn read(fields: &mut Fields) -> Result<Self, AdminError> {
-        let kind =
-            fields.one_of("profile_type", &ProfileKind::ALL, ProfileKind::access_server_name)?;
-        let usages = fields.number("usages", 1..=u32::MAX)?.and_then(NonZeroU32::new);
-        Ok(Self {
-            username: fields.required("username")?,
-            profile_type: kind,
-            lifetime: lifetime(fields, Lifetime::HOUR.seconds())?,
-            usages: usages.map_or(UseLimit::ONCE, UseLimit::Limited),
-        })
-    }
+pub(super) fn read(fields: &mut Fields) -> Result<NewTokenUrl, AdminError> {
+    let kind = fields.one_of("profile_type", &ProfileKind::ALL, ProfileKind::access_server_name)?;
+    let usages = fields.number("usages", 1..=u32::MAX)?.and_then(NonZeroU32::new);
+    Ok(NewTokenUrl {
+        username: fields.required("username")?,
+        profile_type: kind,
+        lifetime: lifetime(fields, Lifetime::HOUR.seconds())?,
+        usages: usages.map_or(UseLimit::ONCE, UseLimit::Limited),
+    })
+}
 
-    fn order(self) -> Order {
-        let Self { username: user, profile_type, lifetime, usages: uses } = self;
-        Order { user, kind: profile_type.unwrap_or_default(), lifetime, uses, network: None }
-    }
+fn order_of(new: NewTokenUrl) -> Order {
+    let NewTokenUrl { username: user, profile_type, lifetime, usages: uses } = new;
+    Order { user, kind: profile_type.unwrap_or_default(), lifetime, uses, network: None }
 }

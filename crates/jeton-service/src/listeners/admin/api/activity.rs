@@ -8,7 +8,8 @@ use utoipa::ToSchema;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::activity::{EventFilter, EventLine, EventName};
+use crate::activity::{EventFilter, EventLine};
+use crate::api::activity::EventName;
 use crate::listeners::admin::{AdminError, AdminListener};
 
 /// Recent events.

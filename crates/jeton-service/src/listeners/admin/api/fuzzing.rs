@@ -3,26 +3,22 @@
 use jeton_core::text::plain_text::steers;
 
 use super::fields::Fields;
-use crate::api::access_server::NewTokenUrl;
-use crate::api::cluster::NewMemberChange;
-use crate::api::revocations::NewRevocation;
-use crate::api::tokens::NewToken;
 use crate::listeners::admin::error::AdminError;
 
 /// No error can steer a terminal, and a revocation is read as the command line writes it.
 pub fn body(data: &[u8]) {
-    read(data, NewToken::read);
-    read(data, NewTokenUrl::read);
-    read(data, NewMemberChange::read);
+    read(data, super::mint::read);
+    read(data, super::access_server::read);
+    read(data, super::members::read);
     read(data, super::access_server::password);
     read(data, super::records::read);
     read(data, super::names::read);
     read(data, super::owners::read);
     read(data, super::staff::read);
     read(data, super::staff::read_table);
-    if let Some(revocation) = read(data, NewRevocation::read) {
+    if let Some(revocation) = read(data, super::revocations::read) {
         let written = serde_json::to_vec(&revocation).unwrap_or_default();
-        assert_eq!(read(&written, NewRevocation::read), Some(revocation));
+        assert_eq!(read(&written, super::revocations::read), Some(revocation));
     }
 }
 

@@ -47,12 +47,12 @@ pub(super) async fn inspect(
             needs: delivery.profile.needs(),
             ends_at: Some(delivery.ends_at),
             profile_valid_until: delivery.valid_until,
-            ..Forecast::refusal(Some(&delivery.token))
+            ..refusal_forecast(Some(&delivery.token))
         },
         Err(refused) => Forecast {
             code: Some(refused.refusal.reason().to_string()),
             reason: Some(cause_of(&refused.refusal)),
-            ..Forecast::refusal(refused.token.as_deref())
+            ..refusal_forecast(refused.token.as_deref())
         },
     };
     Ok(Json(forecast))
@@ -70,24 +70,22 @@ fn cause_of(refusal: &Refusal) -> String {
     refusal.to_string()
 }
 
-impl Forecast {
-    /// Returns the forecast that a token is refused, without the reason.
-    fn refusal(token: Option<&VerifiedToken>) -> Self {
-        let claims = token.map(VerifiedToken::claims);
-        Self {
-            would: Would::Refuse,
-            code: None,
-            reason: None,
-            user: claims.map(|claims| claims.user.clone()),
-            profile_type: claims.and_then(|claims| match claims.purpose {
-                Purpose::Profile(kind) => Some(kind),
-                Purpose::Admin(_) => None,
-            }),
-            uses_left: None,
-            needs: None,
-            ends_at: None,
-            profile_valid_until: None,
-            expires_at: claims.map(|claims| claims.expires_at()),
-        }
+/// Returns the forecast that a token is refused, without the reason.
+fn refusal_forecast(token: Option<&VerifiedToken>) -> Forecast {
+    let claims = token.map(VerifiedToken::claims);
+    Forecast {
+        would: Would::Refuse,
+        code: None,
+        reason: None,
+        user: claims.map(|claims| claims.user.clone()),
+        profile_type: claims.and_then(|claims| match claims.purpose {
+            Purpose::Profile(kind) => Some(kind),
+            Purpose::Admin(_) => None,
+        }),
+        uses_left: None,
+        needs: None,
+        ends_at: None,
+        profile_valid_until: None,
+        expires_at: claims.map(|claims| claims.expires_at()),
     }
 }

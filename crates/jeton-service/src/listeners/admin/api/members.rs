@@ -2,7 +2,6 @@
 //! changes to them.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
@@ -58,10 +57,10 @@ pub(super) async fn change(
     body: RequestBody,
 ) -> Result<Json<MembersChanged>, AdminError> {
     let operator = listener.enter_with_token(&request, AdminRole::Admin)?;
-    let change = Fields::from_body(&request, &body)?.read(NewMemberChange::read)?;
+    let change = Fields::from_body(&request, &body)?.read(read)?;
     let mut list = listener.service.cluster.members().await;
     // A leader that was paused or cut off does not know of its successor's changes.
-    if change.clone().split_done(&list).1.is_some() {
+    if split_done(change.clone(), &list).1.is_some() {
         listener.service.cluster.confirm().await?;
         list = listener.service.cluster.members().await;
     }
@@ -71,90 +70,98 @@ pub(super) async fn change(
     {
         return Err(AdminError::ReplacementIsVoter(by));
     }
-    let (change, already) = change.split_done(&list);
+    let (change, already) = split_done(change, &list);
     let Some(change) = change else {
         let already = already.unwrap_or_default();
         return Ok(Json(MembersChanged { changed: format!("nothing changed: {already}") }));
     };
-    let done = change.to_string();
+    let done = describe(&change);
     let what = ActionKind::Cluster(done.clone());
     let changed = already.map_or_else(|| done.clone(), |already| format!("{done}; {already}"));
-    let carry_out = |node: Changeable| async move { change.carry_out(node.cluster.as_ref()).await };
-    listener.change(operator, what, carry_out).await?;
+    let apply = |node: Changeable| async move { carry_out(change, node.cluster.as_ref()).await };
+    listener.change(operator, what, apply).await?;
     Ok(Json(MembersChanged { changed }))
 }
 
-impl NewMemberChange {
-    /// Reads the one of the five that is given.
-    pub(super) fn read(fields: &mut Fields) -> Result<Self, AdminError> {
-        Ok(if fields.has("promote") {
-            Self::Promote(Promotion { promote: nodes(fields, "promote")? })
-        } else if fields.has("demote") {
-            Self::Demote(Demotion { demote: nodes(fields, "demote")? })
-        } else if fields.has("remove") {
-            Self::Remove(Removal { remove: nodes(fields, "remove")? })
-        } else if fields.has("replace") {
-            let replace = fields.required("replace")?;
-            let by = fields.required("by")?;
-            if replace == by {
-                return Err(AdminError::OwnPlace(replace));
-            }
-            Self::Replace(Replacement { replace, by })
-        } else if fields.has("lead") {
-            Self::Lead(Leading { lead: fields.required("lead")? })
-        } else {
-            return Err(RequestFault::NothingToChange.into());
-        })
-    }
-
-    /// Returns what is left to do, and a text about the nodes that already are as requested. This
-    /// is checked before the change: afterwards, a node may be as requested because of the change.
-    fn split_done(self, list: &MemberList) -> (Option<Self>, Option<String>) {
-        // Without the leader's answer nothing is known, and the leader finds out itself.
-        let known = if list.is_by_leader { list.members.as_slice() } else { &[] };
-        let find = |id: NodeId| known.iter().find(|member| member.node_id == id);
-        let (nodes, role) = match self {
-            Self::Promote(Promotion { promote }) => (promote, MemberRole::Voter),
-            Self::Demote(Demotion { demote }) => (demote, MemberRole::Learner),
-            Self::Lead(Leading { lead }) if find(lead).is_some_and(|member| member.is_leader) => {
-                return (None, Some(format!("{lead} leads already")));
-            }
-            Self::Remove(_) | Self::Replace(_) | Self::Lead(_) => return (Some(self), None),
-        };
-        let is_done = |id: &NodeId| find(*id).is_some_and(|member| member.role == role);
-        let (done, left): (Vec<_>, Vec<_>) = nodes.into_iter().partition(is_done);
-        if left.is_empty() {
-            return (None, already(&done, role));
+/// Reads the one of the five that is given.
+pub(super) fn read(fields: &mut Fields) -> Result<NewMemberChange, AdminError> {
+    Ok(if fields.has("promote") {
+        NewMemberChange::Promote(Promotion { promote: nodes(fields, "promote")? })
+    } else if fields.has("demote") {
+        NewMemberChange::Demote(Demotion { demote: nodes(fields, "demote")? })
+    } else if fields.has("remove") {
+        NewMemberChange::Remove(Removal { remove: nodes(fields, "remove")? })
+    } else if fields.has("replace") {
+        let replace = fields.required("replace")?;
+        let by = fields.required("by")?;
+        if replace == by {
+            return Err(AdminError::OwnPlace(replace));
         }
-        let change = match role {
-            MemberRole::Voter => Self::Promote(Promotion { promote: left }),
-            MemberRole::Learner => Self::Demote(Demotion { demote: left }),
-        };
-        (Some(change), already(&done, role))
-    }
+        NewMemberChange::Replace(Replacement { replace, by })
+    } else if fields.has("lead") {
+        NewMemberChange::Lead(Leading { lead: fields.required("lead")? })
+    } else {
+        return Err(RequestFault::NothingToChange.into());
+    })
+}
 
-    async fn carry_out(self, cluster: &dyn Membership) -> Result<(), MembershipError> {
-        let ids = |nodes: Vec<NodeId>| nodes.into_iter().collect();
-        match self {
-            Self::Promote(Promotion { promote }) => cluster.promote(ids(promote)).await,
-            Self::Demote(Demotion { demote }) => cluster.demote(ids(demote)).await,
-            Self::Remove(Removal { remove }) => cluster.remove(ids(remove)).await,
-            Self::Replace(Replacement { replace, by }) => cluster.replace(replace, by).await,
-            Self::Lead(Leading { lead }) => cluster.transfer_leader(Some(lead)).await,
+/// Returns what is left to do, and a text about the nodes that already are as requested. This
+/// is checked before the change: afterwards, a node may be as requested because of the change.
+fn split_done(
+    change: NewMemberChange,
+    list: &MemberList,
+) -> (Option<NewMemberChange>, Option<String>) {
+    // Without the leader's answer nothing is known, and the leader finds out itself.
+    let known = if list.is_by_leader { list.members.as_slice() } else { &[] };
+    let find = |id: NodeId| known.iter().find(|member| member.node_id == id);
+    let (nodes, role) = match change {
+        NewMemberChange::Promote(Promotion { promote }) => (promote, MemberRole::Voter),
+        NewMemberChange::Demote(Demotion { demote }) => (demote, MemberRole::Learner),
+        NewMemberChange::Lead(Leading { lead })
+            if find(lead).is_some_and(|member| member.is_leader) =>
+        {
+            return (None, Some(format!("{lead} leads already")));
         }
+        NewMemberChange::Remove(_) | NewMemberChange::Replace(_) | NewMemberChange::Lead(_) => {
+            return (Some(change), None);
+        }
+    };
+    let is_done = |id: &NodeId| find(*id).is_some_and(|member| member.role == role);
+    let (done, left): (Vec<_>, Vec<_>) = nodes.into_iter().partition(is_done);
+    if left.is_empty() {
+        return (None, already(&done, role));
+    }
+    let change = match role {
+        MemberRole::Voter => NewMemberChange::Promote(Promotion { promote: left }),
+        MemberRole::Learner => NewMemberChange::Demote(Demotion { demote: left }),
+    };
+    (Some(change), already(&done, role))
+}
+
+async fn carry_out(
+    change: NewMemberChange,
+    cluster: &dyn Membership,
+) -> Result<(), MembershipError> {
+    let ids = |nodes: Vec<NodeId>| nodes.into_iter().collect();
+    match change {
+        NewMemberChange::Promote(Promotion { promote }) => cluster.promote(ids(promote)).await,
+        NewMemberChange::Demote(Demotion { demote }) => cluster.demote(ids(demote)).await,
+        NewMemberChange::Remove(Removal { remove }) => cluster.remove(ids(remove)).await,
+        NewMemberChange::Replace(Replacement { replace, by }) => cluster.replace(replace, by).await,
+        NewMemberChange::Lead(Leading { lead }) => cluster.transfer_leader(Some(lead)).await,
     }
 }
 
-/// Writes what was done.
-impl fmt::Display for NewMemberChange {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Promote(Promotion { promote }) => write!(f, "promoted {}", names(promote)),
-            Self::Demote(Demotion { demote }) => write!(f, "demoted {}", names(demote)),
-            Self::Remove(Removal { remove }) => write!(f, "removed {}", names(remove)),
-            Self::Replace(Replacement { replace, by }) => write!(f, "replaced {replace} by {by}"),
-            Self::Lead(Leading { lead }) => write!(f, "let {lead} lead"),
+/// Returns the change in the words of the audit log.
+fn describe(change: &NewMemberChange) -> String {
+    match change {
+        NewMemberChange::Promote(Promotion { promote }) => format!("promoted {}", names(promote)),
+        NewMemberChange::Demote(Demotion { demote }) => format!("demoted {}", names(demote)),
+        NewMemberChange::Remove(Removal { remove }) => format!("removed {}", names(remove)),
+        NewMemberChange::Replace(Replacement { replace, by }) => {
+            format!("replaced {replace} by {by}")
         }
+        NewMemberChange::Lead(Leading { lead }) => format!("let {lead} lead"),
     }
 }
 

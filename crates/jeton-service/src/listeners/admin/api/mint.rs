@@ -6,6 +6,7 @@ use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse, rt};
 use jeton_core::token::{AdminRole, Lifetime, ProfileKind, UseLimit};
 use jeton_ledger::{LedgerError, OutcomeUnknown};
+use jeton_mint::expiry::SENT_LIFETIME_S;
 use serde_json::Value;
 
 use super::body::RequestBody;
@@ -15,7 +16,6 @@ use crate::api::tokens::{MintedToken, NewToken};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::links::minting::mint_new;
 use crate::listeners::admin::listener::AdminListener;
-use crate::mint::expiry::SENT_LIFETIME_S;
 use crate::texts::share::Language;
 
 /// Mint a link
@@ -36,32 +36,30 @@ pub(super) async fn mint(
     body: RequestBody,
 ) -> Result<HttpResponse, AdminError> {
     let operator = listener.enter(&request, AdminRole::Operator)?;
-    let new = Fields::from_body(&request, &body)?.read(NewToken::read)?;
+    let new = Fields::from_body(&request, &body)?.read(read)?;
     // A handler is dropped when its client disconnects, but the outcome of an email must be recorded.
     let task = rt::spawn(async move { mint_new(&listener, operator, new).await });
     let aborted = |_| LedgerError::OutcomeUnknown(OutcomeUnknown::Aborted);
     Ok(HttpResponse::Created().json(task.await.map_err(aborted)??))
 }
 
-impl NewToken {
-    pub(super) fn read(fields: &mut Fields) -> Result<Self, AdminError> {
-        let email = fields.address("email")?;
-        let usual_s = if email.is_some() { SENT_LIFETIME_S } else { Lifetime::HOUR.seconds() };
-        Ok(Self {
-            user: fields.required("user")?,
-            profile_type: fields.one_of("profile_type", &ProfileKind::ALL, ProfileKind::as_str)?,
-            lifetime: lifetime(fields, usual_s)?,
-            uses: uses(fields)?,
-            network: fields.optional("network")?,
-            note: fields.optional("note")?,
-            email,
-            renews: fields.optional("renews")?,
-            exclusive: fields.switch("exclusive")?,
-            include_guests: fields.switch("include_guests")?,
-            replaces: fields.switch("replaces")?,
-            language: language(fields)?,
-        })
-    }
+pub(super) fn read(fields: &mut Fields) -> Result<NewToken, AdminError> {
+    let email = fields.address("email")?;
+    let usual_s = if email.is_some() { SENT_LIFETIME_S } else { Lifetime::HOUR.seconds() };
+    Ok(NewToken {
+        user: fields.required("user")?,
+        profile_type: fields.one_of("profile_type", &ProfileKind::ALL, ProfileKind::as_str)?,
+        lifetime: lifetime(fields, usual_s)?,
+        uses: uses(fields)?,
+        network: fields.optional("network")?,
+        note: fields.optional("note")?,
+        email,
+        renews: fields.optional("renews")?,
+        exclusive: fields.switch("exclusive")?,
+        include_guests: fields.switch("include_guests")?,
+        replaces: fields.switch("replaces")?,
+        language: language(fields)?,
+    })
 }
 
 pub(super) fn language(fields: &mut Fields) -> Result<Option<Language>, AdminError> {

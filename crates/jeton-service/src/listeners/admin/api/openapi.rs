@@ -10,7 +10,7 @@ use utoipa::openapi::OpenApi as Description;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::{Modify, OpenApi};
 
-use crate::activity::EventName;
+use crate::api::activity::EventName;
 use crate::api::error::ErrorBody;
 
 /// Returns the description of the API with these operations.

@@ -103,18 +103,6 @@ pub(super) fn read(fields: &mut Fields) -> Result<RecordRequest, AdminError> {
     })
 }
 
-impl RecordRequest {
-    fn into_links(self) -> Vec<LinkRecord> {
-        let (tokens, note) = match self {
-            Self::Detailed(NewLinkRecords { links }) => return links,
-            Self::Several(NewRecords { tokens, note }) => (tokens, note),
-            Self::One(NewRecord { token, note }) => (vec![token], note),
-        };
-        let link = |token| LinkRecord { token, note: note.clone(), ..LinkRecord::default() };
-        tokens.into_iter().map(link).collect()
-    }
-}
-
 /// Returns a token that still gives profiles, and their kind.
 fn check(
     listener: &AdminListener,

@@ -45,7 +45,7 @@ pub(super) async fn revoke(
     body: RequestBody,
 ) -> Result<Json<RevocationInfo>, AdminError> {
     let operator = listener.enter(&request, AdminRole::Operator)?;
-    let new = Fields::from_body(&request, &body)?.read(NewRevocation::read)?;
+    let new = Fields::from_body(&request, &body)?.read(read)?;
     if operator.holder().role < AdminRole::Admin {
         listener.check_revocation(&new).await?;
     }
@@ -70,17 +70,17 @@ pub(super) async fn revoke(
     let now = listener.service.now();
     let what = match listener.service.device_of(&new) {
         Some(name) => format!("revoked the device {name}"),
-        None => format!("revoked {}", new.info(now).revoked),
+        None => format!("revoked {}", info_of(&new, now).revoked),
     };
     let since =
         new.ends_downloads().then(|| listener.service.coordinator.next_position()).flatten();
     let owned = new.clone();
-    let revoke = |node: Changeable| async move { owned.carry_out(&*node.ledger, now).await };
+    let revoke = |node: Changeable| async move { carry_out(&owned, &*node.ledger, now).await };
     let operator = match listener.service.only_user_of(&new).await {
         Some(user) => operator.about(&user),
         None => operator,
     };
-    let info = listener.change(operator.changing(new.to_event()), what, revoke).await?;
+    let info = listener.change(operator.changing(event_of(&new)), what, revoke).await?;
     Ok(Json(listener.service.complete(RevocationInfo { unendable, since, ..info }, &new).await))
 }
 
@@ -149,93 +149,95 @@ const fn check_count(revocations: usize) -> Result<(), AdminError> {
     if revocations < BY_OPERATORS_MAX { Ok(()) } else { Err(AdminError::TooManyRevocations) }
 }
 
-impl NewRevocation {
-    /// Reads the one of the five that is given.
-    pub(super) fn read(fields: &mut Fields) -> Result<Self, AdminError> {
-        if fields.has("download") {
-            return fields.required("download").map(Self::download);
-        }
-        let tokens = if fields.has("token") {
-            Self::token(fields.required("token")?, fields.optional("expires_at")?)
-        } else if fields.has("batch") {
-            fields.required("batch").map(Self::batch)?
-        } else if fields.has("user") {
-            fields.required("user").map(Self::user)?
-        } else if fields.has("key") {
-            fields.required("key").map(Self::key)?
-        } else {
-            return Err(RequestFault::NothingToRevoke.into());
-        };
-        let with_downloads = fields.has("downloads") && fields.boolean("downloads")?;
-        Ok(if with_downloads { tokens.with_downloads() } else { tokens })
+/// Reads the one of the five that is given.
+pub(super) fn read(fields: &mut Fields) -> Result<NewRevocation, AdminError> {
+    if fields.has("download") {
+        return fields.required("download").map(NewRevocation::download);
     }
+    let tokens = if fields.has("token") {
+        NewRevocation::token(fields.required("token")?, fields.optional("expires_at")?)
+    } else if fields.has("batch") {
+        fields.required("batch").map(NewRevocation::batch)?
+    } else if fields.has("user") {
+        fields.required("user").map(NewRevocation::user)?
+    } else if fields.has("key") {
+        fields.required("key").map(NewRevocation::key)?
+    } else {
+        return Err(RequestFault::NothingToRevoke.into());
+    };
+    let with_downloads = fields.has("downloads") && fields.boolean("downloads")?;
+    Ok(if with_downloads { tokens.with_downloads() } else { tokens })
+}
 
-    /// Revokes what this names, as of `now`.
-    async fn carry_out(
-        &self,
-        ledger: &dyn Ledger,
-        now: UnixSeconds,
-    ) -> Result<RevocationInfo, LedgerError> {
-        let revocation = match self {
-            Self::Token(RevokeToken { token, expires_at, .. }) => {
-                // A wrong expiry must not bring the token back, so the revocation is kept at least
-                // as long as any token lives.
-                let kept = now.plus(u64::from(Lifetime::MAX.seconds() + CLOCK_ALLOWANCE));
-                Revocation::Token { nonce: *token, expires_at: expires_at.map(|at| at.max(kept)) }
-            }
-            Self::Batch(RevokeBatch { batch, .. }) => Revocation::Batch(*batch),
-            Self::User(RevokeUser { user, downloads: true }) => {
-                return Ok(self.info(revoke_user_with_downloads(ledger, user, now).await?));
-            }
-            Self::User(RevokeUser { user, .. }) => {
-                Revocation::User { user: user.clone(), issued_until: now }
-            }
-            Self::Key(RevokeKey { key, .. }) => Revocation::Key(*key),
-            Self::Download(RevokeDownload { download }) => {
-                let rule =
-                    DownloadRule::Download { token: download.token, number: download.number.get() };
-                return ledger.end_downloads(rule).await.map(|()| self.info(now));
-            }
-        };
-        if self.ends_downloads() {
-            ledger.revoke_with_downloads(revocation).await?;
-        } else {
-            ledger.revoke(revocation).await?;
+/// Revokes what this names, as of `now`.
+async fn carry_out(
+    new: &NewRevocation,
+    ledger: &dyn Ledger,
+    now: UnixSeconds,
+) -> Result<RevocationInfo, LedgerError> {
+    let revocation = match new {
+        NewRevocation::Token(RevokeToken { token, expires_at, .. }) => {
+            // A wrong expiry must not bring the token back, so the revocation is kept at least
+            // as long as any token lives.
+            let kept = now.plus(u64::from(Lifetime::MAX.seconds() + CLOCK_ALLOWANCE));
+            Revocation::Token { nonce: *token, expires_at: expires_at.map(|at| at.max(kept)) }
         }
-        Ok(self.info(now))
+        NewRevocation::Batch(RevokeBatch { batch, .. }) => Revocation::Batch(*batch),
+        NewRevocation::User(RevokeUser { user, downloads: true }) => {
+            return Ok(info_of(new, revoke_user_with_downloads(ledger, user, now).await?));
+        }
+        NewRevocation::User(RevokeUser { user, .. }) => {
+            Revocation::User { user: user.clone(), issued_until: now }
+        }
+        NewRevocation::Key(RevokeKey { key, .. }) => Revocation::Key(*key),
+        NewRevocation::Download(RevokeDownload { download }) => {
+            let rule =
+                DownloadRule::Download { token: download.token, number: download.number.get() };
+            return ledger.end_downloads(rule).await.map(|()| info_of(new, now));
+        }
+    };
+    if new.ends_downloads() {
+        ledger.revoke_with_downloads(revocation).await?;
+    } else {
+        ledger.revoke(revocation).await?;
     }
+    Ok(info_of(new, now))
+}
 
-    fn to_event(&self) -> AccessEvent {
-        let devices = self.ends_downloads();
-        match self.clone() {
-            Self::Token(RevokeToken { token, .. }) => {
-                AccessEvent::RevokeLink { id: token, devices }
-            }
-            Self::Batch(RevokeBatch { batch, .. }) => AccessEvent::RevokeBatch { batch, devices },
-            Self::User(RevokeUser { user, .. }) => AccessEvent::RevokeUser { user, devices },
-            Self::Key(RevokeKey { key, .. }) => AccessEvent::RevokeKey { key_id: key, devices },
-            Self::Download(RevokeDownload { download }) => {
-                AccessEvent::RevokeDevice { id: download.token, number: download.number.get() }
-            }
+fn event_of(new: &NewRevocation) -> AccessEvent {
+    let devices = new.ends_downloads();
+    match new.clone() {
+        NewRevocation::Token(RevokeToken { token, .. }) => {
+            AccessEvent::RevokeLink { id: token, devices }
+        }
+        NewRevocation::Batch(RevokeBatch { batch, .. }) => {
+            AccessEvent::RevokeBatch { batch, devices }
+        }
+        NewRevocation::User(RevokeUser { user, .. }) => AccessEvent::RevokeUser { user, devices },
+        NewRevocation::Key(RevokeKey { key, .. }) => {
+            AccessEvent::RevokeKey { key_id: key, devices }
+        }
+        NewRevocation::Download(RevokeDownload { download }) => {
+            AccessEvent::RevokeDevice { id: download.token, number: download.number.get() }
         }
     }
+}
 
-    fn info(&self, now: UnixSeconds) -> RevocationInfo {
-        let (what, issued_until) = match self {
-            Self::Token(RevokeToken { token, .. }) => (format!("token {token}"), None),
-            Self::Batch(RevokeBatch { batch, .. }) => (format!("batch {batch}"), None),
-            Self::User(RevokeUser { user, .. }) => (format!("user {user}"), Some(now)),
-            Self::Key(RevokeKey { key, .. }) => (format!("key {key}"), None),
-            Self::Download(RevokeDownload { download }) => {
-                return RevocationInfo {
-                    revoked: format!("download {download}"),
-                    ..RevocationInfo::default()
-                };
-            }
-        };
-        let too = if self.ends_downloads() { " and its downloads" } else { "" };
-        RevocationInfo { revoked: what + too, issued_until, ..RevocationInfo::default() }
-    }
+fn info_of(new: &NewRevocation, now: UnixSeconds) -> RevocationInfo {
+    let (what, issued_until) = match new {
+        NewRevocation::Token(RevokeToken { token, .. }) => (format!("token {token}"), None),
+        NewRevocation::Batch(RevokeBatch { batch, .. }) => (format!("batch {batch}"), None),
+        NewRevocation::User(RevokeUser { user, .. }) => (format!("user {user}"), Some(now)),
+        NewRevocation::Key(RevokeKey { key, .. }) => (format!("key {key}"), None),
+        NewRevocation::Download(RevokeDownload { download }) => {
+            return RevocationInfo {
+                revoked: format!("download {download}"),
+                ..RevocationInfo::default()
+            };
+        }
+    };
+    let too = if new.ends_downloads() { " and its downloads" } else { "" };
+    RevocationInfo { revoked: what + too, issued_until, ..RevocationInfo::default() }
 }
 
 /// Revokes the links of `user` and the user's devices, up to one second, which it returns.
@@ -277,7 +279,7 @@ mod tests {
         // A commit in a later second is followed by another one.
         let commands = vec![command; 1 + usize::from(committed > NOW)];
         expected.apply(&Entry { timestamp: committed, commands });
-        let info = new.carry_out(&ledger, NOW).await.unwrap();
+        let info = carry_out(&new, &ledger, NOW).await.unwrap();
         assert_eq!(snapshot::encode(&ledger.copy().state), snapshot::encode(&expected), "{new:?}");
         info
     }

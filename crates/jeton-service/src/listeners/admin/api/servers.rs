@@ -8,6 +8,7 @@ use actix_web::web::{Data, Json};
 use jeton_core::os::random;
 use jeton_core::token::AdminRole;
 use jeton_ledger::{AccessChange, RegistryChange, RevocationPosition};
+use jeton_mint::MintError;
 use zeroize::Zeroizing;
 
 use super::body::RequestBody;
@@ -19,7 +20,6 @@ use crate::api::servers::{
 };
 use crate::listeners::admin::listener::Changeable;
 use crate::listeners::admin::{AdminError, AdminListener};
-use crate::mint::MintError;
 
 /// Show what is in effect at the VPN servers
 ///

@@ -3,14 +3,13 @@
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_core::token::{AdminRole, Batch, ProfileKind, UserName};
-use jeton_ledger::{Cursor, LinkEmail, ListedToken, StateFilter, TokenQuery};
+use jeton_ledger::{Cursor, StateFilter, TokenQuery};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
 use super::totals::Totals;
-use crate::api::tokens::{CountedTokenList, EmailInfo, TokenInfo, TokenList};
+use crate::api::tokens::{CountedTokenList, TokenInfo, TokenList};
 use crate::listeners::admin::{AdminError, AdminListener};
-use crate::people::UserLink;
 
 /// List links
 ///
@@ -64,48 +63,4 @@ fn read(fields: &mut Fields) -> Result<TokenQuery, AdminError> {
         after: fields.optional("after")?,
         ..TokenQuery::default()
     })
-}
-
-impl EmailInfo {
-    pub(in crate::listeners::admin) fn new(email: LinkEmail, reader: AdminRole) -> Self {
-        let LinkEmail { to, at, outcome, problem } = email;
-        // The reply of a mail server often quotes the address.
-        let sees_address = reader > AdminRole::Viewer;
-        let problem = (sees_address && !problem.is_empty()).then(|| problem.to_string());
-        Self { to: sees_address.then_some(to), at, outcome, problem }
-    }
-}
-
-impl TokenInfo {
-    pub(in crate::listeners::admin) fn from_link(link: &UserLink, reader: AdminRole) -> Self {
-        let UserLink { token, state, answer, email, network, .. } = link.clone();
-        Self::from_listed(ListedToken { token, state, answer, email, network }, reader)
-    }
-
-    pub(in crate::listeners::admin) fn from_listed(
-        ListedToken { token, state, answer, email, network }: ListedToken,
-        reader: AdminRole,
-    ) -> Self {
-        let email = email.map(|email| EmailInfo::new(email, reader));
-        let uses_left = token.uses_left();
-        let record = token.record;
-        Self {
-            id: record.token.nonce,
-            key_id: record.token.key_id,
-            batch: record.token.nonce.batch(),
-            user: record.user,
-            profile_type: record.kind,
-            uses: record.uses.count(),
-            used: token.used,
-            uses_left,
-            state,
-            network: network.limit(),
-            note: token.note,
-            issued_at: record.issued_at,
-            expires_at: record.expires_at,
-            refusal: answer.refusal,
-            ends_at: answer.ends_at,
-            email,
-        }
-    }
 }

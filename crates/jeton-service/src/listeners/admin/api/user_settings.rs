@@ -83,7 +83,7 @@ pub(super) async fn set(
         revoke_links(&listener, operator.clone(), user.clone()).await?;
     }
 
-    let earlier_links = match new.correction(people.user(&user)) {
+    let earlier_links = match correction_of(&new, people.user(&user)) {
         Some(correction) => end_misdirected(&listener, &operator, &user, &correction).await,
         None => Vec::new(),
     };
@@ -97,17 +97,15 @@ pub(super) async fn set(
     Ok(Json(ChangedUserSettings { earlier_links, near, ..changed }))
 }
 
-impl NewUserSettings {
-    /// Returns what these settings say about the addresses of `person`, if anything.
-    fn correction(&self, person: Option<&Person>) -> Option<AddressCorrection> {
-        let former = person.map_or(&[][..], |person| person.settings.email.as_slice());
-        let right = self.email.as_ref().and_then(Option::as_ref);
-        match (&self.corrects, &self.email) {
-            (Some(wrong), _) => Some(AddressCorrection::of(wrong, right)),
-            (None, Some(Some(right))) => Some(AddressCorrection::to([right])),
-            (None, Some(None)) => Some(AddressCorrection::of(former, None)),
-            (None, None) => None,
-        }
+/// Returns what these settings say about the addresses of `person`, if anything.
+fn correction_of(new: &NewUserSettings, person: Option<&Person>) -> Option<AddressCorrection> {
+    let former = person.map_or(&[][..], |person| person.settings.email.as_slice());
+    let right = new.email.as_ref().and_then(Option::as_ref);
+    match (&new.corrects, &new.email) {
+        (Some(wrong), _) => Some(AddressCorrection::of(wrong, right)),
+        (None, Some(Some(right))) => Some(AddressCorrection::to([right])),
+        (None, Some(None)) => Some(AddressCorrection::of(former, None)),
+        (None, None) => None,
     }
 }
 

@@ -9,7 +9,6 @@ use super::body::RequestBody;
 use super::error_responses::{OneUserErrors, PermitErrors, UserErrors};
 use super::fields::Fields;
 use crate::activity::AccessEvent;
-use crate::api::tokens::TokenInfo;
 use crate::api::users::{Permission, Permitted, UserDetails, UserLinkInfo, UserList};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
@@ -139,7 +138,7 @@ fn sees_email(operator: &Operator) -> bool {
 fn links(person: &Person, reader: AdminRole) -> Vec<UserLinkInfo> {
     let name = |id| person.devices.iter().find(|device| device.id == id).map(Device::name);
     let links = person.links.iter().map(|link| UserLinkInfo {
-        token: TokenInfo::from_link(link, reader),
+        token: link.to_api(reader),
         mailed_at: link.mailed_at,
         renews: link.renews.and_then(name),
     });

@@ -92,7 +92,7 @@ fn read_query(fields: &mut Fields) -> Result<(VerdictQuery, Instant), AdminError
         ..VerdictQuery::default()
     };
     if fields.has("revocations") {
-        query.revocations = fields.objects("revocations", USERS_MAX, NewRevocation::read)?;
+        query.revocations = fields.objects("revocations", USERS_MAX, super::revocations::read)?;
     }
     Ok((query, read_deadline(fields)?))
 }

@@ -11,7 +11,7 @@ use crate::api::tokens::{EarlierLink, LinkFate};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::people::address_correction::AddressCorrection;
-use crate::people::earlier_links::can_still_deliver;
+use crate::people::earlier_links::{self, can_still_deliver};
 
 /// Revokes the misdirected links of `user`. Call this before you store the new address, so that a
 /// repeat finishes an interrupted request.
@@ -120,7 +120,8 @@ async fn describe(
         None
     };
     let person = people.as_ref().and_then(|people| people.user(user));
-    let earlier = ended.iter().filter_map(|(link, fate)| EarlierLink::new(link, *fate, person));
+    let earlier =
+        ended.iter().filter_map(|(link, fate)| earlier_links::describe(link, *fate, person));
     let mut earlier: Vec<_> = earlier.collect();
     earlier.sort_by_key(|link| link.used == 0);
     earlier

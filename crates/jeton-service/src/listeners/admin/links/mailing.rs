@@ -6,6 +6,7 @@ use actix_web::web;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{EmailOutcome, EmailUpdate, Note};
+use jeton_mint::Minted;
 
 use crate::activity::LinkAction;
 use crate::api::renewals::RenewalReason;
@@ -13,7 +14,6 @@ use crate::api::tokens::{MailFailure, MailReport};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Operator};
 use crate::mail::{Destination, MailError, Mailer, RenewalNotice};
-use crate::mint::Minted;
 use crate::people::Device;
 use crate::service::link_records::store_email;
 use crate::texts::share::Language;

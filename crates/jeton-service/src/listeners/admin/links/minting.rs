@@ -7,23 +7,24 @@ use std::time::Duration;
 use jeton_core::os::random;
 use jeton_core::profile::Passwords;
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::{Claims, ProfileKind, TokenId, UnixSeconds};
+use jeton_core::token::{ProfileKind, TokenId, UnixSeconds};
 use jeton_ledger::{LedgerError, Note, Platform};
+use jeton_mint::qr::QrDrawing;
+use jeton_mint::{Minted, Minter, Order};
 use jeton_redeem::{Attempt, Delivery, Intent, Refusal};
 
 use super::corrections::{correct_address, end_links, stored_address, used_elsewhere};
 use super::mailing::MailRequest;
 use super::renewed::{check_renewable, renewed_device, rule_effects};
 use crate::activity::{EmailFacts, LinkAction, LinkStep};
-use crate::api::tokens::{MintedToken, NewToken, RecordedToken};
+use crate::api::tokens::{MintedToken, NewToken};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::listeners::admin::request_fault::RequestFault;
-use crate::mint::{Minted, Minter, Order, token_record};
+use crate::mint::token_record;
 use crate::people::address_correction::AddressCorrection;
 use crate::people::{Device, PeopleError, Person};
 use crate::service::link_records::{RenewedDevice, UnrecordedLink};
-use crate::texts::qr::QrDrawing;
 
 /// The resolution of issue times.
 const A_SECOND: Duration = Duration::from_secs(1);
@@ -51,7 +52,7 @@ pub(in crate::listeners::admin) async fn mint_new(
         return Err(PeopleError::Guest(device.user.clone()).into());
     }
     let (is_exclusive, replaces) = (new.exclusive, new.replaces);
-    let (order, note) = new.order(renewed);
+    let (order, note) = order_of(new, renewed);
     let operator = operator.about(&user);
     let to = mail.as_ref().map(|mail| mail.to.clone());
     let (minted, mut answer) = mint_and_record(
@@ -221,59 +222,9 @@ fn unusable(refusal: Refusal) -> AdminError {
     }
 }
 
-impl NewToken {
-    fn order(self, renewed: Option<&Device>) -> (Order, Note) {
-        let Self { user, profile_type, lifetime, uses, network, note, .. } = self;
-        let kind = profile_type.or_else(|| renewed.map(Device::renewal_kind)).unwrap_or_default();
-        let network = network.or_else(|| renewed?.renewal_network());
-        (Order { user, kind, lifetime, uses, network }, note.unwrap_or_default())
-    }
-}
-
-impl MintedToken {
-    fn new(minted: &Minted, note: Note, qr_svg: String) -> Self {
-        let ends_at = minted.ends_at();
-        let Minted { kind, claims, token, links, .. } = minted;
-        Self {
-            recorded: RecordedToken::new(token.id(), *kind, claims, note, ends_at),
-            token: token.as_str().to_owned(),
-            import_url: links.import.clone(),
-            download_url: links.download.clone(),
-            share_url: links.share.clone(),
-            scan_url: links.scan.clone(),
-            qr_svg,
-            profile_valid_until: None,
-            delivers_lost_key: false,
-            changes_address: false,
-            mail: None,
-        }
-    }
-}
-
-impl RecordedToken {
-    pub(super) fn new(
-        token: TokenId,
-        kind: ProfileKind,
-        claims: &Claims,
-        note: Note,
-        ends_at: UnixSeconds,
-    ) -> Self {
-        Self {
-            id: token.nonce,
-            key_id: token.key_id,
-            batch: token.nonce.batch(),
-            user: claims.user.clone(),
-            profile_type: kind,
-            uses: claims.uses.count(),
-            network: claims.network,
-            note,
-            issued_at: claims.issued_at,
-            expires_at: claims.expires_at(),
-            passed_over: false,
-            stored_email: None,
-            ends_at,
-            earlier_links: Vec::new(),
-            used_elsewhere: Vec::new(),
-        }
-    }
+fn order_of(new: NewToken, renewed: Option<&Device>) -> (Order, Note) {
+    let NewToken { user, profile_type, lifetime, uses, network, note, .. } = new;
+    let kind = profile_type.or_else(|| renewed.map(Device::renewal_kind)).unwrap_or_default();
+    let network = network.or_else(|| renewed?.renewal_network());
+    (Order { user, kind, lifetime, uses, network }, note.unwrap_or_default())
 }

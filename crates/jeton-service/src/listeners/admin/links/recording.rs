@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jeton_core::token::{ProfileKind, TokenId, VerifiedToken};
+use jeton_core::token::{ProfileKind, VerifiedToken};
 use jeton_ledger::{EmailOutcome, EmailUpdate, TokenRecord};
 
 use super::corrections::{correct_address, stored_address, used_elsewhere};
@@ -11,9 +11,8 @@ use crate::activity::{EmailFacts, LinkAction, LinkStep};
 use crate::api::tokens::{LinkRecord, RecordedToken};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::people::Device;
-use crate::people::PeopleError;
 use crate::people::address_correction::AddressCorrection;
+use crate::people::{Device, PeopleError};
 use crate::service::link_records::{RenewedDevice, UnrecordedLink, store_email};
 
 /// Records `token` with its `details`, as the renewal link of `device` if there is one.
@@ -79,16 +78,4 @@ pub(in crate::listeners::admin) async fn record_one(
         recorded.stored_email = stored_address(listener, user);
     }
     Ok(recorded)
-}
-
-impl LinkRecord {
-    fn email(&self, token: TokenId) -> Option<EmailUpdate> {
-        Some(EmailUpdate {
-            token,
-            to: self.mailed_to.clone()?,
-            outcome: self.outcome.unwrap_or(EmailOutcome::Sent),
-            problem: self.problem.clone().unwrap_or_default(),
-            language: self.language.clone(),
-        })
-    }
 }

@@ -6,6 +6,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::text::counted;
 use jeton_core::token::UserName;
+use jeton_mint::time::Moment;
 use serde::Deserialize;
 
 use super::error::PageError;
@@ -16,9 +17,9 @@ use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
 use super::search::SearchedRow;
-use crate::activity::{Event, EventFilter, EventName};
+use crate::activity::{Event, EventFilter};
+use crate::api::activity::EventName;
 use crate::listeners::admin::AdminListener;
-use crate::texts::humanize::Moment;
 
 const COLUMNS: [SortColumn<Event>; 3] = [
     // The events come newest first, also within a second.

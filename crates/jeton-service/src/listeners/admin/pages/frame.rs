@@ -5,6 +5,7 @@ use actix_web::HttpRequest;
 use jeton_core::problem::Problem;
 use jeton_core::profile::Passwords;
 use jeton_core::token::{AdminRole, ProfileKind, UnixSeconds};
+use jeton_mint::time::Moment;
 use jiff::tz::TimeZone;
 
 use super::error::PageError;
@@ -12,7 +13,7 @@ use super::link::{NODES, OVERVIEW, SECTIONS, SERVER, Section, own_address};
 use crate::api::people::ProblemInfo;
 use crate::listeners::admin::listener::{Holder, StaleViewer};
 use crate::listeners::admin::{AdminError, AdminListener, Sessions};
-use crate::texts::humanize::{Moment, Titled as _};
+use crate::texts::humanize::Titled as _;
 
 /// The header of a page, and the permissions of its reader.
 pub(super) struct Frame {

@@ -11,6 +11,7 @@ use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::MemberRole;
 use jeton_ledger::raft::DailyBackups;
+use jeton_mint::time::Moment;
 
 use super::error::{PageError, sentence};
 use super::frame::Frame;
@@ -22,7 +23,7 @@ use crate::api::links::ProfileOverview;
 use crate::api::node::StatusReport;
 use crate::api::servers::{Proof, ServerInfo, ServerState};
 use crate::listeners::admin::AdminListener;
-use crate::texts::humanize::{Moment, clock_offset};
+use crate::texts::humanize::clock_offset;
 
 #[derive(Template)]
 #[template(path = "admin/nodes.html")]
@@ -102,37 +103,33 @@ fn count(members: &[MemberInfo]) -> String {
     text
 }
 
-impl ServerInfo {
-    /// Returns the class and the text of the server's badge.
-    const fn badge(&self) -> (&'static str, &'static str) {
-        match self.state {
-            ServerState::Confirmed => match self.proof {
-                Proof::Handshake => ("ready", "Confirmed"),
-                Proof::None => ("soon", "Written, not confirmed"),
-            },
-            ServerState::Pending => ("", "Not yet in effect"),
-            ServerState::Failed => ("revoked", "NOT in effect"),
-            ServerState::Silent => ("revoked", "NOT in effect: no report"),
-        }
-    }
-
-    /// Returns what an operator has to know about the server.
-    fn remarks(&self) -> Vec<String> {
-        let texts = [&self.cause, &self.no_proof, &self.remedy, &self.tunnels_left];
-        texts.into_iter().flatten().map(|text| sentence(text)).collect()
+/// Returns the class and the text of the server's badge.
+const fn badge(server: &ServerInfo) -> (&'static str, &'static str) {
+    match server.state {
+        ServerState::Confirmed => match server.proof {
+            Proof::Handshake => ("ready", "Confirmed"),
+            Proof::None => ("soon", "Written, not confirmed"),
+        },
+        ServerState::Pending => ("", "Not yet in effect"),
+        ServerState::Failed => ("revoked", "NOT in effect"),
+        ServerState::Silent => ("revoked", "NOT in effect: no report"),
     }
 }
 
-impl MemberInfo {
-    const fn role_name(&self) -> &'static str {
-        match self.role {
-            MemberRole::Voter => "Voter",
-            MemberRole::Learner if self.is_ephemeral => "Ephemeral",
-            MemberRole::Learner => "Learner",
-        }
-    }
+/// Returns what an operator has to know about the server.
+fn remarks(server: &ServerInfo) -> Vec<String> {
+    let texts = [&server.cause, &server.no_proof, &server.remedy, &server.tunnels_left];
+    texts.into_iter().flatten().map(|text| sentence(text)).collect()
+}
 
-    fn clock(&self) -> Option<String> {
-        self.clock_offset.map(|offset| clock_offset(offset).unwrap_or_else(|| "Correct".to_owned()))
+const fn role_name(member: &MemberInfo) -> &'static str {
+    match member.role {
+        MemberRole::Voter => "Voter",
+        MemberRole::Learner if member.is_ephemeral => "Ephemeral",
+        MemberRole::Learner => "Learner",
     }
+}
+
+fn clock(member: &MemberInfo) -> Option<String> {
+    member.clock_offset.map(|offset| clock_offset(offset).unwrap_or_else(|| "Correct".to_owned()))
 }

@@ -7,6 +7,7 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{CertificateKey, ProfileChange, State};
+use jeton_mint::time::Moment;
 
 use super::frame::Frame;
 use super::listing::SortValue;
@@ -20,7 +21,7 @@ use crate::listeners::admin::AdminListener;
 use crate::listeners::admin::links::renewed::check_renewable;
 use crate::people::connections::ServerTunnels;
 use crate::people::{Device, People, Person, Sighting};
-use crate::texts::humanize::{Moment, byte_size};
+use crate::texts::humanize::byte_size;
 
 /// A state, and the CSS class that colors it.
 pub(super) struct Badge {

@@ -11,6 +11,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::os::random;
 use jeton_core::token::{TimeError, UnixSeconds, pasted};
+use jeton_mint::time::Moment;
 use serde::Deserialize;
 
 use super::error::PageError;
@@ -23,7 +24,6 @@ use crate::listeners::admin::same_origin::{self, Sender};
 use crate::listeners::admin::{AdminError, AdminListener};
 use crate::net::http_server::body::read_form;
 use crate::net::web_security::clear_cache;
-use crate::texts::humanize::Moment;
 
 /// The fragment of redirects. Without one, a browser keeps the fragment of the address that was
 /// redirected, which may be a token.

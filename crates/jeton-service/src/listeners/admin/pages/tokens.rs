@@ -6,13 +6,12 @@ use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, ProfileKind, UserName};
-use jeton_ledger::{EmailOutcome, LinkRefusal, ListedToken, StateFilter, TokenPage, TokenQuery};
+use jeton_ledger::{LinkRefusal, ListedToken, StateFilter, TokenPage, TokenQuery};
 use serde::Deserialize;
 
 use super::error::PageError;
 use super::frame::Frame;
-use super::link::HasPage as _;
-use super::link::{DEVICES, TOKENS, link};
+use super::link::{DEVICES, HasPage as _, TOKENS, link};
 use super::link_form::LinkForm;
 use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_optional, parse_query};
@@ -20,7 +19,7 @@ use super::response::html;
 use super::rows::Badge;
 use super::search::SearchedRow;
 use super::shown_links::ShownLinks;
-use crate::api::tokens::{EmailInfo, TokenInfo};
+use crate::api::tokens::TokenInfo;
 use crate::listeners::admin::AdminListener;
 use crate::texts::humanize::Titled as _;
 use crate::texts::share::Language;
@@ -160,34 +159,12 @@ impl TokensPageQuery {
     }
 }
 
-impl TokenInfo {
-    /// Returns the address of the devices that were downloaded with the link.
-    pub(super) fn devices(&self) -> String {
-        link(DEVICES.path, &[("state", "all"), ("token", &self.id.to_string())])
-    }
-
-    /// Returns `true` if the link will never deliver a profile again.
-    pub(super) fn is_over(&self) -> bool {
-        !self.state.has_uses() || self.refusal == Some(LinkRefusal::Expired)
-    }
-
-    pub(super) fn badge(&self) -> Badge {
-        let state = ShownLinks::of(self.state, self.refusal);
-        Badge { class: state.as_str(), text: state.name() }
-    }
-
-    /// Returns why the link is refused for now.
-    pub(super) fn remark(&self) -> Option<&'static str> {
-        self.hidden_refusal().filter(|_| !self.is_over()).map(LinkRefusal::title)
-    }
+/// Returns the address of the devices that were downloaded with the link.
+pub(super) fn devices_address(info: &TokenInfo) -> String {
+    link(DEVICES.path, &[("state", "all"), ("token", &info.id.to_string())])
 }
 
-impl EmailInfo {
-    pub(super) const fn title(&self) -> &'static str {
-        match self.outcome {
-            EmailOutcome::Sent => "Emailed",
-            EmailOutcome::Unknown => "Perhaps emailed",
-            EmailOutcome::Failed => "NOT emailed",
-        }
-    }
+pub(super) fn link_badge(info: &TokenInfo) -> Badge {
+    let state = ShownLinks::of(info.state, info.refusal);
+    Badge { class: state.as_str(), text: state.name() }
 }

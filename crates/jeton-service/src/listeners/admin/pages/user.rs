@@ -9,14 +9,14 @@ use jeton_ledger::LastDayState;
 
 use super::error::PageError;
 use super::frame::Frame;
-use super::link::HasPage as _;
-use super::link::{ACTIVITY, DEVICES, Section, TOKENS, USERS, link, user_at};
+use super::link::{ACTIVITY, DEVICES, HasPage as _, Section, TOKENS, USERS, link, user_at};
 use super::link_form::LinkForm;
 use super::listing::{Listing, ROWS};
 use super::response::html;
 use super::rows::{ConnectionRow, DeviceRow, LastConnection, ProblemRow, UserRow};
 use crate::api::tokens::TokenInfo;
 use crate::listeners::admin::{AdminError, AdminListener};
+use crate::people::UserLink;
 use crate::sign_in::AccountCode;
 use crate::texts::share::Language;
 
@@ -72,7 +72,7 @@ pub(super) async fn show(
     let all_in = |list: Section| link(list.path, &[("user", name.as_str()), ("state", "all")]);
     let tunnels = listener.service.people_sources.connections.tunnels(None);
     let settings = &person.settings;
-    let link_info = |link| TokenInfo::from_link(link, frame.role);
+    let link_info = |link: &UserLink| link.to_api(frame.role);
     let has_autologin_link =
         person.links.iter().any(|it| it.token.record.kind == ProfileKind::Autologin);
     let page = UserPage {

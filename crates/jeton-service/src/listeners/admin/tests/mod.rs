@@ -32,13 +32,13 @@ use jeton_ledger::volatile::VolatileLedger;
 use jeton_ledger::{
     Issuance, Ledger as _, NodeId, PublicKeyHash, RequestId, Revocation, TokenRecord,
 };
+use jeton_mint::Minter;
 use jeton_redeem::Redeemer;
 use jeton_redeem::cache::CacheSizes;
 use jeton_redeem::fake_profiles::FakeProfiles;
 use serde_json::{Value, json};
 
 use crate::listeners::admin::{AdminListener, configure};
-use crate::mint::Minter;
 use crate::service::{ServedCertificate, Service};
 
 /// The one route below `/api/` that needs no header with an admin token.
