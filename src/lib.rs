@@ -14,11 +14,26 @@
 //!
 //! # The binary
 //!
-//! This package is the top of jeton's six crates, which `ARCHITECTURE.md` maps. It contains the
-//! command line: `cli` parses arguments and prints output, and the other modules do the work.
-//! From the top, they are `backup`, `setup_run`, `cluster`, `setup`, `dialog`, `diagnose`,
-//! `server_edit`, `init`, `recovery`, `grant`, `host`, `mailing` and `client`.
-//! Start reading at `cli/command/mod.rs`.
+//! This package is the top of jeton's crates, which `ARCHITECTURE.md` maps. It contains the command
+//! line. Start reading at `cli/command/mod.rs`. A module imports only from the rows below it, and its
+//! head says what belongs there.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `cli` | parses arguments and prints output |
+//! | `backup` | saves and restores a whole machine |
+//! | `setup_run` | the stages of one run of `jeton setup`, with which `restore` also ends |
+//! | `cluster` | invites and joins nodes, and keeps their settings equal |
+//! | `setup` | plans, applies and undoes the changes of `jeton setup` |
+//! | `dialog` | shows a plan, asks for consent, and prints the result |
+//! | `diagnose` | finds problems, for `status`, `doctor` and `config check` |
+//! | `server_edit` | adds jeton's lines to a VPN server's configuration |
+//! | `init` | finds the VPN servers, and creates a first node's keys, CA and settings |
+//! | `recovery` | creates, restores and repairs ledgers |
+//! | `grant` | the root service that lets the main service read its files |
+//! | `host` | this machine: file locations, `jeton.toml`, systemd, the network and the firewall |
+//! | `mailing` | mints, records and sends for `jeton mint --mail` and `jeton device renew` |
+//! | `client` | calls the admin API |
 
 #![cfg_attr(
     test,

@@ -32,13 +32,13 @@ const TARGETS: &[(&str, Body)] = &[
     #[cfg(feature = "server")]
     ("config", jeton_service::node::config::fuzzing::config),
     #[cfg(feature = "server")]
-    ("http_framing", jeton_service::net::fuzzing::framing),
+    ("http_framing", jeton_net::fuzzing::framing),
     #[cfg(feature = "server")]
     ("join_message", jeton_service::listeners::cluster::fuzzing::join_message),
     #[cfg(feature = "server")]
     ("node_message", jeton_ledger::raft::fuzzing::message),
     #[cfg(feature = "server")]
-    ("orders_csv", jeton_service::tables::fuzzing::orders),
+    ("orders_csv", jeton_tables::fuzzing::orders),
     #[cfg(feature = "server")]
     ("server_config", jeton_service::node::config::fuzzing::server_config),
     #[cfg(feature = "server")]

@@ -89,7 +89,7 @@ crashes: ## cut the power at each operation of a simulated disk, with many outco
 	    -- --nocapture a_power_failure_at_any_operation
 
 mutants: ## list the changes of a file or directory that no test notices (needs cargo-mutants): make mutants F=crates/jeton-ledger/src/log
-	$(CARGO) mutants --package jeton-core --package jeton-ledger $(if $(F),--package jeton-openvpn --package jeton-redeem --package jeton-service --package jeton) \
+	$(CARGO) mutants $(if $(F),--workspace,--package jeton-core --package jeton-ledger) \
 	    $(foreach path,$(F:%/=%),--file '$(path)' --file '$(path)/**')
 
 coverage: ## measure what the Rust tests reach of token, ledger and redeem (needs cargo-llvm-cov, and llvm-cov of rustc's LLVM)
@@ -163,15 +163,18 @@ check-licenses: ## check that packaging/THIRD-PARTY-LICENSES.txt lists exactly t
 check-generated-licenses: licenses ## check that this file is what cargo-about generates
 	git diff --exit-code packaging/THIRD-PARTY-LICENSES.txt
 
-check-core: ## check that the library without features, jeton-mint and jeton-redeem stay small, and that no build has test support
+check-core: ## check that the lower crates and the library without features stay small, and that no build has test support
 	@! $(CARGO) tree --locked -p jeton --no-default-features -e normal --prefix none | \
 	    grep -E '^(tokio|actix-[a-z]+|rustls|moka|clap) ' || \
 	    { echo 'the library depends on the above'; exit 1; }
 	@! $(CARGO) tree --locked -p jeton-mint --target all -e normal,build --prefix none | \
 	    grep -E '^(tokio|rustls|socket2|cc) ' || \
 	    { echo 'jeton-mint must need no async runtime, network or C compiler, but depends on the above'; exit 1; }
-	@! $(CARGO) tree --locked -p jeton-redeem -e normal --prefix none | grep -E '^(actix-[a-z]+|hyper) ' || \
-	    { echo 'jeton-redeem must know no HTTP, but depends on the above'; exit 1; }
+	@! $(CARGO) tree --locked -p jeton-redeem -p jeton-api -p jeton-tables -e normal --prefix none | \
+	    grep -E '^(actix-[a-z]+|hyper) ' || \
+	    { echo 'jeton-redeem, jeton-api and jeton-tables must know no HTTP, but depend on the above'; exit 1; }
+	@! $(CARGO) tree --locked -p jeton-mail -p jeton-tables -e normal --prefix none | grep '^jeton-access ' || \
+	    { echo 'jeton-mail and jeton-tables must not depend on the above'; exit 1; }
 	@! $(CARGO) tree --locked -p jeton -e normal --prefix none --format '{p} {f}' | grep test-support || \
 	    { echo 'the program has the above, which only tests may have'; exit 1; }
 

@@ -1,4 +1,4 @@
 //! A connection ends each request where actix does.
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton_service::net::fuzzing::framing(data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton_net::fuzzing::framing(data));

@@ -1,4 +1,4 @@
 //! A table gives at most one order a line, and none that is forbidden.
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton_service::tables::fuzzing::orders(data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton_tables::fuzzing::orders(data));

@@ -9,11 +9,11 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 use std::{fs, io};
 
+use jeton_access::enforce::{instance_names, progress_files};
 use jeton_core::failure::{Failure, SUDO};
 use jeton_core::os::durable;
 use jeton_core::text::shell;
 use jeton_openvpn::findings::former_server_mark;
-use jeton_service::enforce::{instance_names, progress_files};
 use jeton_service::node::config::Config;
 
 use super::old_address::is_answered_here;

@@ -5,6 +5,8 @@ use std::io::{self, Seek as _, Write};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf, absolute};
 
+use jeton_access::activity::audit_files;
+use jeton_access::enforce::kept_path;
 use jeton_core::failure::{Failure, SUDO};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{copies, durable, file_access};
@@ -13,8 +15,6 @@ use jeton_ledger::raft::{DailyBackups, OpenError, encode_backup};
 use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::pki::is_world_writable;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::activity::audit_files;
-use jeton_service::enforce::kept_path;
 use jeton_service::node::config::{Config, ProfilesConfig};
 use jeton_service::node::opening::explain_ledger_of;
 use rustix::process::geteuid;

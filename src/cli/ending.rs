@@ -5,11 +5,11 @@ mod wording;
 
 use std::io::{self, IsTerminal as _};
 
+use jeton_access::people::ending::{EndingPlan, PlannedEnd};
+use jeton_api::names::{NameQuestion, ResolvedName};
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_service::names::{NameQuestion, ResolvedName};
-use jeton_service::people::ending::{EndingPlan, PlannedEnd};
 
 pub(super) use self::wording::EndingCommand;
 use super::terminal::{output, question};

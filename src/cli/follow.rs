@@ -1,11 +1,11 @@
 //! The output of the commands that run the enforcement loop.
 
+use jeton_access::enforce::{EnforcementLoop, EnforcementTarget, StateSource};
+use jeton_api::json::enforcement::EnforcementReport;
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
-use jeton_service::api::enforcement::EnforcementReport;
-use jeton_service::enforce::{EnforcementLoop, EnforcementTarget, StateSource};
+use jeton_net::wake::Waiter;
 use jeton_service::node::journal::Remark;
-use jeton_service::wake::Waiter;
 
 use super::terminal::output;
 

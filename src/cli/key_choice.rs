@@ -6,8 +6,9 @@ use std::str::FromStr;
 
 use jeton_core::failure::Failure;
 use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
+use jeton_mint::keys::file::load as load_file;
 use jeton_mint::keys::passphrase::PassphraseArgs;
-use jeton_service::mint::signing::signing_key::{load, load_file};
+use jeton_mint::keys::signing_key::load;
 
 use crate::cli::global::Global;
 

@@ -3,7 +3,7 @@
 use jeton_core::failure::Failure;
 use jeton_mint::Minted;
 use jeton_mint::link_text::{self, LinksFormat};
-use jeton_service::tables::MintedPart;
+use jeton_tables::MintedPart;
 
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::table::Table;
@@ -39,12 +39,12 @@ mod tests {
     use std::num::NonZeroU32;
 
     use clap::ValueEnum as _;
+    use jeton_api::mint::order_check::OrderCheck;
     use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UseLimit};
     use jeton_mint::Order;
     use jeton_mint::permission::Permissions;
     use jeton_mint::time::local_time;
-    use jeton_service::mint::order_check::OrderCheck;
-    use jeton_service::tables::{TableOptions, orders_csv};
+    use jeton_tables::{TableOptions, orders_csv};
 
     use super::*;
     use crate::samples::{mint, order};

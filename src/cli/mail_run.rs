@@ -9,11 +9,11 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::UnixSeconds;
+use jeton_mail::Mailer;
+use jeton_mail::journal::Journal;
+use jeton_mail::recipients::{Posting, PostingState};
+use jeton_mail::run::RunEvent;
 use jeton_mint::time::local_time;
-use jeton_service::mail::Mailer;
-use jeton_service::mail::journal::Journal;
-use jeton_service::mail::recipients::{Posting, PostingState};
-use jeton_service::mail::run::RunEvent;
 
 use crate::cli::terminal::table::Table;
 use crate::cli::terminal::{output, progress};

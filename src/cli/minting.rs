@@ -17,10 +17,9 @@ use jeton_ledger::Note;
 use jeton_ledger::raft::Identity;
 use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_mint::permission::Permissions;
-use jeton_mint::{Minter, link_text};
-use jeton_service::mint::users_file;
+use jeton_mint::{Minter, link_text, users_file};
 use jeton_service::node::config::{Config, ProfilesConfig, source};
-use jeton_service::tables::orders_csv::Orders;
+use jeton_tables::orders_csv::Orders;
 
 use crate::cli::global::Global;
 use crate::cli::key_choice::{self, KeyChoice};

@@ -1,8 +1,8 @@
 //! Passes the service's most urgent problem on, in one line on stderr.
 
+use jeton_api::json::people::ProblemInfo;
 use jeton_core::failure::Failure;
 use jeton_core::problem::ProblemName;
-use jeton_service::api::people::ProblemInfo;
 
 use crate::cli::terminal::output;
 use crate::client::AdminClient;

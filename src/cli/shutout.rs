@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
+use jeton_access::enforce::pki::{PkiOutcome, PkiTarget};
+use jeton_api::json::verdict::{AccessVerdict, VerdictList, VerdictQuery};
+use jeton_api::json::ways_in::{Verdict, WayIn, WayInKind};
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
-use jeton_service::api::verdict::{AccessVerdict, VerdictList, VerdictQuery};
-use jeton_service::api::ways_in::{Verdict, WayIn, WayInKind};
-use jeton_service::enforce::pki::{PkiOutcome, PkiTarget};
 use jeton_service::node::config::Config;
 use serde::Serialize;
 use serde_json::{Value, json};

@@ -1,10 +1,10 @@
 //! The options of the commands that read a table of people.
 
+use jeton_api::json::staff::KEEP_MAX;
 use jeton_core::failure::Failure;
 use jeton_core::token::UserName;
-use jeton_service::api::staff::KEEP_MAX;
-use jeton_service::tables::TableOptions;
-use jeton_service::tables::staff_table::StaffColumns;
+use jeton_tables::TableOptions;
+use jeton_tables::staff_table::StaffColumns;
 
 // Where the users are.
 #[derive(clap::Args)]

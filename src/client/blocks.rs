@@ -3,13 +3,13 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use jeton_core::token::{AdminRole, UserName};
-use jeton_service::api::servers::WAIT_MAX_S;
-use jeton_service::api::users::{BlockInfo, BlockList};
-use jeton_service::api::ways_in::{
+use jeton_api::json::servers::WAIT_MAX_S;
+use jeton_api::json::users::{BlockInfo, BlockList};
+use jeton_api::json::ways_in::{
     DeviceRevocation, LastDayConfirmation, NewDeviceRevocation, USERS_MAX, UserAccess,
     UserAccessList, UserSelection,
 };
+use jeton_core::token::{AdminRole, UserName};
 
 use super::{AdminClient, ClientError};
 

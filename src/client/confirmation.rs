@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use jeton_api::json::servers::{ServerConfirmation, ServerInfo, ServerState, WAIT_MAX_S};
+use jeton_api::json::verdict::{VerdictList, VerdictQuery};
+use jeton_api::json::ways_in::USERS_MAX;
 use jeton_core::token::AdminRole;
 use jeton_openvpn::probe::routes;
-use jeton_service::api::servers::{ServerConfirmation, ServerInfo, ServerState, WAIT_MAX_S};
-use jeton_service::api::verdict::{VerdictList, VerdictQuery};
-use jeton_service::api::ways_in::USERS_MAX;
 
 use super::{AdminClient, ClientError};
 

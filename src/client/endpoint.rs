@@ -6,7 +6,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use jeton_core::token::url::PublicUrl;
-use jeton_service::net::{https_client, trusted_roots};
+use jeton_net::{https_client, trusted_roots};
 use thiserror::Error;
 use ureq::Agent;
 

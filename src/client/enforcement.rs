@@ -5,18 +5,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use jeton_access::enforce::{EnforcementSettings, ProbeSource, ReportDelivery, StateSource};
+use jeton_api::json::connections::{ConnectionOrders, ConnectionReport};
+use jeton_api::json::enforcement::{
+    AdoptionRequest, CREDENTIAL_PREFIX, DesiredState, DesiredStateQuery, ENFORCE_PATH,
+    EnforcementReport, LOCAL_CREDENTIAL,
+};
+use jeton_api::json::probe::{ProbeJob, ProbeQuery, ProbeResult};
+use jeton_api::json::ways_in::{PkiQuery, PkiRequests};
 use jeton_core::failure::Failure;
 use jeton_core::os::input;
 use jeton_core::token::AdminRole;
 use jeton_ledger::RevocationPosition;
-use jeton_service::api::connections::{ConnectionOrders, ConnectionReport};
-use jeton_service::api::enforcement::{
-    AdoptionRequest, CREDENTIAL_PREFIX, DesiredState, DesiredStateQuery, ENFORCE_PATH,
-    EnforcementReport, LOCAL_CREDENTIAL,
-};
-use jeton_service::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
-use jeton_service::api::ways_in::{PkiQuery, PkiRequests};
-use jeton_service::enforce::{EnforcementSettings, ProbeSource, ReportDelivery, StateSource};
 use jeton_service::node::config::Config;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -2,9 +2,9 @@
 
 use std::io;
 
+use jeton_api::json::error::ErrorBody;
 use jeton_core::failure::{Failure, SUDO};
 use jeton_mint::MintError;
-use jeton_service::api::error::ErrorBody;
 use thiserror::Error;
 
 use super::endpoint::Endpoint;

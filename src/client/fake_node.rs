@@ -5,8 +5,8 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::thread::{self, JoinHandle};
 
+use jeton_api::json::tokens::TokenInfo;
 use jeton_core::token::SigningKey;
-use jeton_service::api::tokens::TokenInfo;
 
 use super::AdminClient;
 use super::endpoint::Endpoint;

@@ -4,8 +4,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use jeton_service::net::http_server::TrustedProxies;
-use jeton_service::net::https_client;
+use jeton_net::http_server::TrustedProxies;
+use jeton_net::https_client;
 use jeton_service::node::config::Public;
 use rustls::crypto::aws_lc_rs;
 use ureq::Agent;

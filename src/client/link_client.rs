@@ -6,7 +6,7 @@ use std::time::Duration;
 use jeton_core::os::input;
 use jeton_core::token::Token;
 use jeton_core::token::url::{PublicUrl, REST_PATH};
-use jeton_service::net::https_client;
+use jeton_net::https_client;
 use jeton_service::node::config::Config;
 use ureq::Agent;
 use ureq::tls::TlsConfig;

@@ -3,9 +3,9 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use jeton_api::json::cluster::{MemberInfo, Members};
 use jeton_core::failure::Failure;
 use jeton_ledger::{MemberRole, NodeId};
-use jeton_service::api::cluster::{MemberInfo, Members};
 
 use crate::client::AdminClient;
 

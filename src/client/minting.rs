@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use jeton_api::json::access_limits::AccessLimits;
+use jeton_api::json::notice::ServiceNotice;
+use jeton_api::json::renewals::{RenewalPlan, RenewalQuery};
+use jeton_api::json::users::UserList;
 use jeton_core::failure::Failure;
 use jeton_core::text::percent;
 use jeton_core::token::{AdminRole, KeyPurpose, UserName};
 use jeton_mint::keys::passphrase::PassphraseArgs;
-use jeton_service::api::access_limits::AccessLimits;
-use jeton_service::api::notice::ServiceNotice;
-use jeton_service::api::renewals::{RenewalPlan, RenewalQuery};
-use jeton_service::api::users::UserList;
-use jeton_service::mint::signing::signing_key;
+use jeton_mint::keys::signing_key;
 use jeton_service::node::config::Config;
 
 use super::query::SINGLE_QUESTIONS_MAX;

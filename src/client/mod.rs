@@ -44,6 +44,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{iter, thread};
 
+use jeton_access::people::binding::COMMAND_LINE_USER;
+use jeton_api::json::downloads::DownloadList;
+use jeton_api::json::inspection::{Forecast, Question};
+use jeton_api::json::revocations::{EndedDownloads, NewRevocation, RevocationInfo};
+use jeton_api::json::tokens::{NewRecords, TokenInfo, TokenList};
+use jeton_api::json::users::{BlockInfo, NewBlock, Permission, UserList};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::file_access::{OpenToOthers, check_writers};
@@ -55,14 +61,8 @@ use jeton_core::token::{
 use jeton_ledger::{Cursor, DownloadCursor, Note, StateFilter};
 use jeton_mint::MintError;
 use jeton_mint::keys::passphrase::{Passphrase, PassphraseArgs};
-use jeton_service::api::downloads::DownloadList;
-use jeton_service::api::inspection::{Forecast, Question};
-use jeton_service::api::revocations::{EndedDownloads, NewRevocation, RevocationInfo};
-use jeton_service::api::tokens::{NewRecords, TokenInfo, TokenList};
-use jeton_service::api::users::{BlockInfo, NewBlock, Permission, UserList};
-use jeton_service::mint::signing::signing_key;
+use jeton_mint::keys::signing_key;
 use jeton_service::node::config::Config;
-use jeton_service::people::binding::COMMAND_LINE_USER;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use ureq::http::Response;
@@ -132,7 +132,7 @@ impl AdminClient {
     ) -> Result<Self, Failure> {
         let endpoint = choose_endpoint(config, url)?;
         let passphrase = passphrase.read()?;
-        let key = signing_key::load_file(file, KeyPurpose::Admin, &passphrase)?;
+        let key = jeton_mint::keys::file::load(file, KeyPurpose::Admin, &passphrase)?;
         Ok(Self { passphrase, ..Self::new(endpoint, key) })
     }
 
@@ -232,7 +232,7 @@ impl AdminClient {
     }
 
     /// Records tokens that were minted here, so that they are listed before their first use: at most
-    /// [`RECORDS_MAX`](jeton_service::api::tokens::RECORDS_MAX).
+    /// [`RECORDS_MAX`](jeton_api::json::tokens::RECORDS_MAX).
     pub(crate) fn record(&self, tokens: &[Token], note: Option<&Note>) -> Result<(), ClientError> {
         let tokens = tokens.iter().map(|token| token.as_str().to_owned()).collect();
         let records = NewRecords { tokens, note: note.cloned() };

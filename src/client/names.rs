@@ -1,8 +1,8 @@
 //! Asks the service whom names mean, and checks its answers.
 
+use jeton_api::json::names::{NameQuery, ResolvedNames};
+use jeton_api::names::{NameQuestion, NameSource, ResolvedName};
 use jeton_core::token::{AdminRole, UserName};
-use jeton_service::api::names::{NameQuery, ResolvedNames};
-use jeton_service::names::{NameQuestion, NameSource, ResolvedName};
 
 use super::{AdminClient, ClientError};
 

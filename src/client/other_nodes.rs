@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use jeton_api::json::cluster::{Invite, NewInvite};
+use jeton_api::json::enforcement::LOCAL_CREDENTIAL;
+use jeton_api::json::node::{KEYS_PATH, LoadedKeys};
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
-use jeton_service::api::cluster::{Invite, NewInvite};
-use jeton_service::api::enforcement::LOCAL_CREDENTIAL;
-use jeton_service::api::node::{KEYS_PATH, LoadedKeys};
-use jeton_service::node::config::Config;
-use jeton_service::peers::node_files::{
+use jeton_net::peers::node_files::{
     COMPARISON_PATH, INVITATION_PATH, InvitationSecrets, NodeComparison, RELOAD_PATH,
     SURVIVOR_BACKUP_PATH,
 };
+use jeton_service::node::config::Config;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;

@@ -1,14 +1,14 @@
 //! Requests about users and their devices.
 
-use jeton_core::text::percent;
-use jeton_core::token::{AdminRole, UserName};
-use jeton_service::api::owners::{AssignedDevices, NewOwners};
-use jeton_service::api::people::{
+use jeton_api::json::owners::{AssignedDevices, NewOwners};
+use jeton_api::json::people::{
     ChangedUserSettings, ChangedUsers, DeviceInfo, DeviceList, NewLabel, NewLastDay, NewLastDays,
     NewUserSettings,
 };
-use jeton_service::api::renewals::NewReminder;
-use jeton_service::api::users::{UserDetails, UserList};
+use jeton_api::json::renewals::NewReminder;
+use jeton_api::json::users::{UserDetails, UserList};
+use jeton_core::text::percent;
+use jeton_core::token::{AdminRole, UserName};
 use serde::de::IgnoredAny;
 
 use super::query::DeviceFilter;

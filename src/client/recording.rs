@@ -4,15 +4,15 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use indicatif::ProgressBar;
+use jeton_api::json::inspection::Forecast;
+use jeton_api::json::tokens::{
+    LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX, RecordedToken,
+};
 use jeton_core::failure::Failure;
 use jeton_core::token::{AdminRole, Token};
 use jeton_ledger::Note;
 use jeton_mint::Minted;
 use jeton_redeem::Reason;
-use jeton_service::api::inspection::Forecast;
-use jeton_service::api::tokens::{
-    LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX, RecordedToken,
-};
 use parking_lot::Mutex;
 
 use crate::client::{AdminClient, ClientError};

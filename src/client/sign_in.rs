@@ -3,9 +3,9 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use jeton_api::json::sign_in::{SIGN_IN_TEST_PATH, SignInTest, SignInTestResult};
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
-use jeton_service::api::sign_in::{SIGN_IN_TEST_PATH, SignInTest, SignInTestResult};
 use serde_json::json;
 
 use super::{AdminClient, ClientError};

@@ -9,10 +9,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use std::{mem, slice, thread};
 
+use jeton_api::json::enforcement::{GATE_PATH, WorkQuery};
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
-use jeton_service::api::enforcement::{GATE_PATH, WorkQuery};
-use jeton_service::wake::{POLL, RECHECK, Waiter};
+use jeton_net::wake::{POLL, RECHECK, Waiter};
 use tokio::sync::watch;
 use tokio_util::sync::{CancellationToken, DropGuard};
 

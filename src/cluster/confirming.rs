@@ -2,7 +2,7 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::peers::node_files::SensitiveTopic;
+use jeton_net::peers::node_files::SensitiveTopic;
 
 use super::following::FollowPlan;
 use super::key_changes::KeyName;

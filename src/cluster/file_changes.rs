@@ -9,13 +9,13 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{durable, input};
 use jeton_core::token::url::PublicUrl;
 use jeton_mint::keys::passphrase::PassphraseArgs;
-use jeton_redeem::ca::{CaError, CertificateAuthority};
-use jeton_service::net::tls::{CertificateFault, examine_pair};
-use jeton_service::node::config::{Config, ProfilesConfig};
-use jeton_service::peers::node_files::{
+use jeton_net::peers::node_files::{
     CA_CERTIFICATE, Difference, FileSources, LINKS_CERTIFICATE, LINKS_KEY, NodeDigests, NodeFile,
     OfferedCertificate, PUBLIC_URL, ReferenceNode, SensitiveTopic, TEMPLATE, needs_restart,
 };
+use jeton_net::tls::{CertificateFault, examine_pair};
+use jeton_redeem::ca::{CaError, CertificateAuthority};
+use jeton_service::node::config::{Config, ProfilesConfig};
 use serde_json::Value;
 use zeroize::Zeroizing;
 

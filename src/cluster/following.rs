@@ -12,12 +12,12 @@ use jeton_core::os::durable;
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyId, KeyPurpose, TrustedKey, VerifyingKey};
-use jeton_openvpn::probe::routes::wait;
-use jeton_service::mint::signing::key_files::{self, Place};
-use jeton_service::node::config::Config;
-use jeton_service::peers::node_files::{
+use jeton_mint::keys::key_files::{self, Place};
+use jeton_net::peers::node_files::{
     FileSources, NodeComparison, NodeDigests, PUBLIC_URL, SensitiveTopic,
 };
+use jeton_openvpn::probe::routes::wait;
+use jeton_service::node::config::Config;
 
 use super::file_changes::{FileChanges, NodeView};
 use super::key_changes::{KeyChanges, KeyName, KnownKeys};

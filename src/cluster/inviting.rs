@@ -8,16 +8,16 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
+use jeton_api::json::cluster::Invite;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
 use jeton_mint::keys::passphrase::PassphraseArgs;
+use jeton_net::peers::node_files::InvitationSecrets;
 use jeton_openvpn::probe::routes::wait;
 use jeton_redeem::ca::CertificateAuthority;
-use jeton_service::api::cluster::Invite;
 use jeton_service::listeners::cluster::{NodeAddress, SharedSecrets};
 use jeton_service::node::config::{ClusterAddresses, Config, ProfilesConfig};
-use jeton_service::peers::node_files::InvitationSecrets;
 use zeroize::Zeroizing;
 
 use crate::client::{AdminClient, members};

@@ -7,9 +7,9 @@ use jeton_core::os::address;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::x509::Certificate;
 use jeton_ledger::raft::Identity;
+use jeton_net::peers::node_files::{InvitationTerms, LINKS_KEY};
 use jeton_service::listeners::cluster::{Authority, JoinLine, NodeAddress, NodeSupplies};
 use jeton_service::node::config::{ClusterAddresses, Config, Environment};
-use jeton_service::peers::node_files::{InvitationTerms, LINKS_KEY};
 
 use super::inviting::{check_free, listener_for};
 use super::join::addresses::choose_addresses;

@@ -3,12 +3,12 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_access::enforce::pki::check_can_revoke;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::x509::Certificate;
 use jeton_openvpn::pki::{self, certificates_at, share_a_key};
 use jeton_openvpn::server::VpnServer;
-use jeton_service::enforce::pki::check_can_revoke;
 use serde_json::Value;
 
 use crate::host::plan::{ChangeKind, NoteKind, PlanStep, RunPlan};

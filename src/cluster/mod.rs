@@ -2,7 +2,7 @@
 //! setup` on a member.
 //!
 //! Whatever a command does to make this machine a member belongs here. What the running members tell
-//! each other is in the service crate's `peers`.
+//! each other is in `jeton_net::peers`.
 //!
 //! ```text
 //! inviting          opens the cluster listener, and reads the secrets of an invitation
@@ -20,6 +20,15 @@
 //! confirming        asks about the keys and settings that a stolen node could offer
 //! key_changes       which trusted keys change for that; see also `file_changes`, `setting_changes`
 //! ```
+//!
+//! In `join`, a node is admitted, writes the files that it is missing, and commits by renaming its ledger
+//! into place. On a member, the stages of `sequence` are join, start, follow, and then the VPN server or
+//! a test download.
+//!
+//! `automatic` runs before the service opens. It trades the shared secret for an ordinary invitation
+//! (the service's `listeners/cluster/greet.rs`), and adds the cluster's settings to the local ones. An
+//! ephemeral node keeps them in a temporary directory, and reloads when `jeton-net`'s
+//! `peers/node_files/majority.rs` finds that most voters have changed an item.
 
 pub(crate) mod automatic;
 mod bare_node;

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use jeton_core::token::url::PublicUrl;
-use jeton_service::node::config::is_behind_local_proxy;
-use jeton_service::peers::node_files::{
+use jeton_net::peers::node_files::{
     InvitationTerms, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, SettingValues, SharedSetting,
     section_of,
 };
+use jeton_service::node::config::is_behind_local_proxy;
 use serde_json::{Value, json};
 
 use crate::host::layout::Layout;

@@ -3,6 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jeton_access::enforce::EnforcementSettings;
+use jeton_access::enforce::pki::PkiTarget;
+use jeton_api::json::ways_in::{PkiQuery, PkiRequest};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::{Problem, ProblemName};
@@ -12,9 +15,6 @@ use jeton_ledger::CertificateKey;
 use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::pki::PkiClient;
 use jeton_openvpn::pki::reader::PkiReader;
-use jeton_service::api::ways_in::{PkiQuery, PkiRequest};
-use jeton_service::enforce::EnforcementSettings;
-use jeton_service::enforce::pki::PkiTarget;
 use jeton_service::node::config::Config;
 
 use crate::client::AdminClient;

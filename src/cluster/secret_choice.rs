@@ -1,8 +1,8 @@
 //! Decides whether `jeton setup --join` takes the cluster's shared secret. Pure.
 
 use jeton_core::failure::Failure;
+use jeton_net::peers::node_files::{InvitationSecrets, InvitationTerms, SecretSettings};
 use jeton_service::listeners::cluster::NodeAddress;
-use jeton_service::peers::node_files::{InvitationSecrets, InvitationTerms, SecretSettings};
 use serde_json::json;
 
 use super::join::applicant::bad_answer;

@@ -1,6 +1,6 @@
 //! Which settings a member takes from the node that it follows. Pure.
 
-use jeton_service::peers::node_files::{SensitiveTopic, SettingValues, SharedSetting, Sharing};
+use jeton_net::peers::node_files::{SensitiveTopic, SettingValues, SharedSetting, Sharing};
 use serde_json::Value;
 
 use crate::host::settings_file::SettingChange;

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use jeton_api::json::cluster::{MemberInfo, Members, MembersChanged, NewMemberChange, Removal};
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_core::text::shell;
@@ -12,7 +13,6 @@ use jeton_core::token::AdminRole;
 use jeton_ledger::MemberRole;
 use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::probe::routes::wait;
-use jeton_service::api::cluster::{MemberInfo, Members, MembersChanged, NewMemberChange, Removal};
 use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::local_servers::LocalServers;

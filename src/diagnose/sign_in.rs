@@ -3,13 +3,13 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use jeton_api::json::people::Overview;
+use jeton_api::json::sign_in::{SignInOverview, SignInTest};
 use jeton_core::failure::Failure;
 use jeton_core::os::file_access::is_readable_by_others;
 use jeton_core::problem::{Level, Problem, Topic};
 use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::api::people::Overview;
-use jeton_service::api::sign_in::{SignInOverview, SignInTest};
 use jeton_service::node::config::Config;
 use jeton_service::node::startup::runtime;
 use jeton_service::sign_in::{OidcProvider, SignInSettings, operator_callback};

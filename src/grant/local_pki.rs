@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _};
 use std::path::Path;
 
+use jeton_access::enforce::EnforcementSettings;
+use jeton_access::enforce::pki::{
+    Authorization, PkiOutcome, PkiRevoker, PkiTarget, disconnect_users,
+};
+use jeton_api::json::ways_in::PkiQuery;
 use jeton_core::os::clock::SystemClock;
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
 use jeton_mint::keys::passphrase::Passphrase;
 use jeton_openvpn::management::ManagementError;
-use jeton_service::api::ways_in::PkiQuery;
-use jeton_service::enforce::EnforcementSettings;
-use jeton_service::enforce::pki::{
-    Authorization, PkiOutcome, PkiRevoker, PkiTarget, disconnect_users,
-};
 use jeton_service::node::config::Config;
 use rustix::process::geteuid;
 use zeroize::Zeroizing;

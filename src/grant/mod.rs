@@ -29,10 +29,10 @@ use jeton_core::failure::Failure;
 use jeton_core::os::account::Account;
 use jeton_core::os::file_version::FileWatch;
 use jeton_core::problem::Problem;
+use jeton_net::wake::{FileEvents, POLL, RECHECK};
 use jeton_openvpn::findings::Publisher;
 use jeton_service::node::config::Config;
 use jeton_service::node::journal::Remark;
-use jeton_service::wake::{FileEvents, POLL, RECHECK};
 
 use self::closing::ClosingSearch;
 use self::copying::CopyStore;

@@ -5,8 +5,8 @@ use std::path::Path;
 use jeton_core::failure::Failure;
 use jeton_core::keyring::{self, Keyring};
 use jeton_core::token::{TrustedKey, TrustedKeys as _};
+use jeton_net::peers::node_files::is_own_key;
 use jeton_service::node::config::Config;
-use jeton_service::peers::node_files::is_own_key;
 
 use crate::client::other_nodes;
 

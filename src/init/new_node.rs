@@ -11,7 +11,7 @@ use jeton_core::os::random;
 use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyId, KeyPurpose, SigningKey, UnixSeconds};
-use jeton_service::net::listener;
+use jeton_net::listener;
 use jeton_service::node::config::{ADMIN_LISTEN, Config};
 use zeroize::Zeroizing;
 
@@ -324,10 +324,9 @@ pub(crate) fn admin_beside(public: SocketAddr) -> SocketAddr {
 
 #[cfg(test)]
 mod tests {
-    use std::assert_matches;
-    use std::fs;
     use std::os::unix::fs::PermissionsExt as _;
     use std::path::PathBuf;
+    use std::{assert_matches, fs};
 
     use jeton_core::os::clock::SystemClock;
     use jeton_service::node::config::{Config, Environment, ProfilesConfig};

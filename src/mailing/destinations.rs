@@ -2,15 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_api::mint::recipient::Recipient;
+use jeton_api::texts::share::Language;
 use jeton_core::failure::Failure;
 use jeton_core::os::durable;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::UserName;
-use jeton_service::mail::Destination;
-use jeton_service::mail::recipients::MAILS_MAX;
-use jeton_service::mint::recipient::Recipient;
-use jeton_service::tables::orders_csv::Orders;
-use jeton_service::texts::share::Language;
+use jeton_mail::Destination;
+use jeton_mail::recipients::MAILS_MAX;
+use jeton_tables::orders_csv::Orders;
 
 use crate::client::{AdminClient, ClientError};
 

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use jeton_access::people::address_correction::AddressCorrection;
+use jeton_api::json::tokens::TokenInfo;
+use jeton_api::json::users::UserInfo;
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{Nonce, UserName};
 use jeton_ledger::{EmailOutcome, StateFilter};
-use jeton_service::api::tokens::TokenInfo;
-use jeton_service::api::users::UserInfo;
-use jeton_service::people::address_correction::AddressCorrection;
-use jeton_service::tables::orders_csv::Orders;
+use jeton_tables::orders_csv::Orders;
 
 use crate::client::query::{SINGLE_QUESTIONS_MAX, TokenFilter};
 use crate::client::{AdminClient, ClientError};

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use jeton_access::people::address_correction::AddressCorrection;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{EmailOutcome, Note, TokenState};
-use jeton_service::mail::journal::{Addressee, Journal, JournaledLink};
-use jeton_service::people::address_correction::AddressCorrection;
+use jeton_mail::journal::{Addressee, Journal, JournaledLink};
 
 use super::known_links::{KnownLinks, ListedAddresses, listed_addresses, wrong_recipient};
 

@@ -3,17 +3,17 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use jeton_api::json::people::NewUserSettings;
+use jeton_api::json::tokens::{CORRECTED_MAX, EarlierLink, LinkRecord, RecordedToken};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{Nonce, UserName};
 use jeton_ledger::Note;
+use jeton_mail::journal::{Addressee, JournaledLink};
+use jeton_mail::recipients::Posting;
+use jeton_mail::run::LinkKeeper;
 use jeton_mint::Minter;
-use jeton_service::api::people::NewUserSettings;
-use jeton_service::api::tokens::{CORRECTED_MAX, EarlierLink, LinkRecord, RecordedToken};
-use jeton_service::mail::journal::{Addressee, JournaledLink};
-use jeton_service::mail::recipients::Posting;
-use jeton_service::mail::run::LinkKeeper;
 
 use super::plan::{MailingPlan, PlannedCorrection};
 use crate::client::ClientError;

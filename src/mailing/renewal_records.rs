@@ -6,15 +6,15 @@
 use std::collections::{HashMap, HashSet};
 
 use indicatif::ProgressBar;
+use jeton_api::json::renewals::PlannedRenewal;
+use jeton_api::json::revocations::NewRevocation;
+use jeton_api::json::tokens::LinkRecord;
 use jeton_core::failure::Failure;
 use jeton_core::os::random;
 use jeton_core::token::{Batch, Nonce};
+use jeton_mail::recipients::Posting;
+use jeton_mail::run::LinkKeeper;
 use jeton_mint::{Links, Minted, Minter};
-use jeton_service::api::renewals::PlannedRenewal;
-use jeton_service::api::revocations::NewRevocation;
-use jeton_service::api::tokens::LinkRecord;
-use jeton_service::mail::recipients::Posting;
-use jeton_service::mail::run::LinkKeeper;
 
 use crate::client::recording::Recorder;
 

@@ -1,14 +1,14 @@
 //! The links of one run of `jeton device renew`.
 
+use jeton_api::json::renewals::PlannedRenewal;
 use jeton_core::failure::Failure;
 use jeton_core::os::random;
 use jeton_core::token::{Batch, Lifetime, NewUserName, UnixSeconds, UseLimit};
+use jeton_mail::journal::Journal;
+use jeton_mail::recipients::{self, Posting};
+use jeton_mail::run::RunEvent;
+use jeton_mail::{Destination, Mailer};
 use jeton_mint::{Minted, Minter, Order};
-use jeton_service::api::renewals::PlannedRenewal;
-use jeton_service::mail::journal::Journal;
-use jeton_service::mail::recipients::{self, Posting};
-use jeton_service::mail::run::RunEvent;
-use jeton_service::mail::{Destination, Mailer};
 
 use super::renewal_records::RenewalRecords;
 use super::run;

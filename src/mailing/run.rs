@@ -3,12 +3,12 @@
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
 use jeton_core::token::UserName;
+use jeton_mail::journal::Journal;
+use jeton_mail::recipients::{self, Posting};
+use jeton_mail::run::{LinkKeeper, MailRun, RunEvent};
+use jeton_mail::{Destination, Mailer};
 use jeton_mint::Minter;
-use jeton_service::mail::journal::Journal;
-use jeton_service::mail::recipients::{self, Posting};
-use jeton_service::mail::run::{LinkKeeper, MailRun, RunEvent};
-use jeton_service::mail::{Destination, Mailer};
-use jeton_service::tables::MintedPart;
+use jeton_tables::MintedPart;
 
 use super::plan::MailingPlan;
 use super::records::EmailRecords;

@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 
+use jeton_access::activity::{AccessEvent, audit_files, read_audit_events};
+use jeton_access::people::with_owners;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::raft::LedgerCopy;
@@ -16,9 +18,7 @@ use jeton_ledger::{
     RevocationCause, ServerName,
 };
 use jeton_openvpn::pki::reader::PkiReader;
-use jeton_service::activity::{AccessEvent, audit_files, read_audit_events};
 use jeton_service::node::config::Config;
-use jeton_service::people::with_owners;
 
 use super::unprivileged::as_controller_of;
 

@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
+use jeton_access::activity::AuditEnd;
+use jeton_access::enforce::{instance_names, progress_files, stored_checkpoint};
 use jeton_core::failure::Failure;
 use jeton_ledger::Checkpoint;
 use jeton_ledger::raft::{MovedLedger, OpenError};
-use jeton_service::activity::AuditEnd;
-use jeton_service::enforce::{instance_names, progress_files, stored_checkpoint};
 use jeton_service::node::config::Config;
 use jeton_service::node::opening::explain_ledger;
 

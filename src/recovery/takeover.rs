@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use jeton_access::enforce::gate::ROOT_RULES;
+use jeton_access::enforce::kept_path;
 use jeton_core::os::input;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{CLOCK_ALLOWANCE, UnixSeconds};
@@ -14,8 +16,6 @@ use jeton_openvpn::pki::follow_link;
 use jeton_openvpn::server::VpnServer;
 use jeton_redeem::ca::CertificateChain;
 use jeton_redeem::issuing::{adoption_of_list, adoption_of_rules};
-use jeton_service::enforce::gate::ROOT_RULES;
-use jeton_service::enforce::kept_path;
 use jeton_service::node::config::{Config, ControlKey, ProfilesConfig};
 
 const DAY: u64 = 24 * 60 * 60;

@@ -1,5 +1,6 @@
 //! What a restored ledger takes over from its copy and from the VPN server.
 
+use jeton_access::activity::AccessEvent;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::raft::{DailyBackups, Identity, LedgerCopy};
@@ -7,7 +8,6 @@ use jeton_ledger::{
     AccessChange, AccountHash, Assignment, CertificateKey, DownloadSerial, MachineCredential,
     RegistryChange, RevokedDates, ServerName, StateAt,
 };
-use jeton_service::activity::AccessEvent;
 use jeton_service::node::config::Config;
 use serde_json::json;
 

@@ -4,9 +4,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use jeton_access::enforce::OpenWriter;
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
-use jeton_service::enforce::OpenWriter;
 
 use crate::host::config_block::{self, LinePosition, LineReplacement, OpenBlock, SecretText};
 use crate::host::managed;

@@ -5,12 +5,12 @@ mod template_lines;
 
 use std::path::{Path, PathBuf};
 
+use jeton_access::enforce::ClosedCrl;
+use jeton_access::enforce::gate::ROOT_RULES;
 use jeton_core::failure::Failure;
 use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::{GATE_SCRIPT, KeyHandover, Restart, VpnServer};
-use jeton_service::enforce::ClosedCrl;
-use jeton_service::enforce::gate::ROOT_RULES;
 use jeton_service::node::config::Config;
 
 use super::additions::{self, Addition};

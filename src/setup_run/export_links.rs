@@ -3,11 +3,11 @@
 
 use std::thread;
 
+use jeton_api::json::revocations::NewRevocation;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UserName;
 use jeton_mint::keys::passphrase::PassphraseArgs;
-use jeton_service::api::revocations::NewRevocation;
 use jeton_service::node::config::Config;
 
 use crate::client::revoked_second::wait_out;

@@ -11,6 +11,33 @@
 //! cluster  joins, starts the node, and follows the other nodes
 //! server   sets up jeton and the VPN servers, and checks them; `questions` come first
 //! ```
+//!
+//! # A run of `setup`
+//!
+//! These steps follow `jeton setup` on a VPN host, with paths relative to `src/`. Joining, `--undo` and
+//! `restore` have their own plans, and share steps 5 and 7.
+//!
+//! 1. **`setup_run/`** asks for the public URL and the organization on a first run.
+//! 2. **`setup/observe/`** reads the machine, and **`init/openvpn_server/`** finds the server's PKI, TLS
+//!    key and client template. If the administrator accepts a new address, both run again.
+//! 3. **`setup/decide/`** is pure. It chooses how links reach jeton, and returns the choices that are
+//!    left to the administrator. `setup/plan/mod.rs` asks one, and decides again, until none remains.
+//! 4. **`setup/plan/`** lists the changes to jeton's files, and **`server_edit/`** the lines for each
+//!    server.
+//! 5. **`dialog/`** shows that plan, and asks for consent. An optional step, such as a restart of
+//!    OpenVPN, gets its own question here, but cannot change the plan.
+//! 6. **`setup/apply.rs`** makes the changes, starts the services, and runs the checks of `doctor`.
+//! 7. **`dialog/`** prints the result, and its `proof.rs` decides whether to say "Ready". On a cluster
+//!    member without a VPN server, `cluster/sequence.rs` decides that.
+//!
+//! Work on a CA is divided in the same way: `setup/ca` decides when jeton needs another one,
+//! `init/authority` writes its files, and `server_edit/` makes the servers trust it.
+//!
+//! A step of a plan is a *change* that needs consent, a *task* for the administrator, or a *note*. It is
+//! identified by its kind (`host/plan/kind.rs`) and its subject, such as a file, so the result can leave
+//! out a warning that the plan has shown or that a task fixes. `cli/command/tests/` runs whole commands
+//! against a model of the machine, and compares these identities. `host/model_programs.rs` stands in for
+//! systemd and the package.
 
 mod export_links;
 mod owners;

@@ -1,11 +1,11 @@
 //! The last line of a run about the certificates that have no owner yet.
 
+use jeton_access::people::count_unassigned;
+use jeton_api::json::owners::{UNASSIGNED, unassigned_notice};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::pki::reader::PkiReader;
-use jeton_service::api::owners::{UNASSIGNED, unassigned_notice};
 use jeton_service::node::config::Config;
-use jeton_service::people::count_unassigned;
 
 use crate::host::plan::{NoteKind, PlanStep};
 use crate::recovery::reading::read_ledger;

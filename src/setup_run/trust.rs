@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use jeton_access::enforce::CrlInstallation;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::{Restart, VpnServer};
-use jeton_service::enforce::CrlInstallation;
 
 use crate::dialog::{Dialog, NOTHING_TO_CHANGE};
 use crate::host::restart::{self, RestartReasons, WaitingCost};

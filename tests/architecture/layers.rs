@@ -11,7 +11,9 @@ use super::source::{CRATES, Names, Source, planted};
 type Layers = [&'static [(&'static str, &'static [&'static str])]];
 
 /// The directories that have layers, each with its crate.
-const LAYERED: [(&str, &str, &Layers); 9] = [
+const LAYERED: [(&str, &str, &Layers); 11] = [
+    ("jeton-access", "", ACCESS),
+    ("jeton-api", "", API),
     ("jeton-core", "", CORE),
     ("jeton-ledger", "raft/", RAFT_LAYERS),
     ("jeton-mint", "", MINT),
@@ -35,7 +37,7 @@ const CORE: &Layers = &[
 const MINT: &Layers = &[
     &[("keys", &[]), ("qr", &[]), ("time", &[])],
     &[("expiry", &[]), ("minter", &[])],
-    &[("permission", &[]), ("terminal", &[])],
+    &[("permission", &[]), ("terminal", &[]), ("users_file", &[])],
     &[("inspection", &[]), ("link_args", &[]), ("link_text", &[])],
     &[("cli", &[])],
     &[("lib", &[])],
@@ -56,15 +58,19 @@ const REDEEM: &Layers = &[
     &[("lib", &[])],
 ];
 
-const SERVICE: &Layers = &[
-    &[("wake", &[])],
-    &[("error", &[]), ("names", &[]), ("net", &[]), ("peers", &[]), ("texts", &[])],
-    &[("activity", &[]), ("api", &["activity"])],
-    &[("acme", &[]), ("mint", &[]), ("tables", &["mint"])],
-    &[("mail", &[])],
-    &[("people", &[]), ("enforce", &["people"])],
-    &[("sign_in", &[])],
+const API: &Layers =
+    &[&[("names", &[]), ("texts", &[])], &[("json", &[])], &[("mint", &[])], &[("lib", &[])]];
+
+const ACCESS: &Layers = &[
+    &[("activity", &[]), ("error", &[])],
+    &[("people", &[])],
+    &[("enforce", &[])],
     &[("access", &[])],
+    &[("lib", &[])],
+];
+
+const SERVICE: &Layers = &[
+    &[("sign_in", &[])],
     &[("service", &[])],
     &[("listeners", &[])],
     &[("node", &[])],
@@ -200,7 +206,8 @@ fn finds_an_upward_import_in_the_engine() {
 
 #[test]
 fn the_files_of_a_module_form_no_circle() {
-    let mut circles = Imports::of(&CRATES["jeton-ledger"]).circles("");
+    let unlayered = ["jeton-ledger", "jeton-mail", "jeton-net", "jeton-tables"];
+    let mut circles = unlayered.map(|name| Imports::of(&CRATES[name]).circles("")).concat();
     for (name, directory, layers) in LAYERED {
         let imports = Imports::of(&CRATES[name]);
         for (module, _) in layers.iter().copied().flatten() {
@@ -216,25 +223,38 @@ fn the_files_of_a_module_form_no_circle() {
 fn the_code_of_root_imports_only_what_is_listed() {
     let is_of_root =
         |file: &str| file.starts_with("enforce/") && !file.starts_with("enforce/coordinator/");
-    let listed = ["api/", "names/", "people/connections/", "wake/"];
-    let imports = Imports::with_re_exports(&CRATES["jeton-service"]).into_iter();
-    let foreign: Vec<_> =
-        imports.filter(|(from, to)| is_of_root(from) && !is_of_root(to)).collect();
+    let access = &CRATES["jeton-access"];
+    let imports = Imports::with_re_exports(access).into_iter();
+    let foreign = imports.filter(|(from, to)| is_of_root(from) && !is_of_root(to));
+    let (listed, unlisted): (Vec<_>, Vec<_>) =
+        foreign.partition(|(_, to)| to.starts_with("people/connections/"));
+    assert!(!listed.is_empty() && unlisted.is_empty(), "{unlisted:?}");
 
-    let unlisted = foreign.iter().filter(|(_, to)| !listed.iter().any(|it| to.starts_with(it)));
-    assert_eq!(Vec::from_iter(unlisted), [&("", ""); 0]);
-    for directory in listed {
-        assert!(foreign.iter().any(|(_, to)| to.starts_with(directory)), "{directory} is unused");
+    let listed = ["jeton_api::json", "jeton_api::names", "jeton_net::wake", "jeton_redeem::ca"]
+        .map(String::from);
+    let named = access.iter().filter(|file| is_of_root(&file.path)).flat_map(Source::named);
+    assert_eq!(BTreeSet::from_iter(named.filter_map(guarded_module)), listed.clone().into());
+
+    // No re-export may disguise another module as one of these.
+    assert_eq!(re_exports(access).find_map(guarded_module), None);
+    for (name, module) in listed.iter().filter_map(|path| path.split_once("::")) {
+        let inside =
+            CRATES[&name.replace('_', "-")].iter().filter(|it| it.path.starts_with(module));
+        let is_foreign = |path: &&Names| path[0] == "crate" || guarded_module(path).is_some();
+        assert_eq!(re_exports(inside).find(is_foreign), None);
     }
+}
 
-    // Of `jeton-redeem`, it may import only `ca`, and no re-export may disguise the rest.
-    let is_of_redeem = |path: &&Names| path.first().is_some_and(|name| name == "jeton_redeem");
-    let service = &CRATES["jeton-service"];
-    let named = service.iter().filter(|file| is_of_root(&file.path)).flat_map(Source::named);
-    let modules = named.filter(is_of_redeem).map(|path| path.get(1).map(String::as_str));
-    assert_eq!(modules.collect::<BTreeSet<_>>(), BTreeSet::from([Some("ca")]));
-    let re_exports = service.iter().flat_map(|file| &file.uses).filter(|used| used.re_exports);
-    assert_eq!(re_exports.map(|used| &used.path).find(is_of_redeem), None);
+/// Returns the module that `path` names in a crate that has the service's state or judgment.
+fn guarded_module(path: &Names) -> Option<String> {
+    let guarded = ["jeton_api", "jeton_net", "jeton_redeem", "jeton_tables"];
+    let is_guarded = guarded.contains(&path.first()?.as_str());
+    is_guarded.then(|| path[..path.len().min(2)].join("::"))
+}
+
+fn re_exports<'a>(files: impl IntoIterator<Item = &'a Source>) -> impl Iterator<Item = &'a Names> {
+    let uses = files.into_iter().flat_map(|file| &file.uses);
+    uses.filter(|used| used.re_exports).map(|used| &used.path)
 }
 
 #[test]
@@ -259,9 +279,8 @@ fn libraries_stay_in_their_modules() {
         assert!(!inside.is_empty() && outside.is_empty(), "{library}: {outside:?}");
     };
     stays("jeton-ledger", "openraft", |path| path.starts_with("raft/"));
-    stays("jeton-service", "utoipa", |path| {
-        path.contains("api/") || path.ends_with("activity/line.rs") || path == "names/resolution.rs"
-    });
+    stays("jeton-service", "utoipa", |path| path.contains("api/"));
+    stays("jeton-access", "utoipa", |path| path == "activity/line.rs");
     let in_service = users("jeton-service", &["actix_web"]);
     assert!(!in_service.iter().any(|path| path.starts_with("service/")), "{in_service:?}");
     // The simulation replaces the engine's tasks and time.

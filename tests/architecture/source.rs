@@ -48,24 +48,13 @@ pub(crate) struct Source {
 }
 
 /// The production code of each crate, by the name of the crate.
-pub(crate) static CRATES: LazyLock<BTreeMap<&str, Vec<Source>>> = LazyLock::new(|| {
+pub(crate) static CRATES: LazyLock<BTreeMap<String, Vec<Source>>> = LazyLock::new(|| {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let read = |name| {
-        let dir = if name == "jeton" { root.to_owned() } else { root.join("crates").join(name) };
-        let sources = read_all(&|path| fs::read_to_string(dir.join("src").join(path)).ok());
-        (name, sources.unwrap())
-    };
-    [
-        "jeton-core",
-        "jeton-ledger",
-        "jeton-mint",
-        "jeton-openvpn",
-        "jeton-redeem",
-        "jeton-service",
-        "jeton",
-    ]
-    .map(read)
-    .into()
+    let read =
+        |dir: &Path| read_all(&|path| fs::read_to_string(dir.join("src").join(path)).ok()).unwrap();
+    let crates = fs::read_dir(root.join("crates")).unwrap().map(Result::unwrap);
+    let crates = crates.map(|dir| (dir.file_name().into_string().unwrap(), read(&dir.path())));
+    crates.chain([("jeton".to_owned(), read(root))]).collect()
 });
 
 /// Returns the production code of all crates.

@@ -5,6 +5,13 @@
 //! profiles. These three modules are stable; the `jeton` crate re-exports them, and its
 //! documentation includes an example.
 //!
+//! Code that needs one of these answers must call the place that has it:
+//!
+//! | question | place |
+//! |---|---|
+//! | Which CRL does OpenVPN use, and what is certainly revoked? Are two CRLs from one CA? | `x509/ca_crls.rs` |
+//! | Where does a PKI keep its files? | `PkiLayout` in `profile/pki_layout.rs` |
+//!
 //! This crate depends on no other jeton crate. Without optional features, it needs neither an async
 //! runtime nor a C compiler.
 

@@ -8,6 +8,35 @@
 //! The service calls the [`Ledger`] trait and receives a [`Grant`], which only this crate can
 //! create. This crate depends only on `jeton-core`. It is internal to jeton, and may change with
 //! every version.
+//!
+//! # The parts
+//!
+//! * **State.** Each known token is one packed record (`state/token_table/`), dropped one to two days
+//!   after it expires. The state also holds revocations, blocks, permissions, the certificate index,
+//!   server reports and recent outcomes. `state/registry.rs` holds user settings, device details and
+//!   machine credentials, and `state/emails.rs` where each link was emailed.
+//! * **Snapshots.** Large maps are copy-on-write (`state/shared_map.rs`), so a snapshot takes
+//!   milliseconds and is encoded while downloads continue. One is taken after 1 MiB of log, or a twelfth
+//!   of the last snapshot's size if that is more, and the previous one is kept.
+//! * **Engine.** A single node is an openraft cluster of one. openraft's assertions stay on in release
+//!   builds, and a panic in its tasks makes the node unready. `serve` never creates or repairs a ledger.
+//!   When a node stops, it hands over leadership and closes the cluster listener last, because the final
+//!   downloads may need other nodes.
+//! * **Rollback.** The audit log and the VPN servers keep `Checkpoint`s, by which a sole voter notices
+//!   that it has lost entries (`raft/store/rollback.rs`). It then refuses links, new members, bindings
+//!   and backups. It keeps revoking, but no verdict about a user is `out`.
+//! * **Start time.** If a new ledger's keys may have signed links before, its `born_at` is set one minute
+//!   ahead, for minters with fast clocks. If a node's clock was further ahead, `restore --trust-clock`
+//!   revokes the profile keys. `time_range.rs` explains what a node does about a wrong clock.
+//!
+//! Code that needs one of these answers must call the place that has it:
+//!
+//! | question | place |
+//! |---|---|
+//! | Does a link work, for a download or in a list? | `Standing::answer` in `state/standing.rs` |
+//! | Is a device replaced? | `State::is_replaced` in `state/renewals.rs` |
+//! | Which device replaces which? | `Successions` in `state/successions.rs` |
+//! | Is the ledger whole? | `Integrity` in `integrity.rs` |
 
 #![cfg_attr(
     test,

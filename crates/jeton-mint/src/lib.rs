@@ -7,7 +7,7 @@
 //! |---|---|
 //! | [`cli`] | the command line of `jeton-mint` |
 //! | [`link_args`], [`link_text`], [`inspection`] | the options and the output that both binaries have |
-//! | [`terminal`], [`permission`] | reads pasted links and prints results; checks who may have autologin |
+//! | [`terminal`], [`permission`], [`users_file`] | reads pasted links and prints results; checks and stores who may have autologin |
 //! | [`Minter`], [`expiry`] | turns orders into tokens and links; parses `--expires` |
 //! | [`keys`], [`time`], [`qr`] | key files and passphrases; human-readable times; QR codes |
 //!
@@ -35,5 +35,6 @@ pub mod qr;
 mod samples;
 pub mod terminal;
 pub mod time;
+pub mod users_file;
 
 pub use minter::{Links, MintError, Minted, Minter, Order, mint_admin};

@@ -89,10 +89,12 @@
 //! |---|---|
 //! | `redeemer` | takes the four steps, and saves work with a [`cache`] |
 //! | [`issuing`] | decides when the certificate of a device is signed, and at which node |
-//! | [`ca`] | is jeton's CA, and plans the CRL file of a VPN server |
+//! | [`ca`] | is jeton's CA, and chooses which of its CRLs a VPN server gets |
 //! | [`presence`], [`wait_queue`] | know whether a client still waits, and whose turn it is |
 //! | [`digest_cache`] | is a cache that does not store its keys |
 //! | `reason` | has the word that logs and metrics use for each refusal |
+//!
+//! Only `redeemer/repeating.rs` decides whether repeating a download is free.
 //!
 //! This crate is internal to jeton, and may change with every version.
 

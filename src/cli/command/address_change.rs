@@ -1,10 +1,10 @@
 //! Reports what the correction of an email address has found, and offers to revoke a stranger's device.
 
+use jeton_api::json::tokens::{EarlierLink, LinkFate};
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
-use jeton_service::api::tokens::{EarlierLink, LinkFate};
 use jeton_service::node::config::Config;
 
 use super::device;

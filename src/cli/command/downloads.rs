@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::iter::once;
 
+use jeton_api::json::downloads::{DownloadInfo, DownloadList};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{Batch, UserName};
 use jeton_mint::expiry::Expiry;
-use jeton_service::api::downloads::{DownloadInfo, DownloadList};
 use serde_json::Value;
 
 use crate::cli::command::{list, revoke};
@@ -253,11 +253,11 @@ fn for_programs(downloads: &[DownloadInfo]) -> Table {
 mod tests {
     use std::fs;
 
+    use jeton_api::mint::order_check::OrderCheck;
     use jeton_core::token::UnixSeconds;
     use jeton_mint::Order;
     use jeton_mint::permission::Permissions;
-    use jeton_service::mint::order_check::OrderCheck;
-    use jeton_service::tables::orders_csv;
+    use jeton_tables::orders_csv;
 
     use super::*;
     use crate::client::fake_node::FakeNode;
@@ -309,7 +309,7 @@ mod tests {
         fs::write(&file, csv).unwrap();
         let check = OrderCheck::offline(Permissions::Unknown);
         let order_for = |user: &jeton_core::token::NewUserName| order(user.name().as_str());
-        let (options, now) = (jeton_service::tables::TableOptions::default(), UnixSeconds::new(9));
+        let (options, now) = (jeton_tables::TableOptions::default(), UnixSeconds::new(9));
         let orders = orders_csv::read(&file, &options, order_for, &check, now).unwrap();
         assert!(orders.other_columns.is_empty(), "{:?}", orders.other_columns);
         let fields = |order: &Order| {

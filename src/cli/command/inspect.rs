@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::ValueHint;
+use jeton_api::json::inspection::{Forecast, Would};
 use jeton_core::failure::Failure;
 use jeton_core::keyring::Keyring;
 use jeton_core::os::clock::{Clock as _, SystemClock};
@@ -11,7 +12,6 @@ use jeton_mint::inspection::Inspection;
 use jeton_mint::keys::file;
 use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_mint::time::local_time;
-use jeton_service::api::inspection::{Forecast, Would};
 use jeton_service::node::config::Config;
 use serde_json::{Value, json};
 

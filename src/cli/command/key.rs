@@ -9,8 +9,8 @@ use jeton_core::keyring::{self, KeyringError};
 use jeton_core::os::random;
 use jeton_core::token::{KeyId, KeyPurpose, SigningKey, TrustedKey, VerifyingKey};
 use jeton_mint::keys::file::read_public;
+use jeton_mint::keys::key_files::{self, KeyFile, Place};
 use jeton_mint::keys::passphrase::{Passphrase, PassphraseArgs};
-use jeton_service::mint::signing::key_files::{self, KeyFile, Place};
 use jeton_service::node::config::{Config, Keys};
 use serde_json::Value;
 

@@ -2,13 +2,13 @@
 
 use clap::builder::PossibleValue;
 use indicatif::ProgressBar;
+use jeton_api::json::tokens::{EmailInfo, TokenInfo, TokenList};
 use jeton_core::failure::Failure;
 use jeton_core::os::processors;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, ProfileKind, UserName};
 use jeton_ledger::{EmailOutcome, LinkRefusal, StateFilter, TokenState};
 use jeton_mint::time::local_time;
-use jeton_service::api::tokens::{EmailInfo, TokenInfo, TokenList};
 use serde_json::json;
 
 use crate::cli::choice::one_of;

@@ -6,7 +6,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::Nonce;
-use jeton_service::mail::settings::{Carrier, PASSWORD_VARIABLE, Security};
+use jeton_mail::settings::{Carrier, PASSWORD_VARIABLE, Security};
 use serde_json::json;
 
 use crate::cli::global::Global;

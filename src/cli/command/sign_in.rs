@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use jeton_api::json::sign_in::SignInTestResult;
 use jeton_core::failure::Failure;
 use jeton_core::text::plain_text::visible_json;
 use jeton_mint::keys::passphrase::PassphraseArgs;
-use jeton_service::api::sign_in::SignInTestResult;
 use jeton_service::node::config::Config;
 use jeton_service::sign_in::{SignInSettings, user_callback};
 use serde::Serialize;

@@ -1,14 +1,14 @@
 //! `jeton status`: the service, its VPN servers, its users and all problems, on one screen.
 
 use clap::Args;
+use jeton_api::json::links::{LinkHealth, LinkOverview, ProfileOverview};
+use jeton_api::json::owners::unassigned_notice;
+use jeton_api::json::people::{Overview, ProblemInfo, ServerOverview};
+use jeton_api::json::servers::ServerState;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::ProblemName;
 use jeton_core::text::counted;
-use jeton_service::api::links::{LinkHealth, LinkOverview, ProfileOverview};
-use jeton_service::api::owners::unassigned_notice;
-use jeton_service::api::people::{Overview, ProblemInfo, ServerOverview};
-use jeton_service::api::servers::ServerState;
 use jeton_service::node::config::Config;
 
 use crate::cli::global::Global;

@@ -3,14 +3,14 @@
 use std::collections::HashSet;
 use std::env;
 
+use jeton_access::people::ending::{EndingPlan, PlannedEnd, UndoneEnd, UndoneReason};
+use jeton_api::mint::access_end::set_until_command;
+use jeton_api::texts::humanize::NAMED_MAX;
 use jeton_core::failure::Failure;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_mint::time::local_time;
 use jeton_openvpn::findings::some_of;
-use jeton_service::mint::access_end::set_until_command;
-use jeton_service::people::ending::{EndingPlan, PlannedEnd, UndoneEnd, UndoneReason};
-use jeton_service::texts::humanize::NAMED_MAX;
 
 /// The command that runs a plan. A hint repeats it for the user who was meant.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

@@ -4,11 +4,11 @@ use std::borrow::Cow;
 use std::{iter, mem};
 
 use anstyle::Style;
+use jeton_api::texts::cell::as_text;
 use jeton_core::failure::Failure;
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::UseLimit;
 pub(crate) use jeton_mint::terminal::output::to_json;
-use jeton_service::texts::cell::as_text;
 use serde::ser::{Serialize, Serializer};
 use serde_json::Value;
 
@@ -252,10 +252,10 @@ fn push_aligned(text: &mut String, row: &[Cow<'_, str>], widths: &[usize]) {
 
 #[cfg(test)]
 mod tests {
+    use jeton_api::mint::order_check::OrderCheck;
     use jeton_core::token::{NewUserName, UnixSeconds};
     use jeton_mint::permission::Permissions;
-    use jeton_service::mint::order_check::OrderCheck;
-    use jeton_service::tables::{TableOptions, orders_csv};
+    use jeton_tables::{TableOptions, orders_csv};
 
     use super::*;
     use crate::samples::order;

@@ -6,12 +6,12 @@ use std::time::Duration;
 use jeton_core::failure::Failure;
 use jeton_core::os::random;
 use jeton_core::token::KeyPurpose;
+use jeton_net::peers::node_files::{InvitationTerms, SharedItems};
 use jeton_service::listeners::cluster::JoiningMachine;
 use jeton_service::node::Node;
 use jeton_service::node::config::{ClusterAddresses, Config, LocalSettings};
 use jeton_service::node::handle::NodeHandle;
 use jeton_service::node::signals::{Hangup, Signals};
-use jeton_service::peers::node_files::{InvitationTerms, SharedItems};
 use tokio::time::sleep;
 
 use super::inheritance::Inheritance;

@@ -7,8 +7,8 @@ use jeton_core::os::durable;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{CLOCK_ALLOWANCE, KeyPurpose, UnixSeconds};
 use jeton_ledger::raft::OpenError;
+use jeton_net::peers::node_files::{FileContents, InvitationTerms, PUBLIC_URL};
 use jeton_service::node::config::{ConfigError, LocalSettings};
-use jeton_service::peers::node_files::{FileContents, InvitationTerms, PUBLIC_URL};
 
 use super::home::NodeHome;
 use super::{peer_rules, peers};

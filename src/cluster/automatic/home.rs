@@ -4,8 +4,8 @@ use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::durable;
+use jeton_net::peers::node_files::{FileContents, InvitationTerms};
 use jeton_service::node::config::{ClusterAddresses, Config, LocalSettings};
-use jeton_service::peers::node_files::{FileContents, InvitationTerms};
 
 use super::inheritance::Inheritance;
 use crate::cluster::join::contents::{NodeContents, has_link_keys, is_writable};

@@ -4,11 +4,11 @@ use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::node::config::{ClusterAddresses, LocalSettings};
-use jeton_service::peers::node_files::{
+use jeton_net::peers::node_files::{
     FileContents, InvitationTerms, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, SettingValues,
     section_of,
 };
+use jeton_service::node::config::{ClusterAddresses, LocalSettings};
 
 use crate::cluster::join::applicant::public_url;
 use crate::cluster::join::contents::NodeContents;

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs as _};
+use std::sync::Arc;
 
 use jeton_core::failure::Failure;
+use jeton_net::peers::node_files::InvitationTerms;
 use jeton_service::listeners::cluster::{self, GreetingError, JoinLine, NodeAddress};
 use jeton_service::node::config::{ClusterAddresses, LocalSettings, PEERS_MAX};
 use jeton_service::node::startup::runtime;
-use jeton_service::peers::node_files::InvitationTerms;
-use std::sync::Arc;
 use tokio::task::JoinSet;
 
 use super::peer_rules::{self, JoinObstacle, PeerAnswer};

@@ -7,13 +7,13 @@ use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::{self, Identity};
+use jeton_net::peers::node_files::{InvitationTerms, PUBLIC_URL};
 use jeton_service::listeners::cluster::{
     self, Authority, AuthorityFingerprint, JoinError, JoinLine, JoiningMachine, NodeAddress,
     NodeSupplies, Welcome,
 };
 use jeton_service::node::config::Config;
 use jeton_service::node::startup::runtime;
-use jeton_service::peers::node_files::{InvitationTerms, PUBLIC_URL};
 
 use crate::recovery::ledger::draw_node_id;
 

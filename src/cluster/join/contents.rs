@@ -11,12 +11,12 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::durable;
 use jeton_core::token::KeyPurpose;
 use jeton_core::token::url::PublicUrl;
+use jeton_net::peers::node_files::{
+    FileContent, FileContents, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, OWN_KEY_PREFIX,
+};
 use jeton_redeem::ca::self_signed;
 use jeton_service::listeners::cluster::TrustedKeyFile;
 use jeton_service::node::config::NODE_KEY_DIR;
-use jeton_service::peers::node_files::{
-    FileContent, FileContents, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, OWN_KEY_PREFIX,
-};
 use rustix::fs::{Access, access};
 use zeroize::Zeroizing;
 

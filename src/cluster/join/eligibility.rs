@@ -8,8 +8,8 @@ use jeton_core::keyring::Keyring;
 use jeton_core::token::KeyPurpose;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::{Identity, IdentityError};
+use jeton_net::peers::node_files::InvitationTerms;
 use jeton_service::node::config::Config;
-use jeton_service::peers::node_files::InvitationTerms;
 
 use super::applicant::bad_answer;
 use super::contents::has_link_keys;

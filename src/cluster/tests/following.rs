@@ -2,9 +2,9 @@
 
 use jeton_core::keyring;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_net::peers::node_files::SensitiveTopic::{self, Proxies, PublicUrl, SignIn};
+use jeton_net::peers::node_files::{FileContent, NodeComparison, OfferedCertificate};
 use jeton_redeem::ca::self_signed;
-use jeton_service::peers::node_files::SensitiveTopic::{self, Proxies, PublicUrl, SignIn};
-use jeton_service::peers::node_files::{FileContent, NodeComparison, OfferedCertificate};
 
 use super::{TestNode, block, key};
 use crate::cluster::following::FollowPlan;

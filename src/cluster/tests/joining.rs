@@ -1,13 +1,13 @@
 //! What an invitation encloses, what a join stores, and what it says afterwards.
 
+use jeton_api::json::cluster::MemberInfo;
 use jeton_core::keyring;
 use jeton_mint::keys::passphrase::PassphraseArgs;
+use jeton_net::peers::node_files::FileContent;
 use jeton_openvpn::pki::read_certificates;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::api::cluster::MemberInfo;
 use jeton_service::listeners::cluster::{JoinLine, NodeSupplies, Secret, TrustedKeyFile};
 use jeton_service::node::config::ClusterAddresses;
-use jeton_service::peers::node_files::FileContent;
 use serde_json::{Value, json};
 
 use super::{TestNode, URL, key};

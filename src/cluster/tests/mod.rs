@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 
 use jeton_core::keyring::{self, Keyring};
 use jeton_core::token::{SigningKey, VerifyingKey};
+use jeton_net::peers::node_files::{FileContent, MemberFiles, NodeComparison, ReferenceNode};
 use jeton_service::node::config::Config;
-use jeton_service::peers::node_files::{FileContent, MemberFiles, NodeComparison, ReferenceNode};
 
 use crate::host::layout::Layout;
 use crate::test_machine::Machine;

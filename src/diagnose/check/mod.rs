@@ -23,9 +23,9 @@ use jeton_core::text::plain_text::error_chain;
 use jeton_core::text::shell;
 use jeton_core::token::{KeyPurpose, TrustedKeys as _, UnixSeconds};
 use jeton_ledger::raft::{self, Identity, OpenError};
+use jeton_net::acme;
 use jeton_openvpn::findings::expired_ca;
 use jeton_redeem::ca::{CaError, CertificateAuthority};
-use jeton_service::acme;
 use jeton_service::listeners::cluster::{Authority, SharedSecrets};
 use jeton_service::node::config::{
     Config, ConfigFault, LocalSettings, ProfilesConfig, Public, source,

@@ -7,7 +7,7 @@ use jeton_core::problem::Problem;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Certificate;
-use jeton_service::net::tls::{fault_of_file, parse_key, read_chain};
+use jeton_net::tls::{fault_of_file, parse_key, read_chain};
 use rustls::crypto::aws_lc_rs;
 use rustls::sign::CertifiedKey;
 

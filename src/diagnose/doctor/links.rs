@@ -1,14 +1,14 @@
 //! Reaches the public listener as a recipient does: through `public_url`.
 
+use jeton_api::json::links::LinkHealth;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
 use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
+use jeton_net::acme::{AcmeStatus, LETS_ENCRYPT};
+use jeton_net::trusted_roots;
 use jeton_openvpn::probe::routes;
-use jeton_service::acme::{AcmeStatus, LETS_ENCRYPT};
-use jeton_service::api::links::LinkHealth;
-use jeton_service::net::trusted_roots;
 use jeton_service::node::config::Config;
 use jeton_service::service::PublicEndpoint;
 
@@ -165,8 +165,8 @@ fn describe(
 
 #[cfg(test)]
 mod tests {
-    use jeton_service::acme::ReloadEffect;
-    use jeton_service::api::links::LinkOverview;
+    use jeton_api::json::links::LinkOverview;
+    use jeton_net::acme::ReloadEffect;
 
     use super::LinkHealth::{Dead, Unchecked, Working};
     use super::*;

@@ -6,13 +6,13 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use jeton_api::json::revocations::NewRevocation;
+use jeton_api::json::ways_in::FINISH_MOVE;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_openvpn::probe::Probe;
 use jeton_openvpn::probe::routes::{self, ControlledAttempt, RevocationProof, VpnRoute, wait};
-use jeton_service::api::revocations::NewRevocation;
-use jeton_service::api::ways_in::FINISH_MOVE;
 
 use super::check::CheckResult::{self, Fault, NotTested};
 use super::check::DoctorCheck;

@@ -9,8 +9,8 @@ use jeton_core::token::{
     UnixSeconds, UseLimit, UserName,
 };
 use jeton_mint::keys::passphrase::PassphraseArgs;
+use jeton_mint::keys::signing_key;
 use jeton_openvpn::probe::Probe;
-use jeton_service::mint::signing::signing_key;
 use jeton_service::node::config::Config;
 use zeroize::Zeroizing;
 
@@ -133,7 +133,7 @@ pub(super) fn profile_key(
     let newest = config.keys.dir_to_sign_with(purpose);
     let newest = newest.and_then(|dir| signing_key::load(dir, purpose, None, &passphrase));
     newest.or_else(|failure| match &config.admin.signing_key {
-        Some(path) => signing_key::load_file(path, purpose, &passphrase),
+        Some(path) => jeton_mint::keys::file::load(path, purpose, &passphrase),
         None => Err(failure),
     })
 }

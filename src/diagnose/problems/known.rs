@@ -1,8 +1,8 @@
 //! A collected problem, with the place where it was found. Pure.
 
+use jeton_api::json::people::ProblemInfo;
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_openvpn::findings::FindingName;
-use jeton_service::api::people::ProblemInfo;
 
 /// The warnings with which probably nobody can connect.
 const OBSTACLES: [ProblemName; 7] = [

@@ -1,8 +1,8 @@
 //! Makes one list from what the service and the command have found, with each cause once. Pure.
 
+use jeton_api::json::people::ProblemInfo;
 use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_openvpn::findings::FindingName;
-use jeton_service::api::people::ProblemInfo;
 
 use super::known::{KnownProblem, ProblemSource};
 use crate::diagnose::start_problems::prevents_start;

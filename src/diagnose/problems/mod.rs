@@ -10,10 +10,10 @@ mod service;
 #[cfg(test)]
 mod tests;
 
+use jeton_api::json::links::LinkOverview;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_openvpn::findings::{Sampling, VpnFinding};
-use jeton_service::api::links::LinkOverview;
 use jeton_service::node::config::{Config, ConfigFault};
 use jeton_service::node::vpn_watch::examine;
 use rustix::process::geteuid;
@@ -21,8 +21,7 @@ use rustix::process::geteuid;
 pub(crate) use self::known::{KnownProblem, ProblemSource};
 use self::merge::{ProblemLists, merge};
 pub(crate) use self::service::ServiceProblems;
-use super::check::{Use, node_problems, vpn};
-use super::check::{collide, is_needed_by, unavailable};
+use super::check::{Use, collide, is_needed_by, node_problems, unavailable, vpn};
 use super::start_problems;
 use crate::host::network;
 

@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use jeton_access::enforce::pki::{PkiRevoker, check_can_edit};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{durable, input};
@@ -14,7 +15,6 @@ use jeton_core::x509::{Certificate, Crl};
 use jeton_mint::keys::passphrase::Passphrase;
 use jeton_openvpn::pki::{self, ca_certificate_file, ca_key_file, read_certificates, share_a_key};
 use jeton_openvpn::server::VpnServer;
-use jeton_service::enforce::pki::{PkiRevoker, check_can_edit};
 use zeroize::Zeroizing;
 
 use crate::host::layout::Layout;

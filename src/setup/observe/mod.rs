@@ -12,8 +12,8 @@ use std::path::PathBuf;
 use jeton_core::failure::Failure;
 use jeton_core::problem::ProblemName;
 use jeton_core::token::url::PublicUrl;
+use jeton_net::acme::LETS_ENCRYPT;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::acme::LETS_ENCRYPT;
 use jeton_service::node::config::{Config, ProfilesConfig, with_value};
 
 use self::surroundings::Surroundings;

@@ -8,11 +8,11 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::{Problem, ProblemName, Topic};
 use jeton_core::token::url::PublicUrl;
+use jeton_net::acme::LETS_ENCRYPT;
+use jeton_net::peers::node_files::{LINKS_CERTIFICATE, LINKS_KEY};
+use jeton_net::tls::{CertificateFault, fault_of_file};
 use jeton_openvpn::server::VpnServer;
-use jeton_service::acme::LETS_ENCRYPT;
-use jeton_service::net::tls::{CertificateFault, fault_of_file};
 use jeton_service::node::config::Config;
-use jeton_service::peers::node_files::{LINKS_CERTIFICATE, LINKS_KEY};
 
 use crate::diagnose::check::is_self_signed;
 use crate::host::layout::Layout;

@@ -7,11 +7,11 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::url::PublicUrl;
+use jeton_net::acme;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::findings::roots_lacking;
 use jeton_openvpn::pki::ca_certificate_file;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::acme;
 use jeton_service::node::config::{Config, Environment, source};
 use serde_json::Value;
 

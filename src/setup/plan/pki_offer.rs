@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use jeton_access::enforce::pki::{check_can_revoke, needs_passphrase};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_openvpn::pki::{find_all, has_index};
 use jeton_openvpn::server::VpnServer;
-use jeton_service::enforce::pki::{check_can_revoke, needs_passphrase};
 
 use crate::host::plan::{ChangeKind, NoteKind, PlanStep};
 use crate::init::openvpn_server::FoundServer;

@@ -7,9 +7,9 @@ use jeton_core::keyring::encode_any_private;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::x509::params::{certificate_params, generate_key};
 use jeton_mint::keys::passphrase::Passphrase;
+use jeton_net::tls::fault_of_file;
 use jeton_openvpn::findings::CA_BACKDATED_S;
 use jeton_redeem::ca::NewAuthority;
-use jeton_service::net::tls::fault_of_file;
 use rcgen::{BasicConstraints, IsCa};
 
 use super::model::ModelMachine;

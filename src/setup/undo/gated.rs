@@ -4,14 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use jeton_access::activity::{EventKind, read_audit_events};
+use jeton_access::enforce::gate::{ROOT_RULES, read_rules};
 use jeton_core::text::counted;
 use jeton_core::token::{KeyId, Nonce, TokenId, UnixSeconds, UserName};
 use jeton_ledger::{DownloadRule, DownloadRules};
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::pki::PkiCommands;
 use jeton_openvpn::server::VpnServer;
-use jeton_service::activity::{EventKind, read_audit_events};
-use jeton_service::enforce::gate::{ROOT_RULES, read_rules};
 use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::device_count::DeviceCount;

@@ -108,7 +108,7 @@ class Browser(Scenarios):
         self.run_scenario(
             "recipients",
             world,
-            languages=[path.name for path in (ROOT / "crates/jeton-service/locales").iterdir()],
+            languages=[path.name for path in (ROOT / "crates/jeton-api/locales").iterdir()],
             shareUrl=live.share_url,
             downloadUrl=live.download_url,
             deadUrl=dead.download_url,

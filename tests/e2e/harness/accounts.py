@@ -18,7 +18,7 @@ from web import request
 
 SESSION = "__Host-jeton-account"
 CODE = re.compile(r"[0-9a-f]{4}(?:-[0-9a-f]{4}){8}")
-TEXTS = dict(re.findall(r"(?m)^([\w-]+) = (.*)$", (ROOT / "crates/jeton-service/locales/en/account.ftl").read_text()))
+TEXTS = dict(re.findall(r"(?m)^([\w-]+) = (.*)$", (ROOT / "crates/jeton-api/locales/en/account.ftl").read_text()))
 ROLE_GROUPS = {f"{role}s": [f"group:{role}"] for role in ("viewer", "operator", "admin")}
 
 

@@ -381,7 +381,7 @@ class RefusedCertificate(Case):
             fault = "is not for the host of `public_url`: clients refuse it"
             wait_until(
                 "an error in the log",
-                lambda: re.search(f"ERROR jeton_service::net::tls: the certificate {fault}", world.log.read_text()),
+                lambda: re.search(f"ERROR jeton_net::tls: the certificate {fault}", world.log.read_text()),
             )
             status = world.jeton("cluster", "status", "--check")
             self.assertEqual(status.returncode, 1)

@@ -28,7 +28,7 @@ from processes import ENVIRONMENT, JETON, ROOT, TIMEOUT_S, file_contents, free_p
 from tiers import long_story
 
 PASSWORD = "correct horse 1"
-LANGUAGES = sorted(path.name for path in (ROOT / "crates/jeton-service/locales").iterdir() if path.is_dir())
+LANGUAGES = sorted(path.name for path in (ROOT / "crates/jeton-api/locales").iterdir() if path.is_dir())
 
 
 def at(start, reply):

@@ -111,10 +111,10 @@ class WrongPlaces(Case):
         token = self.world.mint(uses=3, network="127.0.0.0/8").token
         download = self.world.get(f"/t/{token}", "POST").header("Location")
         pages = [f"/t/{token}", download, "/t/x", "/nothing", "/openvpn-api/profile"]
-        english = (ROOT / "crates/jeton-service/locales/en/pages.ftl").read_text()
+        english = (ROOT / "crates/jeton-api/locales/en/pages.ftl").read_text()
         ids = set(re.findall(r"(?m)^(\w+-[\w-]+) =", english))
         seen = set()
-        for tag in sorted(path.name for path in (ROOT / "crates/jeton-service/locales").iterdir()):
+        for tag in sorted(path.name for path in (ROOT / "crates/jeton-api/locales").iterdir()):
             for path in pages:
                 accepted = f"Accept-Language: sv, en;q=0.1, {tag}-XX;q=0.9"
                 page = self.world.get(path, headers=[BROWSER, accepted])

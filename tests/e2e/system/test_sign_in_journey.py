@@ -148,7 +148,7 @@ class Journey(Case):
     def test_the_pages_of_signing_in_fit_and_are_accessible(self):
         self.serve(real_providers.oidc_provider, devices=2)
         self.world.must("mint", "--user", "msmith")
-        languages = [path.parent.name for path in ROOT.glob("crates/jeton-service/locales/*/account.ftl")]
+        languages = [path.parent.name for path in ROOT.glob("crates/jeton-api/locales/*/account.ftl")]
         with self.scenario("account_pages", languages=languages):
             self.assertEqual(len(languages), 14)
 

@@ -7,6 +7,7 @@
 //! [`observe`] lists the files whose versions a piece of code has asked for. A task that waits for
 //! events on exactly these files cannot miss a change that polling would have found.
 
+use serde::{Deserialize, Serialize};
 #[cfg(feature = "program")]
 use std::cell::RefCell;
 #[cfg(feature = "program")]
@@ -16,8 +17,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 #[cfg(feature = "program")]
 use std::time::{Duration, Instant};
-
-use serde::{Deserialize, Serialize};
 
 use super::clock::{Clock as _, SystemClock};
 use super::{copies, platform};

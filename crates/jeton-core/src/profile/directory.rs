@@ -11,11 +11,11 @@ use super::certificate::Certificate;
 use super::document::OvpnDocument;
 #[cfg(feature = "program")]
 use super::exported::ExportedProfile;
-use super::file::file_stems;
+use super::file::{self, file_stems};
 use super::lint::{Subject, lint_document, linted_profile};
 use super::render::render;
 use super::revoked::RevokedFile;
-use super::{Fingerprint, Passwords, Profile, ProfileError, ProfileSource, file};
+use super::{Fingerprint, Passwords, Profile, ProfileError, ProfileSource};
 use crate::os::copies::locate_entry;
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 

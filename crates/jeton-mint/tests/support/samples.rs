@@ -1,4 +1,4 @@
-//! Orders and tokens for the tests of this crate, `jeton-service` and `jeton`.
+//! Orders and tokens for the tests of this crate and of the crates above it.
 #![allow(clippy::unwrap_used, reason = "clippy allows it in tests, but not in their helpers")]
 
 use jeton_core::os::random::NoRandomness;

@@ -20,7 +20,8 @@ const LEAP_S: u64 = 600;
 
 /// Names one of the CRLs that [`choose`] was given.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum CrlSource {
+pub enum CrlSource {
+    /// The service offers it.
     Offered,
     /// The held CRL with this index.
     Held(usize),
@@ -41,22 +42,22 @@ pub enum Shortfall {
 
 /// What to do with the CRLs.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct CrlChoice {
+pub struct CrlChoice {
     /// The one CRL that the file gets; `None` if there is none to write.
     pub write: Option<CrlSource>,
     /// The CRLs that the writer's own copy gets, before the file is written.
     pub keep: Vec<CrlSource>,
     /// The CRLs that an issuer has to see before it can sign one that replaces them all.
-    pub(crate) to_adopt: Vec<CrlSource>,
+    pub to_adopt: Vec<CrlSource>,
     /// `None` if a server that reads the chosen CRL refuses all that any of the CRLs names.
-    pub(crate) shortfall: Option<Shortfall>,
+    pub shortfall: Option<Shortfall>,
 }
 
 type SourcedCrl<'a> = (CrlSource, &'a RevocationList);
 
 /// Chooses among the `held` CRLs, the file's first, and the `offered` CRL. `now` is the time
 /// at the VPN server.
-pub(crate) fn choose(
+pub fn choose(
     held: &[RevocationList],
     offered: Option<&RevocationList>,
     now: UnixSeconds,
@@ -183,7 +184,7 @@ fn keep<'a>(
 }
 
 /// Returns `true` if `crl` has each serial of `other` whose certificate has not expired `at`.
-pub(crate) fn includes(crl: &RevocationList, other: &RevocationList, at: UnixSeconds) -> bool {
+pub fn includes(crl: &RevocationList, other: &RevocationList, at: UnixSeconds) -> bool {
     other.unexpired(at).all(|serial| crl.serials.contains_key(&serial))
 }
 

@@ -6,8 +6,7 @@
 //! chain        the certificates of a CA up to the root, and what is in them
 //! creation     creates and renews a CA, alone or under a parent
 //! builder      the content of certificates, as easy-rsa has it
-//! crl_choice   which CRL of this CA that file gets, so that no revocation goes back
-//! crl_file     the file of revoked certificates that a VPN server reads
+//! crl_choice   which CRL of this CA a VPN server gets, so that no revocation goes back
 //! revocation_list   the date, serial numbers and expiries in a CRL of this CA
 //! pki_crl      the CRL of an installer's PKI
 //! hints        what to do about each error
@@ -23,8 +22,7 @@ mod builder;
 mod chain;
 mod client_key;
 mod creation;
-pub(crate) mod crl_choice;
-pub mod crl_file;
+pub mod crl_choice;
 mod error;
 mod hints;
 mod pki_crl;
@@ -41,6 +39,5 @@ pub use creation::NAME_LEN_MAX;
 pub use creation::{
     AuthorityName, NewAuthority, certificate_request, renew, request_renewal, sign_request,
 };
-pub use crl_choice::Shortfall;
 pub use error::CaError;
 pub use revocation_list::RevocationList;

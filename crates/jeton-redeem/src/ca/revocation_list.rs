@@ -28,7 +28,7 @@ pub struct RevocationList {
 impl RevocationList {
     /// Reads a CRL without checking its signature. Serial numbers that jeton cannot have issued are
     /// left out.
-    pub(crate) fn from_crl(crl: &Crl) -> Self {
+    pub fn from_crl(crl: &Crl) -> Self {
         let expiries = crl
             .extension(EXPIRIES)
             .and_then(|extension| Vec::<u64>::from_der(extension).ok())

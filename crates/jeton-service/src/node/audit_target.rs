@@ -5,11 +5,11 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::{fs, io};
 
+use jeton_access::activity::{self, AuditError};
 use jeton_core::failure::Failure;
 use jeton_core::os::durable;
 use jeton_core::text::shell;
 
-use crate::activity::{self, AuditError};
 use crate::node::config::Config;
 
 /// Checks that the audit log of `config` can be written, without changing anything.

@@ -8,13 +8,13 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::NodeId;
+use jeton_net::acme::{Acme, AcmeStatus};
+use jeton_net::peers::calls::NodeCalls;
+use jeton_net::tls::{CertificateFault, ReloadingCertificate};
 use jeton_redeem::ca::self_signed;
 use zeroize::Zeroizing;
 
-use crate::acme::{Acme, AcmeStatus};
-use crate::net::tls::{CertificateFault, ReloadingCertificate};
 use crate::node::config::{Config, Public};
-use crate::peers::calls::NodeCalls;
 use crate::service::ServedCertificate;
 
 /// Opens `[acme]`, if the configuration has it. Call this when the ledger is open: its lock keeps a

@@ -11,21 +11,21 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::url::PublicUrl;
 use jeton_ledger::raft::{Identity, JOINED, Options, RaftLedger};
 use jeton_ledger::{Ledger as _, MemberRole, Membership as _, NodeId, Unready};
+use jeton_net::acme::Acme;
+use jeton_net::peers::calls::NodeCalls;
+use jeton_net::peers::node_files::{InvitationSecrets, is_own_key};
 use jeton_redeem::KeyStore;
 use jeton_redeem::issuing::IssuingPeers;
 use rustls::ServerConfig;
 use zeroize::Zeroizing;
 
 use super::inviting::{GreetedMember, InvitingNode};
-use crate::acme::Acme;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
 use crate::listeners::cluster::{
     Authority, AuthorityError, ClusterListener, Greeter, Invites, Issuers, NodeAddress,
     NodeCertificate, OtherNodes, PeerNetwork, SharedSecrets, Sponsor, TrustedKeyFile,
 };
 use crate::node::config::{ClusterConfig, Config};
-use crate::peers::calls::NodeCalls;
-use crate::peers::node_files::{InvitationSecrets, is_own_key};
 use crate::service::Service;
 
 /// How much longer than a failover a leader that stops waits for the transfer of its leadership.

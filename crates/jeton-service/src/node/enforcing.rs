@@ -5,7 +5,17 @@ use std::future::pending;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use jeton_access::enforce::coordinator::{Coordinator, EnforcementError, ProberKind, StateScope};
+use jeton_access::enforce::{
+    CrlWriter, EnforcementLoop, EnforcementSettings, EnforcementTarget, Enforcer, ProbeSource,
+    Prober, ReportDelivery, RulesWriter, StateSource, instance_names,
+};
+use jeton_api::json::enforcement::{
+    AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport, ReportWriter,
+};
+use jeton_api::json::probe::{ProbeJob, ProbeQuery, ProbeResult};
 use jeton_core::failure::Failure;
+use jeton_net::wake::Waiter;
 use jeton_openvpn::probe::ProbeObstacle;
 use jeton_openvpn::server::{ManagementSettings, ServerFault};
 use parking_lot::Mutex;
@@ -15,16 +25,6 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::Runner;
-use crate::api::enforcement::{
-    AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport, ReportWriter,
-};
-use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
-use crate::enforce::coordinator::{Coordinator, EnforcementError, ProberKind, StateScope};
-use crate::enforce::{
-    CrlWriter, EnforcementLoop, EnforcementSettings, EnforcementTarget, Enforcer, ProbeSource,
-    Prober, ReportDelivery, RulesWriter, StateSource, instance_names,
-};
-use crate::wake::Waiter;
 
 impl Runner {
     /// Makes revocations wait for the configured servers and files from now on.

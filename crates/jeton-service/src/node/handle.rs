@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use jeton_ledger::raft::RaftLedger;
 use jeton_ledger::{Ledger as _, NodeId};
+use jeton_net::peers::node_files::{NodeDigests, VoterFiles};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use super::config::Config;
-use crate::peers::node_files::{NodeDigests, VoterFiles};
 use crate::service::Service;
 
 /// How often to check for a leader. The absence of messages causes no event.

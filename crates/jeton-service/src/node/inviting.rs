@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use jeton_core::os::random;
 use jeton_ledger::NodeId;
+use jeton_net::peers::node_files::InvitationSecrets;
 use tokio::time::Instant;
 
 use crate::listeners::admin::NoInvitation;
 use crate::listeners::cluster::{
     AuthorityFingerprint, GreetedNode, Invites, JoinLine, NodeAddress, PeerState, Secret, Sponsor,
 };
-use crate::peers::node_files::InvitationSecrets;
 use crate::service::Service;
 
 /// How long an invitation for the shared secret is valid. Its holder uses it at once, and the unused

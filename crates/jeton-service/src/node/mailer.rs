@@ -1,8 +1,8 @@
 //! The mailer of a node that mints.
 
 use jeton_core::token::url::PublicUrl;
+use jeton_mail::Mailer;
 
-use crate::mail::Mailer;
 use crate::node::config::Config;
 
 /// Opens `[mail]`, if this node has it and a signing key. A node whose mail is broken still serves.

@@ -9,7 +9,6 @@ use jeton_core::token::{KeyPurpose, SigningKey, TrustedKeys as _};
 use jeton_mint::Minter;
 use jeton_mint::keys::passphrase::{Passphrase, PassphraseArgs};
 
-use crate::mint::signing::signing_key;
 use crate::node::config::Config;
 
 /// Opens `admin.signing_key`, if it is set, with the passphrase in JETON_PASSPHRASE if it is
@@ -42,7 +41,7 @@ pub(super) fn is_gone(path: &Path) -> bool {
 }
 
 fn read(path: &Path, trusted: &Keyring, passphrase: &Passphrase) -> Result<SigningKey, Failure> {
-    let key = signing_key::load_file(path, KeyPurpose::Profile, passphrase)?;
+    let key = jeton_mint::keys::file::load(path, KeyPurpose::Profile, passphrase)?;
     let id = key.verifying_key().id();
     let is_trusted = trusted.find(id).is_some_and(|known| {
         known.purpose == KeyPurpose::Profile && known.key == *key.verifying_key()

@@ -44,12 +44,15 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_access::activity::metrics::{Metrics, TimedLedger};
 use jeton_core::failure::Failure;
 use jeton_core::os::disk_fault::DiskFault;
 use jeton_core::token::KeyPurpose;
 use jeton_core::token::url::PublicUrl;
 use jeton_ledger::raft::{Identity, RaftLedger};
 use jeton_ledger::{Ledger, Unready};
+use jeton_net::acme::Acme;
+use jeton_net::tls::{ReloadingCertificate, TlsError};
 use jeton_redeem::Redeemer;
 use parking_lot::Mutex;
 use rustls::ServerConfig;
@@ -64,14 +67,11 @@ use self::open_files::Connections;
 use self::public_port::PublicPort;
 use self::socket_units::SocketUnits;
 use self::vpn_watch::VpnWatch;
-use crate::acme::Acme;
-use crate::activity::metrics::{Metrics, TimedLedger};
 use crate::listeners::admin::{self, AdminListener, AdminSocket};
 use crate::listeners::cluster;
 use crate::listeners::public::{
     self, PublicLimits, PublicListener, RandomRequestIds, RedemptionLog, TrustedProxies,
 };
-use crate::net::tls::{ReloadingCertificate, TlsError};
 use crate::node::config::Config;
 use crate::service::Service;
 
@@ -421,8 +421,12 @@ impl Runner {
         if config.gate_status.is_some() {
             let clients = service.people_sources.connections.names();
             activity.last_seen.add_missed(clients.last_listed.clone());
-            crate::people::connections::gate_status::save(&activity, &*ledger, &config.ledger.dir)
-                .await;
+            jeton_access::people::connections::gate_status::save(
+                &activity,
+                &*ledger,
+                &config.ledger.dir,
+            )
+            .await;
         }
         // The log closes only when nothing else owns the ledger. An open invitation does.
         drop((service, admin_listener, link, acme));

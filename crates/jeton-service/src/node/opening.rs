@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_access::activity::Activity;
 use jeton_core::failure::{Failure, NEWER};
 use jeton_core::keyring::{Keyring, KeyringError, SigningKeys};
 use jeton_core::os::clock::{Clock as _, SystemClock};
@@ -25,14 +26,13 @@ use jeton_ledger::raft::{
 };
 use jeton_ledger::snapshot::SnapshotError;
 use jeton_mint::keys::passphrase::PassphraseArgs;
+use jeton_net::listener;
+use jeton_net::tls::{CertificateStore, ReloadingCertificate};
 use jeton_redeem::ca::CertificateAuthority;
 use jeton_redeem::issuing::Issuer;
 use tokio::time::{Instant, sleep};
 
 use super::audit_target;
-use crate::activity::Activity;
-use crate::net::listener;
-use crate::net::tls::{CertificateStore, ReloadingCertificate};
 use crate::node::config::{Config, ProfilesConfig, Public, source};
 
 /// How long a start waits for commands that read the ledger. No event tells when they are done.

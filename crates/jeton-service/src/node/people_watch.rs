@@ -5,20 +5,20 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_access::enforce::instance_names;
+use jeton_access::people::connections::{ConnectionReporter, GATE_STATUS};
+use jeton_access::people::findings::check_people;
+use jeton_access::people::sources::{PeopleSources, PeopleSummary, ViewWatch};
+use jeton_access::people::{ViewOf, ViewScope};
+use jeton_api::json::people::DeviceState;
 use jeton_core::os::file_version::{ObservedFiles, observe};
 use jeton_ledger::{Ledger, RegistryChange, WatchTopic};
+use jeton_net::wake::{self, FileEvents};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::Runner;
-use crate::api::people::DeviceState;
-use crate::enforce::instance_names;
-use crate::people::connections::{ConnectionReporter, GATE_STATUS};
-use crate::people::findings::check_people;
-use crate::people::sources::{PeopleSources, PeopleSummary, ViewWatch};
-use crate::people::{ViewOf, ViewScope};
-use crate::wake::{self, FileEvents};
 
 /// The bounds of the pause between two looks.
 const PAUSE_MIN: Duration = Duration::from_secs(1);

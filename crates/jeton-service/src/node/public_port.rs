@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_ledger::{Ledger, Unready};
+use jeton_net::listener;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::opening;
-use crate::net::listener;
 use crate::node::config::Config;
 
 /// How much longer than an election a node waits to hear from a leader.

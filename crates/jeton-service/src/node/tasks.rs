@@ -46,14 +46,14 @@ use std::future::pending;
 use std::io;
 use std::time::Duration;
 
+use jeton_access::people::connections::gate_status;
 use jeton_ledger::WatchTopic;
+use jeton_net::wake::{self, SLOW_RECHECK};
 use tokio::time::sleep;
 
 use super::Runner;
 use super::cluster_link::ClusterLink;
 use crate::node::config::ProfilesConfig;
-use crate::people::connections::gate_status;
-use crate::wake::{self, SLOW_RECHECK};
 
 /// How often to wipe secrets that have expired, while there are any secrets.
 const WIPED_EVERY: Duration = Duration::from_secs(1);

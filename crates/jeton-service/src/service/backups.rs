@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use jeton_ledger::raft::{DailyBackups, encode_backup};
 use jeton_ledger::{LedgerError, LedgerStatus, State, Unready, WatchTopic};
+use jeton_net::wake::{self, SLOW_RECHECK};
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use super::Service;
-use crate::wake::{self, SLOW_RECHECK};
 
 /// The minimum time between two updates of a day's backup.
 const PAUSE: Duration = Duration::from_hours(1);

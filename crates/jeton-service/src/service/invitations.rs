@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use jeton_access::people::invitation::has_unnoted_links;
 use tokio::time::sleep;
 
 use super::{Service, ServiceError};
-use crate::people::invitation::has_unnoted_links;
 
 /// The ledger keeps an expired link for at least a day, so an hourly pass misses none.
 const PASS_EVERY: Duration = Duration::from_hours(1);
@@ -51,12 +51,12 @@ impl Service {
 mod tests {
     use std::sync::Arc;
 
+    use jeton_access::access::test_support::{FixedMembers, Site};
+    use jeton_access::people::test_support::{Office, user};
     use jeton_ledger::{Ledger as _, Note};
     use tokio::time::timeout;
 
     use super::*;
-    use crate::access::tests::site::{FixedMembers, Site};
-    use crate::people::tests::{Office, user};
 
     #[tokio::test(start_paused = true)]
     async fn notes_an_expired_invitation_soon_after_the_node_is_ready() {

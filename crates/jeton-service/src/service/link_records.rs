@@ -1,5 +1,6 @@
 //! Records links, and lets only one of several runs renew a device.
 
+use jeton_access::people::Device;
 use jeton_core::token::IpNetwork;
 use jeton_ledger::{
     DeviceRef, EmailUpdate, Ledger, LedgerError, LinkFacts, Note, RegistryChange, Revocation,
@@ -7,8 +8,6 @@ use jeton_ledger::{
 };
 use thiserror::Error;
 use tokio::sync::Mutex;
-
-use crate::people::Device;
 
 /// Why a link is not recorded.
 #[derive(Debug, Error)]

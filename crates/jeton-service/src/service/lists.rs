@@ -1,13 +1,13 @@
 //! Pages of the lists of tokens and of downloads. They have the reserved name of `jeton doctor` only
 //! if the query asks for it.
 
+use jeton_access::people::download_last_seen;
+use jeton_api::json::downloads::{DownloadInfo, DownloadList};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{DownloadQuery, ListedToken, TokenPage, TokenQuery};
 use tokio::task::yield_now;
 
 use super::Service;
-use crate::api::downloads::{DownloadInfo, DownloadList};
-use crate::people::download_last_seen;
 
 /// A certificate that expires within this many seconds expires soon: 21 days, so that its user has
 /// time to open a new link.

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use jeton_api::json::cluster::{MemberInfo, Members};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{MemberList, MemberStatus, NodeId, Staleness};
 
 use super::Service;
-use crate::api::cluster::{MemberInfo, Members};
 
 /// A node counts as reachable for this long after it was last heard from.
 const REACHABLE: Duration = Duration::from_secs(5);

@@ -43,7 +43,7 @@ mod state;
 mod user_certificates;
 mod voters;
 
-pub(crate) use crate::error::ServiceError;
 pub use health::links::PublicEndpoint;
 pub use health::{CertificateState, server_not_running};
+pub(crate) use jeton_access::error::ServiceError;
 pub use state::{ServedCertificate, Service};

@@ -10,19 +10,19 @@ use jeton_core::keyring::Keyring;
 use jeton_core::text::plain_text::error_chain;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::PeerAddress;
+use jeton_net::peers::calls::NodeTopic;
+use jeton_net::peers::node_files::{
+    CertificateDigest, CertificateSigner, Difference, FileSources, LINKS_CERTIFICATE, LINKS_KEY,
+    MemberFiles, NodeAbilities, NodeComparison, NodeDigests, OfferedCertificate, ReferenceNode,
+};
+use jeton_net::tls::{CertificateFault, ReloadingCertificate};
+use jeton_net::trusted_roots::system_roots;
 use jeton_redeem::ca::self_signed;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
 use super::{ServedCertificate, Service};
-use crate::net::tls::{CertificateFault, ReloadingCertificate};
-use crate::net::trusted_roots::system_roots;
-use crate::peers::calls::NodeTopic;
-use crate::peers::node_files::{
-    CertificateDigest, CertificateSigner, Difference, FileSources, LINKS_CERTIFICATE, LINKS_KEY,
-    MemberFiles, NodeAbilities, NodeComparison, NodeDigests, OfferedCertificate, ReferenceNode,
-};
 
 /// The pause between two comparisons.
 const COMPARED_EVERY: Duration = Duration::from_secs(10);

@@ -1,11 +1,11 @@
 //! The state of this node, for programs, people and the monitoring.
 
+use jeton_api::json::node::{KeyInfo, StatusReport};
+use jeton_api::json::people::ProblemInfo;
 use jeton_core::token::{TrustedKey, UnixSeconds};
+use jeton_net::acme::AcmeStatus;
 
 use super::Service;
-use crate::acme::AcmeStatus;
-use crate::api::node::{KeyInfo, StatusReport};
-use crate::api::people::ProblemInfo;
 
 impl Service {
     /// Returns the state of this node.

@@ -6,13 +6,13 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, join_all};
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::PeerAddress;
+use jeton_net::peers::answers::NodeAnswers;
+use jeton_net::peers::calls::{NodeCallError, NodeCalls, NodeTopic};
+use jeton_net::peers::node_files::VoterFiles;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Service;
-use crate::peers::answers::NodeAnswers;
-use crate::peers::calls::{NodeCallError, NodeCalls, NodeTopic};
-use crate::peers::node_files::VoterFiles;
 
 impl Service {
     /// Reaches the other nodes through `nodes` from now on.

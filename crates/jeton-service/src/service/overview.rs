@@ -1,12 +1,12 @@
 //! The state of the service, its VPN servers and its users, on one screen.
 
+use jeton_access::enforce::instance_names;
+use jeton_access::people::People;
+use jeton_api::json::people::{Overview, ProblemInfo, ServerOverview};
 use jeton_openvpn::findings::FindingName;
 
 use super::Service;
 use super::health::causes::without_consequences;
-use crate::api::people::{Overview, ProblemInfo, ServerOverview};
-use crate::enforce::instance_names;
-use crate::people::People;
 
 impl Service {
     pub(crate) async fn overview(&self, people: &People) -> Overview {

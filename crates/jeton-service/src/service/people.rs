@@ -2,14 +2,13 @@
 //!
 //! A question about some users asks for a view of only them, whose cost does not grow with the others.
 
+use jeton_access::people::{People, ViewOf, ViewScope};
+use jeton_api::mint::withholding::Withholding;
+use jeton_api::names::{NameQuestion, NameSource, ResolvedName};
 use jeton_core::token::UserName;
 use tokio::task::spawn_blocking;
 
-use super::Service;
-use super::ServiceError;
-use crate::mint::withholding::Withholding;
-use crate::names::{NameQuestion, NameSource, ResolvedName};
-use crate::people::{People, ViewOf, ViewScope};
+use super::{Service, ServiceError};
 
 impl Service {
     /// Returns all users with their links and devices.

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use jeton_access::activity::metrics::{ClusterReadings, MemberReading, Readings};
+use jeton_api::json::links::LinkHealth;
+use jeton_api::json::servers::{Proof, ServerConfirmation, ServerState};
 use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::token::KeyPurpose;
 use jeton_ledger::{ClockFault, LedgerStatus, MemberRole, MemberStatus};
@@ -9,9 +12,6 @@ use jeton_openvpn::findings::FindingName;
 
 use super::Service;
 use super::membership::is_reachable;
-use crate::activity::metrics::{ClusterReadings, MemberReading, Readings};
-use crate::api::links::LinkHealth;
-use crate::api::servers::{Proof, ServerConfirmation, ServerState};
 
 impl Service {
     pub(crate) fn readings(&self) -> Readings {

@@ -1,6 +1,10 @@
 //! Says whether a revocation covers anything that this node knows. If it does not, it is carried
 //! out all the same: a link that was minted offline is unknown until it is used.
 
+use jeton_api::json::revocations::{
+    NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
+};
+use jeton_api::names::ResolvedName;
 use jeton_core::token::{Nonce, TokenId, TrustedKeys as _, UserName};
 use jeton_ledger::{
     DownloadRecord, DownloadRule, State, StateFilter, TokenQuery, TokenRecord, TokenUse,
@@ -9,10 +13,6 @@ use strsim::damerau_levenshtein;
 use tokio::task::spawn_blocking;
 
 use super::Service;
-use crate::api::revocations::{
-    NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
-};
-use crate::names::ResolvedName;
 
 /// Among how many links, and how many downloads, a similar id is looked for.
 const CANDIDATES_MAX: usize = 1_000;

@@ -3,13 +3,13 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use jeton_api::json::users::{ProfileReadiness, UserInfo};
 use jeton_core::profile::{Profile, ProfileError};
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::ProfileKind;
 use tokio::task::spawn_blocking;
 
 use super::Service;
-use crate::api::users::{ProfileReadiness, UserInfo};
 
 impl Service {
     /// Loads the profiles of `users`, and adds what these can have.

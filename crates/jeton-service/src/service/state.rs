@@ -4,11 +4,21 @@ use std::fmt::Debug;
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use jeton_access::access::{Access, AccessParts};
+use jeton_access::activity::Activity;
+use jeton_access::activity::metrics::Metrics;
+use jeton_access::enforce::coordinator::Coordinator;
+use jeton_access::people::sources::PeopleSources;
 use jeton_core::os::file_version::FileWatch;
 use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::raft::DailyBackups;
 use jeton_ledger::{Ledger, Membership};
+use jeton_mail::Mailer;
 use jeton_mint::Minter;
+use jeton_net::acme::AcmeStatus;
+use jeton_net::peers::caller::NodeCaller;
+use jeton_net::peers::node_files::Comparisons;
+use jeton_net::tls::ReloadingCertificate;
 use jeton_openvpn::findings::VpnFinding;
 use jeton_redeem::Redeemer;
 use tokio::sync::watch;
@@ -17,16 +27,6 @@ use super::health::links::checks::LinkChecks;
 use super::health::survey::Surveys;
 use super::link_records::LinkRecords;
 use super::reloads::ReloadRequests;
-use crate::access::{Access, AccessParts};
-use crate::acme::AcmeStatus;
-use crate::activity::Activity;
-use crate::activity::metrics::Metrics;
-use crate::enforce::coordinator::Coordinator;
-use crate::mail::Mailer;
-use crate::net::tls::ReloadingCertificate;
-use crate::peers::caller::NodeCaller;
-use crate::peers::node_files::Comparisons;
-use crate::people::sources::PeopleSources;
 use crate::sign_in::{ACCOUNT_PATH, AccountSources, SignIn, SignInSettings};
 
 /// All that the listeners and the background work of a node share.

@@ -3,11 +3,11 @@
 use futures_util::future::join_all;
 use jeton_ledger::MemberRole;
 use jeton_ledger::raft::PeerAddress;
+use jeton_net::peers::calls::NodeTopic;
+use jeton_net::peers::node_files::{KnownDigests, MemberFiles, VoterFiles, keys_of_majority};
 
 use super::Service;
 use super::node_comparison::ANSWERED_WITHIN;
-use crate::peers::calls::NodeTopic;
-use crate::peers::node_files::{KnownDigests, MemberFiles, VoterFiles, keys_of_majority};
 
 impl Service {
     /// Publishes the voters' part of the `known` digests, and the keys that most voters trust.

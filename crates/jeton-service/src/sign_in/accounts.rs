@@ -6,11 +6,15 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use jeton_access::activity::{AccessEvent, Activity, Event, EventKind};
+use jeton_access::people::binding::former_address_removal;
+use jeton_access::people::sources::PeopleSources;
 use jeton_core::os::random;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{AdminRole, Nonce, TokenId, UnixSeconds, UserName};
 use jeton_ledger::{AccessChange, AccountHash, Ledger, RegistryChange, Revocation, State};
 use jeton_mint::Minter;
+use jeton_net::rate_limit::RateLimiter;
 use jeton_openvpn::findings::ServerNames;
 use jeton_redeem::KeyStore;
 use tokio::task::spawn_blocking;
@@ -25,10 +29,6 @@ use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, RefusedSignIn, SignInRefusal};
 use super::session::{SessionText, UserSession};
 use super::settings::SignInSettings;
-use crate::activity::{AccessEvent, Activity, Event, EventKind};
-use crate::net::rate_limit::RateLimiter;
-use crate::people::binding::former_address_removal;
-use crate::people::sources::PeopleSources;
 
 /// How many requests a signed-in user can make at once, and how many changes.
 const USER_BURST: NonZeroU32 = NonZeroU32::new(300).unwrap();

@@ -8,11 +8,11 @@ use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jeton_core::os::random::{self, NoRandomness};
 use jeton_ledger::AccountHash;
+use jeton_net::web_security::{host_cookie, removal_cookie, request_cookies};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::code::AccountCode;
-use crate::net::web_security::{host_cookie, removal_cookie, request_cookies};
 
 /// Begins the name of each attempt's cookie, so that two tabs do not disturb each other.
 const COOKIE_PREFIX: &str = "__Host-jeton-attempt-";

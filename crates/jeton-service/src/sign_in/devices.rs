@@ -4,6 +4,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
+use jeton_access::activity::AccessEvent;
+use jeton_access::people::{Device, People, Sighting, ViewOf, ViewScope};
+use jeton_api::mint::token_record;
 use jeton_core::os::random;
 use jeton_core::token::url::SHARE_PATH;
 use jeton_core::token::{Lifetime, ProfileKind, UnixSeconds, UseLimit, UserName};
@@ -17,9 +20,6 @@ use super::accounts::Accounts;
 use super::refusal::SignInRefusal;
 use super::request::{AccountAnswer, AccountChange, AccountView, OwnDevice};
 use super::session::UserSession;
-use crate::activity::AccessEvent;
-use crate::mint::token_record;
-use crate::people::{Device, People, Sighting, ViewOf, ViewScope};
 
 /// How long the link for a new device is valid, in seconds.
 const LINK_LIFETIME_S: u32 = 10 * 60;

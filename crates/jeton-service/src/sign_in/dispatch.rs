@@ -11,9 +11,11 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use jeton_api::json::sign_in::{SignInOverview, SignInTest};
 use jeton_core::token::TrustedKeys as _;
 use jeton_ledger::State;
 use jeton_mint::Minter;
+use jeton_net::peers::calls::{NodeCalls, NodeTopic};
 use tokio::time::timeout;
 
 use super::accounts::{AccountSources, Accounts, OperatorAccount};
@@ -23,8 +25,6 @@ use super::refusal::{RefusedSignIn, SignInRefusal};
 use super::request::{AccountAnswer, AccountRequest};
 use super::settings::SignInSettings;
 use super::trial::LatestTrial;
-use crate::api::sign_in::{SignInOverview, SignInTest};
-use crate::peers::calls::{NodeCalls, NodeTopic};
 
 /// How long another node may take to say whether it can answer, and to answer.
 const READY_WITHIN: Duration = Duration::from_secs(3);

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use jeton_access::people::binding::NAME_LEN_MAX;
+
 use super::code::AccountCode;
 use super::names::SIGNS;
 use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
 use super::settings::AccountRule;
-use crate::people::binding::NAME_LEN_MAX;
 
 const TRUST_EMAIL: &str =
     "if people cannot change their addresses at the provider, set `sign_in.trust_email = true`";

@@ -9,6 +9,7 @@ use ed25519_dalek::Signer as _;
 use jeton_core::keyring::Keyring;
 use jeton_core::token::{AdminRole, KeyPurpose, SigningKey, TrustedKey, UnixSeconds};
 use jeton_ledger::SignInLimits;
+use jeton_net::web_security::request_cookies;
 use serde_json::{Value, json};
 
 use super::attempt::SignInAttempt;
@@ -20,7 +21,6 @@ use super::oidc::messages::{Discovery, ProviderResponse, ProviderTokens, add_use
 use super::provider_identity::ProviderAccount;
 use super::session::SessionText;
 use super::settings::{AccountRule, SignInSettings};
-use crate::net::web_security::request_cookies;
 
 pub(super) const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
 

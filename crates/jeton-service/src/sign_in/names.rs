@@ -5,14 +5,14 @@
 
 use std::collections::BTreeSet;
 
+use jeton_access::people::binding::{COMMAND_LINE_USER, NAME_LEN_MAX};
+use jeton_api::names::{NameIndex, NameRelation, in_any_case, plain_letters};
 use jeton_core::token::{NewUserName, UnixSeconds, UserName};
 use jeton_ledger::{AccountHash, BindingRefusal, State};
 use jeton_openvpn::findings::{ServerNames, is_user_file};
 
 use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
-use crate::names::{NameIndex, NameRelation, in_any_case, plain_letters};
-use crate::people::binding::{COMMAND_LINE_USER, NAME_LEN_MAX};
 
 /// The signs that a name may have after its first character.
 pub(super) const SIGNS: &str = ".-_@+'#";

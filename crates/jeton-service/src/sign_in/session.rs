@@ -15,12 +15,12 @@ use jeton_core::token::{
 };
 use jeton_ledger::{AccountHash, State};
 use jeton_mint::Minter;
+use jeton_net::web_security::{host_cookie, removal_cookie, request_cookies};
 use postcard::SerializerError;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::attempt::labeled_hash;
-use crate::net::web_security::{host_cookie, removal_cookie, request_cookies};
 
 const COOKIE: &str = "__Host-jeton-account";
 

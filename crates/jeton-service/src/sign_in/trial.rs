@@ -4,6 +4,7 @@
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use jeton_api::json::sign_in::{SignInTest, SignInTestResult};
 use parking_lot::Mutex;
 
 use super::accounts::Accounts;
@@ -13,7 +14,6 @@ use super::names::namesakes;
 use super::oidc::Callback;
 use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
-use crate::api::sign_in::{SignInTest, SignInTestResult};
 
 /// How long a test waits for its sign-in, and shows the result.
 const LIFETIME: Duration = Duration::from_hours(1);

@@ -1,11 +1,11 @@
 //! `jeton cluster promote|demote|replace|remove|lead`: changes the membership.
 
 use clap::{Args, Subcommand};
-use jeton_core::failure::Failure;
-use jeton_core::token::AdminRole;
-use jeton_service::api::cluster::{
+use jeton_api::json::cluster::{
     Demotion, Leading, Members, MembersChanged, NewMemberChange, Promotion, Removal, Replacement,
 };
+use jeton_core::failure::Failure;
+use jeton_core::token::AdminRole;
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;

@@ -3,8 +3,8 @@
 use std::io::{self, IsTerminal as _};
 
 use clap::Args;
+use jeton_api::json::cluster::Invite;
 use jeton_core::failure::Failure;
-use jeton_service::api::cluster::Invite;
 use serde_json::json;
 
 use crate::cli::global::Global;

@@ -1,10 +1,10 @@
 //! `jeton cluster status`: lists the members and their state.
 
 use clap::Args;
+use jeton_api::json::cluster::{MemberInfo, Members};
+use jeton_api::json::servers::ServerInfo;
+use jeton_api::texts::humanize::clock_offset;
 use jeton_core::failure::Failure;
-use jeton_service::api::cluster::{MemberInfo, Members};
-use jeton_service::api::servers::ServerInfo;
-use jeton_service::texts::humanize::clock_offset;
 use serde_json::Value;
 
 use crate::cli::global::Global;

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
+use jeton_access::enforce::CrlInstallation;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::{Level, Problem};
-use jeton_service::enforce::CrlInstallation;
 
 use crate::cli::global::Global;
 use crate::cli::server_choice::ServerChoice;

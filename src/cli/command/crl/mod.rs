@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueHint};
+use jeton_access::enforce::{CrlWriter, EnforcementSettings, StateSource, open_untrusted};
+use jeton_api::json::enforcement::{DesiredState, DesiredStateQuery};
 use jeton_core::failure::Failure;
 use jeton_core::os::file_version::FileVersion;
 use jeton_core::os::input;
 use jeton_core::text::encoding;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::api::enforcement::{DesiredState, DesiredStateQuery};
-use jeton_service::enforce::{CrlWriter, EnforcementSettings, StateSource, open_untrusted};
-use jeton_service::wake::Waiter;
+use jeton_net::wake::Waiter;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 

@@ -4,18 +4,18 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 
 use clap::ArgGroup;
+use jeton_access::enforce::pki::{PkiTarget, TypedCertificates};
+use jeton_api::json::owners::{
+    AssignedDevice, AssignedDevices, NewOwner, NewOwners, own_names, unassigned_notice,
+};
+use jeton_api::json::people::DeviceInfo;
+use jeton_api::json::verdict::VerdictQuery;
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::UserName;
-use jeton_service::api::owners::{
-    AssignedDevice, AssignedDevices, NewOwner, NewOwners, own_names, unassigned_notice,
-};
-use jeton_service::api::people::DeviceInfo;
-use jeton_service::api::verdict::VerdictQuery;
-use jeton_service::enforce::pki::{PkiTarget, TypedCertificates};
 use jeton_service::node::config::Config;
-use jeton_service::tables::owner_table;
+use jeton_tables::owner_table;
 use serde_json::json;
 
 use super::assign_consent::OwnerConsent;
@@ -24,8 +24,8 @@ use crate::cli::confirmation::WaitArgs;
 use crate::cli::pasted;
 use crate::cli::shutout::{RecordedChanges, Shutout};
 use crate::cli::terminal::format::ChangeFormat;
-use crate::cli::terminal::question::StandardStreams;
-use crate::cli::terminal::{output, question};
+use crate::cli::terminal::output;
+use crate::cli::terminal::question::{self, StandardStreams};
 use crate::client::AdminClient;
 use crate::client::query::DeviceFilter;
 

@@ -2,12 +2,12 @@
 
 use std::collections::HashMap;
 
-use jeton_core::failure::Failure;
-use jeton_core::text::counted;
-use jeton_service::api::owners::{
+use jeton_access::enforce::pki::{PkiTarget, TypedCertificates};
+use jeton_api::json::owners::{
     AssignedDevice, AssignedDevices, NewOwner, NewOwners, OwnerQuestion, OwnerQuestionKind,
 };
-use jeton_service::enforce::pki::{PkiTarget, TypedCertificates};
+use jeton_core::failure::Failure;
+use jeton_core::text::counted;
 
 use crate::cli::terminal::output;
 use crate::dialog::Console;

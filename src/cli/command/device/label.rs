@@ -1,9 +1,9 @@
 //! `jeton device label`: says which device a certificate is on.
 
 use clap::Args;
+use jeton_api::json::people::NewLabel;
 use jeton_core::failure::Failure;
 use jeton_ledger::Note;
-use jeton_service::api::people::NewLabel;
 
 use super::choice::DeviceChoice;
 use crate::cli::terminal::format::ChangeFormat;

@@ -1,9 +1,9 @@
 //! `jeton device list`: one row for each certificate.
 
 use clap::Args;
+use jeton_api::json::people::DeviceInfo;
 use jeton_core::failure::Failure;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_service::api::people::DeviceInfo;
 use serde_json::{Value, json};
 
 use crate::cli::terminal::format::ListFormat;

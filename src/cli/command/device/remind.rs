@@ -1,12 +1,12 @@
 //! The part of `jeton device renew` for users who replace their devices by signing in.
 
+use jeton_api::json::renewals::PlannedRenewal;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
 use jeton_core::text::counted;
 use jeton_core::token::url::PublicUrl;
+use jeton_mail::reminders::{self, Reminder};
 use jeton_openvpn::findings::some_of;
-use jeton_service::api::renewals::PlannedRenewal;
-use jeton_service::mail::reminders::{self, Reminder};
 use jeton_service::node::config::Config;
 use jeton_service::sign_in::ACCOUNT_PATH;
 use serde_json::Value;

@@ -2,23 +2,23 @@
 
 use std::io::{self, IsTerminal as _};
 
+use jeton_api::json::renewals::{
+    PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
+};
+use jeton_api::texts::share::Language;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::counted;
 use jeton_core::token::{UnixSeconds, UserName};
+use jeton_mail::journal::Journal;
+use jeton_mail::reminders::{Reminder, ReminderLock};
+use jeton_mail::{Destination, RenewalNotice};
 use jeton_mint::expiry::Expiry;
 use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_mint::time::local_time;
 use jeton_mint::{Minted, Minter, link_args, link_text};
-use jeton_service::api::renewals::{
-    PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
-};
-use jeton_service::mail::journal::Journal;
-use jeton_service::mail::reminders::{Reminder, ReminderLock};
-use jeton_service::mail::{Destination, RenewalNotice};
 use jeton_service::node::config::Config;
-use jeton_service::tables::MintedPart;
-use jeton_service::texts::share::Language;
+use jeton_tables::MintedPart;
 use serde_json::json;
 
 use super::{remind, renew_report};

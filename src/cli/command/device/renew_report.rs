@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use jeton_api::json::renewals::{PlannedRenewal, RenewalObstacle};
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_openvpn::findings::some_of;
-use jeton_service::api::renewals::{PlannedRenewal, RenewalObstacle};
 
 use crate::cli::terminal::output;
 

@@ -1,10 +1,10 @@
 //! `jeton device revoke`: revokes one device, from jeton or from the PKI.
 
 use clap::{Args as _, FromArgMatches as _};
+use jeton_access::enforce::pki::TypedCertificates;
+use jeton_api::json::verdict::VerdictQuery;
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
-use jeton_service::api::verdict::VerdictQuery;
-use jeton_service::enforce::pki::TypedCertificates;
 use jeton_service::node::config::Config;
 
 use super::choice::DeviceChoice;

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
+use jeton_api::json::servers::{MachineName, NewServer, ServerCredential};
 use jeton_core::failure::Failure;
 use jeton_core::os::durable;
 use jeton_core::token::AdminRole;
-use jeton_service::api::servers::{MachineName, NewServer, ServerCredential};
 use zeroize::Zeroizing;
 
 use crate::cli::global::Global;

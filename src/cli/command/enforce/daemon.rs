@@ -3,20 +3,20 @@
 use std::path::{Path, PathBuf, absolute};
 use std::thread;
 
+use jeton_access::enforce::{
+    EnforcementLoop, EnforcementSettings, Enforcer, StateSource as _, instance_names,
+};
+use jeton_access::people::connections::ConnectionReporter;
+use jeton_api::json::enforcement::EnforcementReport;
 use jeton_core::failure::Failure;
 use jeton_core::os::file_version::FileWatch;
 use jeton_core::text::counted;
+use jeton_net::wake::{FileEvents, POLL};
 use jeton_openvpn::findings::Publisher;
 use jeton_openvpn::server::{ManagementSettings, VpnServer};
 use jeton_redeem::ca::CertificateChain;
-use jeton_service::api::enforcement::EnforcementReport;
-use jeton_service::enforce::{
-    EnforcementLoop, EnforcementSettings, Enforcer, StateSource as _, instance_names,
-};
 use jeton_service::node::config::Config;
 use jeton_service::node::journal::{Priority, Remark};
-use jeton_service::people::connections::ConnectionReporter;
-use jeton_service::wake::{FileEvents, POLL};
 use tokio_util::sync::CancellationToken;
 
 use super::pki;

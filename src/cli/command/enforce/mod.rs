@@ -8,10 +8,10 @@ mod probing;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueHint};
+use jeton_api::json::servers::{ServerRemoval, ServersRemoved};
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
 use jeton_openvpn::server::{ManagementChoice, ManagementSettings};
-use jeton_service::api::servers::{ServerRemoval, ServersRemoved};
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;

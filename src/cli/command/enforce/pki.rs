@@ -1,14 +1,14 @@
 //! Revocations in the PKI: the thread of the service `jeton enforce`, and `jeton enforce approve`.
 
+use jeton_access::enforce::pki::{CrlRenewal, PkiOutcome, PkiService, PkiTarget};
+use jeton_access::enforce::{EnforcementSettings, StateSource as _};
+use jeton_api::json::ways_in::PkiQuery;
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_core::text::plain_text::one_line;
 use jeton_mint::keys::passphrase::PassphraseArgs;
-use jeton_service::api::ways_in::PkiQuery;
-use jeton_service::enforce::pki::{CrlRenewal, PkiOutcome, PkiService, PkiTarget};
-use jeton_service::enforce::{EnforcementSettings, StateSource as _};
+use jeton_net::wake::Waiter;
 use jeton_service::node::config::Config;
-use jeton_service::wake::Waiter;
 
 use crate::cli::shutout::{obstacle_warnings, revoked_users};
 use crate::cli::terminal::{output, question};

@@ -2,10 +2,10 @@
 
 use std::thread;
 
+use jeton_access::enforce::{Prober, StateSource as _};
+use jeton_api::json::probe::ProbeJob;
 use jeton_core::problem::Problem;
 use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome};
-use jeton_service::api::probe::ProbeJob;
-use jeton_service::enforce::{Prober, StateSource as _};
 use jeton_service::node::journal::{Priority, Remark};
 use tokio_util::sync::CancellationToken;
 

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueHint};
+use jeton_access::enforce::{EnforcementSettings, RulesWriter, StateSource};
+use jeton_api::json::enforcement::{DesiredState, DesiredStateQuery};
 use jeton_core::failure::Failure;
-use jeton_service::api::enforcement::{DesiredState, DesiredStateQuery};
-use jeton_service::enforce::{EnforcementSettings, RulesWriter, StateSource};
 use jeton_service::node::config::GATE_RULES;
 use tokio_util::sync::CancellationToken;
 

@@ -6,10 +6,10 @@ use std::env;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
+use jeton_access::enforce::gate::Gate;
 use jeton_core::failure::Failure;
 use jeton_core::os::input;
 use jeton_core::profile::KeyMetadata;
-use jeton_service::enforce::gate::Gate;
 use jeton_service::node::config::GATE_RULES;
 
 use crate::cli::global::Global;

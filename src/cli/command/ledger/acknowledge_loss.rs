@@ -1,9 +1,9 @@
 //! `jeton ledger acknowledge-loss`: the operator has dealt with what the ledger lost.
 
 use clap::Args;
+use jeton_api::json::node::{AcknowledgedLoss, NewLossAcknowledgment};
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
-use jeton_service::api::node::{AcknowledgedLoss, NewLossAcknowledgment};
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;

@@ -1,8 +1,8 @@
 //! `jeton ledger hash`: prints the hash of a node's state.
 
 use clap::Args;
+use jeton_api::json::node::StateHash;
 use jeton_core::failure::Failure;
-use jeton_service::api::node::StateHash;
 use serde_json::json;
 
 use crate::cli::global::Global;

@@ -1,11 +1,11 @@
 //! `jeton ledger new`: creates an empty ledger in place of a lost one.
 
 use clap::Args;
+use jeton_access::people::binding;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::CLOCK_ALLOWANCE;
 use jeton_service::node::config::{ControlKey, ProfilesConfig};
-use jeton_service::people::binding;
 use serde_json::json;
 
 use crate::cli::global::Global;

@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
+use jeton_access::people::binding;
+use jeton_api::json::ways_in::REVOKE_UNLISTED;
 use jeton_core::failure::Failure;
 use jeton_core::text::plain_text::{error_chain, one_line};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::raft::LedgerCopy;
-use jeton_service::api::ways_in::REVOKE_UNLISTED;
 use jeton_service::node::config::Config;
-use jeton_service::people::binding;
 use serde_json::{Value, json};
 
 use crate::backup::{former_server, services};
@@ -33,9 +33,7 @@ Examples:
                                                    # from a file of `jeton ledger backup`
 
 Use this for the backup of a single machine. If most voters of a cluster are lost for good,
-use it for a remaining one: stop all nodes, and take the directory with the newest time. The
-restored node is a single node. The others join it again with new directories: `jeton
-cluster invite`, `jeton setup --join`.";
+use it for a remaining one: stop all nodes, and take the directory with the newest time. The restored node is a single node. The others join it again with new directories: `jeton cluster invite`, `jeton setup --join`.";
 use jeton_core::problem::Problem;
 
 /// Repair a damaged or rolled-back ledger, or restore the ledger from a backup

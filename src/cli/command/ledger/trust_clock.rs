@@ -1,9 +1,9 @@
 //! `jeton ledger trust-clock`: the operator says that the clock of a node is right.
 
 use clap::Args;
+use jeton_api::json::node::{NewClockTrust, TrustedClock};
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
-use jeton_service::api::node::{NewClockTrust, TrustedClock};
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;

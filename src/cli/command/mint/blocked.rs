@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jeton_api::json::access_limits::AccessLimits;
+use jeton_api::mint::withholding::Withholding;
+use jeton_api::names::ResolvedName;
+use jeton_api::texts::humanize::first_names;
 use jeton_core::failure::Failure;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_openvpn::findings::Stops;
-use jeton_service::api::access_limits::AccessLimits;
-use jeton_service::mint::withholding::Withholding;
-use jeton_service::names::ResolvedName;
-use jeton_service::tables::orders_csv::Orders;
-use jeton_service::texts::humanize::first_names;
+use jeton_tables::orders_csv::Orders;
 
 /// The most names of a table whose answers are held in memory together.
 const PART_LEN: usize = 30_000;

@@ -3,7 +3,7 @@
 use jeton_core::failure::Failure;
 use jeton_core::os::random;
 use jeton_core::token::Batch;
-use jeton_service::tables::mint_in_parts;
+use jeton_tables::mint_in_parts;
 
 use super::mailing::Mailing;
 use super::outlook::LinkOutlook;

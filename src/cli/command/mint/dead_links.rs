@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_ledger::raft::Identity;
-use jeton_service::mail::journal::Journal;
+use jeton_mail::journal::Journal;
 use jeton_service::node::config::Config;
 
 use super::service::MintService;

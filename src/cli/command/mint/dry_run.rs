@@ -3,8 +3,8 @@
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_core::token::UnixSeconds;
-use jeton_service::tables::OrderRow;
-use jeton_service::tables::orders_csv::Orders;
+use jeton_tables::OrderRow;
+use jeton_tables::orders_csv::Orders;
 
 use crate::cli::terminal::format::{ListFormat, MintFormat};
 use crate::cli::terminal::output;

@@ -4,16 +4,16 @@ use std::io::{self, IsTerminal as _};
 use std::iter;
 
 use indicatif::ProgressBar;
+use jeton_api::texts::share::Sender;
 use jeton_core::failure::Failure;
 use jeton_core::os::processors;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::Batch;
 use jeton_mint::{Minter, link_text};
 use jeton_service::node::config::Config;
-use jeton_service::tables::orders_csv::Orders;
-use jeton_service::tables::sheet::SheetDesign;
-use jeton_service::tables::{MintedPart, MintedParts};
-use jeton_service::texts::share::Sender;
+use jeton_tables::orders_csv::Orders;
+use jeton_tables::sheet::SheetDesign;
+use jeton_tables::{MintedPart, MintedParts};
 
 use super::blocked::BlockedOrders;
 use super::mailing::Mailing;

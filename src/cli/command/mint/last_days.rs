@@ -3,19 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
+use jeton_api::json::access_limits::AccessLimits;
+use jeton_api::json::people::{ChangedUserSettings, LAST_DAYS_MAX, NewLastDay};
+use jeton_api::mint::access_end::AccessEnd;
+use jeton_api::mint::earlier_day::EarlierDay;
+use jeton_api::names::{NameSource, ResolvedName};
+use jeton_api::texts::humanize::NAMED_MAX;
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_mint::time::local_time;
-use jeton_service::api::access_limits::AccessLimits;
-use jeton_service::api::people::{ChangedUserSettings, LAST_DAYS_MAX, NewLastDay};
-use jeton_service::mint::access_end::AccessEnd;
-use jeton_service::mint::earlier_day::EarlierDay;
-use jeton_service::names::{NameSource, ResolvedName};
-use jeton_service::tables::orders_csv::Orders;
-use jeton_service::tables::{MintedPart, MintedParts};
-use jeton_service::texts::humanize::NAMED_MAX;
+use jeton_tables::orders_csv::Orders;
+use jeton_tables::{MintedPart, MintedParts};
 
 use super::service::MintService;
 use crate::cli::command::user::set::{revoked_then, warnings};

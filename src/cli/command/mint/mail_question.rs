@@ -2,7 +2,7 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
-use jeton_service::tables::NewNames;
+use jeton_tables::NewNames;
 
 use crate::cli::terminal::{output, question};
 use crate::mailing::plan::MailingPlan;

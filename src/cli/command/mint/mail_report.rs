@@ -1,13 +1,13 @@
 //! What `jeton mint --mail` says after its emails.
 
+use jeton_api::texts::humanize::{NAMED_MAX, first_names};
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::UserName;
+use jeton_mail::recipients::{Posting, PostingState};
 use jeton_mint::time::local_time;
-use jeton_service::mail::recipients::{Posting, PostingState};
 use jeton_service::node::config::Config;
-use jeton_service::texts::humanize::{NAMED_MAX, first_names};
 
 use super::stored_addresses;
 use crate::cli::command::address_change;

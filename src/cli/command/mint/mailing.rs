@@ -4,17 +4,17 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
+use jeton_api::texts::share::Language;
 use jeton_core::failure::Failure;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{Batch, UnixSeconds, UserName};
+use jeton_mail::Destination;
+use jeton_mail::journal::{Addressee, Journal};
+use jeton_mail::recipients::{self, Posting};
 use jeton_mint::Minter;
-use jeton_service::mail::Destination;
-use jeton_service::mail::journal::{Addressee, Journal};
-use jeton_service::mail::recipients::{self, Posting};
 use jeton_service::node::config::Config;
-use jeton_service::tables::orders_csv::Orders;
-use jeton_service::tables::{MintedPart, MintedParts, sheet};
-use jeton_service::texts::share::Language;
+use jeton_tables::orders_csv::Orders;
+use jeton_tables::{MintedPart, MintedParts, sheet};
 
 use super::blocked::BlockedOrders;
 use super::service::{MintService, remark_unrecorded};

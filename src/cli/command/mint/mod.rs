@@ -21,6 +21,10 @@ use std::io::ErrorKind::PermissionDenied;
 use std::path::PathBuf;
 
 use clap::{ArgGroup, ValueHint};
+use jeton_api::mint::access_end::AccessEnd;
+use jeton_api::mint::order_check::OrderCheck;
+use jeton_api::names::{NameSource, ResolvedName};
+use jeton_api::texts::share::Language;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::profile::ProfileError;
@@ -29,14 +33,10 @@ use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UserName, UserNam
 use jeton_mint::link_args::{self, LinkArgs};
 use jeton_mint::permission::Permissions;
 use jeton_openvpn::findings::Stops;
-use jeton_service::mint::access_end::AccessEnd;
-use jeton_service::mint::order_check::OrderCheck;
-use jeton_service::names::{NameSource, ResolvedName};
 use jeton_service::node::config::{Config, source};
-use jeton_service::tables::TableOptions;
-use jeton_service::tables::orders_csv::{self, Orders};
-use jeton_service::tables::staff_table::StaffColumns;
-use jeton_service::texts::share::Language;
+use jeton_tables::TableOptions;
+use jeton_tables::orders_csv::{self, Orders};
+use jeton_tables::staff_table::StaffColumns;
 
 use self::blocked::BlockedOrders;
 use self::last_days::LastDays;

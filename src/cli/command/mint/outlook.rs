@@ -1,9 +1,9 @@
 //! What the service's refusal of a new link means for `jeton mint`. Pure.
 
+use jeton_api::json::inspection::Forecast;
 use jeton_core::failure::Failure;
 use jeton_core::token::KeyId;
 use jeton_redeem::Reason;
-use jeton_service::api::inspection::Forecast;
 
 /// The future of a link that was just minted.
 #[derive(Debug, Default)]

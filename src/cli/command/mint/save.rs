@@ -4,7 +4,7 @@ use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_core::token::NewUserName;
-use jeton_service::tables::MintedParts;
+use jeton_tables::MintedParts;
 
 use super::service::{MintService, ShownLinks};
 use crate::cli::global::Global;

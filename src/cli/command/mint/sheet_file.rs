@@ -4,8 +4,8 @@ use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
-use jeton_service::tables::sheet::{self, SheetDesign};
-use jeton_service::tables::{MintedPart, MintedParts};
+use jeton_tables::sheet::{self, SheetDesign};
+use jeton_tables::{MintedPart, MintedParts};
 
 use crate::cli::terminal::{output, progress};
 

@@ -6,7 +6,7 @@ use jeton_core::problem::Problem;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
-use jeton_service::mail::recipients::Posting;
+use jeton_mail::recipients::Posting;
 
 use crate::cli::terminal::output;
 

@@ -5,14 +5,14 @@ mod unmatched;
 
 use std::thread;
 
+use jeton_api::json::revocations::{NewRevocation, RevocationInfo};
+use jeton_api::json::verdict::VerdictQuery;
+use jeton_api::names::{NameQuestion, NameSource, given_name};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
 use jeton_core::profile::DownloadName;
 use jeton_core::text::shell;
 use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
-use jeton_service::api::revocations::{NewRevocation, RevocationInfo};
-use jeton_service::api::verdict::VerdictQuery;
-use jeton_service::names::{NameQuestion, NameSource, given_name};
 use jeton_service::node::config::{Config, ProfilesConfig};
 use serde::Serialize;
 

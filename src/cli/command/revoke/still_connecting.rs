@@ -4,11 +4,11 @@ use std::path::Path;
 use std::slice;
 use std::time::Instant;
 
+use jeton_api::json::revocations::{NewRevocation, RevocationInfo, RevokeKey, RevokeToken};
 use jeton_core::keyring::Keyring;
 use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::{KeyPurpose, TrustedKeys as _, UserName};
-use jeton_service::api::revocations::{NewRevocation, RevocationInfo, RevokeKey, RevokeToken};
 
 use crate::cli::terminal::output;
 use crate::client::AdminClient;

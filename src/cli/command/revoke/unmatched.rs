@@ -1,10 +1,10 @@
 //! The warning that a revocation matches nothing. It is recorded all the same.
 
-use jeton_core::problem::Problem;
-use jeton_core::token::UserName;
-use jeton_service::api::revocations::{
+use jeton_api::json::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
+use jeton_core::problem::Problem;
+use jeton_core::token::UserName;
 
 /// Returns a warning if the node has answered that a revocation matches nothing.
 pub(super) fn unmatched_warning(target: &NewRevocation, info: &RevocationInfo) -> Option<Problem> {

@@ -6,6 +6,10 @@ use std::path::Path;
 use std::slice;
 use std::time::Duration;
 
+use jeton_api::json::inspection::Would;
+use jeton_api::mint::order_check::OrderCheck;
+use jeton_api::mint::withholding::Withholding;
+use jeton_api::names::{NameQuestion, NameSource};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{local_socket, random};
@@ -13,12 +17,8 @@ use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
 use jeton_mint::permission::Permissions;
 use jeton_mint::{Links, Minted, Order};
-use jeton_service::api::inspection::Would;
-use jeton_service::mint::order_check::OrderCheck;
-use jeton_service::mint::withholding::Withholding;
-use jeton_service::names::{NameQuestion, NameSource};
 use jeton_service::node::config::{Config, source};
-use jeton_service::tables::orders_csv::Orders;
+use jeton_tables::orders_csv::Orders;
 
 use crate::cli::global::Global;
 use crate::cli::minting::{self, MinterArgs, PermissionArgs};

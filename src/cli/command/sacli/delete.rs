@@ -5,12 +5,12 @@
 
 use std::path::Path;
 
+use jeton_api::json::revocations::NewRevocation;
+use jeton_api::json::tokens::TokenInfo;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::{Nonce, UnixSeconds};
 use jeton_ledger::TokenState;
-use jeton_service::api::revocations::NewRevocation;
-use jeton_service::api::tokens::TokenInfo;
 
 use crate::cli::command::revoke;
 use crate::cli::terminal::output;

@@ -1,8 +1,8 @@
 //! `ListProfileTokens`: lists the tokens that are still valid.
 
+use jeton_api::json::tokens::TokenInfo;
 use jeton_core::failure::Failure;
 use jeton_core::token::UserName;
-use jeton_service::api::tokens::TokenInfo;
 use serde_json::Value;
 
 use crate::cli::command::list;

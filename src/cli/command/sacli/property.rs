@@ -1,8 +1,8 @@
 //! `UserPropPut` and `UserPropDel` of `prop_autologin`, the only property that jeton has.
 
+use jeton_api::names::{NameQuestion, NameSource};
 use jeton_core::failure::Failure;
 use jeton_core::token::UserName;
-use jeton_service::names::{NameQuestion, NameSource};
 
 use crate::cli::ending::{self, EndingCommand};
 use crate::client::AdminClient;

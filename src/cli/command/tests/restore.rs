@@ -1,9 +1,9 @@
 //! `jeton restore` on a new machine.
 
+use jeton_access::enforce::{instance_names, progress_files};
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_ledger::raft::LedgerCopy;
 use jeton_mint::keys::passphrase::PassphraseArgs;
-use jeton_service::enforce::{instance_names, progress_files};
 
 use super::super::restore::MachineRestoreArgs;
 use super::joining::RunningService;

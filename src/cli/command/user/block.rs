@@ -5,16 +5,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::ValueHint;
+use jeton_access::people::ending::EndingPlan;
+use jeton_api::json::users::BlockInfo;
+use jeton_api::json::verdict::VerdictQuery;
+use jeton_api::names::{NameQuestion, NameSource, given_name};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::shell;
 use jeton_core::token::{UserName, UserNameError};
 use jeton_openvpn::findings::some_of;
-use jeton_service::api::users::BlockInfo;
-use jeton_service::api::verdict::VerdictQuery;
-use jeton_service::names::{NameQuestion, NameSource, given_name};
 use jeton_service::node::config::Config;
-use jeton_service::people::ending::EndingPlan;
 use serde_json::Value;
 
 use crate::cli::confirmation::WaitArgs;

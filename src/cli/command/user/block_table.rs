@@ -2,17 +2,17 @@
 
 use std::path::Path;
 
+use jeton_access::people::ending::{EndingPlan, ListedLeaver, PlannedEnd};
+use jeton_access::people::keeping::KeepRules;
+use jeton_api::json::people::{LAST_DAYS_MAX, NewLastDay};
+use jeton_api::names::{NameQuestion, NameSource, NameState, cleaned};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::counted;
 use jeton_core::token::UserName;
-use jeton_service::api::people::{LAST_DAYS_MAX, NewLastDay};
-use jeton_service::names::{NameQuestion, NameSource, NameState, cleaned};
 use jeton_service::node::config::Config;
-use jeton_service::people::ending::{EndingPlan, ListedLeaver, PlannedEnd};
-use jeton_service::people::keeping::KeepRules;
-use jeton_service::tables::TableOptions;
-use jeton_service::tables::fates::{self, PersonRow};
+use jeton_tables::TableOptions;
+use jeton_tables::fates::{self, PersonRow};
 use serde_json::json;
 
 use super::block::{BlockArgs, block_users};

@@ -1,8 +1,8 @@
 //! `jeton user confirm-last-day`: revokes the devices that jeton has spared after a leap of the clock.
 
+use jeton_api::json::verdict::VerdictQuery;
 use jeton_core::failure::Failure;
 use jeton_core::token::UserName;
-use jeton_service::api::verdict::VerdictQuery;
 use jeton_service::node::config::Config;
 
 use crate::cli::confirmation::WaitArgs;

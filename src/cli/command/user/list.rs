@@ -1,12 +1,12 @@
 //! `jeton user list`: one row for each user.
 
 use clap::Args;
+use jeton_api::json::users::UserInfo;
+use jeton_api::mint::access_end::AccessEnd;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_mint::expiry::{Expiry, ExpiryError};
-use jeton_service::api::users::UserInfo;
-use jeton_service::mint::access_end::AccessEnd;
-use jeton_service::mint::users_file;
+use jeton_mint::users_file;
 use serde_json::json;
 
 use crate::cli::command::device::list::last_seen_text;

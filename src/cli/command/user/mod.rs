@@ -9,12 +9,12 @@ mod show;
 mod sync;
 
 use clap::Subcommand;
+use jeton_api::json::users::{UserInfo, UserList};
+use jeton_api::names::{NameQuestion, NameSource, ResolvedName, given_name};
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::{NewUserName, UserName};
-use jeton_service::api::users::{UserInfo, UserList};
-use jeton_service::names::{NameQuestion, NameSource, ResolvedName, given_name};
 use jeton_service::node::config::Config;
 
 use crate::cli::ending::{self, EndingCommand};

@@ -1,6 +1,9 @@
 //! `jeton user set`: a user's last day of access, mail address and company account.
 
 use clap::{ArgGroup, Args};
+use jeton_api::json::people::{ChangedUserSettings, NewUserSettings};
+use jeton_api::mint::access_end::{AccessEnd, AccessEndError};
+use jeton_api::names::{NameQuestion, NameSource, given_name};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
@@ -8,9 +11,6 @@ use jeton_core::text::mail_address::{MailAddress, NotAnAddress};
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_mint::time::local_time;
-use jeton_service::api::people::{ChangedUserSettings, NewUserSettings};
-use jeton_service::mint::access_end::{AccessEnd, AccessEndError};
-use jeton_service::names::{NameQuestion, NameSource, given_name};
 use jeton_service::node::config::Config;
 use jeton_service::sign_in::AccountCode;
 

@@ -1,13 +1,13 @@
 //! `jeton user show`: the settings, links and devices of one user.
 
 use clap::Args;
+use jeton_api::json::users::{Invitation, UserConnection, UserDetails, UserLinkInfo};
+use jeton_api::texts::humanize::byte_size;
 use jeton_core::failure::Failure;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
 use jeton_mint::time::local_time;
-use jeton_service::api::users::{Invitation, UserConnection, UserDetails, UserLinkInfo};
-use jeton_service::texts::humanize::byte_size;
 use serde_json::json;
 
 use crate::cli::command::{device, list};

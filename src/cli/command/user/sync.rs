@@ -4,18 +4,17 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 
 use clap::ValueHint;
+use jeton_access::people::ending::{EndingPlan, UndoneEnd};
+use jeton_api::json::staff::{LeavingRow, StaffList, StaffPlan, StaffRefusal};
+use jeton_api::names::NameSource;
+use jeton_api::texts::humanize::first_names;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::AdminRole;
-use jeton_service::api::staff::{LeavingRow, StaffList, StaffPlan, StaffRefusal};
-use jeton_service::names::NameSource;
 use jeton_service::node::config::Config;
-use jeton_service::people::ending::{EndingPlan, UndoneEnd};
-use jeton_service::tables::TableOptions;
-use jeton_service::tables::staff_table;
-use jeton_service::texts::humanize::first_names;
+use jeton_tables::{TableOptions, staff_table};
 use serde::Serialize;
 use serde_json::Value;
 

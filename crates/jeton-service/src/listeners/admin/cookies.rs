@@ -6,10 +6,10 @@
 use actix_web::cookie::Cookie;
 use actix_web::http::header::{COOKIE, HOST, HeaderMap, HeaderValue, ORIGIN};
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_net::web_security::{request_cookies, set_cookie, values};
 
 use super::host::Exposed;
 use super::same_origin::{self, Sender};
-use crate::net::web_security::{request_cookies, set_cookie, values};
 use crate::sign_in::is_loopback_authority;
 
 /// Makes browsers reject a cookie unless it is secure and limited to this host, with the path `/`.

@@ -5,25 +5,25 @@
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Json, Payload, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_access::enforce::coordinator::{EnforcementError, ProberKind, StateScope};
+use jeton_api::json::connections::{ConnectionOrders, ConnectionReport};
+use jeton_api::json::enforcement::{
+    DesiredState, ENFORCE_PATH, EnforcementReport, GATE_PATH, LOCAL_CREDENTIAL, ReportWriter,
+};
+use jeton_api::json::probe::ProbeJob;
+use jeton_api::json::servers::MachineName;
+use jeton_api::json::ways_in::PkiRequests;
 use jeton_core::os::input;
 use jeton_core::token::AdminRole;
 use jeton_ledger::RevocationPosition;
+use jeton_net::http_server::{self, body};
+use jeton_net::web_security::values;
 use jeton_redeem::issuing::IssuingError;
 use serde::de::DeserializeOwned;
 
-use crate::api::connections::{ConnectionOrders, ConnectionReport};
-use crate::api::enforcement::{
-    DesiredState, ENFORCE_PATH, EnforcementReport, GATE_PATH, LOCAL_CREDENTIAL, ReportWriter,
-};
-use crate::api::probe::ProbeJob;
-use crate::api::servers::MachineName;
-use crate::api::ways_in::PkiRequests;
-use crate::enforce::coordinator::{EnforcementError, ProberKind, StateScope};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, client_address};
 use crate::listeners::admin::request_fault::RequestFault;
-use crate::net::http_server::{self, body};
-use crate::net::web_security::values;
 
 /// The most bytes of a question or a report.
 const REQUEST_LEN_MAX: usize = 16 * 1024;

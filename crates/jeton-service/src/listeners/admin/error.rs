@@ -3,6 +3,12 @@
 use actix_web::error::BlockingError;
 use actix_web::http::{StatusCode, header};
 use actix_web::{HttpResponse, ResponseError};
+use jeton_access::enforce::coordinator::EnforcementError;
+use jeton_access::people::PeopleError;
+use jeton_access::people::assignment::AssignmentError;
+use jeton_access::people::binding::AdoptionError;
+use jeton_api::json::error::{ErrorBody, ErrorInfo};
+use jeton_api::mint::withholding::Withholding;
 use jeton_core::os::random::NoRandomness;
 use jeton_core::profile::ProfileError;
 use jeton_core::token::{AdminRole, TimeError, UnixSeconds, UserNameError};
@@ -13,12 +19,6 @@ use jeton_redeem::Refusal;
 use thiserror::Error;
 
 use super::request_fault::RequestFault;
-use crate::api::error::{ErrorBody, ErrorInfo};
-use crate::enforce::coordinator::EnforcementError;
-use crate::mint::withholding::Withholding;
-use crate::people::PeopleError;
-use crate::people::assignment::AssignmentError;
-use crate::people::binding::AdoptionError;
 use crate::service::ServiceError;
 use crate::service::link_records::RecordError;
 use crate::sign_in::SignInRefusal;

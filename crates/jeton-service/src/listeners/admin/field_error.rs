@@ -1,12 +1,12 @@
 //! What an error is about: a field of the request, beside which a form shows it, or one user, whom a
 //! run over many users skips. Pure.
 
+use jeton_access::people::PeopleError;
+use jeton_api::json::error::FieldError;
 use jeton_core::profile::ProfileError;
 
 use super::error::AdminError;
 use super::request_fault::RequestFault;
-use crate::api::error::FieldError;
-use crate::people::PeopleError;
 
 impl AdminError {
     /// Returns `true` if the cause lies with the user or device, so that the same request may succeed

@@ -13,9 +13,9 @@ use actix_web::http::uri::Authority;
 use actix_web::middleware::Next;
 use actix_web::web::Data;
 use actix_web::{Error, ResponseError as _};
+use jeton_net::web_security::values;
 
 use super::error::AdminError;
-use crate::net::web_security::values;
 
 /// The names of this listener besides `localhost`.
 #[derive(Clone, Debug, Default)]

@@ -36,14 +36,13 @@ use std::time::Duration;
 
 use actix_web::middleware::from_fn;
 use actix_web::web::{Data, ServiceConfig, scope};
-use rustls::ServerConfig;
-
-use crate::net::http_server::{HttpServer, LAST_REQUEST_TIME, TrustedProxies, unix_socket};
 pub use api::fuzzing;
 use error::AdminError;
 pub use error::NoInvitation;
 use host::{Exposed, OwnHosts, check_host};
+use jeton_net::http_server::{HttpServer, LAST_REQUEST_TIME, TrustedProxies, unix_socket};
 pub use listener::{AdminListener, Inviter, Operator};
+use rustls::ServerConfig;
 use session::Sessions;
 
 /// The most connections to each Unix socket that are served at a time; further ones wait. Each holds a

@@ -6,18 +6,18 @@ use std::sync::Arc;
 
 use actix_web::web::{self, Data, Json, Payload, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_api::json::cluster::Invite;
+use jeton_api::json::node::{KEYS_PATH, LoadedKeys};
 use jeton_core::token::AdminRole;
 use jeton_ledger::{LedgerError, Unavailable};
+use jeton_net::peers::node_files::{
+    COMPARISON_PATH, INVITATION_PATH, InvitationSecrets, NodeComparison, RELOAD_PATH,
+    SURVIVOR_BACKUP_PATH,
+};
 
 use super::enforcement::{AtSocket, admit_this_machine, read};
 use super::error::AdminError;
 use super::listener::{AdminListener, Changeable};
-use crate::api::cluster::Invite;
-use crate::api::node::{KEYS_PATH, LoadedKeys};
-use crate::peers::node_files::{
-    COMPARISON_PATH, INVITATION_PATH, InvitationSecrets, NodeComparison, RELOAD_PATH,
-    SURVIVOR_BACKUP_PATH,
-};
 
 /// The most bytes of a request. An RSA key of 16,384 bits has a fifth of it.
 const REQUEST_LEN_MAX: usize = 64 * 1024;

@@ -4,8 +4,7 @@
 //! page of this origin, which browsers report in `Sec-Fetch-Site`; older ones only in `Origin`.
 
 use actix_web::http::header::{HOST, HeaderMap, ORIGIN};
-
-use crate::net::web_security::{SEC_FETCH_SITE, is_own_site, values};
+use jeton_net::web_security::{SEC_FETCH_SITE, is_own_site, values};
 
 /// The sender of a request, according to its headers.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

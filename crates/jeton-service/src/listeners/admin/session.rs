@@ -15,12 +15,12 @@ use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jeton_core::os::random::NoRandomness;
 use jeton_core::token::{TrustedKey, UnixSeconds, VerifiedToken};
+use jeton_net::web_security::{host_cookie, request_cookies};
 use jeton_redeem::digest_cache::{DigestCache, KeyDigest};
 use parking_lot::Mutex;
 use thiserror::Error;
 
 use super::cookies::CookieForm;
-use crate::net::web_security::{host_cookie, request_cookies};
 use crate::sign_in::OperatorAccount;
 
 const COOKIE: &str = "__Host-jeton";

@@ -2,12 +2,12 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json, ServiceConfig};
+use jeton_api::json::sign_in::{SIGN_IN_TEST_PATH, SignInTest};
 use jeton_core::token::AdminRole;
 
 use super::enforcement::AtSocket;
 use super::error::AdminError;
 use super::listener::AdminListener;
-use crate::api::sign_in::{SIGN_IN_TEST_PATH, SignInTest};
 
 pub(super) fn configure(app: &mut ServiceConfig) {
     app.service(web::resource(SIGN_IN_TEST_PATH).post(begin).get(show));

@@ -6,14 +6,14 @@ use futures_util::future::OptionFuture;
 use hyper::StatusCode;
 use jeton_ledger::raft::MESSAGE_FORMATS;
 use jeton_ledger::{Membership, MembershipError};
+use jeton_net::connection_limit::Slot;
+use jeton_net::peers::answers::NodeAnswers;
+use jeton_net::peers::node_files::{FileContents, FileSources, InvitationTerms};
 use serde::de::DeserializeOwned;
 
 use super::address::NodeAddress;
 use super::invite::{Invites, OpenInvite, Secret};
 use super::welcome::{JoinRefusal, JoinRequest, NodeSupplies, TermsRequest};
-use crate::net::connection_limit::Slot;
-use crate::peers::answers::NodeAnswers;
-use crate::peers::node_files::{FileContents, FileSources, InvitationTerms};
 
 /// What to do about a request that cannot be parsed.
 const SAME_VERSION: &str = "bring both nodes to the same version of jeton";

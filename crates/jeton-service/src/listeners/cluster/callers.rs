@@ -8,9 +8,8 @@ use std::net::IpAddr;
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::time::Duration;
 
+use jeton_net::rate_limit::{Rate, Subnet, SubnetRates};
 use parking_lot::Mutex;
-
-use crate::net::rate_limit::{Rate, Subnet, SubnetRates};
 
 /// How many connections one subnet may open.
 const RATE: Rate = Rate {

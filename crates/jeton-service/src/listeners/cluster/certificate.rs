@@ -9,6 +9,7 @@ use arc_swap::ArcSwap;
 use jeton_core::os::clock::Clock;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::NodeId;
+use jeton_net::tls::TlsError;
 use rustls::client::{ResolvesClientCert, Resumption};
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::server::{
@@ -19,7 +20,6 @@ use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureScheme};
 
 use super::authority::{Authority, AuthorityError, Issued};
-use crate::net::tls::TlsError;
 
 /// How long before its expiry a certificate is renewed, in seconds: a third of its lifetime.
 const RENEWED_BEFORE: u64 = 30 * 24 * 60 * 60;

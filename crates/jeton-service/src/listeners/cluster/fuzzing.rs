@@ -1,9 +1,10 @@
 //! What must hold for any message of a join: for the fuzzer and its seeds.
 
+use jeton_net::peers::node_files::SharedItems;
+
 use super::greeting::{Greeting, GreetingReply};
 use super::shared_secret::{ChannelBinding, SharedSecrets};
 use super::welcome::{JoinRequest, NodeSupplies};
-use crate::peers::node_files::SharedItems;
 
 /// Checks that no greeting or reply is accepted without the secret, that any accepted secret file
 /// admits its own node, and that following the same voters twice changes nothing more.

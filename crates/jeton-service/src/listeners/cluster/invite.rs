@@ -9,6 +9,7 @@ use std::time::Duration;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use jeton_core::text::format_version::NewerFormat;
 use jeton_ledger::NodeId;
+use jeton_net::peers::node_files::InvitationSecrets;
 use parking_lot::{Mutex, MutexGuard};
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
@@ -17,7 +18,6 @@ use zeroize::Zeroizing;
 
 use super::address::NodeAddress;
 use super::authority::AuthorityFingerprint;
-use crate::peers::node_files::InvitationSecrets;
 
 /// How many invitations may be open at a time.
 const OPEN_MAX: usize = 100;

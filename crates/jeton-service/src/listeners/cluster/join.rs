@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::MESSAGE_FORMAT;
+use jeton_net::peers::node_files::InvitationTerms;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
 use rustls::crypto::{CryptoProvider, aws_lc_rs, verify_tls13_signature};
@@ -30,7 +31,6 @@ use super::name;
 use super::welcome::{
     self, JoinRefusal, JoinRequest, JoiningMachine, TermsRequest, WELCOME_LEN_MAX, Welcome,
 };
-use crate::peers::node_files::InvitationTerms;
 
 /// How long to wait for a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(10);

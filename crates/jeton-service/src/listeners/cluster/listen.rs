@@ -19,6 +19,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::NodeId;
+use jeton_net::connection_limit::{ConnectionLimit, Eviction, Slot};
 use rustls::ServerConfig;
 use rustls::server::Acceptor;
 use tokio::net::TcpStream;
@@ -35,7 +36,6 @@ use super::greeter::Greeter;
 use super::listener::{ClusterListener, ListeningNode};
 use super::name;
 use super::shared_secret::ChannelBinding;
-use crate::net::connection_limit::{ConnectionLimit, Eviction, Slot};
 
 /// How long the TLS handshake may take.
 const HANDSHAKE_TIME: Duration = Duration::from_secs(3);

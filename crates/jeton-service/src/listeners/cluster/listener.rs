@@ -22,6 +22,11 @@ use hyper::header::{CONNECTION, CONTENT_TYPE, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
 use jeton_ledger::raft::{Identity, MESSAGE_LEN_MAX, RaftLedger};
 use jeton_ledger::{Membership, NodeId};
+use jeton_net::acme::Acme;
+use jeton_net::connection_limit::Slot;
+use jeton_net::peers::answers::NodeAnswers;
+use jeton_net::peers::calls::NodeTopic;
+use jeton_net::peers::node_files::{FileSources, InvitationTerms, InvitingCluster};
 use jeton_redeem::issuing::IssuingPeers;
 use serde::Serialize;
 use tokio::task::JoinError;
@@ -34,11 +39,6 @@ use super::greeting::GREETING_PATH;
 use super::invite::Invites;
 use super::shared_secret::ChannelBinding;
 use super::welcome::{self, NodeSupplies, TrustedKeyFile, Welcome};
-use crate::acme::Acme;
-use crate::net::connection_limit::Slot;
-use crate::peers::answers::NodeAnswers;
-use crate::peers::calls::NodeTopic;
-use crate::peers::node_files::{FileSources, InvitationTerms, InvitingCluster};
 use crate::sign_in::SignIn;
 
 /// The path to which nodes send messages.

@@ -8,11 +8,11 @@ use futures_util::future::BoxFuture;
 use hyper::StatusCode;
 use jeton_ledger::raft::PeerAddress;
 use jeton_ledger::{Membership, NodeId};
+use jeton_net::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 use zeroize::Zeroizing;
 
 use super::connection::PeerResponse;
 use super::peers::PeerNetwork;
-use crate::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 
 /// The other members of a ledger.
 pub(crate) struct OtherNodes {

@@ -18,6 +18,7 @@ use std::time::Duration;
 use hyper::StatusCode;
 use jeton_ledger::raft::{MESSAGE_LEN_MAX, PeerAddress, Reply, Transport, TransportError};
 use jeton_ledger::{MemberStatus, NodeId};
+use jeton_net::tls::TlsError;
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::sync::oneshot;
@@ -26,7 +27,6 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::certificate::NodeCertificate;
 use super::connection::{CallFailure, ConnectError, PeerConnection, PeerResponse};
 use super::{listener, name};
-use crate::net::tls::TlsError;
 
 /// The most bytes of an answer about certificates: a list of five million revoked ones.
 const CRL_LEN_MAX: usize = 256 << 20;

@@ -18,6 +18,8 @@ use jeton_ledger::{
     MemberList, MemberRole, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
     OutcomeUnknown,
 };
+use jeton_net::peers::calls::{NodeCallError, NodeCalls as _, NodeTopic};
+use jeton_net::peers::node_files::InvitationSecrets;
 use jeton_redeem::issuing::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply};
 use rustls::client::ResolvesClientCert;
 use rustls::sign::CertifiedKey;
@@ -32,8 +34,6 @@ use super::listen::{StrangerLimits, accept};
 use super::listener::{ISSUING_PATH, ListeningNode, MESSAGE_PATH};
 use super::welcome::JOIN_PATH;
 use super::*;
-use crate::peers::calls::{NodeCallError, NodeCalls as _, NodeTopic};
-use crate::peers::node_files::InvitationSecrets;
 
 const LEDGER: [u8; 16] = [7; 16];
 /// The name in the certificate of node 1.

@@ -5,10 +5,9 @@ use std::fmt;
 use jeton_core::keyring;
 use jeton_core::token::KeyPurpose;
 use jeton_ledger::{MemberTraits, NodeId};
+use jeton_net::peers::node_files::{FileContents, InvitationSecrets, VoterFiles};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
-
-use crate::peers::node_files::{FileContents, InvitationSecrets, VoterFiles};
 
 /// The paths for callers with an invitation.
 pub(super) const JOIN_PATH: &str = "/join";

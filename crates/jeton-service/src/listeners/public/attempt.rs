@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use actix_web::HttpRequest;
 use jeton_ledger::RequestId;
+use jeton_net::http_server::{UnknownClient, wait_for_worker};
 use jeton_redeem::ca::ClientPublicKey;
 use jeton_redeem::presence::Presence;
 use jeton_redeem::{Delivery, Intent, Refusal, RefusedAttempt};
@@ -16,7 +17,6 @@ use super::listener::{PublicListener, WorkerListener};
 use super::platform::client_platform;
 use super::redemption_log::RequestContext;
 use super::refusal::Denial;
-use crate::net::http_server::{UnknownClient, wait_for_worker};
 
 /// Redeems the token that a route found in its request. A missing token is refused here as well.
 pub(super) async fn redeem(

@@ -10,10 +10,10 @@ use actix_web::http::header::HeaderMap;
 use jeton_core::text::hex;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::RequestId;
+use jeton_net::web_security::{host_cookie, removal_cookie, request_cookies};
 use sha2::{Digest as _, Sha256};
 
 use super::request_id;
-use crate::net::web_security::{host_cookie, removal_cookie, request_cookies};
 
 /// Begins the name of each link's cookie. With `__Host-`, no other site of the domain can choose the
 /// ID, and then repeat the download itself.

@@ -11,13 +11,13 @@ use actix_web::web::Query;
 use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::token::pasted;
 use jeton_core::token::url::SHARE_PATH;
+use jeton_net::http_server::body::read_form;
 use serde::Deserialize;
 
 use super::listener::PublicListener;
 use super::page::{ConnectPage, Site};
 use super::response;
 use super::route::Route;
-use crate::net::http_server::body::read_form;
 
 /// Tells OpenVPN Connect to sign in on this page: a name, and which browser.
 const WEB_AUTH: HeaderName = HeaderName::from_static("ovpn-webauth");

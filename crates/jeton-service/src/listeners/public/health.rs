@@ -5,9 +5,9 @@
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_net::http_server::{UnknownClient, note_health_check};
 
 use super::listener::PublicListener;
-use crate::net::http_server::{UnknownClient, note_health_check};
 use crate::service::health::links::{LEDGER_HEADER, NO_CLIENT_HEADER};
 
 pub(super) fn alive(request: &HttpRequest) -> HttpResponse {

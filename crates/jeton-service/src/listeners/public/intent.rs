@@ -7,9 +7,9 @@ use actix_web::HttpRequest;
 use actix_web::http::Method;
 use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use jeton_core::token::url::PublicUrl;
+use jeton_net::web_security::{SEC_FETCH_SITE, is_own_site, values};
 
 use super::refusal::Denial;
-use crate::net::web_security::{SEC_FETCH_SITE, is_own_site, values};
 
 /// The headers by which browsers mark a request that only prepares for a click. The last two are of
 /// old versions of Safari and Firefox.

@@ -6,7 +6,7 @@
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::time::Duration;
 
-use crate::net::rate_limit::Rate;
+use jeton_net::rate_limit::Rate;
 
 const TWICE: NonZeroU32 = NonZeroU32::MIN.saturating_add(1);
 

@@ -1,9 +1,8 @@
 //! What jeton knows about a link that its pages tell the reader. Pure.
 
+use jeton_access::people::Device;
 use jeton_core::token::{ProfileKind, Purpose, TokenId, UnixSeconds, VerifiedToken};
 use jeton_ledger::{DeviceId, DownloadId, State};
-
-use crate::people::Device;
 
 /// What has become of a link that is refused for good.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -128,13 +127,13 @@ pub(super) fn replaced_device(state: &State, token: TokenId) -> Option<String> {
 mod tests {
     use std::path::Path;
 
+    use jeton_api::json::people::DeviceState;
     use jeton_core::token::{KeyId, Nonce, UserName};
     use jeton_ledger::{
         DeviceOrigin, DownloadRecord, NodeId, PkiSerial, Platform, ProfileChange, PublicKeyHash,
     };
 
     use super::*;
-    use crate::api::people::DeviceState;
 
     const LINK: TokenId = TokenId { key_id: KeyId([1; 4]), nonce: Nonce([1; 16]) };
 

@@ -8,11 +8,16 @@ use std::time::{Duration, Instant};
 
 use actix_web::HttpRequest;
 use futures_util::FutureExt as _;
+use jeton_access::access::OwnDeviceVerdict;
+use jeton_access::people::{ViewOf, ViewScope};
+use jeton_api::texts::share::Sender;
 use jeton_core::profile::Passwords;
 use jeton_core::text::percent;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyPurpose, UnixSeconds, UserName, VerifiedToken};
 use jeton_ledger::{Ledger, LedgerError, OutcomeUnknown, Platform, RequestId, State};
+use jeton_net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
+use jeton_net::rate_limit::{Subnet, SubnetRates};
 use jeton_redeem::ca::ClientPublicKey;
 use jeton_redeem::issuing::IssuingError;
 use jeton_redeem::presence::Presence;
@@ -27,13 +32,8 @@ use super::redemption_log::{RedemptionLog, RequestContext};
 use super::refusal::Denial;
 use super::request_id::RequestIds;
 use super::route::Route;
-use crate::access::OwnDeviceVerdict;
-use crate::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
-use crate::net::rate_limit::{Subnet, SubnetRates};
-use crate::people::{ViewOf, ViewScope};
 use crate::service::Service;
 use crate::sign_in::{SessionText, SignIn};
-use crate::texts::share::Sender;
 
 /// The state of the public listener.
 #[derive(Debug)]

@@ -66,10 +66,10 @@ pub use listener::PublicListener;
 pub use redemption_log::RedemptionLog;
 pub use request_id::{RandomRequestIds, RequestIds};
 
-use crate::activity::metrics::TlsVersion;
-pub use crate::net::http_server::TrustedProxies;
-use crate::net::http_server::{HttpServer, LAST_REQUEST_TIME};
-pub use crate::net::rate_limit::Rate;
+use jeton_access::activity::metrics::TlsVersion;
+pub use jeton_net::http_server::TrustedProxies;
+use jeton_net::http_server::{HttpServer, LAST_REQUEST_TIME};
+pub use jeton_net::rate_limit::Rate;
 
 /// Adds the routes of the public listener to an application.
 pub fn configure(config: &mut web::ServiceConfig, listener: &Arc<PublicListener>) {

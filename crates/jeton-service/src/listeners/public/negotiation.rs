@@ -3,8 +3,7 @@
 use std::cmp::Reverse;
 
 use actix_web::http::header::{AcceptLanguage, Preference, Quality};
-
-use crate::texts::share::{Language, Languages};
+use jeton_api::texts::share::{Language, Languages};
 
 /// Returns the language with the greatest weight in `accepted`, and among equals the one that it
 /// names first. A region counts for its language, and `*` for each language that is not named.

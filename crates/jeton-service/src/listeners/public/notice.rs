@@ -3,14 +3,14 @@
 //! The table of refusals has one line for programs. No arm is a `_` here either. The texts are in
 //! `locales/`.
 
+use jeton_api::texts::share::{Html, Language, LocalizedTime};
 use jeton_core::token::UnixSeconds;
+use jeton_net::http_server::UnknownClient;
 use jeton_redeem::{Reason, Refusal};
 
 use super::link_history::{DeliveredFiles, LinkHistory};
 use super::platform::ClientSystem;
 use super::refusal::Denial;
-use crate::net::http_server::UnknownClient;
-use crate::texts::share::{Html, Language, LocalizedTime};
 
 /// A page without a profile.
 #[derive(Clone, Debug, Eq, PartialEq)]

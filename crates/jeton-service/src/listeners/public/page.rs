@@ -13,6 +13,7 @@ use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use askama::Template;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use jeton_api::texts::share::{Html, Language, LocalizedTime, Sender};
 use jeton_core::profile::{Passwords, Prompt};
 use jeton_core::token::ProfileKind;
 use jeton_ledger::Platform;
@@ -23,7 +24,6 @@ use super::negotiation::negotiate;
 use super::notice::{Notice, free_repeat_terms};
 use super::platform::{ClientApp, ClientSystem};
 use super::qr_codes::QrCode;
-use crate::texts::share::{Html, Language, LocalizedTime, Sender};
 
 /// The style of all pages.
 pub(super) const STYLE: &str = concat!(

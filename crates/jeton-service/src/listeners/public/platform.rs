@@ -1,10 +1,10 @@
 //! What a client runs on, for the instructions on its page and for the list of devices.
 
 use actix_web::HttpRequest;
+use jeton_api::texts::share::Html;
 use jeton_ledger::Platform;
 
 use super::agent::UserAgent;
-use crate::texts::share::Html;
 
 /// The words by which clients name a platform. The first word that occurs counts.
 const WORDS: [(&str, Platform); 9] = [

@@ -5,6 +5,8 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use jeton_access::activity::metrics::Metrics;
+use jeton_access::activity::{Activity, Event, EventKind, TokenSeen};
 use jeton_core::token::{ProfileKind, Purpose, UnixSeconds, VerifiedToken};
 use jeton_ledger::RequestId;
 use jeton_redeem::{Delivery, Intent};
@@ -12,8 +14,6 @@ use tracing::field;
 
 use super::refusal::{Denial, RefusalRow, Severity};
 use super::request_id;
-use crate::activity::metrics::Metrics;
-use crate::activity::{Activity, Event, EventKind, TokenSeen};
 
 /// Records decisions.
 #[derive(Clone, Debug)]

@@ -15,10 +15,9 @@ use actix_web::http::StatusCode;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::VerifiedToken;
 use jeton_core::token::url::UrlError;
+use jeton_net::http_server::UnknownClient;
 use jeton_redeem::ca::RequestError;
 use jeton_redeem::{Reason, Refusal, RefusedAttempt};
-
-use crate::net::http_server::UnknownClient;
 
 /// Why a request gets no profile.
 #[derive(Debug)]

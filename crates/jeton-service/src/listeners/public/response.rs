@@ -5,6 +5,8 @@
 
 use actix_web::http::{StatusCode, header};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
+use jeton_api::texts::share::Language;
+use jeton_net::http_server::Unserved;
 use jeton_redeem::{Reason, RepeatState};
 
 use super::agent::UserAgent;
@@ -15,9 +17,7 @@ use super::notice::Notice;
 use super::page::Site;
 use super::platform::ClientSystem;
 use super::refusal::Denial;
-use crate::net::http_server::Unserved;
 use crate::sign_in::ACCOUNT_PATH;
-use crate::texts::share::Language;
 
 /// Returns the response to a request that is refused.
 pub(super) async fn refusal(

@@ -25,11 +25,14 @@ use actix_web::dev::Payload;
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::Bytes;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse};
+use jeton_api::texts::share::Language;
 use jeton_core::profile::{Clients, Passwords};
 use jeton_core::text::percent::{self, Plus};
 use jeton_core::token::VerifiedToken;
 use jeton_core::token::url::{REST_PATH, SHARE_PATH, token_in_path};
 use jeton_ledger::{DeviceId, Platform, RequestId};
+use jeton_net::http_server::body;
+use jeton_net::web_security::{SEC_FETCH_SITE, set_cookie, values};
 use jeton_redeem::ca::{ClientPublicKey, REQUEST_LEN_MAX};
 use jeton_redeem::{Delivery, Intent, Refusal, RefusedAttempt, RepeatState};
 
@@ -41,9 +44,6 @@ use super::page::{DownloadStart, FreeRepeat, KindTexts, SharePage, Site};
 use super::platform::{ClientApp, ClientSystem};
 use super::refusal::Denial;
 use crate::listeners::public::{attachment, attempt, begun_download, intent, request_id, response};
-use crate::net::http_server::body;
-use crate::net::web_security::{SEC_FETCH_SITE, set_cookie, values};
-use crate::texts::share::Language;
 
 /// The maximum size of the form in bytes. It has no fields, but some browsers send a few bytes.
 const BODY_LEN_MAX: usize = 1024;

@@ -4,10 +4,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
 use jeton_core::token::url::PublicUrl;
+use jeton_net::acme::{AcmeSettings, ChallengeMethod, HTTP_PORT, HTTPS_PORT, LETS_ENCRYPT};
 
 use super::document::Settings;
 use super::setting::{FromSetting, Raw};
-use crate::acme::{AcmeSettings, ChallengeMethod, HTTP_PORT, HTTPS_PORT, LETS_ENCRYPT};
 
 /// Returns the settings; `None` if the section has none, or they are incomplete. `listen` is the
 /// public listener, and `is_plain` says that it has no TLS.
@@ -118,6 +118,36 @@ impl FromSetting for ChallengeKind {
             "tls-alpn-01" => Ok(Self::TlsAlpn),
             "http-01" => Ok(Self::Http),
             _ => Err("must be \"auto\", \"tls-alpn-01\" or \"http-01\"".to_owned()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::node::config::{Config, Environment};
+
+    #[test]
+    fn only_auto_has_a_fallback() {
+        let http = ChallengeMethod::Http("192.0.2.1:80".parse().unwrap());
+        let tls = ChallengeMethod::TlsAlpn;
+        for (port, challenge, preferred, fallback) in [
+            (443, "auto", tls, Some(http)),
+            (8443, "auto", http, Some(tls)),
+            (443, "http-01", http, None),
+            (8443, "tls-alpn-01", tls, None),
+        ] {
+            let text = format!(
+                "public_url = 'https://vpn.test:{port}'\n[public]\nlisten = '192.0.2.1:{port}'\n\
+             [acme]\nagree_to_terms = true\nchallenge = '{challenge}'"
+            );
+            let (config, _) =
+                Config::parse(&text, &Environment::default(), Path::new("jeton.toml"));
+            let settings = config.acme.unwrap();
+            let method = settings.http_listen.map_or(tls, ChallengeMethod::Http);
+            assert_eq!((method, settings.fallback), (preferred, fallback));
         }
     }
 }

@@ -7,17 +7,17 @@ use std::path::{Path, PathBuf};
 use jeton_core::os::input;
 use jeton_core::profile::{Passwords, PkiLayout};
 use jeton_core::token::url::PublicUrl;
+use jeton_net::acme::LETS_ENCRYPT;
+use jeton_net::peers::node_files::{
+    FileSources, NodeFile, PUBLIC_URL, SecretSettings, SettingValues, SharedSetting, Sharing,
+    ValueKind, section_of,
+};
 use serde_json::Value;
 
 use super::document::{Environment, Settings};
 use super::profiles::{ControlKey, ProfilesConfig};
 use super::setting::{FromSetting, Raw, list};
 use super::{Config, EXAMPLE};
-use crate::acme::LETS_ENCRYPT;
-use crate::peers::node_files::{
-    FileSources, NodeFile, PUBLIC_URL, SecretSettings, SettingValues, SharedSetting, Sharing,
-    ValueKind, section_of,
-};
 
 /// Returns `true` if a program on the node's own machine receives its requests first, such as a web
 /// server or OpenVPN's `port-share`. The settings for proxies then apply to that machine only.
@@ -230,10 +230,10 @@ mod tests {
     use std::fs;
 
     use jeton_core::keyring::Keyring;
+    use jeton_net::peers::node_files::{Difference, InvitationSecrets};
     use serde_json::json;
 
     use super::*;
-    use crate::peers::node_files::{Difference, InvitationSecrets};
 
     #[test]
     fn each_common_setting_exists_and_names_no_file() {

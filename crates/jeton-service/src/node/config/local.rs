@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::input;
+use jeton_net::peers::node_files::{SettingValues, section_of};
 
 use super::cluster::refused_by_ephemeral;
 use super::document::{Environment, Settings};
@@ -13,7 +14,6 @@ use super::editing::with_value;
 use super::error::{ConfigError, ConfigFault, Origin};
 use super::{Config, PLACES, find, use_copies};
 use crate::listeners::cluster::{NodeAddress, SharedSecrets};
-use crate::peers::node_files::{SettingValues, section_of};
 
 /// The sections that can be checked only together with the cluster's settings.
 const SHARED_SECTIONS: [&str; 5] = ["acme", "admin", "profiles", "public", "sign_in"];

@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::steers;
+use jeton_mail::MailConfig;
+use jeton_mail::settings::{
+    Carrier, OauthClient, Program, SecretSource, Security, SmtpLogin, SmtpServer,
+};
 use lettre::transport::smtp::authentication::Mechanism;
 
 use super::document::Settings;
 use super::error::Origin;
 use super::setting::{FromSetting, Raw};
 use crate::listeners::cluster::NodeAddress;
-use crate::mail::MailConfig;
-use crate::mail::settings::{
-    Carrier, OauthClient, Program, SecretSource, Security, SmtpLogin, SmtpServer,
-};
 
 /// What Microsoft 365 allows one mailbox.
 const PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).expect("it is not zero");

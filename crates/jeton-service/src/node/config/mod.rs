@@ -35,20 +35,20 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_api::texts::share::ShareConfig;
 use jeton_core::failure::Failure;
 use jeton_core::os::{copies, file_access, input};
 use jeton_core::profile::PkiLayout;
 use jeton_core::token::IpNetwork;
 use jeton_core::token::url::PublicUrl;
+use jeton_mail::{MailConfig, Mailer};
+use jeton_net::acme::AcmeSettings;
+use jeton_net::tls::CertificateStore;
 use jeton_openvpn::pki;
 use jeton_openvpn::pki::reader::PkiPlaces;
 use rustix::process::geteuid;
 
-use crate::acme::AcmeSettings;
-use crate::mail::{MailConfig, Mailer};
-use crate::net::tls::CertificateStore;
 use crate::sign_in::SignInSettings;
-use crate::texts::share::ShareConfig;
 use document::Settings;
 use setting::{HostNames, Switchable};
 

@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
+use jeton_access::access::Limitation;
 use jeton_core::problem::ProblemName;
 use jeton_openvpn::findings::FindingName;
 use jeton_openvpn::server::{ManagementChoice, ManagementSettings};
 
 use super::document::Settings;
 use super::setting::{FromSetting, Raw, list};
-use crate::access::Limitation;
 
 /// The most instances of OpenVPN on one machine.
 const SERVERS_MAX: usize = 64;

@@ -1,8 +1,9 @@
 //! `[share]`: what recipients see of the sender.
 
+use jeton_api::texts::share::{Contact, Languages, ShareConfig, check_line};
+
 use super::document::Settings;
 use super::setting::{FromSetting, Raw, list};
-use crate::texts::share::{Contact, Languages, ShareConfig, check_line};
 
 /// The most characters of the name. It has to fit a phone's screen and a mail's subject.
 const NAME_LEN_MAX: usize = 100;

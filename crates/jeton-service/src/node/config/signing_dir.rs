@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::keyring::{Keyring, KeyringError};
 use jeton_core::token::KeyPurpose;
+use jeton_mint::keys::key_files;
 
 use super::document::Settings;
-use crate::mint::signing::key_files;
 
 /// The directory, next to `jeton.toml`, with an admin key that only this node trusts. It is separate
 /// from the configured directories, because those may be mounted read-only.

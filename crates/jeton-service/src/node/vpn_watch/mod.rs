@@ -9,6 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use jeton_access::access::{AccessSettings, Limitation};
+use jeton_access::people::sources::PeopleSettings;
 use jeton_core::os::account::Account;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::durable;
@@ -16,6 +18,7 @@ use jeton_core::os::file_version::FileWatch;
 use jeton_core::problem::ProblemName;
 use jeton_core::profile::{ProfileError, ProfileSource};
 use jeton_core::token::UnixSeconds;
+use jeton_net::wake::{self, FileEvents};
 use jeton_openvpn::findings::{
     Examination, Examiner, FindingName, IssuedTerms, Sampling, VpnFinding, published_path,
 };
@@ -26,12 +29,9 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
 use self::crl_wait::CrlWait;
-use crate::access::{AccessSettings, Limitation};
 use crate::node::config::{Config, ControlKey, ProfilesConfig, source};
-use crate::people::sources::PeopleSettings;
 use crate::service::Service;
 use crate::service::health::links::VpnTarget;
-use crate::wake::{self, FileEvents};
 
 /// The shortest pause between two comparisons.
 const PAUSE_MIN: Duration = Duration::from_millis(250);

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use jeton_access::access::test_support::Site;
+
 use super::*;
-use crate::access::tests::site::Site;
 use crate::node::config::Environment;
 use crate::service::health::tests::service;
 

@@ -2,9 +2,9 @@
 
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_ledger::{MemberList, MemberRole};
+use jeton_net::peers::calls::NodeCallError;
+use jeton_net::peers::node_files::NodeAbilities;
 
-use crate::peers::calls::NodeCallError;
-use crate::peers::node_files::NodeAbilities;
 use crate::service::Service;
 use crate::service::membership::is_reachable;
 

@@ -5,10 +5,9 @@
 
 use std::path::Path;
 
+use jeton_access::enforce::coordinator::ServerStanding;
 use jeton_core::problem::{Problem, Topic};
 use jeton_openvpn::findings::{FindingName, VpnFinding};
-
-use crate::enforce::coordinator::ServerStanding;
 
 /// Returns `problems` without those that follow from another one. A warning never hides a fault.
 pub(crate) fn without_consequences(

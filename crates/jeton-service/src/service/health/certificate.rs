@@ -1,8 +1,8 @@
 //! The problems of the certificate of the links.
 
 use jeton_core::problem::{Level, Problem, ProblemName};
+use jeton_net::acme::AcmeStatus;
 
-use crate::acme::AcmeStatus;
 use crate::service::Service;
 
 const SEE_GUIDE: &str = "see \"HTTPS\" in the manual";
@@ -72,9 +72,9 @@ impl Service {
 #[cfg(test)]
 mod tests {
     use jeton_core::token::UnixSeconds;
+    use jeton_net::acme::ReloadEffect;
 
     use super::*;
-    use crate::acme::ReloadEffect;
 
     #[test]
     fn a_failed_order_explains_a_self_signed_certificate() {

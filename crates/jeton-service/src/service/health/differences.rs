@@ -3,9 +3,8 @@
 use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{MemberList, MemberStatus};
-
-use crate::peers::calls::NodeCallError;
-use crate::peers::node_files::{Difference, KnownDigests, NodeDigests, TEMPLATE};
+use jeton_net::peers::calls::NodeCallError;
+use jeton_net::peers::node_files::{Difference, KnownDigests, NodeDigests, TEMPLATE};
 
 /// The most keys that one problem names, and the most characters of another node's text.
 const KEYS_NAMED: usize = 5;

@@ -1,11 +1,10 @@
 //! The problems of a ledger that is not whole. Pure.
 
+use jeton_api::json::ways_in::{REVOKE_UNLISTED, unlisted_certificates};
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::text::counted;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{Integrity, Loss, Unready};
-
-use crate::api::ways_in::{REVOKE_UNLISTED, unlisted_certificates};
 
 /// What a node can do after a rollback.
 #[derive(Clone, Copy, Default)]

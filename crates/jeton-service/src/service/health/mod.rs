@@ -40,8 +40,9 @@ pub use self::certificate::CertificateState;
 pub(crate) use self::node::caught_up_at;
 use self::survey::Survey;
 pub use self::test_device::server_not_running;
+use jeton_access::people::binding;
+
 use super::Service;
-use crate::people::binding;
 
 impl Service {
     /// Returns all problems, the errors first. Each has a name and a remedy.

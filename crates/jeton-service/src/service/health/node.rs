@@ -1,5 +1,6 @@
 //! The problems of the ledger, of the nodes that share it, and of the audit log. Pure.
 
+use jeton_access::activity::AuditLoss;
 use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::autopilot::{self, AutopilotStep, VoterCount};
@@ -8,7 +9,6 @@ use jeton_ledger::{
     Unready,
 };
 
-use crate::activity::AuditLoss;
 use crate::service::membership::is_reachable;
 
 /// A member may be this many log entries behind the leader. One that keeps up is less than a

@@ -1,12 +1,12 @@
 //! Chooses the one problem that everyday commands and the admin pages mention.
 
+use jeton_api::json::notice::ServiceNotice;
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::findings::VpnFinding;
 
 use super::causes::without_consequences;
 use super::links::LinkInquiry;
-use crate::api::notice::ServiceNotice;
 use crate::service::Service;
 
 /// An expiry is urgent from this many seconds before it.

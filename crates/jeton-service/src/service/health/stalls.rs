@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_ledger::{MemberList, StalledMember};
+use jeton_net::peers::calls::NodeTopic;
 use tokio::time::sleep;
 
 use super::node::level_at;
-use crate::peers::calls::NodeTopic;
 use crate::service::Service;
 
 const ASK_EVERY: Duration = Duration::from_secs(5);

@@ -6,20 +6,20 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_access::people::People;
+use jeton_access::people::findings::check_people;
 use jeton_core::os::file_version::FileWatch;
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::UserName;
 use jeton_ledger::WatchTopic;
+use jeton_net::wake;
 use jeton_openvpn::findings::VpnFinding;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::disks;
 use super::survey::Survey;
-use crate::people::People;
-use crate::people::findings::check_people;
 use crate::service::Service;
-use crate::wake;
 
 /// The bounds of the pause between two surveys in the background.
 const PAUSE_MIN: Duration = Duration::from_secs(5);

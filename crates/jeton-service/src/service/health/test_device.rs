@@ -5,6 +5,9 @@
 
 use std::path::Path;
 
+use jeton_access::enforce::coordinator::FailingServer;
+use jeton_access::people::{Device, People, Person};
+use jeton_api::json::connections::Tunnel;
 use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
@@ -12,9 +15,6 @@ use jeton_openvpn::probe::{ControlFailure, FailureStage};
 use jeton_openvpn::server::TunnelNames;
 
 use super::survey::DeviceConnections;
-use crate::api::connections::Tunnel;
-use crate::enforce::coordinator::FailingServer;
-use crate::people::{Device, People, Person};
 use crate::service::Service;
 
 /// How many of `max-clients` may be held by handshakes, which no list of connections counts.
@@ -159,9 +159,9 @@ fn judge(server: &str, failure: &ControlFailure, clients: RealClients) -> Option
 mod tests {
     use FailureStage::{Absent, Dropped, MaybeRefusedName, Refused, Silent};
     use Level::{Fault, Warning};
+    use jeton_access::people::test_support::{Office, day, user};
 
     use super::*;
-    use crate::people::tests::{Office, day, user};
 
     #[test]
     fn a_tunnel_shows_a_device_from_jeton_unless_the_pki_has_its_name_too() {

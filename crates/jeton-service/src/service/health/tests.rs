@@ -5,6 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use jeton_access::access::test_support::{FixedMembers, Site};
+use jeton_access::people::sources::PeopleSettings;
+use jeton_access::people::test_support::{day, user};
+use jeton_api::json::connections::{ConnectionReport, Tunnel};
+use jeton_api::json::enforcement::{EnforcementReport, ReportWriter, ServerFacts};
+use jeton_api::json::probe::ServerIdentity;
 use jeton_core::os::file_version::FileWatch;
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::{KeyId, UnixSeconds};
@@ -13,18 +19,12 @@ use jeton_ledger::{
     AccessChange, DownloadRule, IndexGap, Ledger as _, MemberList, MemberRole, MemberStatus,
     MemberTraits, NodeId, RegistryChange, StalledMember,
 };
+use jeton_net::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 use jeton_openvpn::findings::{FindingName, VpnFinding};
 use jeton_openvpn::probe::{ControlFailure, FailureStage};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::survey::Survey;
-use crate::access::tests::site::{FixedMembers, Site};
-use crate::api::connections::{ConnectionReport, Tunnel};
-use crate::api::enforcement::{EnforcementReport, ReportWriter, ServerFacts};
-use crate::api::probe::ServerIdentity;
-use crate::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
-use crate::people::sources::PeopleSettings;
-use crate::people::tests::{day, user};
 use crate::service::{ServedCertificate, Service};
 
 /// A certificate that is about to expire.

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::input;
+use jeton_net::{https_client, tls, trusted_roots};
 use ureq::Agent;
 use zeroize::Zeroizing;
 
 use super::error::OidcError;
 use super::messages::{ANSWER_LEN_MAX, ProviderResponse};
-use crate::net::{https_client, tls, trusted_roots};
 use crate::sign_in::settings::SignInSettings;
 
 /// The time limit for one request.

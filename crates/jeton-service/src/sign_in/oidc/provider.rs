@@ -11,6 +11,8 @@ use jeton_core::failure::Failure;
 use jeton_core::os::input;
 use jeton_core::text::percent;
 use jeton_core::token::UnixSeconds;
+use jeton_net::https_client::on_own_thread;
+use jeton_net::rate_limit::{Rate, RateLimiter, Subnet, SubnetRates};
 use jeton_redeem::digest_cache::{DigestCache, KeyDigest};
 use sha2::{Digest as _, Sha256};
 use tokio::sync::{Mutex, Semaphore};
@@ -25,8 +27,6 @@ use super::messages::{
     AccountClaims, Callback, Discovery, ProviderResponse, ProviderTokens, add_user_info,
 };
 use super::secret_refusals::SecretRefusals;
-use crate::net::https_client::on_own_thread;
-use crate::net::rate_limit::{Rate, RateLimiter, Subnet, SubnetRates};
 use crate::sign_in::attempt::{AttemptProofs, SignInAttempt, SignInTarget};
 use crate::sign_in::settings::SignInSettings;
 

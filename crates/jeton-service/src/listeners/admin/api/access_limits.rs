@@ -3,11 +3,11 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_api::json::access_limits::{AccessEnd, AccessLimits};
 use jeton_core::token::AdminRole;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::api::access_limits::{AccessEnd, AccessLimits};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
 

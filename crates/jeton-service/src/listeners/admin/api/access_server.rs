@@ -9,6 +9,8 @@ use std::num::NonZeroU32;
 
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_api::json::access_server::{AuthToken, LoginProperties, NewTokenUrl, PasswordLogin};
+use jeton_api::json::tokens::MintedToken;
 use jeton_core::token::{AdminRole, Lifetime, ProfileKind, UseLimit};
 use jeton_ledger::Note;
 use jeton_mint::Order;
@@ -17,8 +19,6 @@ use super::body::RequestBody;
 use super::error_responses::{LoginErrors, MintErrors, RoleErrors};
 use super::fields::Fields;
 use super::mint::lifetime;
-use crate::api::access_server::{AuthToken, LoginProperties, NewTokenUrl, PasswordLogin};
-use crate::api::tokens::MintedToken;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::links::minting::mint_and_record;
 use crate::listeners::admin::listener::{

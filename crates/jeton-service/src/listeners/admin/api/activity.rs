@@ -2,14 +2,14 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_access::activity::{EventFilter, EventLine};
+use jeton_api::json::activity::EventName;
 use jeton_core::token::{AdminRole, UserName};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::activity::{EventFilter, EventLine};
-use crate::api::activity::EventName;
 use crate::listeners::admin::{AdminError, AdminListener};
 
 /// Recent events.

@@ -3,6 +3,10 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_access::access::DEFAULT_WAIT;
+use jeton_access::activity::AccessEvent;
+use jeton_api::json::users::{BlockInfo, BlockList, NewBlock};
+use jeton_api::json::ways_in::UserSelection;
 use jeton_core::token::{AdminRole, UserName};
 use jeton_ledger::{AccessChange, RegistryChange};
 use tokio::time::Instant;
@@ -12,10 +16,6 @@ use super::error_responses::BodyErrors;
 use super::fields::Fields;
 use super::users::user_in_path;
 use super::ways_in::read_selection;
-use crate::access::DEFAULT_WAIT;
-use crate::activity::AccessEvent;
-use crate::api::users::{BlockInfo, BlockList, NewBlock};
-use crate::api::ways_in::UserSelection;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 

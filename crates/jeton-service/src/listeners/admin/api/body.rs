@@ -9,10 +9,10 @@ use actix_web::dev::Payload;
 use actix_web::http::StatusCode;
 use actix_web::web::Bytes;
 use actix_web::{FromRequest, HttpRequest};
+use jeton_net::http_server::body;
 
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::request_fault::RequestFault;
-use crate::net::http_server::body;
 
 /// The most bytes a request body may have.
 const BODY_MAX: usize = 16 * 1024;

@@ -2,13 +2,13 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_api::json::node::{NewClockTrust, TrustedClock};
 use jeton_core::token::{AdminRole, UnixSeconds};
 use jeton_ledger::{ClockFault, LedgerError, Unavailable, Unready};
 
 use super::body::RequestBody;
 use super::error_responses::BodyErrors;
 use super::fields::Fields;
-use crate::api::node::{NewClockTrust, TrustedClock};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::service::health::caught_up_at;

@@ -4,17 +4,17 @@ use std::collections::HashSet;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_access::people::assignment::{not_as_named, not_invited};
+use jeton_access::people::{Device, ViewOf, ViewScope};
+use jeton_api::json::people::{DeviceInfo, DeviceList, NewLabel};
 use jeton_core::token::{AdminRole, UserName};
 use jeton_ledger::RegistryChange;
 
 use super::body::RequestBody;
 use super::error_responses::{DeviceErrors, DeviceListErrors};
 use super::fields::Fields;
-use crate::api::people::{DeviceInfo, DeviceList, NewLabel};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
-use crate::people::assignment::{not_as_named, not_invited};
-use crate::people::{Device, ViewOf, ViewScope};
 
 /// List devices
 ///

@@ -2,12 +2,12 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_api::json::downloads::DownloadList;
 use jeton_core::token::{AdminRole, Batch, Nonce, UnixSeconds, UserName};
 use jeton_ledger::{DownloadCursor, DownloadQuery};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::api::downloads::DownloadList;
 use crate::listeners::admin::{AdminError, AdminListener};
 
 /// List the devices with certificates from jeton

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use jeton_api::json::error::ErrorBody;
 use utoipa::openapi::{ContentBuilder, Ref, RefOr, Response, ResponseBuilder};
 use utoipa::{IntoResponses, ToSchema};
-
-use crate::api::error::ErrorBody;
 
 const REQUEST: (&str, &str) = ("400", "The request is invalid; the message names the field");
 const TOKEN: (&str, &str) = ("401", "There is no admin token, or it is not accepted");

@@ -2,6 +2,7 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_api::json::inspection::{Forecast, Question, Would};
 use jeton_core::token::{AdminRole, Purpose, VerifiedToken};
 use jeton_ledger::Platform;
 use jeton_redeem::{Attempt, Intent, Refusal};
@@ -9,7 +10,6 @@ use jeton_redeem::{Attempt, Intent, Refusal};
 use super::body::RequestBody;
 use super::error_responses::BodyErrors;
 use super::fields::Fields;
-use crate::api::inspection::{Forecast, Question, Would};
 use crate::listeners::admin::listener::client_address;
 use crate::listeners::admin::{AdminError, AdminListener};
 

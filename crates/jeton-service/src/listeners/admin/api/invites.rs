@@ -2,15 +2,15 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_api::json::cluster::{Invite, NewInvite};
 use jeton_core::token::AdminRole;
+use jeton_net::peers::node_files::InvitationSecrets;
 
 use super::body::RequestBody;
 use super::error_responses::ChangeErrors;
 use super::fields::Fields;
-use crate::api::cluster::{Invite, NewInvite};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
-use crate::peers::node_files::InvitationSecrets;
 
 /// Invite one more node
 ///

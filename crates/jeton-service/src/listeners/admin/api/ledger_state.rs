@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use actix_web::web::{self, Data, Json};
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_api::json::node::StateHash;
 use jeton_core::text::hex;
 use jeton_core::token::AdminRole;
 use jeton_ledger::{StateAt, snapshot};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::api::node::StateHash;
 use crate::listeners::admin::{AdminError, AdminListener};
 
 /// Show the hash of this node's ledger state

@@ -2,13 +2,13 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_api::json::node::{AcknowledgedLoss, NewLossAcknowledgment};
 use jeton_core::token::AdminRole;
 use jeton_ledger::AccessChange;
 
 use super::body::RequestBody;
 use super::error_responses::BodyErrors;
 use super::fields::Fields;
-use crate::api::node::{AcknowledgedLoss, NewLossAcknowledgment};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 

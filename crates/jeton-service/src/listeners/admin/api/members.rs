@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_access::activity::ActionKind;
+use jeton_api::json::cluster::{
+    Demotion, Leading, Members, MembersChanged, NewMemberChange, Promotion, Removal, Replacement,
+};
 use jeton_core::token::AdminRole;
 use jeton_ledger::{MemberList, MemberRole, Membership, MembershipError, NodeId};
 
 use super::body::RequestBody;
 use super::error_responses::{ChangeErrors, ReadErrors};
 use super::fields::Fields;
-use crate::activity::ActionKind;
-use crate::api::cluster::{
-    Demotion, Leading, Members, MembersChanged, NewMemberChange, Promotion, Removal, Replacement,
-};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::listeners::admin::request_fault::RequestFault;

@@ -3,8 +3,8 @@
 
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_access::activity::metrics::CONTENT_TYPE;
 
-use crate::activity::metrics::CONTENT_TYPE;
 use crate::listeners::admin::AdminError;
 use crate::listeners::admin::listener::AdminListener;
 

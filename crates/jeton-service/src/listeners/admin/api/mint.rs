@@ -4,6 +4,8 @@ use std::num::NonZeroU32;
 
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse, rt};
+use jeton_api::json::tokens::{MintedToken, NewToken};
+use jeton_api::texts::share::Language;
 use jeton_core::token::{AdminRole, Lifetime, ProfileKind, UseLimit};
 use jeton_ledger::{LedgerError, OutcomeUnknown};
 use jeton_mint::expiry::SENT_LIFETIME_S;
@@ -12,11 +14,9 @@ use serde_json::Value;
 use super::body::RequestBody;
 use super::error_responses::MintErrors;
 use super::fields::{Fields, integer};
-use crate::api::tokens::{MintedToken, NewToken};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::links::minting::mint_new;
 use crate::listeners::admin::listener::AdminListener;
-use crate::texts::share::Language;
 
 /// Mint a link
 ///

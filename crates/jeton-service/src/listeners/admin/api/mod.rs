@@ -1,6 +1,6 @@
 //! The admin listener for programs: JSON over HTTP, the health checks and the metrics.
 //!
-//! There is one file for each resource; [`crate::api`] has their JSON. `routes` is the table of all
+//! There is one file for each resource; [`jeton_api::json`] has their JSON. `routes` is the table of all
 //! routes. `body` and `fields` read requests, `error_responses` lists how they can fail, and
 //! `openapi` describes all of it. The listener decides who may enter.
 

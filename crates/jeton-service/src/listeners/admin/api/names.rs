@@ -2,16 +2,16 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Payload};
+use jeton_api::json::names::{NameQuery, ResolvedNames};
+use jeton_api::json::staff::{LIST_LEN_MAX, STAFF_MAX};
+use jeton_api::names::{NamePurpose, NameQuestion, NameSource};
 use jeton_core::token::AdminRole;
 
 use super::body::RequestBody;
 use super::error_responses::StaffErrors;
 use super::fields::Fields;
-use crate::api::names::{NameQuery, ResolvedNames};
-use crate::api::staff::{LIST_LEN_MAX, STAFF_MAX};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
-use crate::names::{NamePurpose, NameQuestion, NameSource};
 
 /// Find the users whom names mean
 ///

@@ -2,11 +2,11 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_api::json::notice::ServiceNotice;
 use jeton_core::token::AdminRole;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::api::notice::ServiceNotice;
 use crate::listeners::admin::{AdminError, AdminListener};
 
 /// Show the most urgent problem

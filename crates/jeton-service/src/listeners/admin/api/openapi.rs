@@ -5,13 +5,12 @@
 
 use actix_web::HttpResponse;
 use actix_web::http::header::ContentType;
+use jeton_api::json::activity::EventName;
+use jeton_api::json::error::ErrorBody;
 use jeton_ledger::StateFilter;
 use utoipa::openapi::OpenApi as Description;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::{Modify, OpenApi};
-
-use crate::api::activity::EventName;
-use crate::api::error::ErrorBody;
 
 /// Returns the description of the API with these operations.
 pub(super) fn describe(operations: Description) -> String {

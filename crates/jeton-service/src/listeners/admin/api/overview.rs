@@ -2,14 +2,14 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_access::people::ViewScope;
+use jeton_api::json::people::Overview;
 use jeton_core::token::AdminRole;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::api::people::Overview;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
-use crate::people::ViewScope;
 use crate::service::ServiceError;
 use crate::service::health::links::LinkInquiry;
 

@@ -4,21 +4,21 @@ use std::collections::BTreeSet;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Payload};
+use jeton_access::activity::AccessEvent;
+use jeton_access::people::assignment::{self, PlannedOwner};
+use jeton_access::people::owner_changes::OwnerChanges;
+use jeton_access::people::{People, ViewOf, ViewScope};
+use jeton_api::json::owners::{
+    ASSIGNMENTS_LEN_MAX, ASSIGNMENTS_MAX, AssignedDevice, AssignedDevices, NewOwner, NewOwners,
+};
 use jeton_core::token::AdminRole;
 use jeton_ledger::{Assignment, RegistryChange, Revocation, State, TokenRecord};
 
 use super::body::RequestBody;
 use super::error_responses::OwnerErrors;
 use super::fields::Fields;
-use crate::activity::AccessEvent;
-use crate::api::owners::{
-    ASSIGNMENTS_LEN_MAX, ASSIGNMENTS_MAX, AssignedDevice, AssignedDevices, NewOwner, NewOwners,
-};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::people::assignment::{self, PlannedOwner};
-use crate::people::owner_changes::OwnerChanges;
-use crate::people::{People, ViewOf, ViewScope};
 
 /// Assign older certificates to their owners
 ///
@@ -161,11 +161,11 @@ mod tests {
     use std::assert_matches;
 
     use actix_web::test::TestRequest;
+    use jeton_access::activity::EventFilter;
     use jeton_core::token::{UnixSeconds, UserName};
     use jeton_ledger::{CertificateKey, Ledger as _};
 
     use super::*;
-    use crate::activity::EventFilter;
     use crate::listeners::admin::tests::{NOW, admin, world};
 
     fn assignment(serial: u8, owner: &str) -> Assignment {

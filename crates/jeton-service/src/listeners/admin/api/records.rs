@@ -4,6 +4,10 @@
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json};
 use futures_util::future::try_join_all;
+use jeton_api::json::tokens::{
+    CORRECTED_MAX, LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, NewRecord, NewRecords,
+    RECORDS_MAX, RecordRequest, Recorded,
+};
 use jeton_core::token::{
     self, AdminRole, ProfileKind, Purpose, TimeError, VerifiedToken, VerifyError,
 };
@@ -14,10 +18,6 @@ use super::body::RequestBody;
 use super::error_responses::RecordErrors;
 use super::fields::Fields;
 use super::mint::language;
-use crate::api::tokens::{
-    CORRECTED_MAX, LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, NewRecord, NewRecords,
-    RECORDS_MAX, RecordRequest, Recorded,
-};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::links::recording::record_one;
 use crate::listeners::admin::links::renewed::renewed_device;

@@ -4,20 +4,22 @@ use std::sync::Arc;
 
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json};
+use jeton_access::people::renewal::{self, NextProfile};
+use jeton_access::people::{Device, PeopleError, Person, ViewOf, ViewScope, name_rules};
+use jeton_api::json::renewals::{
+    NewReminder, ReminderReport, RenewalPlan, RenewalQuery, RenewalReason,
+};
+use jeton_api::json::tokens::MailReport;
 use jeton_core::token::{AdminRole, UserName};
 use jeton_ledger::RegistryChange;
 
 use super::body::RequestBody;
 use super::error_responses::{ReminderErrors, RenewalErrors};
 use super::fields::Fields;
-use crate::api::renewals::{NewReminder, ReminderReport, RenewalPlan, RenewalQuery, RenewalReason};
-use crate::api::tokens::MailReport;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::links::mailing::MailRequest;
 use crate::listeners::admin::links::renewed::{check_renewable, signs_in};
 use crate::listeners::admin::listener::{AdminListener, Changeable};
-use crate::people::renewal::{self, NextProfile};
-use crate::people::{Device, PeopleError, Person, ViewOf, ViewScope, name_rules};
 
 /// List the devices that need a new profile
 ///

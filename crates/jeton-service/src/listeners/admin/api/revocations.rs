@@ -6,6 +6,11 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_access::activity::AccessEvent;
+use jeton_api::json::revocations::{
+    EndedDownloads, NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey,
+    RevokeToken, RevokeUser,
+};
 use jeton_core::token::{
     AdminRole, CLOCK_ALLOWANCE, Lifetime, TokenId, TrustedKey, UnixSeconds, UserName,
 };
@@ -14,11 +19,6 @@ use jeton_ledger::{DownloadRule, Ledger, LedgerError, Revocation, StateFilter, T
 use super::body::RequestBody;
 use super::error_responses::{ReadErrors, RevokeErrors};
 use super::fields::Fields;
-use crate::activity::AccessEvent;
-use crate::api::revocations::{
-    EndedDownloads, NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey,
-    RevokeToken, RevokeUser,
-};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::listeners::admin::request_fault::RequestFault;

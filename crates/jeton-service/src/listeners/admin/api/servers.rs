@@ -5,6 +5,10 @@ use std::time::Duration;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_access::activity::AccessEvent;
+use jeton_api::json::servers::{
+    NewServer, ServerConfirmation, ServerCredential, ServerRemoval, ServersRemoved, WAIT_MAX_S,
+};
 use jeton_core::os::random;
 use jeton_core::token::AdminRole;
 use jeton_ledger::{AccessChange, RegistryChange, RevocationPosition};
@@ -14,10 +18,6 @@ use zeroize::Zeroizing;
 use super::body::RequestBody;
 use super::error_responses::{ReadErrors, ServerErrors};
 use super::fields::Fields;
-use crate::activity::AccessEvent;
-use crate::api::servers::{
-    NewServer, ServerConfirmation, ServerCredential, ServerRemoval, ServersRemoved, WAIT_MAX_S,
-};
 use crate::listeners::admin::listener::Changeable;
 use crate::listeners::admin::{AdminError, AdminListener};
 

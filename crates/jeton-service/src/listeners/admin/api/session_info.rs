@@ -2,11 +2,11 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_api::json::node::SessionInfo;
 use jeton_core::token::AdminRole;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::api::node::SessionInfo;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Holder};
 

@@ -3,22 +3,22 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json, Payload};
+use jeton_access::people::staff;
+use jeton_api::json::staff::{
+    ANSWERS_MAX, CAUSE_LEN_MAX, KEEP_MAX, NewStaffTable, REQUEST_LEN_MAX, RowMeaning, STAFF_MAX,
+    StaffList, StaffPlan, StaffRow, StaffTable,
+};
 use jeton_core::text::counted;
 use jeton_core::token::{AdminRole, UnixSeconds, UserName};
 use jeton_ledger::RegistryChange;
+use jeton_tables::TableOptions;
+use jeton_tables::staff_table::{self, StaffColumns};
 
 use super::body::RequestBody;
 use super::error_responses::StaffErrors;
 use super::fields::Fields;
-use crate::api::staff::{
-    ANSWERS_MAX, CAUSE_LEN_MAX, KEEP_MAX, NewStaffTable, REQUEST_LEN_MAX, RowMeaning, STAFF_MAX,
-    StaffList, StaffPlan, StaffRow, StaffTable,
-};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::people::staff;
-use crate::tables::TableOptions;
-use crate::tables::staff_table::{self, StaffColumns};
 
 /// The most users in one change of the ledger, which keeps its entry small.
 const MARKS_PER_CHANGE: usize = 1_000;

@@ -2,10 +2,10 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_api::json::node::StatusReport;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::api::node::StatusReport;
 use crate::listeners::admin::{AdminError, AdminListener};
 use crate::service::health::links::LinkInquiry;
 

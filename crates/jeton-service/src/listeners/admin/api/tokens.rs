@@ -2,13 +2,13 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_api::json::tokens::{CountedTokenList, TokenInfo, TokenList};
 use jeton_core::token::{AdminRole, Batch, ProfileKind, UserName};
 use jeton_ledger::{Cursor, StateFilter, TokenQuery};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
 use super::totals::Totals;
-use crate::api::tokens::{CountedTokenList, TokenInfo, TokenList};
 use crate::listeners::admin::{AdminError, AdminListener};
 
 /// List links

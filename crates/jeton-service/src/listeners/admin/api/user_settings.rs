@@ -6,6 +6,16 @@ use std::collections::BTreeMap;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use futures_util::future::try_join_all;
+use jeton_access::activity::{AccessEvent, ActionKind};
+use jeton_access::people::address_correction::AddressCorrection;
+use jeton_access::people::binding::{self, AdoptionError};
+use jeton_access::people::{Device, People, PeopleError, Person};
+use jeton_api::json::people::{
+    ChangedUserSettings, ChangedUsers, DeviceSource, LAST_DAYS_MAX, NewLastDay, NewLastDays,
+    NewUserSettings,
+};
+use jeton_api::json::tokens::CORRECTED_MAX;
+use jeton_api::names::{NameIndex, NameQuestion, NameSource, ResolvedName};
 use jeton_core::token::{AdminRole, NewUserName, UnixSeconds, UserName};
 use jeton_ledger::{RegistryChange, Revocation};
 
@@ -13,19 +23,9 @@ use super::body::RequestBody;
 use super::error_responses::{LastDayErrors, SettingErrors};
 use super::fields::Fields;
 use super::users::user_in_path;
-use crate::activity::{AccessEvent, ActionKind};
-use crate::api::people::{
-    ChangedUserSettings, ChangedUsers, DeviceSource, LAST_DAYS_MAX, NewLastDay, NewLastDays,
-    NewUserSettings,
-};
-use crate::api::tokens::CORRECTED_MAX;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::links::corrections::end_misdirected;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::names::{NameIndex, NameQuestion, NameSource, ResolvedName};
-use crate::people::address_correction::AddressCorrection;
-use crate::people::binding::{self, AdoptionError};
-use crate::people::{Device, People, PeopleError, Person};
 use crate::sign_in::AccountCode;
 
 /// Change the settings of a user

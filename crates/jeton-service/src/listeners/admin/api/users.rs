@@ -2,19 +2,19 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_access::activity::AccessEvent;
+use jeton_access::people::{Device, Person};
+use jeton_api::json::users::{Permission, Permitted, UserDetails, UserLinkInfo, UserList};
+use jeton_api::names::{NameQuestion, NameSource, cleaned};
 use jeton_core::text::percent::{self, Plus};
 use jeton_core::token::{AdminRole, NewUserName, UserName};
 
 use super::body::RequestBody;
 use super::error_responses::{OneUserErrors, PermitErrors, UserErrors};
 use super::fields::Fields;
-use crate::activity::AccessEvent;
-use crate::api::users::{Permission, Permitted, UserDetails, UserLinkInfo, UserList};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::listeners::admin::request_fault::RequestFault;
-use crate::names::{NameQuestion, NameSource, cleaned};
-use crate::people::{Device, Person};
 use crate::sign_in::AccountCode;
 
 /// List users

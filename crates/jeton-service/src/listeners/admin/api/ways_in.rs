@@ -4,6 +4,16 @@ use std::time::Duration;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_access::access::{self, DEFAULT_WAIT, Judged};
+use jeton_access::activity::AccessEvent;
+use jeton_access::people::{ViewOf, ViewScope};
+use jeton_api::json::revocations::NewRevocation;
+use jeton_api::json::servers::WAIT_MAX_S;
+use jeton_api::json::verdict::{VerdictList, VerdictQuery};
+use jeton_api::json::ways_in::{
+    DeviceRevocation, LastDayConfirmation, NewDeviceRevocation, USERS_MAX, UserAccessList,
+    UserSelection,
+};
 use jeton_core::token::{AdminRole, UserName};
 use jeton_ledger::{DeviceRef, LedgerError};
 use tokio::time::Instant;
@@ -11,18 +21,8 @@ use tokio::time::Instant;
 use super::body::RequestBody;
 use super::error_responses::AccessErrors;
 use super::fields::Fields;
-use crate::access::{self, DEFAULT_WAIT, Judged};
-use crate::activity::AccessEvent;
-use crate::api::revocations::NewRevocation;
-use crate::api::servers::WAIT_MAX_S;
-use crate::api::verdict::{VerdictList, VerdictQuery};
-use crate::api::ways_in::{
-    DeviceRevocation, LastDayConfirmation, NewDeviceRevocation, USERS_MAX, UserAccessList,
-    UserSelection,
-};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
-use crate::people::{ViewOf, ViewScope};
 
 fn read_deadline(fields: &mut Fields) -> Result<Instant, AdminError> {
     let seconds = fields.number("wait", 0..=WAIT_MAX_S)?;

@@ -2,16 +2,16 @@
 
 use std::slice;
 
+use jeton_access::activity::{AccessEvent, ActionKind};
+use jeton_access::people::address_correction::AddressCorrection;
+use jeton_access::people::earlier_links::{self, can_still_deliver};
+use jeton_api::json::tokens::{EarlierLink, LinkFate};
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{TokenId, UserName};
 use jeton_ledger::{ListedToken, Revocation, TokenRecord};
 
-use crate::activity::{AccessEvent, ActionKind};
-use crate::api::tokens::{EarlierLink, LinkFate};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::people::address_correction::AddressCorrection;
-use crate::people::earlier_links::{self, can_still_deliver};
 
 /// Revokes the misdirected links of `user`. Call this before you store the new address, so that a
 /// repeat finishes an interrupted request.

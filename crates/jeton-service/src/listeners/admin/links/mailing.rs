@@ -3,20 +3,20 @@
 use std::sync::Arc;
 
 use actix_web::web;
+use jeton_access::activity::LinkAction;
+use jeton_access::people::Device;
+use jeton_api::json::renewals::RenewalReason;
+use jeton_api::json::tokens::{MailFailure, MailReport};
+use jeton_api::texts::share::Language;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{EmailOutcome, EmailUpdate, Note};
+use jeton_mail::{Destination, MailError, Mailer, RenewalNotice};
 use jeton_mint::Minted;
 
-use crate::activity::LinkAction;
-use crate::api::renewals::RenewalReason;
-use crate::api::tokens::{MailFailure, MailReport};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Operator};
-use crate::mail::{Destination, MailError, Mailer, RenewalNotice};
-use crate::people::Device;
 use crate::service::link_records::store_email;
-use crate::texts::share::Language;
 
 /// An address to mail a link to, at a node that can.
 pub(in crate::listeners::admin) struct MailRequest {

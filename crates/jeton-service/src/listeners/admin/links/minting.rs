@@ -4,6 +4,11 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_access::activity::{EmailFacts, LinkAction, LinkStep};
+use jeton_access::people::address_correction::AddressCorrection;
+use jeton_access::people::{Device, PeopleError, Person};
+use jeton_api::json::tokens::{MintedToken, NewToken};
+use jeton_api::mint::token_record;
 use jeton_core::os::random;
 use jeton_core::profile::Passwords;
 use jeton_core::text::mail_address::MailAddress;
@@ -16,14 +21,9 @@ use jeton_redeem::{Attempt, Delivery, Intent, Refusal};
 use super::corrections::{correct_address, end_links, stored_address, used_elsewhere};
 use super::mailing::MailRequest;
 use super::renewed::{check_renewable, renewed_device, rule_effects};
-use crate::activity::{EmailFacts, LinkAction, LinkStep};
-use crate::api::tokens::{MintedToken, NewToken};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::listeners::admin::request_fault::RequestFault;
-use crate::mint::token_record;
-use crate::people::address_correction::AddressCorrection;
-use crate::people::{Device, PeopleError, Person};
 use crate::service::link_records::{RenewedDevice, UnrecordedLink};
 
 /// The resolution of issue times.

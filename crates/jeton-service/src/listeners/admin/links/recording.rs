@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
+use jeton_access::activity::{EmailFacts, LinkAction, LinkStep};
+use jeton_access::people::address_correction::AddressCorrection;
+use jeton_access::people::{Device, PeopleError};
+use jeton_api::json::tokens::{LinkRecord, RecordedToken};
 use jeton_core::token::{ProfileKind, VerifiedToken};
 use jeton_ledger::{EmailOutcome, EmailUpdate, TokenRecord};
 
 use super::corrections::{correct_address, stored_address, used_elsewhere};
 use super::minting::logged_kind;
-use crate::activity::{EmailFacts, LinkAction, LinkStep};
-use crate::api::tokens::{LinkRecord, RecordedToken};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::people::address_correction::AddressCorrection;
-use crate::people::{Device, PeopleError};
 use crate::service::link_records::{RenewedDevice, UnrecordedLink, store_email};
 
 /// Records `token` with its `details`, as the renewal link of `device` if there is one.

@@ -1,11 +1,11 @@
 //! Finds the device that a link is to renew.
 
+use jeton_access::people::name_rules::RuleEffects;
+use jeton_access::people::{Device, People, PeopleError, Person};
+use jeton_api::json::people::DeviceState;
 use jeton_core::token::UserName;
 
-use crate::api::people::DeviceState;
 use crate::listeners::admin::listener::AdminListener;
-use crate::people::name_rules::RuleEffects;
-use crate::people::{Device, People, PeopleError, Person};
 
 /// Returns `true` if `person` replaces devices by signing in.
 pub(in crate::listeners::admin) fn signs_in(listener: &AdminListener, person: &Person) -> bool {

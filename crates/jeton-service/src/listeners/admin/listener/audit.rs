@@ -4,11 +4,11 @@ use std::fmt::Debug;
 use std::future::Future;
 use std::sync::Arc;
 
+use jeton_access::activity::{Event, EventFilter, EventKind, OperatorAction};
 use jeton_core::token::AdminRole;
 use jeton_ledger::{Ledger, LedgerError, Membership, OutcomeUnknown};
 
 use super::{AdminListener, Inviter, Operator};
-use crate::activity::{Event, EventFilter, EventKind, OperatorAction};
 use crate::listeners::admin::error::AdminError;
 
 /// What an operator can change.

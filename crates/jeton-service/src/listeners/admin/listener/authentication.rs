@@ -11,6 +11,8 @@ use jeton_core::token::{
     VerifiedToken,
 };
 use jeton_ledger::{LedgerError, TimeRange};
+use jeton_net::http_server::{self, TrustedProxies};
+use jeton_net::web_security::values;
 
 use super::AdminListener;
 use super::operator::{Holder, Operator, StaleViewer};
@@ -19,8 +21,6 @@ use crate::listeners::admin::host::Exposed;
 use crate::listeners::admin::request_fault::RequestFault;
 use crate::listeners::admin::same_origin::{self, Sender};
 use crate::listeners::admin::session::Session;
-use crate::net::http_server::{self, TrustedProxies};
-use crate::net::web_security::values;
 use crate::sign_in::OperatorAccount;
 
 /// The header for tokens of Access Server's API.

@@ -8,11 +8,11 @@ mod operator;
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use jeton_net::peers::node_files::InvitationSecrets;
 use zeroize::Zeroizing;
 
 use crate::listeners::admin::error::NoInvitation;
 use crate::listeners::admin::session::Sessions;
-use crate::peers::node_files::InvitationSecrets;
 use crate::service::Service;
 
 pub(super) use audit::Changeable;

@@ -4,11 +4,10 @@ use std::fmt::Debug;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use jeton_access::activity::{AccessEvent, Activity, Event, EventKind, OperatorAction};
 use jeton_core::token::{AdminRole, KeyId, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken};
 use jeton_ledger::Ledger;
 use jeton_redeem::KeyStore;
-
-use crate::activity::{AccessEvent, Activity, Event, EventKind, OperatorAction};
 
 /// An admitted operator. Only `AdminListener::enter` creates one, after it has checked the admin
 /// token or the session.

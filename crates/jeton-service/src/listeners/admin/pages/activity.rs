@@ -4,6 +4,8 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_access::activity::{Event, EventFilter};
+use jeton_api::json::activity::EventName;
 use jeton_core::text::counted;
 use jeton_core::token::UserName;
 use jeton_mint::time::Moment;
@@ -17,8 +19,6 @@ use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
 use super::search::SearchedRow;
-use crate::activity::{Event, EventFilter};
-use crate::api::activity::EventName;
 use crate::listeners::admin::AdminListener;
 
 const COLUMNS: [SortColumn<Event>; 3] = [

@@ -6,6 +6,9 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_access::people::{Device, People};
+use jeton_api::json::people::DeviceState;
+use jeton_api::texts::share::Language;
 use jeton_core::text::counted;
 use jeton_core::token::{Nonce, UnixSeconds, UserName};
 use jeton_ledger::DeviceId;
@@ -13,18 +16,14 @@ use serde::Deserialize;
 
 use super::error::PageError;
 use super::frame::Frame;
-use super::link::HasPage as _;
-use super::link::{DEVICES, link};
+use super::link::{DEVICES, HasPage as _, link};
 use super::link_form::LinkForm;
 use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_choice, parse_optional, parse_query};
 use super::response::html;
 use super::rows::{DeviceRow, LastConnection, ProblemRow, is_from_pki, origin, own_names};
 use super::search::SearchedRow;
-use crate::api::people::DeviceState;
 use crate::listeners::admin::AdminListener;
-use crate::people::{Device, People};
-use crate::texts::share::Language;
 
 const COLUMNS: [SortColumn<Device>; 5] = [
     SortColumn::ascending("user", |device: &Device| SortValue::from_text(device.user.as_str())),

@@ -1,5 +1,9 @@
 //! Events as sentences, such as "alice downloaded a profile".
 
+use jeton_access::activity::{
+    AccessEvent, ActionKind, Event, EventKind, LinkAction, LinkStep, OperatorAction, TokenSeen,
+};
+use jeton_access::people::binding::COMMAND_LINE_USER;
 use jeton_core::text::counted;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::safe_for_terminal;
@@ -8,10 +12,6 @@ use jeton_ledger::EmailOutcome;
 use jeton_redeem::Reason;
 
 use super::frame::Frame;
-use crate::activity::{
-    AccessEvent, ActionKind, Event, EventKind, LinkAction, LinkStep, OperatorAction, TokenSeen,
-};
-use crate::people::binding::COMMAND_LINE_USER;
 
 /// One event, worded for the Activity page.
 pub(super) struct EventText {

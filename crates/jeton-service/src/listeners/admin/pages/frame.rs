@@ -2,6 +2,8 @@
 //! this server.
 
 use actix_web::HttpRequest;
+use jeton_api::json::people::ProblemInfo;
+use jeton_api::texts::humanize::Titled as _;
 use jeton_core::problem::Problem;
 use jeton_core::profile::Passwords;
 use jeton_core::token::{AdminRole, ProfileKind, UnixSeconds};
@@ -10,10 +12,8 @@ use jiff::tz::TimeZone;
 
 use super::error::PageError;
 use super::link::{NODES, OVERVIEW, SECTIONS, SERVER, Section, own_address};
-use crate::api::people::ProblemInfo;
 use crate::listeners::admin::listener::{Holder, StaleViewer};
 use crate::listeners::admin::{AdminError, AdminListener, Sessions};
-use crate::texts::humanize::Titled as _;
 
 /// The header of a page, and the permissions of its reader.
 pub(super) struct Frame {

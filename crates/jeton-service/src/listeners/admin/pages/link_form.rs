@@ -2,11 +2,11 @@
 
 use std::num::NonZeroU32;
 
+use jeton_api::texts::humanize::KindWords;
+use jeton_api::texts::share::Language;
 use jeton_core::token::{Lifetime, ProfileKind, TrustedKeys as _};
 
 use crate::listeners::admin::AdminListener;
-use crate::texts::humanize::KindWords;
-use crate::texts::share::Language;
 
 /// The choices for a new link.
 pub(super) struct LinkForm {

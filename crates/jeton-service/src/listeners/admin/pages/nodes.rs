@@ -6,6 +6,11 @@ use actix_web::http::StatusCode;
 use actix_web::web::{self, Data};
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_api::json::cluster::{MemberInfo, Members};
+use jeton_api::json::links::ProfileOverview;
+use jeton_api::json::node::StatusReport;
+use jeton_api::json::servers::{Proof, ServerInfo, ServerState};
+use jeton_api::texts::humanize::clock_offset;
 use jeton_core::text::counted;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyId, UnixSeconds};
@@ -18,12 +23,7 @@ use super::frame::Frame;
 use super::link::NODES;
 use super::link_form::Minting;
 use super::response::html;
-use crate::api::cluster::{MemberInfo, Members};
-use crate::api::links::ProfileOverview;
-use crate::api::node::StatusReport;
-use crate::api::servers::{Proof, ServerInfo, ServerState};
 use crate::listeners::admin::AdminListener;
-use crate::texts::humanize::clock_offset;
 
 #[derive(Template)]
 #[template(path = "admin/nodes.html")]

@@ -4,26 +4,25 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_access::people::People;
+use jeton_access::people::connections::ServerTunnels;
+use jeton_api::json::people::{Overview, ProblemInfo};
+use jeton_api::json::sign_in::SignInOverview;
+use jeton_api::texts::share::Language;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::State;
 
 use super::devices::ShownDevices;
 use super::error::PageError;
 use super::frame::Frame;
-use super::link::HasPage as _;
-use super::link::OVERVIEW;
+use super::link::{HasPage as _, OVERVIEW};
 use super::link_form::LinkForm;
 use super::resending::Resending;
 use super::response::html;
 use super::rows::{ConnectionRow, DeviceTitle, ProblemRow, visible_email};
 use super::users::ShownUsers;
-use crate::api::people::{Overview, ProblemInfo};
-use crate::api::sign_in::SignInOverview;
 use crate::listeners::admin::AdminListener;
-use crate::people::People;
-use crate::people::connections::ServerTunnels;
 use crate::service::health::links::LinkInquiry;
-use crate::texts::share::Language;
 
 /// The most entries that a card shows.
 const ENTRIES: usize = 5;

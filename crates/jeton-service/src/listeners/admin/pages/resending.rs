@@ -1,9 +1,8 @@
 //! What *Send again* needs to know about the invitations that it replaces.
 
+use jeton_access::people::{Person, UserLink};
 use jeton_core::token::{ProfileKind, UnixSeconds};
 use jeton_ledger::{LinkEmail, LinkNetwork, State};
-
-use crate::people::{Person, UserLink};
 
 /// The settings of the new link, which are those of the invitation that lasts longest.
 pub(super) struct Resending {

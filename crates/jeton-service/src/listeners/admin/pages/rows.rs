@@ -2,6 +2,13 @@
 
 use std::net::IpAddr;
 
+use jeton_access::people::connections::ServerTunnels;
+use jeton_access::people::{Device, People, Person, Sighting};
+use jeton_api::json::owners;
+use jeton_api::json::people::{DeviceSource, DeviceState, ProblemInfo};
+use jeton_api::json::tokens::EmailInfo;
+use jeton_api::json::users::{Invitation, ProfileReadiness, UserConnection};
+use jeton_api::texts::humanize::byte_size;
 use jeton_core::problem::{Level, Problem};
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::safe_for_terminal;
@@ -13,15 +20,8 @@ use super::frame::Frame;
 use super::listing::SortValue;
 use super::remedies::{RemedyLink, remedy_link};
 use super::resending::Resending;
-use crate::api::owners;
-use crate::api::people::{DeviceSource, DeviceState, ProblemInfo};
-use crate::api::tokens::EmailInfo;
-use crate::api::users::{Invitation, ProfileReadiness, UserConnection};
 use crate::listeners::admin::AdminListener;
 use crate::listeners::admin::links::renewed::check_renewable;
-use crate::people::connections::ServerTunnels;
-use crate::people::{Device, People, Person, Sighting};
-use crate::texts::humanize::byte_size;
 
 /// A state, and the CSS class that colors it.
 pub(super) struct Badge {
@@ -460,8 +460,9 @@ impl From<ProblemInfo> for ProblemRow {
 
 #[cfg(test)]
 mod tests {
+    use jeton_access::people::test_support::{Office, day, user};
+
     use super::*;
-    use crate::people::tests::{Office, day, user};
 
     #[test]
     fn a_user_has_access_only_with_a_device() {

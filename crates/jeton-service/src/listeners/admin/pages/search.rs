@@ -1,10 +1,10 @@
 //! Finds the rows of a list by parts of their texts. Pure.
 
+use jeton_api::names::plain_letters;
 use jeton_core::token::{UntrustedToken, pasted};
 
 use super::error::PageError;
 use super::link::Section;
-use crate::names::plain_letters;
 
 /// The most characters of a search.
 const SEARCH_MAX: usize = 128;

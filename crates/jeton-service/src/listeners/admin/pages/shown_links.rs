@@ -2,10 +2,10 @@
 
 use std::str::FromStr;
 
+use jeton_api::texts::humanize::Titled as _;
 use jeton_ledger::{EmailOutcome, LinkRefusal, ListedToken, StateFilter, TokenState};
 
 use super::query::parse_choice;
-use crate::texts::humanize::Titled as _;
 
 /// Which links the page shows. Each state selects the links that have it as their badge.
 #[derive(Clone, Copy, Default, Eq, PartialEq)]

@@ -12,6 +12,8 @@ use askama::Template;
 use jeton_core::os::random;
 use jeton_core::token::{TimeError, UnixSeconds, pasted};
 use jeton_mint::time::Moment;
+use jeton_net::http_server::body::read_form;
+use jeton_net::web_security::clear_cache;
 use serde::Deserialize;
 
 use super::error::PageError;
@@ -22,8 +24,6 @@ use crate::listeners::admin::cookies::CookieForm;
 use crate::listeners::admin::listener::TokenFault;
 use crate::listeners::admin::same_origin::{self, Sender};
 use crate::listeners::admin::{AdminError, AdminListener};
-use crate::net::http_server::body::read_form;
-use crate::net::web_security::clear_cache;
 
 /// The fragment of redirects. Without one, a browser keeps the fragment of the address that was
 /// redirected, which may be a token.

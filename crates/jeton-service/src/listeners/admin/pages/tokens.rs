@@ -4,6 +4,9 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_api::json::tokens::TokenInfo;
+use jeton_api::texts::humanize::Titled as _;
+use jeton_api::texts::share::Language;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, ProfileKind, UserName};
 use jeton_ledger::{LinkRefusal, ListedToken, StateFilter, TokenPage, TokenQuery};
@@ -19,10 +22,7 @@ use super::response::html;
 use super::rows::Badge;
 use super::search::SearchedRow;
 use super::shown_links::ShownLinks;
-use crate::api::tokens::TokenInfo;
 use crate::listeners::admin::AdminListener;
-use crate::texts::humanize::Titled as _;
-use crate::texts::share::Language;
 
 /// The most links that are counted and sorted: those that expire first. A search looks at all.
 const LISTED_MAX: usize = 100_000;

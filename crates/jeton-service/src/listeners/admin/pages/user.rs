@@ -4,6 +4,9 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_access::people::UserLink;
+use jeton_api::json::tokens::TokenInfo;
+use jeton_api::texts::share::Language;
 use jeton_core::token::{ProfileKind, UserName};
 use jeton_ledger::LastDayState;
 
@@ -14,11 +17,8 @@ use super::link_form::LinkForm;
 use super::listing::{Listing, ROWS};
 use super::response::html;
 use super::rows::{ConnectionRow, DeviceRow, LastConnection, ProblemRow, UserRow};
-use crate::api::tokens::TokenInfo;
 use crate::listeners::admin::{AdminError, AdminListener};
-use crate::people::UserLink;
 use crate::sign_in::AccountCode;
-use crate::texts::share::Language;
 
 #[derive(Template)]
 #[template(path = "admin/user.html")]

@@ -6,14 +6,15 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_access::people::{People, Person};
+use jeton_api::texts::share::Language;
 use jeton_core::text::counted;
 use jeton_ledger::State;
 use serde::Deserialize;
 
 use super::error::PageError;
 use super::frame::Frame;
-use super::link::HasPage as _;
-use super::link::{USERS, link};
+use super::link::{HasPage as _, USERS, link};
 use super::link_form::LinkForm;
 use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_choice, parse_optional, parse_query};
@@ -21,8 +22,6 @@ use super::response::html;
 use super::rows::{LastConnection, ProblemRow, UserRow, visible_email};
 use super::search::SearchedRow;
 use crate::listeners::admin::AdminListener;
-use crate::people::{People, Person};
-use crate::texts::share::Language;
 
 /// How long a user must not have been seen to count as idle.
 const IDLE_S: u64 = 90 * 86_400;
@@ -193,10 +192,10 @@ impl FromStr for ShownUsers {
 
 #[cfg(test)]
 mod tests {
+    use jeton_access::people::test_support::{Office, day, user};
     use jeton_ledger::RegistryChange;
 
     use super::*;
-    use crate::people::tests::{Office, day, user};
 
     #[test]
     fn a_last_day_moves_its_user_from_leaving_to_left() {

@@ -5,6 +5,9 @@ use std::fs;
 use std::path::Path;
 
 use actix_web::http::StatusCode;
+use jeton_access::activity::{
+    EmailFacts, Event, EventKind, EventLine, LinkAction, LinkStep, OperatorAction, TokenSeen,
+};
 use jeton_core::profile::UseNumber;
 use jeton_core::text::plain_text::STEERING;
 use jeton_core::token::{
@@ -15,9 +18,6 @@ use regex_lite::Regex;
 use serde_json::{Value, json};
 
 use super::{LOGIN, admin, minting_world};
-use crate::activity::{
-    EmailFacts, Event, EventKind, EventLine, LinkAction, LinkStep, OperatorAction, TokenSeen,
-};
 use crate::listeners::admin::api::{DOCUMENT, ROUTES};
 
 fn document() -> Value {
@@ -122,7 +122,7 @@ fn events_have_exactly_the_documented_fields() {
         let client = Some("192.0.2.1".parse().unwrap());
         let event = Event::new(UnixSeconds::new(1_790_000_000), client, kind);
         let user = "bob".parse().unwrap();
-        let access = Some(Box::new(crate::activity::AccessEvent::Block { user }));
+        let access = Some(Box::new(jeton_access::activity::AccessEvent::Block { user }));
         serde_json::to_value(EventLine::of(&Event { left_out: 1, access, ..event })).unwrap()
     });
     let names = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>();

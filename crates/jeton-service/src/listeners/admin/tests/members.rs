@@ -8,23 +8,23 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
+use jeton_access::activity::EventKind;
+use jeton_api::json::enforcement::LOCAL_CREDENTIAL;
+use jeton_api::json::node::KEYS_PATH;
 use jeton_core::problem::Problem;
 use jeton_core::token::AdminRole;
 use jeton_ledger::{
     MemberList, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId, OutcomeUnknown,
+};
+use jeton_net::peers::node_files::{
+    COMPARISON_PATH, INVITATION_PATH, InvitationSecrets, RELOAD_PATH, SURVIVOR_BACKUP_PATH,
 };
 use serde_json::{Value, json};
 use tokio::sync::Notify;
 use zeroize::Zeroizing;
 
 use super::{World, admin, world};
-use crate::activity::EventKind;
-use crate::api::enforcement::LOCAL_CREDENTIAL;
-use crate::api::node::KEYS_PATH;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
-use crate::peers::node_files::{
-    COMPARISON_PATH, INVITATION_PATH, InvitationSecrets, RELOAD_PATH, SURVIVOR_BACKUP_PATH,
-};
 
 /// Two nodes that carry out every change, except that demoting fails, the outcome of a removal is
 /// unknown, and a replacement waits for `proceed`.

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use jeton_access::people::sources::{PeopleSummary, ViewWatch};
+use jeton_api::json::connections::{ConnectionReport, Tunnel};
+
 use super::*;
-use crate::api::connections::{ConnectionReport, Tunnel};
 use crate::listeners::admin::host::Exposed;
-use crate::people::sources::{PeopleSummary, ViewWatch};
 
 /// Returns the names of all metrics in a text. The parts of a histogram have one name.
 fn metric_names(text: &str) -> BTreeSet<&str> {

@@ -63,13 +63,13 @@ impl ServedCertificate for ValidUntil2100 {
         false
     }
 
-    fn renewal(&self) -> Option<crate::acme::AcmeStatus> {
+    fn renewal(&self) -> Option<jeton_net::acme::AcmeStatus> {
         let next_attempt = UnixSeconds::new(4_000_000_000);
-        Some(crate::acme::AcmeStatus {
+        Some(jeton_net::acme::AcmeStatus {
             has_certificate: true,
             next_attempt,
             last_error: None,
-            reload: crate::acme::ReloadEffect::Orders { left: 5 },
+            reload: jeton_net::acme::ReloadEffect::Orders { left: 5 },
         })
     }
 }

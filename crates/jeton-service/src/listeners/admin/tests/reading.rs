@@ -1,10 +1,10 @@
 //! Users, inspected tokens, the state hash and the activity.
 
+use jeton_access::activity::{Event, EventKind, TokenSeen};
 use jeton_core::token::{KeyId, TokenId};
 use jeton_redeem::Reason;
 
 use super::*;
-use crate::activity::{Event, EventKind, TokenSeen};
 
 #[tokio::test(flavor = "local")]
 async fn users_have_their_permission() {

@@ -1,12 +1,12 @@
 //! Which devices the API refuses to renew.
 
+use jeton_access::people::sources::PeopleSettings;
 use jeton_core::profile::{Profile, ProfileError};
 use jeton_ledger::{DownloadRule, PkiDevice, RegistryChange, RevocationCause};
 use jeton_openvpn::findings::UserRules;
 
 use super::people::add_pki_device;
 use super::*;
-use crate::people::sources::PeopleSettings;
 
 /// Profiles as they are where each device gets a certificate of its own.
 #[derive(Debug, Default)]

@@ -19,9 +19,12 @@ use actix_web::dev::Payload;
 use actix_web::http::{Method, StatusCode, header};
 use actix_web::web::Query;
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_api::json::ways_in::Verdict;
 use jeton_core::text::percent;
 use jeton_core::text::plain_text::steers;
 use jeton_ledger::{Note, NoteError};
+use jeton_net::http_server::body::read_form;
+use jeton_net::web_security::{clear_cache, set_cookie};
 use serde::Deserialize;
 
 use self::pages::AccountPages;
@@ -29,9 +32,6 @@ use super::listener::PublicListener;
 use super::refusal::Denial;
 use super::route::Route;
 use super::{intent, response};
-use crate::api::ways_in::Verdict;
-use crate::net::http_server::body::read_form;
-use crate::net::web_security::{clear_cache, set_cookie};
 use crate::sign_in::{
     AccountAnswer, AccountChange, AccountRequest, Callback, SessionText, SignIn, SignInAttempt,
     SignInRefusal, SignInTarget, is_alias,

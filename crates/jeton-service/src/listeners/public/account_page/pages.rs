@@ -3,18 +3,18 @@
 use actix_web::http::StatusCode;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_api::texts::share::{Html, Language};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::Note;
+use jeton_net::web_security::set_cookie;
 
 use crate::listeners::public::listener::PublicListener;
 use crate::listeners::public::notice::Notice;
 use crate::listeners::public::page::Site;
 use crate::listeners::public::route::Route;
-use crate::net::web_security::set_cookie;
 use crate::sign_in::{
     AccountCode, AccountView, NameObstacle, OwnDevice, RefusedSignIn, SessionText, SignInRefusal,
 };
-use crate::texts::share::{Html, Language};
 
 /// The pages for one request.
 pub(super) struct AccountPages<'a> {

@@ -1,19 +1,18 @@
 //! Connections: bodies, slow clients, health checks and shutdown.
 
-use std::assert_matches;
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
 use std::num::NonZeroUsize;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{assert_matches, thread};
 
 use jeton_core::keyring::Keyring;
 use jeton_core::token::url::REST_PATH as R;
+use jeton_net::http_server::HttpServer;
 use socket2::{Domain, Socket, Type};
 
 use super::fixture::{Fixture, Server, limits, link, profile_of, request};
 use crate::listeners::public::{PublicLimits, TrustedProxies, configure, http_server};
-use crate::net::http_server::HttpServer;
 
 /// A body of ambiguous length can smuggle a second request. Source: RUSTSEC-2021-0081.
 #[test]

@@ -9,6 +9,8 @@ use std::sync::{Arc, Mutex, mpsc};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use jeton_access::activity::Activity;
+use jeton_access::activity::metrics::{Metrics, TimedLedger};
 use jeton_core::keyring::Keyring;
 use jeton_core::os::clock::ManualClock;
 use jeton_core::profile::{Profile, ProfileError, ProfileSource};
@@ -25,8 +27,6 @@ use rustls::ServerConfig;
 use tokio::sync::oneshot;
 use zeroize::Zeroizing;
 
-use crate::activity::Activity;
-use crate::activity::metrics::{Metrics, TimedLedger};
 use crate::listeners::public::{
     PublicLimits, PublicListener, Rate, RedemptionLog, RequestIds, TrustedProxies, run,
 };

@@ -3,12 +3,12 @@
 use actix_web::http::Method;
 use actix_web::test::{TestRequest, call_service, init_service, read_body};
 use actix_web::{App, rt};
+use jeton_access::activity::EventLine;
+use jeton_access::activity::metrics::Readings;
 use jeton_core::token::url::REST_PATH as R;
 use jeton_ledger::{LedgerError, RequestId};
 
 use super::fixture::{Fixture, NOW, SECRET_LINE, limits, link};
-use crate::activity::EventLine;
-use crate::activity::metrics::Readings;
 use crate::listeners::public::{TrustedProxies, configure, request_id};
 use crate::test_log;
 

@@ -7,15 +7,15 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use actix_web::{HttpRequest, web};
+use jeton_access::activity::metrics::Readings;
 use jeton_core::token::Token;
+use jeton_net::http_server::test_support::{is_from_health_checker, saturate_worker};
 use rustls::ServerConfig;
 use socket2::SockRef;
 
 use super::fixture::{Fixture, Server, limits, link, profile_of, read_response, request};
 use super::tls::{configs, handshake};
-use crate::activity::metrics::Readings;
 use crate::listeners::public::{PublicLimits, TrustedProxies, configure, http_server};
-use crate::net::http_server::test_support::{is_from_health_checker, saturate_worker};
 
 const ONE_GONE: &str = "jeton_refusals_total{reason=\"client-gone\"} 1";
 

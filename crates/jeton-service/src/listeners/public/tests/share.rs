@@ -1,5 +1,6 @@
 //! The share page: viewing it spends nothing, its button delivers the profile.
 
+use jeton_api::texts::share::Language;
 use jeton_core::token::url::REST_PATH;
 use jeton_core::token::{Claims, Lifetime, ProfileKind, Purpose, Token, UserName};
 use jeton_ledger::{Ledger, LedgerError, OutcomeUnknown, Revocation, Unavailable};
@@ -7,7 +8,6 @@ use jiff::tz::TimeZone;
 
 use super::fixture::{Fixture, NOW, PUBLIC_URL, Response, Server, limits, profile_of, wait_for};
 use crate::listeners::public::{PublicLimits, Rate};
-use crate::texts::share::Language;
 
 pub(super) const BROWSER: &str = "Accept: text/html,application/xhtml+xml,*/*;q=0.8";
 

@@ -1,6 +1,5 @@
 //! TLS, also while the certificate is replaced.
 
-use std::assert_matches;
 use std::io::Write as _;
 use std::net::TcpStream;
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
@@ -8,10 +7,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::{Duration, Instant};
-use std::{fs, thread};
+use std::{assert_matches, fs, thread};
 
+use jeton_access::activity::metrics::Readings;
 use jeton_core::os::clock::ManualClock;
 use jeton_core::token::UnixSeconds;
+use jeton_net::tls::{CertificateFault, ReloadingCertificate, TlsError};
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::CertificateDer;
 use rustls::version::{TLS12, TLS13};
@@ -22,8 +23,6 @@ use rustls::{
 use tempfile::TempDir;
 
 use super::fixture::{Fixture, read_response, request};
-use crate::activity::metrics::Readings;
-use crate::net::tls::{CertificateFault, ReloadingCertificate, TlsError};
 
 /// 1 January 2030.
 const YEAR_2030: UnixSeconds = UnixSeconds::new(1_893_456_000);

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use jeton_api::json::links::LinkHealth;
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::text::hex;
 use jeton_core::token::url::PublicUrl;
@@ -13,8 +14,6 @@ use parking_lot::Mutex;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
-
-use crate::api::links::LinkHealth;
 
 pub(super) const CHECKED_EVERY: Duration = Duration::from_hours(1);
 

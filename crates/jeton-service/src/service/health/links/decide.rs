@@ -6,14 +6,14 @@
 
 use core::net::{IpAddr, Ipv4Addr, SocketAddr};
 
+use jeton_api::json::links::LinkHealth;
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::url::PublicUrl;
+use jeton_net::tls::CertificateFault;
+use jeton_net::visit::VisitError;
 use jeton_openvpn::probe::{Hostname, LeadsHere};
 
 use super::checks::LinkOutcome;
-use crate::api::links::LinkHealth;
-use crate::net::tls::CertificateFault;
-use crate::net::visit::VisitError;
 
 /// Debian's `/etc/hosts` gives this address to the machine's own name, whatever DNS says.
 const OWN_NAME_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 1);

@@ -6,10 +6,9 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use jeton_access::access::NoteFile;
 use jeton_core::text::format_version::NewerFormat;
 use serde::{Deserialize, Serialize};
-
-use crate::access::NoteFile;
 
 /// The first line of the file. A JSON object follows.
 const HEADER: &[u8] = b"jeton answered 1\n";

@@ -28,8 +28,9 @@ pub(crate) use self::checks::{LinkInquiry, VpnTarget};
 use self::decide::{AddressResult, Deployment};
 use self::history::{AddressHistory, Sighting};
 pub(crate) use self::observe::{CHECK_PATH, LEDGER_HEADER, NO_CLIENT_HEADER};
-use crate::api::links::{LinkHealth, LinkOverview};
-use crate::net::https_client::on_own_thread;
+use jeton_api::json::links::{LinkHealth, LinkOverview};
+use jeton_net::https_client::on_own_thread;
+
 use crate::service::Service;
 
 /// How a node is meant to be reached, for a command that cannot ask the service.

@@ -8,11 +8,11 @@ use jeton_core::os::input;
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::x509::Certificate;
+use jeton_net::tls::{self, CertificateFault};
+use jeton_net::visit::{ADDRESSES_MAX, Visit};
 use jeton_openvpn::probe::{in_hosts_file, routes};
 
 use super::decide::{AddressResult, UrlAnswer};
-use crate::net::tls::{self, CertificateFault};
-use crate::net::visit::{ADDRESSES_MAX, Visit};
 
 /// The path of the check. It looks like a share link, because a proxy may forward nothing else.
 pub(crate) const CHECK_PATH: &str = "/t/check";

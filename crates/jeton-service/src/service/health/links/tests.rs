@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use jeton_api::json::links::LinkHealth::{Dead, Unchecked, Working};
+use jeton_net::tls::CertificateFault::{self, Expired, ExpiresSoon, OtherHost};
+use jeton_net::visit::VisitError::{Broken, NotTried, Refused, TimedOut};
+
 use super::checks::RepeatedCheck;
-use super::decide::UrlAnswer::{Missing, OtherLedger, OwnLedger, Stranger};
-use super::decide::{UrlAnswer, decide};
+use super::decide::UrlAnswer::{self, Missing, OtherLedger, OwnLedger, Stranger};
+use super::decide::decide;
 use super::*;
-use crate::api::links::LinkHealth::{Dead, Unchecked, Working};
-use crate::net::tls::CertificateFault::{self, Expired, ExpiresSoon, OtherHost};
-use crate::net::visit::VisitError::{Broken, NotTried, Refused, TimedOut};
 
 const DATE: UnixSeconds = UnixSeconds::new(1_800_000_000);
 const OWN: &str = "192.0.2.1";

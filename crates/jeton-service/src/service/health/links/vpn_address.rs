@@ -8,8 +8,10 @@ use std::path::Path;
 use std::pin::pin;
 use std::time::Duration;
 
+use jeton_api::json::links::{LinkHealth, ProfileOverview};
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::{ProfileKind, UserName};
+use jeton_net::https_client::on_own_thread;
 use jeton_openvpn::client::VpnAddress;
 use jeton_openvpn::probe::{LeadsHere, routes};
 use tokio::time::{Instant, timeout};
@@ -17,8 +19,6 @@ use tokio::time::{Instant, timeout};
 use super::checks::{CHECKED_EVERY, LinkOutcome, RETRIED_EVERY, VpnTarget};
 use super::history::{AddressHistory, Sighting};
 use super::observe;
-use crate::api::links::{LinkHealth, ProfileOverview};
-use crate::net::https_client::on_own_thread;
 use crate::service::Service;
 
 /// How long commands wait for a knock at an address that has never answered one.

@@ -3,6 +3,10 @@
 use std::cell::Cell;
 use std::time::Duration;
 
+use jeton_access::access::test_support::Site;
+use jeton_access::enforce::coordinator::ProberKind;
+use jeton_access::people::test_support::user;
+use jeton_api::json::probe::{ProbeJob, ProbeQuery, ProbeResult};
 use jeton_core::problem::ProblemName;
 use jeton_core::token::ProfileKind;
 use jeton_openvpn::client::VpnAddress;
@@ -13,10 +17,6 @@ use super::history::Sighting::{Answered, Own};
 use super::vpn_address::AddressState::{Seen, Silent, Unknowable, Untried};
 use super::vpn_address::{CheckedAddress, judge, sightings, state_without_knock};
 use super::*;
-use crate::access::tests::site::Site;
-use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
-use crate::enforce::coordinator::ProberKind;
-use crate::people::tests::user;
 use crate::service::health::tests::service;
 
 fn router() -> Vec<VpnAddress> {

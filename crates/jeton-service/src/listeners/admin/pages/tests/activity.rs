@@ -1,11 +1,11 @@
 //! The sentences of the Activity page.
 
+use jeton_access::activity::{LinkAction, LinkStep, OperatorAction, TokenSeen};
 use jeton_core::profile::UseNumber;
 use jeton_redeem::Reason;
 use serde_json::json;
 
 use super::*;
-use crate::activity::{LinkAction, LinkStep, OperatorAction, TokenSeen};
 
 /// Returns the HTML that describes the newest event at `uri`.
 async fn newest(world: &World, uri: &str, cookie: &str) -> String {

@@ -1,10 +1,10 @@
 //! Searching, sorting and turning the pages of the lists.
 
+use jeton_access::activity::{EmailFacts, LinkAction, LinkStep};
 use jeton_ledger::{EmailOutcome, EmailUpdate, RegistryChange};
 use serde_json::json;
 
 use super::*;
-use crate::activity::{EmailFacts, LinkAction, LinkStep};
 
 /// Returns a world in which each user has devices that expire after these days, and an event.
 async fn office() -> World {

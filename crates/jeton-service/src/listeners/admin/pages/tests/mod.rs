@@ -17,19 +17,19 @@ use actix_web::dev::ServiceResponse;
 use actix_web::http::header::{self, HeaderMap};
 use actix_web::http::{Method, StatusCode};
 use actix_web::{App, test};
+use jeton_access::activity::{Event, EventKind};
 use jeton_core::keyring::Keyring;
 use jeton_core::token::{
     AdminRole, Batch, Claims, KeyId, Nonce, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit,
     UserName,
 };
 use jeton_ledger::{Ledger as _, Note, Revocation, TokenQuery, TokenRecord};
+use jeton_net::web_security::security_headers;
 
 use super::response::POLICY;
-use crate::activity::{Event, EventKind};
 use crate::listeners::admin::configure;
 use crate::listeners::admin::tests::{NOW, World, admin, claims, minting_world, token, world};
-use crate::mint::samples::minter;
-use crate::net::web_security::security_headers;
+use crate::samples::minter;
 
 const HOST: &str = "127.0.0.1:8444";
 

@@ -1,11 +1,11 @@
 //! The overview, the list of users, and the page of a user.
 
+use jeton_access::activity::TokenSeen;
 use jeton_core::profile::UseNumber;
 use jeton_ledger::{DeviceId, DeviceRef, RegistryChange};
 use serde_json::json;
 
 use super::*;
-use crate::activity::TokenSeen;
 use crate::listeners::admin::pages::link::HasPage as _;
 
 #[tokio::test(flavor = "local")]

@@ -1,0 +1,56 @@
+//! The rows of people whom a command leaves out. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+
+use jeton_api::texts::humanize::first_names;
+use jeton_core::token::UserName;
+
+use super::cell_rows::TableLine;
+use super::staff_row::Fate;
+
+/// The rows are named, because their people would otherwise be missed without notice.
+#[derive(Default)]
+pub(super) struct SkippedRows {
+    lines: BTreeSet<u64>,
+    hidden: Vec<String>,
+    leavers: Vec<String>,
+    /// The unclear row of each user. The command fails for these, so they get no remark.
+    pub(super) unclear: BTreeMap<UserName, String>,
+}
+
+impl SkippedRows {
+    pub(super) fn add_hidden(&mut self, line: &TableLine<'_>, user: impl Display) {
+        self.lines.insert(line.number);
+        self.hidden.push(format!("{user} (line {})", line.number));
+    }
+
+    /// Skips the row unless its person is on the staff today. That includes an unclear row, because
+    /// a link can be sent later, but not taken back.
+    pub(super) fn add(&mut self, line: &TableLine<'_>, user: &UserName, fate: &Fate) {
+        match fate {
+            Fate::Staff | Fate::Leaves { .. } => return,
+            Fate::Hidden => self.add_hidden(line, user),
+            Fate::Left(cells) | Fate::Notice { cause: cells, .. } => {
+                self.leavers.push(format!("{user} (line {}: {cells})", line.number));
+            }
+            Fate::Unclear(cells) => {
+                self.unclear.insert(user.clone(), format!("line {}: {cells}", line.number));
+            }
+        }
+        self.lines.insert(line.number);
+    }
+
+    pub(super) fn contains(&self, line: &TableLine<'_>) -> bool {
+        self.lines.contains(&line.number)
+    }
+
+    pub(super) fn remarks(&self) -> impl Iterator<Item = String> {
+        let groups = [
+            ("their rows are hidden or filtered out", &self.hidden),
+            ("the table says that they have left or are disabled", &self.leavers),
+        ];
+        let groups = groups.into_iter().filter(|(_, rows)| !rows.is_empty());
+        groups.map(|(cause, rows)| format!("Skipped, because {cause}: {}", first_names(rows)))
+    }
+}
