@@ -2,9 +2,9 @@
 """Checks that a program goes on with the files that a release keeps beside its ledger.
 
 These are the private keys, the ACME store, a journal of mails, the files of `jeton enforce`, and the
-reports and credentials of VPN servers, renewal links, renewed devices, recorded emails and the owners
-of older certificates. They are useless without their keys, so the archive is a whole demo, with keys
-that were made for it and protect nothing.
+reports and credentials of VPN servers, renewal links, renewed devices, recorded emails, the owners
+of older certificates, and the facts about links and users. They are useless without their keys, so the
+archive is a whole demo, with keys that were made for it and protect nothing.
 """
 
 import argparse
@@ -164,6 +164,29 @@ def configure(node: Node, directory: str, roots: Path) -> None:
     (node.home / "people.csv").write_text("user,email\n" + "".join(people))
 
 
+def store_facts(node: Node) -> None:
+    """Stores a link's network limit, a last day from a table, and who was on a staff list."""
+    node.run("mint", "--user", "nils", "--expires", "30d", "--network", "10.0.0.0/8")
+    node.run("mint", "--user", "vera", "--expires", "30d")
+    (node.home / "leaves.csv").write_text(f"user,Left\ntom,{time.gmtime().tm_year + 1}-06-30\n")
+    node.run("mint", "--csv", "leaves.csv", "--leaving-date-column", "Left", "--expires", "30d")
+    node.run("user", "set", "vera", "--until", "400d")
+    node.run("user", "sync", "leaves.csv", "--ignore-column", "Left", "--keep", "*", "--yes")
+
+
+def facts(node: Node) -> Any:
+    """Returns the network of nils's link, and whether a list without tom or vera needs a decision."""
+    networks = [link.get("network") for link in node.json("list", "--user", "nils")]
+    found = [networks]
+    for rows in "user\nnils\n", "user,Left\ntom,\n":
+        (node.home / "staff.csv").write_text(rows)
+        column = ["--leaving-date-column", "Left"] if "Left" in rows else []
+        plan = node.attempt("user", "sync", "staff.csv", *column, "--format", "json").stdout
+        spared = json.loads(plan)["spared"]
+        found.append([[one["user"], one["undone"]] for one in spared if one["user"] in ("tom", "vera")])
+    return found
+
+
 def write(node: Node, archive: Path, directory: str, roots: Path) -> None:
     """Stores a demo that the node's program has worked in."""
     configure(node, directory, roots)
@@ -179,6 +202,8 @@ def write(node: Node, archive: Path, directory: str, roots: Path) -> None:
         take_mailed_tokens(node)
         node.run("device", "assign", "bob", "--user", "gus", "--yes")
         expected["renewed"] = renew_devices(node)
+        store_facts(node)
+        expected["facts"] = facts(node)
         (node.home / "crash").touch()
         node.attempt(*MAIL_RUN)
         (node.home / "crash").unlink()
@@ -244,6 +269,8 @@ def compare(node: Node, archive: Path) -> Iterator[Comparison]:
         if "owners" in expected:
             yield "recorded emails", emails(node), expected["emails"]
             yield "owners", owners(node), expected["owners"]
+        if "facts" in expected:
+            yield "the facts about links and users", facts(node), expected["facts"]
         if "renewed" in expected:
             yield from compare_renewed(node, expected["renewed"])
         if "renewal" in expected:
