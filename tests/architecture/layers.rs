@@ -51,7 +51,7 @@ const OPENVPN: &Layers = &[
 ];
 
 const REDEEM: &Layers = &[
-    &[("digest_cache", &[]), ("fake_profiles", &[]), ("reason", &[]), ("wait_queue", &[])],
+    &[("digest_cache", &[]), ("reason", &[]), ("wait_queue", &[])],
     &[("ca", &[]), ("presence", &[])],
     &[("issuing", &[])],
     &[("redeemer", &[])],

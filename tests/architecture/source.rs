@@ -112,12 +112,14 @@ impl Parse for Production {
     }
 }
 
-/// Returns `true` for `#[cfg(test)]`, `#[cfg(fuzzing)]` and `#[cfg(all(test, ..))]`.
+/// Returns `true` for `#[cfg(test)]`, `#[cfg(fuzzing)]`, `#[cfg(all(test, ..))]`, and for what also
+/// the tests of other crates get.
 fn is_for_tests(attributes: &[Attribute]) -> bool {
     attributes.iter().any(|attribute| match &attribute.meta {
         Meta::List(list) if list.path.is_ident("cfg") => {
             let condition = list.tokens.to_string().replace(' ', "");
-            matches!(condition.as_str(), "test" | "fuzzing") || condition.starts_with("all(test,")
+            matches!(condition.as_str(), "test" | "fuzzing" | r#"any(test,feature="test-support")"#)
+                || condition.starts_with("all(test,")
         }
         _ => false,
     })

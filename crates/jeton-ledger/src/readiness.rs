@@ -138,7 +138,7 @@ mod tests {
     #[test]
     fn an_old_state_version_names_the_members_but_not_in_public() {
         for (ids, end) in [
-            (&[][..], "version 7, and is about to be upgraded"),
+            (&[][..], "version 8, and is about to be upgraded"),
             (&[10], "but node 000000000000000a runs an older jeton or does not answer"),
             (&[10, 11], "000000000000000a, 000000000000000b run an older jeton or do not answer"),
         ] {

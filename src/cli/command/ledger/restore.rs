@@ -33,7 +33,9 @@ Examples:
                                                    # from a file of `jeton ledger backup`
 
 Use this for the backup of a single machine. If most voters of a cluster are lost for good,
-use it for a remaining one: stop all nodes, and take the directory with the newest time. The restored node is a single node. The others join it again with new directories: `jeton cluster invite`, `jeton setup --join`.";
+use it for a remaining one: stop all nodes, and take the directory with the newest time. The
+restored node is a single node. The others join it again with new directories: `jeton
+cluster invite`, `jeton setup --join`.";
 use jeton_core::problem::Problem;
 
 /// Repair a damaged or rolled-back ledger, or restore the ledger from a backup
