@@ -3,19 +3,23 @@ CARGO ?= cargo
 MAKEFLAGS += --no-print-directory
 # The last release, which the tests of upgrades run beside the present program.
 RELEASE = 11939eb0
-TEST = $(CARGO) test --locked --no-fail-fast
+# The whole program without jemalloc, which would be a fifth of a first build.
+QUICK = --no-default-features --features jeton/server
+TEST = $(CARGO) test --locked --no-fail-fast $(QUICK)
 # Selecting this package builds nothing more, and gives one crate the features of the whole workspace.
 SAME_FEATURES = -p jeton-benches
 # The files in tests/ are modules of one program, whereas each file in a crate's tests/ is a program.
 SELECTED = $(if $(wildcard tests/$(F).rs tests/$(F)/mod.rs),--test main -- $(F)::$(T), \
     $(if $(F),--test $(F),$(if $(P),--lib,--tests)) -- $(T))
 # Tests of the ledger, optimized.
-TEST_OPTIMIZED = $(TEST) --profile simulation -p jeton-ledger
+TEST_OPTIMIZED = $(CARGO) test --locked --no-fail-fast --profile simulation -p jeton-ledger
 # The tests of the ledger's engine that `make test` runs, and those that even `make test-engine` skips.
 ENGINE_QUICK = $(patsubst %,raft::tests::%::,bytes copies damage deadlines disks formats hung_logs idle messages ordered_watch registry seeds trace upgrade world)
 ENGINE_SLOW = $(shell grep '^[a-z]' xtask/slow-engine-tests.txt)
-# With an example beside it, the program has the dependencies that `cargo test` builds.
-BUILD_TESTED = $(CARGO) build --locked --bin jeton --bin jeton-mint --example inspect
+# Selecting any test gives all crates the features of `cargo test`, so `make test` reuses this build.
+# This test needs no further library.
+AS_TESTED = --locked --bin jeton --bin jeton-mint --test minter
+BUILD_TESTED = $(CARGO) build $(AS_TESTED) $(QUICK)
 # `release` builds quickly, `dist` gives a faster program, and `guided` is `dist` after a training.
 PROFILE = release
 # With ARCH, the binary is for that architecture and needs only glibc 2.28. Without, it is for this machine.

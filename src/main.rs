@@ -14,7 +14,7 @@ use jeton_service::node::journal::Priority;
 
 /// glibc's allocator keeps most of the memory that a thread has freed, so the service would stay as
 /// large as its biggest job. musl's returns it.
-#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[cfg(all(feature = "jemalloc", target_os = "linux", target_env = "gnu"))]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

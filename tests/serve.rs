@@ -64,16 +64,6 @@ fn a_start_waits_for_a_command_that_reads_the_ledger_but_not_for_another_node() 
     assert!(said.contains("in use by another process") && !said.contains("waiting"), "{said}");
 }
 
-#[cfg(target_env = "gnu")]
-#[test]
-fn has_the_thread_that_returns_memory_while_it_is_idle() {
-    let (dir, _) = init();
-    let node = Running::serve(dir.path());
-    let threads = fs::read_dir(format!("/proc/{}/task", node.0.id())).unwrap().flatten();
-    let names: Vec<_> = threads.flat_map(|it| fs::read_to_string(it.path().join("comm"))).collect();
-    assert!(names.iter().any(|name| name.starts_with("jemalloc_bg")), "{names:?}");
-}
-
 /// What is broken, how to break it, and the words expected in the error and the hint.
 type StartFault = (&'static str, fn(&Path, u16) -> Option<TcpListener>, &'static str, &'static str);
 

@@ -33,7 +33,7 @@ clean: ## remove build output
 ## Parts of the tiers, and longer runs
 
 test-core: ## run the tests of jeton-core, and of the ledger without its engine
-	$(TEST) -p jeton-core -p jeton-ledger --no-default-features
+	$(CARGO) test --locked -p jeton-core -p jeton-ledger --no-default-features
 
 e2e: ## test-e2e and test-system in one run
 	$(NEEDS) e2e
@@ -51,6 +51,10 @@ e2e-short: ## e2e without the files of E2E_LONG and the tests marked @long_story
 old: ## build the binary for the tests, and the last release as target/old/jeton unless JETON_OLD names one
 	$(BUILD_TESTED)
 	$(if $(JETON_OLD),,xtask/old.sh $(RELEASE))
+
+with-jemalloc: ## build the binary for the tests with the packages' allocator. Use it with JETON=target/jemalloc/jeton
+	$(CARGO) build $(AS_TESTED)
+	install -Dt target/jemalloc target/debug/jeton target/debug/jeton-mint
 
 test-dist: dist ## run the end-to-end tests with the static binary
 	$(NEEDS) e2e
@@ -175,10 +179,12 @@ check-core: ## check that the lower crates and the library without features stay
 	    { echo 'jeton-redeem, jeton-api and jeton-tables must know no HTTP, but depend on the above'; exit 1; }
 	@! $(CARGO) tree --locked -p jeton-mail -p jeton-tables -e normal --prefix none | grep '^jeton-access ' || \
 	    { echo 'jeton-mail and jeton-tables must not depend on the above'; exit 1; }
+	@$(CARGO) tree --locked -p jeton -e normal --prefix none --target x86_64-unknown-linux-gnu | \
+	    grep -q '^tikv-jemallocator ' || { echo 'the default build must have jemalloc'; exit 1; }
 	@! $(CARGO) tree --locked -p jeton -e normal --prefix none --format '{p} {f}' | grep test-support || \
 	    { echo 'the program has the above, which only tests may have'; exit 1; }
 
-FEATURE_LIST = $(CARGO) tree --locked --prefix none --no-dedupe --format '{p} {f}'
+FEATURE_LIST = $(CARGO) tree --locked $(QUICK) --prefix none --no-dedupe --format '{p} {f}'
 
 check-features: ## check that `make test P=CRATE` reuses the dependencies of `make test`
 	@mkdir -p target && $(FEATURE_LIST) | sort -u > target/features.txt
@@ -205,8 +211,8 @@ package: ## pack the crates, build each from its archive, and document the part 
 ## Generated files
 
 snapshots: ## accept the current output of the commands and the current OpenAPI document
-	SNAPSHOTS=overwrite $(CARGO) test --locked --test main -- cli::
-	SNAPSHOTS=overwrite $(CARGO) test --locked --lib -- the_copy_in_docs the_seeds_of_the_fuzzer
+	SNAPSHOTS=overwrite $(TEST) --test main -- cli::
+	SNAPSHOTS=overwrite $(TEST) --lib -- the_copy_in_docs the_seeds_of_the_fuzzer
 	$(MAKE) reference
 
 reference: ## write the generated pages of docs/reference

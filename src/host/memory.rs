@@ -3,7 +3,7 @@
 /// Starts a thread of the allocator that returns memory about ten seconds after it was freed, also
 /// while the process is idle. Only the service does this: the gate may not be allowed another thread.
 pub(crate) fn release_in_background() {
-    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    #[cfg(all(feature = "jemalloc", target_os = "linux", target_env = "gnu"))]
     {
         use tikv_jemalloc_ctl::{background_thread, max_background_threads};
 

@@ -13,7 +13,7 @@ import forge
 from faults import Faults, require_strace
 from fixtures import Case, World, directory_source, vpn_directory
 from operators import Operator
-from processes import TIMEOUT_S, free_port, jeton, must, tree, wait_until
+from processes import JETON, TIMEOUT_S, free_port, jeton, must, tree, wait_until
 from web import REST, Response, request
 
 
@@ -26,6 +26,13 @@ def self_signed(cert, key, host="localhost"):
 
 
 class Start(Case):
+    def test_a_node_has_the_thread_that_returns_memory_while_it_is_idle(self):
+        if b"jemalloc_bg_thd" not in Path(JETON).read_bytes():
+            self.skipTest("needs a binary with jemalloc: make with-jemalloc")
+        with World() as world:
+            threads = Path(f"/proc/{world.serve().pid}/task").glob("*/comm")
+            self.assertIn("jemalloc_bg_thd\n", [name.read_text() for name in threads])
+
     def test_a_node_grants_as_soon_as_it_is_ready_also_after_a_crash(self):
         with World() as world:
             token = world.mint(uses=2).token
