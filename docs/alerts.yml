@@ -84,6 +84,21 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations: { summary: "no link works, says {{ $labels.instance }}; see `jeton status`" }
+      - alert: JetonVpnServerDown
+        expr: jeton_faults{name="server-not-running"} > 0
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "no VPN server runs on {{ $labels.instance }}, so nobody can connect" }
+      - alert: JetonExpiryInLastWeek
+        expr: jeton_faults{name=~"certificate-expires|crl-expires|links-certificate-overdue"} > 0
+        for: 10m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.name }} on {{ $labels.instance }} needs action now; see `jeton status`" }
+      - alert: JetonJobOverdue
+        expr: jeton_faults{name="job-overdue"} > 0
+        for: 10m
+        labels: { severity: page }
+        annotations: { summary: "a timer's job on {{ $labels.instance }} has stopped succeeding; see `jeton status`" }
       - alert: JetonVpnFault
         expr: jeton_vpn_faults > 0
         for: 1m

@@ -21,6 +21,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | `cli` | parses arguments and prints output |
+//! | `alerts` | emails the problems of `jeton status` to the administrators |
 //! | `backup` | saves and restores a whole machine |
 //! | `setup_run` | the stages of one run of `jeton setup`, with which `restore` also ends |
 //! | `cluster` | invites and joins nodes, and keeps their settings equal |
@@ -43,6 +44,8 @@
 #[doc(inline)]
 pub use jeton_core::{keyring, profile, token};
 
+#[cfg(feature = "server")]
+mod alerts;
 #[cfg(feature = "server")]
 mod backup;
 #[cfg(feature = "server")]

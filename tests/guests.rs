@@ -11,7 +11,7 @@ use crate::support::process::{Running, free_port, jeton, text};
 
 /// The demo's VPN server after `jeton setup`. Its PKI gave alice and bob 825 days, and gus 20.
 pub(crate) struct ServerWithGuest {
-    _service: Running,
+    pub(crate) service: Running,
     dir: TempDir,
     pub(crate) admin_port: u16,
 }
@@ -32,7 +32,7 @@ impl ServerWithGuest {
         let settings = settings.replace(":8444", &format!(":{admin_port}"));
         fs::write(config, settings.replace("\n[openvpn]\n", "\n[openvpn]\nprobe = false\n"))
             .unwrap();
-        Self { _service: Running::serve(&node).without_log(), dir, admin_port }
+        Self { service: Running::serve(&node).without_log(), dir, admin_port }
     }
 
     pub(crate) fn node(&self) -> PathBuf {

@@ -44,3 +44,5 @@ mod serve;
 mod shared_secret;
 #[cfg(feature = "server")]
 mod support;
+#[cfg(feature = "server")]
+mod unattended;

@@ -16,12 +16,12 @@ while IFS= read -r line; do printf '%s\n' "$line"; done >>"mail-$5"
 "#;
 
 /// The exit codes of `sendmail` that stop a run, that fail one email, and that leave it in doubt.
-const BROKEN: &str = "1";
-const NO_SUCH_USER: &str = "67";
+pub(crate) const BROKEN: &str = "1";
+pub(crate) const NO_SUCH_USER: &str = "67";
 const TRY_LATER: &str = "75";
 
 /// A server on which alice and bob have certificates from the PKI, and gus has a temporary one.
-pub(crate) struct MailingServer(ServerWithGuest);
+pub(crate) struct MailingServer(pub(crate) ServerWithGuest);
 
 impl MailingServer {
     pub(crate) fn new() -> Self {
@@ -29,7 +29,7 @@ impl MailingServer {
         server.write("sendmail", SENDMAIL);
         let mail = "[mail]\nfrom = 'vpn@example.com'\nper_minute = 60000\nretry_time_s = 1\n\
                     sendmail = '/bin/sh sendmail'";
-        server.write("jeton.toml", &format!("{}\n{mail}\n", server.read("jeton.toml")));
+        server.configure(mail);
         server
     }
 
@@ -39,6 +39,19 @@ impl MailingServer {
 
     pub(crate) fn write(&self, file: &str, text: &str) {
         fs::write(self.0.node().join(file), text).unwrap();
+    }
+
+    /// Appends `lines` to the settings.
+    pub(crate) fn configure(&self, lines: &str) {
+        self.write("jeton.toml", &format!("{}\n{lines}\n", self.read("jeton.toml")));
+    }
+
+    /// Returns the emails to `address` since the last call, with their long lines joined.
+    pub(crate) fn take_emails(&self, address: &str) -> Vec<String> {
+        let file = self.0.node().join(format!("mail-{address}"));
+        let Ok(text) = fs::read_to_string(&file) else { return Vec::new() };
+        fs::remove_file(file).unwrap();
+        text.replace("=\n", "").split("From: ").skip(1).map(str::to_owned).collect()
     }
 
     /// Returns the standard output and the standard error of a command that exits with `code`.
@@ -73,7 +86,7 @@ impl MailingServer {
         found.join(" ")
     }
 
-    fn add_device(&self, user: &str) {
+    pub(crate) fn add_device(&self, user: &str) {
         self.download(&self.run(&format!("mint --user {user}"), 0).0);
     }
 

@@ -47,7 +47,8 @@ systemd-tmpfiles --create jeton.conf
 # $1 is how many versions remain.
 [ "$1" != 0 ] || jeton setup --undo --only-warn || true
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
-    systemctl disable --now jeton-renew.timer jeton.socket jeton.service jeton-enforce.service || true
+    systemctl disable --now jeton-alerts.timer jeton-backup.timer jeton-renew.timer jeton-staff.timer || true
+    systemctl disable --now jeton.socket jeton.service jeton-enforce.service || true
     systemctl stop 'jeton-crl@*.service' || true
     systemctl disable jeton-crl@.service || true
 fi

@@ -3,6 +3,7 @@
 //! ```text
 //! archive        the format, and its checks; `owners` maps users and groups by name
 //! saving         which files belong in a backup, and where it is written
+//! scheduled      the daily job, which also deletes old backups
 //! collecting     reads those files, and follows their links
 //! restoring      one run of `jeton restore`, which ends with `jeton setup`
 //! plan           what a restore will change, and doing it; `changes` has the part about files
@@ -39,6 +40,7 @@ mod plan;
 mod preview;
 mod restoring;
 mod saving;
+pub(crate) mod scheduled;
 pub(crate) mod services;
 mod summary;
 #[cfg(test)]

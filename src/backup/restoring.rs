@@ -99,6 +99,7 @@ fn carry_out(
     if let Some(restored) = restored {
         dialog.result.append(restored.exceptions());
     }
+    dialog.result.extend(services::timer_task(&config));
     restart_servers(plan, &config, dialog)?;
 
     // `setup` looks for a file of this name, and needs a VPN server or exports.

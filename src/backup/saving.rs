@@ -1,6 +1,7 @@
 //! Chooses the files of a backup, and writes the archive.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::io::{self, Seek as _, Write};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf, absolute};
@@ -11,6 +12,7 @@ use jeton_core::failure::{Failure, SUDO};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{copies, durable, file_access};
 use jeton_core::profile::server::option_list::OptionList;
+use jeton_core::text::counted;
 use jeton_ledger::raft::{DailyBackups, OpenError, encode_backup};
 use jeton_mint::keys::passphrase::PassphraseArgs;
 use jeton_openvpn::pki::is_world_writable;
@@ -34,6 +36,9 @@ use crate::recovery::unprivileged::{as_controller_of, first_foreign};
 /// PiVPN's settings, and the list of keys that its script admits.
 pub(super) const PIVPN: &str = "/etc/pivpn/openvpn";
 
+/// The ending of a file that is being written. Its name begins with a dot and the final name.
+pub(super) const UNFINISHED: &str = ".jeton-tmp";
+
 const OPENVPN: &str = "/etc/openvpn";
 
 /// The options that name a file to which OpenVPN only writes.
@@ -50,14 +55,7 @@ pub(crate) struct MachineBackup {
 /// Returns the new file to write: `path` itself, or a dated name if `path` is a directory.
 pub(crate) fn destination(path: &Path) -> Result<PathBuf, Failure> {
     if path.is_dir() {
-        let stem = format!("jeton-{}", time_in_name(SystemClock.now()));
-        let mut file = path.join(format!("{stem}.tar.gz"));
-        let mut number = 1;
-        while file.symlink_metadata().is_ok() {
-            number += 1;
-            file = path.join(format!("{stem}_{number}.tar.gz"));
-        }
-        return Ok(file);
+        return Ok(new_file(path, "jeton", ".tar.gz"));
     }
     if path.symlink_metadata().is_ok() {
         let hint = "name a new file, or a directory in which jeton picks a new name";
@@ -70,6 +68,18 @@ pub(crate) fn destination(path: &Path) -> Result<PathBuf, Failure> {
         ));
     }
     Ok(path.to_owned())
+}
+
+/// Returns the unused path `PREFIX-TIME` in `dir` with `ending`. A second one in a second gets `_2`.
+pub(super) fn new_file(dir: &Path, prefix: &str, ending: &str) -> PathBuf {
+    let stem = format!("{prefix}-{}", time_in_name(SystemClock.now()));
+    let mut file = dir.join(format!("{stem}{ending}"));
+    let mut number = 1;
+    while file.symlink_metadata().is_ok() {
+        number += 1;
+        file = dir.join(format!("{stem}_{number}{ending}"));
+    }
+    file
 }
 
 impl MachineBackup {
@@ -106,6 +116,8 @@ impl MachineBackup {
             vec![manifest.ledger.clone(), daily, copies::directory(&manifest.config)];
         excluded.extend(config.log.audit.iter().chain(&config.gate_status).map(|path| whole(path)));
         excluded.extend(std::env::current_exe());
+        // Each backup would contain all earlier ones.
+        excluded.extend(config.jobs.backup.iter().map(|backup| whole(&backup.to)));
 
         let logs = logs(&host, &manifest.servers);
         let archive = BackupArchive { manifest, ledger, ..BackupArchive::default() };
@@ -141,9 +153,11 @@ impl MachineBackup {
         }
         let failed =
             Failure::cannot("write", path, "name a new file in a directory with enough space");
+        let mut prefix = OsString::from(".");
+        prefix.extend(path.file_name());
         let mut file = tempfile::Builder::new()
-            .prefix(".")
-            .suffix(".jeton-tmp")
+            .prefix(&prefix)
+            .suffix(UNFINISHED)
             .tempfile_in(dir)
             .map_err(&failed)?;
         self.write_to(&mut file)
@@ -159,11 +173,17 @@ impl MachineBackup {
         durable::sync_name(path).map_err(failed)
     }
 
-    /// Lets the admin pages show the time of this backup.
-    pub(crate) fn note_success(&self) {
+    /// Fails if files are missing from the backup. Otherwise lets `jeton status` show its time.
+    pub(crate) fn conclude(&self) -> Result<(), Failure> {
+        if let Some((path, reason)) = self.omitted.first_key_value() {
+            let (count, path) = (counted(self.omitted.len(), "file"), path.display());
+            let what = format!("the backup was written without {count}, such as {path}: {reason}");
+            return Err(Failure::say(what, "let jeton read each of them, and make another backup"));
+        }
         let ledger = &self.archive.manifest.ledger;
         // The backup is good even if the ledger's disk is full.
         let _ = as_controller_of(ledger, || DailyBackups::beside(ledger).note_archive());
+        Ok(())
     }
 }
 
@@ -205,6 +225,7 @@ fn own_files(config: &Config, file: &Path) -> Vec<PathBuf> {
     paths.push(config.keys.node_signing.clone());
     paths.extend(config.keys.signing.clone());
     paths.extend(config.mail.iter().flat_map(|mail| mail.files()).map(PathBuf::from));
+    paths.extend(config.jobs.alerts.iter().filter_map(|alerts| alerts.heartbeat_url_file.clone()));
     paths.extend(config.sign_in.iter().flat_map(|sign_in| sign_in.files()).map(PathBuf::from));
     if let Some(
         ProfilesConfig::EasyRsa { fingerprints: Some(list), .. }

@@ -4,11 +4,15 @@ use std::path::{Path, absolute};
 
 use jeton_core::failure::Failure;
 use jeton_openvpn::server::VpnServer;
+use jeton_service::jobs::Job;
 use jeton_service::node::config::Config;
 
 use super::conflict;
 use crate::host::layout::Layout;
-use crate::host::systemd::{self, SERVICES, ServerStart};
+use crate::host::plan::{PlanStep, TaskKind};
+use crate::host::systemd::{self, RENEWAL_TIMER, SERVICES, ServerStart};
+
+const ENABLE: &str = "systemctl enable --now";
 
 /// Returns `true` if `config` is the configuration file of the package's service.
 pub(crate) fn is_packaged(config: &Path) -> bool {
@@ -42,6 +46,25 @@ pub(crate) fn commands_to_finish_move(config: &Config) -> Vec<String> {
     let servers = config.openvpn.config.iter().flat_map(|file| VpnServer::read(file));
     let units = servers.filter_map(|server| systemd::unit_for(&server));
     units.map(|unit| conflict::disabling_line(&unit)).collect()
+}
+
+/// Returns the task of enabling the timers that `config` needs. A restore never does that itself,
+/// because it may be a rehearsal, which must email nobody.
+pub(super) fn timer_task(config: &Config) -> Option<PlanStep> {
+    let is_managed = config.file.as_deref().is_some_and(are_managed);
+    let is_off = |timer: &&str| !is_managed || !systemd::is_enabled(timer);
+    let timers = Vec::from_iter(config.jobs.jobs().map(Job::timer).filter(is_off)).join(" ");
+    let renewal = Some(RENEWAL_TIMER).filter(|timer| config.mail.is_some() && is_off(timer));
+    let text = match (timers.as_str(), renewal) {
+        ("", None) => return None,
+        ("", Some(renewal)) => format!("If you had daily renewals, run `{ENABLE} {renewal}`."),
+        (_, None) => format!("Unless this is a rehearsal, start the jobs: `{ENABLE} {timers}`."),
+        (_, Some(renewal)) => format!(
+            "Unless this is a rehearsal, start the jobs: `{ENABLE} {timers}`. Add {renewal} if you \
+             had daily renewals."
+        ),
+    };
+    Some(PlanStep::new(TaskKind::EnableTimers, text))
 }
 
 /// Restarts those of jeton's services that are enabled. Returns `false` if there are none.

@@ -19,6 +19,7 @@ mod error;
 pub(crate) mod fake_node;
 pub(crate) mod fetch;
 pub(crate) mod health;
+pub(crate) mod heartbeat;
 pub(crate) mod link_client;
 pub(crate) mod link_verifier;
 pub(crate) mod login_name;

@@ -7,6 +7,7 @@
 
 pub(crate) mod check;
 pub(crate) mod doctor;
+pub(crate) mod overview;
 pub(crate) mod problems;
 pub(crate) mod sign_in;
 pub(crate) mod start_problems;

@@ -6,7 +6,7 @@ use jeton_core::problem::{Problem, ProblemName};
 use jeton_openvpn::server::process::ServerProcess;
 use jeton_openvpn::server::{VpnServer, openvpn_program};
 use jeton_service::node::config::Config;
-use jeton_service::service::server_not_running;
+use jeton_service::service::{raise_outage, server_not_running};
 use rustix::process::geteuid;
 
 use super::check::is_needed_by;
@@ -18,16 +18,23 @@ pub(super) fn servers(config: &Config) -> impl Iterator<Item = VpnServer> {
     config.openvpn.config.iter().flat_map(|file| VpnServer::read(file))
 }
 
-/// Returns the problems of the servers whose files this user can read.
-pub(crate) fn find(config: &Config) -> Vec<Problem> {
-    let mut problems = Vec::new();
+/// Returns the problems of the servers whose files this user can read. If this machine `has_all_servers`
+/// of the site and none of them runs, its warnings about that can be raised to errors.
+pub(crate) fn find(config: &Config, has_all_servers: bool) -> Vec<Problem> {
+    let (mut problems, mut stopped) = (Vec::new(), 0);
     for server in servers(config) {
         let mut found = of_server(&server, config, &Confinement::detect(&server));
         found.extend(missing_address(&server));
-        if !found.iter().any(prevents_start) && config.openvpn.probe && is_down(&server) {
-            found.push(server_not_running(&server.name(), true));
+        if config.openvpn.probe && is_down(&server) {
+            stopped += 1;
+            if !found.iter().any(prevents_start) {
+                found.push(server_not_running(&server.name(), true));
+            }
         }
         problems.extend(found);
+    }
+    if has_all_servers && stopped == config.openvpn.config.len() {
+        return problems.into_iter().map(raise_outage).collect();
     }
     problems
 }

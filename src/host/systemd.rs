@@ -8,6 +8,7 @@ use jeton_core::failure::Failure;
 use jeton_core::profile::server::option_list::OptionList;
 use jeton_openvpn::management::Management;
 use jeton_openvpn::server::{VpnProtocol, VpnServer};
+use jeton_service::jobs::Job;
 
 use super::program::output;
 use super::restart::Outage;
@@ -15,6 +16,14 @@ use super::sandbox::UnitSandbox;
 
 /// The services to enable. `jeton` starts and stops `jeton-grant`.
 pub(crate) const SERVICES: [&str; 2] = ["jeton", "jeton-enforce"];
+
+/// The timer of the renewals, which has no section in `jeton.toml`.
+pub(crate) const RENEWAL_TIMER: &str = "jeton-renew.timer";
+
+/// Returns all timers of the package. Only the administrator enables them.
+pub(crate) fn timers() -> impl Iterator<Item = &'static str> {
+    Job::ALL.into_iter().map(Job::timer).chain([RENEWAL_TIMER])
+}
 
 /// How long a VPN server may take to start, and how often to look.
 const STARTING: Duration = Duration::from_secs(15);

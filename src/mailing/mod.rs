@@ -13,6 +13,7 @@
 
 pub(crate) mod destinations;
 pub(crate) mod known_links;
+pub(crate) mod notices;
 pub(crate) mod plan;
 pub(crate) mod records;
 mod renewal_records;

@@ -70,7 +70,7 @@ const ACCESS: &Layers = &[
 ];
 
 const SERVICE: &Layers = &[
-    &[("sign_in", &[])],
+    &[("jobs", &[]), ("sign_in", &[])],
     &[("service", &[])],
     &[("listeners", &[])],
     &[("node", &[])],
@@ -92,7 +92,7 @@ const PROGRAM: &Layers = &[
     &[("setup", &[])],
     &[("cluster", &[])],
     &[("setup_run", &[])],
-    &[("backup", &[])],
+    &[("alerts", &[]), ("backup", &[])],
     &[("cli", &[])],
     &[("lib", &[])],
 ];

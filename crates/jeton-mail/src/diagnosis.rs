@@ -45,6 +45,7 @@ impl SmtpReply<'_> {
 
         let what = format!("{}: {server} answers {} {shown}", refusal.cause, self.code);
         let mut error = MailError::new(self.effect(scope), what, refusal.hint);
+        error.is_login_refused = matches!(self.step, SmtpStep::Login) && !self.is_temporary();
         if scope != RefusalScope::Recipient {
             error.pattern = Some(pattern(self.code, shown));
         }

@@ -19,6 +19,8 @@ pub struct MailError {
     pub(super) effect: MailEffect,
     /// Whether the mail was handed over without an answer, so that it may arrive.
     pub is_in_doubt: bool,
+    /// Whether the server has refused the login. Many such attempts can lock a mailbox.
+    pub is_login_refused: bool,
     /// What equal refusals have in common. `None` if repetition would say nothing about the account.
     pub pattern: Option<String>,
     pub what: String,
@@ -47,6 +49,7 @@ impl MailError {
         Self {
             effect,
             is_in_doubt: false,
+            is_login_refused: false,
             pattern: None,
             what: one_line(what.as_ref()),
             hint: hint.into(),

@@ -36,7 +36,7 @@ mod smtp;
 
 pub use error::MailError;
 pub use mailer::Mailer;
-pub use message::{Destination, RenewalNotice};
+pub use message::{AdminNotice, Destination, RenewalNotice};
 pub use settings::MailConfig;
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use jeton_core::token::{Nonce, UnixSeconds};
 use jeton_mint::Minted;
 
 use super::error::{MailEffect, MailError};
-use super::message::{Destination, Letter, Letterhead, address};
+use super::message::{AdminNotice, Destination, Letter, Letterhead, address};
 use super::program;
 use super::settings::{Carrier, MailConfig, Program, Security};
 use super::smtp::{SmtpClient, SmtpSession};
@@ -91,6 +91,35 @@ impl Mailer {
         // the server is misnamed.
         let mut courier = Courier { has_connected: true, ..Courier::new(self) };
         courier.send(letter).map_err(MailError::without_retries)
+    }
+
+    /// Sends `notice` to each of `recipients`, in one attempt. Returns the errors of those that have not
+    /// got it, if at least one has.
+    ///
+    /// # Errors
+    ///
+    /// [`MailError`] if the email has reached nobody.
+    pub fn notify(
+        &self,
+        recipients: &[MailAddress],
+        notice: &AdminNotice,
+        id: Nonce,
+        now: UnixSeconds,
+    ) -> Result<Vec<MailError>, MailError> {
+        let mut courier = Courier::new(self);
+        let mut errors = Vec::new();
+        for (tried, address) in recipients.iter().enumerate() {
+            let to = Destination::new(address.clone(), None, None);
+            let letter = self.letterhead.notice(&to, notice, id, now);
+            let Err(error) = letter.and_then(|letter| courier.send(&letter)) else { continue };
+            // The other recipients would only repeat this error, and perhaps a wrong password.
+            let concerns_all = !matches!(error.effect, MailEffect::Rejected | MailEffect::Deferred);
+            errors.push(error.without_retries());
+            if errors.len() > tried && (concerns_all || errors.len() == recipients.len()) {
+                return Err(errors.swap_remove(if concerns_all { tried } else { 0 }));
+            }
+        }
+        Ok(errors)
     }
 
     /// Sends a mail without a link to `to`. Without an address, it only names the sender to the

@@ -48,6 +48,13 @@ pub struct RenewalNotice {
     pub platform: Option<String>,
 }
 
+/// An alert or a report for the administrators. It never contains a link.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct AdminNotice {
+    pub subject: String,
+    pub text: String,
+}
+
 /// What all mails of one sender have in common.
 pub(super) struct Letterhead {
     from: MailAddress,
@@ -216,6 +223,18 @@ impl Letterhead {
         );
         let head = self.head(to, id, now).subject(format!("{}: test email from jeton", self.name));
         letter(to, head.singlepart(SinglePart::plain(text)))
+    }
+
+    /// Writes an email in plain text to an administrator. The subject is made one line.
+    pub(super) fn notice(
+        &self,
+        to: &Destination,
+        notice: &AdminNotice,
+        id: Nonce,
+        now: UnixSeconds,
+    ) -> Result<Letter, MailError> {
+        let head = self.head(to, id, now).subject(one_line(&notice.subject));
+        letter(to, head.singlepart(SinglePart::plain(notice.text.clone())))
     }
 
     fn head(&self, to: &Destination, id: Nonce, date: UnixSeconds) -> MessageBuilder {

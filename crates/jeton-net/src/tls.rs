@@ -19,6 +19,7 @@ use jeton_core::keyring;
 use jeton_core::os::clock::Clock;
 use jeton_core::os::file_version::{FileWatch, observe};
 use jeton_core::os::input;
+use jeton_core::problem::last_stretch;
 use jeton_core::text::encoding;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Certificate;
@@ -315,7 +316,9 @@ impl Leaf {
         } else if !self.is_for_host {
             Some(CertificateFault::OtherHost)
         } else {
-            (now >= renewed_before).then_some(CertificateFault::ExpiresSoon(self.not_after))
+            let error_from = last_stretch(self.not_before, self.not_after);
+            (now >= renewed_before)
+                .then_some(CertificateFault::ExpiresSoon(self.not_after, error_from))
         }
     }
 }

@@ -8,6 +8,7 @@
 //! | [`node`] | reads `jeton.toml`; starts, reloads and stops everything else |
 //! | [`listeners`] | handles the requests on the public, admin and cluster listeners |
 //! | [`service`] | holds the shared state, and reports the service's health |
+//! | [`jobs`] | has the settings and the last runs of the jobs that timers start |
 //! | [`sign_in`] | signs users and operators in with a company account |
 //!
 //! # The public listener
@@ -64,6 +65,7 @@
 )]
 #![expect(missing_docs, clippy::missing_errors_doc, reason = "only jeton's own crates call it")]
 
+pub mod jobs;
 pub mod listeners;
 pub mod node;
 #[cfg(test)]

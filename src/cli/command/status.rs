@@ -1,32 +1,38 @@
 //! `jeton status`: the service, its VPN servers, its users and all problems, on one screen.
 
+use std::io::{self, IsTerminal as _};
+
 use clap::Args;
 use jeton_api::json::links::{LinkHealth, LinkOverview, ProfileOverview};
 use jeton_api::json::owners::unassigned_notice;
-use jeton_api::json::people::{Overview, ProblemInfo, ServerOverview};
+use jeton_api::json::people::{AlertOverview, Overview, ProblemInfo, ServerOverview};
 use jeton_api::json::servers::ServerState;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::ProblemName;
 use jeton_core::text::counted;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::UnixSeconds;
+use jeton_mint::time::Moment;
 use jeton_service::node::config::Config;
 
+use crate::alerts;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::{output, table};
-use crate::client::{ClientError, START_HINT};
-use crate::diagnose::problems::{self, Asker, KnownProblem, ServiceProblems};
-use crate::recovery::damaged_ledger;
+use crate::diagnose::overview;
 
 const EXAMPLES: &str = "\
 Examples:
   jeton status
   jeton status --format json | jq -r '.problems[].cause'
+  jeton status --mail                            # as jeton-alerts.timer does every five minutes
 
 Exit codes: 0 there is no error, but there may be warnings; 1 there is an error, or the service
-does not answer.";
+does not answer. With --mail: 0 the run has done its job, whatever it has found; 1 an email or the
+heartbeat has failed.";
 
 /// Show the service, the VPN servers, the users, and any problems
 ///
@@ -39,29 +45,28 @@ pub(crate) struct OverviewArgs {
     #[arg(long, value_enum, default_value_t = CheckFormat::Text)]
     format: CheckFormat,
 
+    /// Print no status, but email new and lasting problems to `alerts.to`, and request the heartbeat
+    /// URL. Most runs send nothing
+    #[arg(long, conflicts_with_all = ["format", "node-url"])]
+    mail: bool,
+
     #[command(flatten)]
     node: NodeChoice,
 }
 
 pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
-    let config = args.node.config(global)?;
-    let mut overview: Overview = match args.node.open(global)?.get("overview") {
-        Err(error @ ClientError::Unreachable { .. }) if args.node.is_local() => {
-            report_without_service(config);
-            let hint =
-                format!("{START_HINT}. If it does not start, `jeton doctor` finds the cause");
-            return Err(
-                damaged_ledger::diagnose(config).unwrap_or_else(|| Failure::new(&error, hint))
-            );
-        }
-        answer => answer?,
-    };
-    if args.node.is_local() {
-        let answer = ServiceProblems { problems: overview.problems, links: overview.links };
-        let diagnosis = problems::collect(config, Asker::Status(answer));
-        overview.problems = diagnosis.problems.iter().map(KnownProblem::to_info).collect();
-        overview.links = diagnosis.links;
+    if args.mail {
+        return send_alerts(args, global);
     }
+    let node = args.node.open(global)?;
+    let overview: Overview = if args.node.is_local() {
+        overview::of_this_machine(args.node.config(global)?, &node, "overview").map_err(|none| {
+            none.obstacles.iter().for_each(|known| output::report(&known.problem));
+            none.failure
+        })?
+    } else {
+        node.get("overview")?
+    };
     output::show(&match args.format {
         CheckFormat::Text => for_people(&overview),
         CheckFormat::Json => table::to_json(&overview)?,
@@ -76,13 +81,18 @@ pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
     }
 }
 
-/// Prints the named problems of the machine, such as an expired CA, with which the service does not
-/// start.
-fn report_without_service(config: &Config) {
-    for known in problems::collect(config, Asker::Status(ServiceProblems::default())).problems {
-        if known.problem.name.is_some() && known.is_obstacle() {
-            output::report(&known.problem);
-        }
+fn send_alerts(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
+    // A wrong setting in another section is news, and no reason to stay silent.
+    let config = Config::load_for_alerts(global.config.as_deref())?;
+    let sent = alerts::run(&config, || {
+        let (config, node) = (global.loaded()?, args.node.open(global)?);
+        Ok(overview::of_this_machine(config, &node, "overview?alerts=true")?.problems)
+    })?;
+    match sent {
+        Some(subject) => output::show(&format!("Sent: {subject}\n")),
+        // cron would email any output.
+        None if io::stdout().is_terminal() => output::show("No email is due.\n"),
+        None => Ok(()),
     }
 }
 
@@ -127,12 +137,29 @@ fn for_people(overview: &Overview) -> String {
         let state = if provider.problem.is_none() { "answers" } else { "is NOT available" };
         facts.add("sign-in", format!("{} {state}", provider.issuer));
     }
+    let now = SystemClock.now();
+    facts.add("alerts", describe_alerts(overview.alerts.as_ref(), now));
+    let backup = overview.last_backup.map(|at| Moment::event(at, now).relative);
+    facts.add("last backup", backup.as_deref().unwrap_or("none of this machine"));
 
     let problems = match overview.problems.as_slice() {
         [] => "\nNo problems.\n".to_owned(),
         problems => problems.iter().map(describe_problem).collect(),
     };
     facts.to_text() + &problems
+}
+
+fn describe_alerts(alerts: Option<&AlertOverview>, now: UnixSeconds) -> String {
+    let Some(AlertOverview { to, has_heartbeat, last_run }) = alerts else {
+        return "nobody is told of problems; see \"Run it unattended\" in the manual".to_owned();
+    };
+    let mut receivers = Vec::from_iter(to.iter().map(MailAddress::as_str));
+    receivers.extend(has_heartbeat.then_some("the heartbeat URL"));
+    let last_run = match last_run {
+        Some(at) => format!("last run {}", Moment::event(*at, now).relative),
+        None => "no run since the boot".to_owned(),
+    };
+    format!("to {}; {last_run}", receivers.join(", "))
 }
 
 fn has_problem(overview: &Overview, name: ProblemName) -> bool {

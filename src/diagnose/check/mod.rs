@@ -1,6 +1,7 @@
 //! Checks a configuration: required settings, and the files that settings name. It changes nothing.
 
 mod exposure;
+mod jobs;
 mod listeners;
 mod mail;
 #[cfg(test)]
@@ -84,6 +85,7 @@ pub(crate) fn node_problems(
         problems.extend(signing_keys(signing, &config.users()));
     }
     problems.extend(mail::problems(config));
+    problems.extend(jobs::heartbeat(config));
     problems.sort_by_key(|problem| problem.level);
     problems
 }

@@ -83,7 +83,7 @@ impl DoctorCheck {
 /// A finding keeps its name. Any other problem belongs to the check `configuration`.
 impl From<Problem> for DoctorCheck {
     fn from(problem: Problem) -> Self {
-        let Problem { name, level, subject, cause, remedy } = problem;
+        let Problem { name, level, subject, cause, remedy, .. } = problem;
         let detail = match subject {
             Some(Topic::Server(file)) => {
                 format!("{}: {cause}", file.file_name().unwrap_or_default().display())

@@ -48,9 +48,11 @@ impl KnownProblem {
         names.iter().any(|name| self.name == *name)
     }
 
-    /// Returns `true` for an error, and for a warning with which probably nobody can connect.
+    /// Returns `true` for an error other than that of a job, and for a warning with which probably
+    /// nobody can connect.
     pub(crate) fn is_obstacle(&self) -> bool {
-        self.problem.is_fault() || self.is_any_of(&OBSTACLES)
+        let is_about_jobs = ProblemName::parse(&self.name).is_some_and(ProblemName::is_about_jobs);
+        (self.problem.is_fault() && !is_about_jobs) || self.is_any_of(&OBSTACLES)
     }
 
     /// Returns a problem that prints with its name.

@@ -2,6 +2,7 @@
 
 use jeton_api::json::people::ProblemInfo;
 use jeton_core::problem::{Problem, ProblemName, Topic};
+use jeton_core::token::UnixSeconds;
 use jeton_openvpn::findings::FindingName;
 
 use super::known::{KnownProblem, ProblemSource};
@@ -23,6 +24,16 @@ pub(super) struct ProblemLists {
     pub(super) missing_access: Option<Problem>,
     pub(super) machine: Vec<Problem>,
     pub(super) has_one_server: bool,
+}
+
+impl ProblemLists {
+    /// Gives this machine's own problems the levels that they have at `now` for `jeton status`.
+    pub(super) fn raise(&mut self, now: UnixSeconds) {
+        for list in [&mut self.settings, &mut self.machine] {
+            *list =
+                std::mem::take(list).into_iter().map(|problem| problem.raised_at(now)).collect();
+        }
+    }
 }
 
 /// Returns all problems, the errors first.
@@ -54,10 +65,15 @@ pub(super) fn merge(lists: ProblemLists) -> Vec<KnownProblem> {
     }
     add_new(&mut all, ProblemSource::Settings, settings);
 
-    // A reason why the server cannot start replaces the warning that it does not run. That warning has
-    // no subject, so with several servers it may be about another one.
-    if has_one_server && machine.iter().any(prevents_start) {
-        all.retain(|known| known.name != ProblemName::ServerNotRunning);
+    // A reason why the server cannot start replaces the problem that it does not run. That problem has
+    // no subject, so with several servers it may be about another one, unless none of them runs.
+    let is_outage = |it: &Problem| it.is_named(ProblemName::ServerNotRunning) && it.is_fault();
+    let replacing =
+        machine.iter().filter(|it| (has_one_server && prevents_start(it)) || is_outage(it));
+    if let Some(level) = replacing.map(|it| it.level).min() {
+        all.retain(|known| {
+            known.name != ProblemName::ServerNotRunning || known.problem.level < level
+        });
     }
     add_new(&mut all, ProblemSource::Machine, machine);
     all.sort_by_key(|known| known.problem.level);

@@ -55,8 +55,12 @@ impl Diagnosis {
 
 /// Returns the problems of the service and of the machine. Changes nothing.
 pub(crate) fn collect(config: &Config, asker: Asker<'_>) -> Diagnosis {
+    let is_status = matches!(asker, Asker::Status(_));
+    // A server on another machine keeps the VPN available.
+    let has_all_servers =
+        matches!(&asker, Asker::Status(it) if it.server_count <= config.openvpn.config.len());
     let mut lists = ProblemLists {
-        machine: start_problems::find(config),
+        machine: start_problems::find(config, has_all_servers),
         missing_access: vpn::missing_access(config).map(|finding| finding.to_problem()),
         has_one_server: config.openvpn.config.len() == 1,
         ..ProblemLists::default()
@@ -103,6 +107,9 @@ pub(crate) fn collect(config: &Config, asker: Asker<'_>) -> Diagnosis {
         lists.findings = Some(findings.iter().map(VpnFinding::to_problem).collect());
     }
     lists.service = from_service.problems;
+    if is_status {
+        lists.raise(SystemClock.now());
+    }
     Diagnosis { problems: merge(lists), links: from_service.links }
 }
 

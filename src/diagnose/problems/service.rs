@@ -34,6 +34,9 @@ const FRESH_WITHIN: Duration = Duration::from_secs(15);
 pub(crate) struct ServiceProblems {
     pub(crate) problems: Vec<ProblemInfo>,
     pub(crate) links: Option<LinkOverview>,
+    /// The number of VPN servers on all machines. Only `jeton status` needs it.
+    #[serde(skip)]
+    pub(crate) server_count: usize,
 }
 
 impl ServiceProblems {
@@ -59,7 +62,9 @@ impl ServiceProblems {
         thread::Builder::new()
             .spawn(move || sender.send(node.get::<Self>(route).ok()).is_ok())
             .ok()?;
-        receiver.recv_timeout(within).ok()?
+        let mut answer: Self = receiver.recv_timeout(within).ok()??;
+        answer.problems.iter_mut().for_each(ProblemInfo::lower);
+        Some(answer)
     }
 
     /// Returns what the service would say about the HTTPS certificate in its files.
@@ -72,12 +77,14 @@ impl ServiceProblems {
         let fault =
             pem.and_then(|pem| tls::fault_of_pem(&pem, opening::certificate_host(config), now));
         let certificate = CertificateState {
-            fault: fault.map(|fault| fault.to_string()),
-            is_refused: fault.is_some_and(tls::CertificateFault::is_refused),
+            fault,
             is_self_signed: is_self_signed(config),
             order: config.acme.as_ref().and_then(|acme| acme.stored_status(now).ok()),
         };
-        Self { problems: certificate.problems().into_iter().map(Into::into).collect(), links: None }
+        Self {
+            problems: certificate.problems().into_iter().map(Into::into).collect(),
+            ..Self::default()
+        }
     }
 
     /// Runs the service's check of `public_url` in this process if a ready service has not reported

@@ -137,6 +137,7 @@ pub(crate) enum TaskKind {
     RestartServer,
     ConnectOnce,
     StartService,
+    EnableTimers,
     RestartService,
     CloseFirewall,
     DisableServer,

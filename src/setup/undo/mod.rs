@@ -421,7 +421,7 @@ fn running_units(layout: &Layout) -> Vec<&'static str> {
         return Vec::new();
     }
     // The socket would start the service again.
-    let units = ["jeton-renew.timer", "jeton.socket"].into_iter().chain(SERVICES);
+    let units = systemd::timers().chain(["jeton.socket"]).chain(SERVICES);
     units.filter(|unit| systemd::is_enabled(unit) || systemd::is_active(unit)).collect()
 }
 

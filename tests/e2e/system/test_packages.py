@@ -60,15 +60,16 @@ class Package(Case):
 
     def test_installing_again_after_a_removal_restores_the_state_of_each_unit(self):
         self.must(f"{INIT} systemctl enable --now jeton.socket jeton; systemctl enable jeton-enforce")
-        self.must("systemctl start jeton-renew.timer")
-        units = "jeton.socket jeton.service jeton-enforce.service jeton-renew.timer"
+        self.must("systemctl enable --now jeton-renew.timer")
+        units = "jeton.socket jeton.service jeton-enforce.service"
         state = f"systemctl show --value --property ActiveState,UnitFileState {units}"
         before = self.must(state)
-        self.assertEqual(before.split(), "active enabled active enabled inactive enabled active disabled".split())
+        self.assertEqual(before.split(), "active enabled active enabled inactive enabled".split())
         self.must("dpkg --remove jeton")
         self.assertEqual(self.machine.run("pgrep -x jeton").stdout, "")
         self.machine.install_jeton()
         self.assertEqual(self.must(state), before)
+        self.assertEqual(self.machine.run("systemctl is-enabled jeton-renew.timer").stdout, "disabled\n")
         # An upgrade starts nothing that the administrator has stopped since.
         self.must("systemctl stop jeton.socket jeton")
         self.machine.install_jeton()
@@ -132,8 +133,10 @@ class Package(Case):
     def test_the_units_are_hardened_and_every_page_is_there(self):
         self.must("systemd-analyze security --offline=true --threshold=15 jeton.service")
         units = "jeton.service jeton-grant.service jeton-enforce.service jeton.socket jeton-crl@etc-crl.pem.service"
-        units += " jeton-pages.socket jeton-renew.service jeton-renew.timer"
-        self.assertEqual(self.machine.run("systemctl is-enabled jeton-renew.timer").stdout, "disabled\n")
+        units += " jeton-pages.socket"
+        for job in "alerts", "backup", "renew":
+            units += f" jeton-{job}.service jeton-{job}.timer"
+            self.assertEqual(self.machine.run(f"systemctl is-enabled jeton-{job}.timer").stdout, "disabled\n")
         self.assertEqual(self.machine.run(f"systemd-analyze verify {units}").stderr, "")
         self.must("man jeton.toml | grep -q public_url; man sacli | grep -q AddProfileToken")
 

@@ -35,4 +35,5 @@ pub use decide::cases::Judged;
 pub use decide::doubt::Limitation;
 pub use gather::machine::AccessSettings;
 pub use state::{Access, AccessParts, NoteFile};
+pub use status::TunnelLists;
 pub use verdicts::{DEFAULT_WAIT, OwnDeviceVerdict};

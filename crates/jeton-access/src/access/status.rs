@@ -20,11 +20,20 @@ use crate::people::{Device, OlderCertificate, People, Person, ViewOf, ViewScope}
 /// How long to wait for the problems of another node.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
 
+/// Which lists of tunnels the other nodes use for their problems.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum TunnelLists {
+    /// They ask the management sockets, which OpenVPN logs.
+    Fresh,
+    /// They use the lists that they have, which are at most about a minute old.
+    Recent,
+}
+
 impl Access {
     /// Returns what is wrong with the access of users who must be out and of revoked devices, and
     /// what will be at the next block. None of it affects downloads.
-    pub async fn problems(&self, people: &People) -> Vec<UserProblem> {
-        self.problems_on_all_nodes(people, None).await
+    pub async fn problems(&self, people: &People, lists: TunnelLists) -> Vec<UserProblem> {
+        self.problems_on_all_nodes(people, None, lists).await
     }
 
     /// Returns those of [`Self::problems`] that are about `person`, whom `people` covers.
@@ -32,7 +41,8 @@ impl Access {
         if !may_have_problems(person, people.now) {
             return Vec::new();
         }
-        let mut problems = self.problems_on_all_nodes(people, Some(&person.name)).await;
+        let mut problems =
+            self.problems_on_all_nodes(people, Some(&person.name), TunnelLists::Fresh).await;
         problems.retain(|(user, _)| user.as_ref() == Some(&person.name));
         problems
     }
@@ -42,8 +52,13 @@ impl Access {
         &self,
         people: &People,
         about: Option<&UserName>,
+        lists: TunnelLists,
     ) -> Vec<UserProblem> {
-        let heard = self.ask_members(NodeTopic::AccessProblems, &about, ANSWERED_WITHIN).await;
+        let topic = match lists {
+            TunnelLists::Fresh => NodeTopic::AccessProblems,
+            TunnelLists::Recent => NodeTopic::RecentAccessProblems,
+        };
+        let heard = self.ask_members(topic, &about, ANSWERED_WITHIN).await;
         let own = self.own_problems(people, &heard.covered()).await;
         let mut all = own.clone();
         for (node, theirs) in heard.answers {
@@ -108,6 +123,7 @@ impl Access {
     pub async fn answer_about_problems(
         &self,
         about: Option<UserName>,
+        lists: TunnelLists,
     ) -> Result<Option<Vec<NodeProblem>>, ServiceError> {
         if !self.has_server().await? {
             return Ok(None);
@@ -119,7 +135,9 @@ impl Access {
         if self.is_stale() {
             return Err(ServiceError::behind());
         }
-        self.people.connections.refresh().await;
+        if lists == TunnelLists::Fresh {
+            self.people.connections.refresh().await;
+        }
         let of = about.map_or(ViewOf::All, |user| ViewOf::users([&user]));
         let people = self.view(ViewScope::Devices, of).await?;
         let problems = self.own_problems(&people, &self.member_ids()).await;

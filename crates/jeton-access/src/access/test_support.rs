@@ -365,7 +365,7 @@ impl TestNode {
         self.access.people.connections.refresh_within(PATIENCE).await;
         let people = self.access.view(ViewScope::Everything, ViewOf::All).await.unwrap();
         self.access
-            .problems(&people)
+            .problems(&people, super::TunnelLists::Fresh)
             .await
             .iter()
             .filter_map(|(_, it)| Some(it.name?.as_str()))

@@ -2,10 +2,11 @@
 
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use jeton_core::token::UserName;
+use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{
     DeviceDetails, DeviceId, PkiDevice, PkiRecord, PkiSerial, ProfileChange, RevocationCause,
     State, TokenRecord, TokenUse, UserSettings,
@@ -272,9 +273,24 @@ fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
             && !device.is_unindexed
             && !device.older.is_nameless()
             && person.has_access(now.max(device.expires_at));
+        if device.is_due {
+            device.emailed_renewal = emailed_renewal(device.id, evidence.state);
+        }
     }
     devices.sort_unstable_by_key(|device| (Reverse(device.expires_at), device.id));
     person.devices = devices;
+}
+
+/// Returns the time from the email until the expiry of the latest link that can renew `device`, or could
+/// until it expired.
+fn emailed_renewal(device: DeviceId, state: &State) -> Option<Range<UnixSeconds>> {
+    let open = state
+        .renewal_links(device)
+        .filter(|link| link.used == 0 && !state.is_revoked(&link.record));
+    let emailed = open.filter_map(|link| {
+        Some(state.registry().link(link.record.token)?.mailed_at?..link.record.expires_at)
+    });
+    emailed.max_by_key(|time| time.end)
 }
 
 /// Notes if the servers refuse the whole CA of an unexpired `device`, or ignore its revocation.

@@ -1,5 +1,6 @@
 //! A device: one certificate that can connect, or that could.
 
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -55,6 +56,8 @@ pub struct Device {
     pub outdated_by: Option<ProfileChange>,
     /// Whether the device expires soon or has just expired, and its user needs a successor.
     pub is_due: bool,
+    /// From the email until the expiry of the latest unused link that renews this due device.
+    pub(super) emailed_renewal: Option<Range<UnixSeconds>>,
     /// Whether the PKI may have issued the certificate for less than a year, as for a guest, and a
     /// successor from jeton would have the full lifetime because the user has no last day.
     pub is_temporary: bool,
@@ -111,6 +114,7 @@ impl Device {
             link_mailed_to: None,
             outdated_by: None,
             is_due: false,
+            emailed_renewal: None,
             is_temporary: false,
             is_connected: false,
             last_seen: Sighting::Unknown,
@@ -282,6 +286,12 @@ impl Device {
         } else {
             DeviceState::Valid
         }
+    }
+
+    /// Returns from when a due device needs a new renewal link.
+    pub(super) fn needs_link_from(&self) -> UnixSeconds {
+        let link_end = self.emailed_renewal.as_ref().map(|link| link.end);
+        self.expires_at.minus(DUE_S).max(link_end.unwrap_or_default())
     }
 
     pub(super) const fn is_near_expiry(&self, now: UnixSeconds) -> bool {

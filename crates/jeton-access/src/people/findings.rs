@@ -1,19 +1,22 @@
 //! The findings about users and their devices. Pure.
 
 use jeton_api::json::people::{DeviceSource, DeviceState};
-use jeton_core::problem::Level;
+use jeton_core::problem::{LAST_WEEK_S, Level};
 use jeton_core::text::{counted, shell};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::ProfileChange;
 use jeton_openvpn::findings::{FindingName, USE_PLAIN_NAMES, UserRules, VpnFinding, some_of};
 
-use super::renewal::WHY_TEMPORARY;
+use super::renewal::{IDLE_S, WHY_TEMPORARY};
 use super::sources::PeopleSettings;
 use crate::people::{Device, People, Person};
 
 /// The label by which an administrator says that a revoked certificate's user has moved to jeton.
 /// Administrators type it, and ledgers store it as an ordinary label, so it must not change.
 const MOVED: &str = "moved";
+
+/// How many seconds after a run of the daily renewals the next one is expected at the latest.
+const NEXT_MAILING_WITHIN_S: u64 = 36 * 3_600;
 
 /// Returns the findings about devices that need attention, except those that the `settings` ignore.
 pub fn check_people(people: &People, settings: &PeopleSettings) -> Vec<VpnFinding> {
@@ -146,8 +149,14 @@ fn expiring(people: &People) -> Option<VpnFinding> {
         // `certificate-expires` covers the certificates of the PKI that jeton delivers.
         DeviceSource::Pki => people.serves_any_user,
     };
-    let due: Vec<_> =
-        people.devices().filter(|device| device.is_due).filter(needs_warning).collect();
+    let last_mailing = last_renewal_mailing(people);
+    let mut due = Vec::new();
+    for person in people.users().filter(|person| !people.is_idle(person, IDLE_S)) {
+        let devices = person.devices.iter().filter(|device| device.is_due).filter(needs_warning);
+        due.extend(
+            devices.filter(|device| !is_being_renewed(person, device, last_mailing, people.now)),
+        );
+    }
     let first = due.iter().map(|device| device.expires_at).min()?;
 
     let when =
@@ -155,6 +164,29 @@ fn expiring(people: &People) -> Option<VpnFinding> {
     let cause = format!("profiles {when}, the first at {first}: {}", describe(&due));
     let renew = "`jeton device list --due` lists them, and `jeton device renew` makes new links";
     Some(VpnFinding::warning(FindingName::DevicesExpire, cause, renewal_remedy(renew, &due)))
+}
+
+/// Returns when a renewal link that still works was last emailed.
+fn last_renewal_mailing(people: &People) -> Option<UnixSeconds> {
+    let links = people.devices().filter_map(|device| device.emailed_renewal.as_ref());
+    links.filter(|time| time.contains(&people.now)).map(|time| time.start).max()
+}
+
+/// Returns `true` if the administrator need not act on a due `device` yet: its user has an emailed
+/// link, or is about to get one from the timer.
+fn is_being_renewed(
+    person: &Person,
+    device: &Device,
+    last_mailing: Option<UnixSeconds>,
+    now: UnixSeconds,
+) -> bool {
+    let needs_link_from = device.needs_link_from();
+    // In a large company, some device always waits for the next morning.
+    let awaits_timer = person.settings.email.is_some()
+        && !device.is_temporary
+        && last_mailing
+            .is_some_and(|at| at < needs_link_from && now < at.plus(NEXT_MAILING_WITHIN_S));
+    now < device.expires_at.minus(LAST_WEEK_S) && (now < needs_link_from || awaits_timer)
 }
 
 /// Returns the advice to `renew` the `devices`, and says which of them that command skips.
@@ -294,6 +326,63 @@ mod tests {
                 office.now = day(today);
                 assert_eq!(names(office) == [DevicesExpire], warns, "{today}");
             }
+        }
+    }
+
+    #[test]
+    fn a_due_device_is_no_warning_while_its_user_has_an_emailed_link() {
+        for (today, link_days, is_emailed, is_warning) in [
+            (80, 7, true, false),
+            (80, 7, false, true),
+            (87, 7, true, true),
+            (92, 19, true, false),
+            (93, 19, true, true),
+        ] {
+            let mut office = Office::new();
+            let device = DeviceRef::Jeton(office.issue("anna", 100));
+            office.now = day(80);
+            let token = office.link_for("anna", Some(device), link_days * 86_400).token;
+            if is_emailed {
+                office.register(RegistryChange::LinkMailed { token, to: "a@b".parse().unwrap() });
+            }
+            office.now = day(today);
+            assert_eq!(!names(&office).is_empty(), is_warning, "{today} {link_days} {is_emailed}");
+        }
+    }
+
+    #[test]
+    fn a_device_that_the_last_renewals_have_passed_over_is_a_warning() {
+        // Bert's device is due from day 79 or 81, and the links are emailed on day 80.
+        for (expiry, hours, is_warning) in [(109, 1, true), (111, 30, false), (111, 37, true)] {
+            let mut office = Office::new();
+            office.issue("bert", expiry);
+            let email = Some("bert@b".parse().unwrap());
+            office.register(RegistryChange::SetEmail { user: user("bert"), email });
+            let device = DeviceRef::Jeton(office.issue("anna", 100));
+            office.now = day(80);
+            let token = office.link_for("anna", Some(device), 7 * 86_400).token;
+            office.register(RegistryChange::LinkMailed { token, to: "a@b".parse().unwrap() });
+            office.now = day(80).plus(hours * 3_600);
+            assert_eq!(!names(&office).is_empty(), is_warning, "{expiry} {hours}");
+        }
+    }
+
+    #[test]
+    fn the_due_device_of_an_idle_user_is_no_warning() {
+        for (has_connected, is_warning) in [(false, false), (true, true)] {
+            let mut office = Office::new();
+            office.register(RegistryChange::WatchConnections);
+            office.issue("anna", 200);
+            office.now = day(195);
+            office.connect(&[]);
+            if has_connected {
+                office.register(RegistryChange::Seen {
+                    user: user("anna"),
+                    device: None,
+                    at: day(150),
+                });
+            }
+            assert_eq!(!names(&office).is_empty(), is_warning);
         }
     }
 

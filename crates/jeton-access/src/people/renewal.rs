@@ -21,7 +21,7 @@ use super::person::{Person, UserLink};
 use super::view::People;
 
 /// A user who has not connected for this many seconds may have left.
-const IDLE_S: u64 = 90 * 86_400;
+pub(super) const IDLE_S: u64 = 90 * 86_400;
 
 /// The least time between two reminders about one device, in seconds.
 const REMINDER_INTERVAL_S: u64 = 7 * 86_400;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use jeton_ledger::{
-    AccountHash, Assignment, CertificateKey, Command, DeviceOrigin, DeviceRef, DeviceSpend,
-    DownloadId, Entry, Issuance, NodeId, Note, PkiDevice, PkiSerial, Platform, ProfileBasis,
-    ProfileChange, PublicKeyHash, RegistryChange, RequestId, SignInLimits, Spend, State,
-    StateVersion, TokenRecord,
+    AccessChange, AccountHash, Assignment, CertificateKey, Command, DeviceOrigin, DeviceRef,
+    DeviceSpend, DownloadId, Entry, Issuance, NodeId, Note, PkiDevice, PkiSerial, Platform,
+    ProfileBasis, ProfileChange, PublicKeyHash, RegistryChange, RequestId, SignInLimits, Spend,
+    State, StateVersion, TokenRecord,
 };
 use jeton_openvpn::findings::{PkiAcceptance, RefusedCas};
 use jeton_openvpn::pki::{PkiClient, PkiIndex};
@@ -86,12 +86,17 @@ impl Office {
 
     /// Records a link for one use and one hour.
     pub fn link(&mut self, name: &str, renews: Option<DeviceRef>) -> TokenRecord {
+        self.link_for(name, renews, 3_600)
+    }
+
+    /// Records a link that lasts for `seconds`.
+    pub fn link_for(&mut self, name: &str, renews: Option<DeviceRef>, seconds: u64) -> TokenRecord {
         let record = TokenRecord {
             token: TokenId { key_id: KeyId([1; 4]), nonce: Nonce(self.next_id()) },
             kind: ProfileKind::UserLocked,
             user: user(name),
             issued_at: self.now,
-            expires_at: self.now.plus(3_600),
+            expires_at: self.now.plus(seconds),
             uses: UseLimit::ONCE,
         };
         let note = "phone".parse().unwrap();
@@ -135,7 +140,17 @@ impl Office {
         DeviceRef::Jeton(self.download(link, 9_000))
     }
 
+    pub fn block(&mut self, name: &str) {
+        let (request_id, change) =
+            (RequestId(self.next_id()), AccessChange::Block { user: user(name), at: self.now });
+        self.apply(Command::ChangeAccess { request_id, change });
+    }
+
     pub(crate) fn download(&mut self, link: TokenRecord, expiry: u64) -> DownloadId {
+        self.download_until(link, day(expiry))
+    }
+
+    pub fn download_until(&mut self, link: TokenRecord, not_after: UnixSeconds) -> DownloadId {
         let id = DownloadId { token: link.token, number: 1 };
         let origin = DeviceOrigin {
             platform: Platform::Ios,
@@ -148,7 +163,7 @@ impl Office {
             request_id: RequestId(self.next_id()),
             public_key: PublicKeyHash::default(),
             made_at: self.now,
-            not_after: day(expiry),
+            not_after,
             node: NodeId(1),
         };
         self.apply(Command::SpendOnDevice(DeviceSpend::Issued { issuance, origin }));

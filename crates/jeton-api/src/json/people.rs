@@ -354,8 +354,26 @@ pub struct Overview {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = SignInOverview, required = false)]
     pub sign_in: Option<SignInOverview>,
+    /// Who is told of problems; `null` if this node has no `[alerts]`.
+    #[schema(required = true)]
+    pub alerts: Option<AlertOverview>,
+    /// When `jeton backup` last saved this machine; `null` if it never has.
+    #[schema(required = true)]
+    pub last_backup: Option<UnixSeconds>,
     /// The errors, and then the warnings.
     pub problems: Vec<ProblemInfo>,
+}
+
+/// The alerts of one machine.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+pub struct AlertOverview {
+    /// The recipients of the emails.
+    pub to: Vec<MailAddress>,
+    /// Whether each run requests a heartbeat URL.
+    pub has_heartbeat: bool,
+    /// When `jeton status --mail` last ran; `null` if it has not since the boot.
+    #[schema(required = true)]
+    pub last_run: Option<UnixSeconds>,
 }
 
 /// A VPN server.
@@ -388,6 +406,13 @@ pub struct ProblemInfo {
     /// What to do, unless the cause says so.
     #[serde(deserialize_with = "plain")]
     pub remedy: Option<String>,
+    /// The users whose access is not as it should be; missing if the problem is about no user.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub users: Vec<UserName>,
+    /// Whether it is an error only in the overview, because links still work: an expiry in its last
+    /// days, or the stop of the last VPN server. Missing if not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub raised: bool,
 }
 
 impl ProblemInfo {
@@ -403,7 +428,16 @@ impl ProblemInfo {
     pub fn to_problem(&self) -> Problem {
         let name = self.name.as_ref().map(|name| format!("{name}: ")).unwrap_or_default();
         let level = Level::parse(&self.level).unwrap_or(Level::Warning);
-        Problem { remedy: self.remedy.clone(), ..Problem::new(level, name + &self.cause) }
+        let problem = Problem::new(level, name + &self.cause).of_users(self.users.clone());
+        let error_from = self.raised.then_some(UnixSeconds::default());
+        Problem { remedy: self.remedy.clone(), error_from, ..problem }
+    }
+
+    /// Undoes [`Problem::raised_at`].
+    pub fn lower(&mut self) {
+        if std::mem::take(&mut self.raised) {
+            Level::Warning.as_str().clone_into(&mut self.level);
+        }
     }
 }
 
@@ -412,6 +446,8 @@ impl From<Problem> for ProblemInfo {
         Self {
             name: problem.name.map(|name| name.to_string()),
             level: problem.level.as_str().to_owned(),
+            raised: problem.is_fault() && problem.error_from.is_some(),
+            users: problem.users,
             cause: match problem.subject {
                 Some(subject) => format!("{subject}: {}", problem.cause),
                 None => problem.cause,

@@ -13,6 +13,16 @@ pub use self::name::{FindingName, ProblemName};
 #[cfg(feature = "system")]
 use crate::failure::Failure;
 use crate::text::plain_text::one_line;
+use crate::token::{UnixSeconds, UserName};
+
+/// An expiry is an error for at most this many seconds before it.
+pub const LAST_WEEK_S: u64 = 7 * 86_400;
+
+/// Returns when the expiry of a certificate or a CRL becomes an error: in its last seven days, or in
+/// the last tenth of its life if that is shorter.
+pub fn last_stretch(start: UnixSeconds, end: UnixSeconds) -> UnixSeconds {
+    end.minus(LAST_WEEK_S.min(end.get().saturating_sub(start.get()) / 10))
+}
 
 /// How bad a problem is. Faults sort first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -83,11 +93,23 @@ pub struct Problem {
     pub cause: String,
     /// What to do about it.
     pub remedy: Option<String>,
+    /// The users whose access is not as it should be. An alert is repeated for each new name.
+    pub users: Vec<UserName>,
+    /// From when this warning counts as an error for those who watch the site; see [`Self::raised_at`].
+    pub error_from: Option<UnixSeconds>,
 }
 
 impl Problem {
     pub fn new(level: Level, cause: impl Into<String>) -> Self {
-        Self { name: None, level, subject: None, cause: cause.into(), remedy: None }
+        Self {
+            name: None,
+            level,
+            subject: None,
+            cause: cause.into(),
+            remedy: None,
+            users: Vec::new(),
+            error_from: None,
+        }
     }
 
     pub fn fault(cause: impl Into<String>) -> Self {
@@ -122,6 +144,22 @@ impl Problem {
 
     pub fn about_setting(self, name: &'static str) -> Self {
         self.about(Topic::Setting(name))
+    }
+
+    pub fn of_users(self, users: Vec<UserName>) -> Self {
+        Self { users, ..self }
+    }
+
+    /// Lets this warning count as an error from `time` on.
+    pub fn becoming_error_at(self, time: UnixSeconds) -> Self {
+        Self { error_from: (!self.is_fault()).then_some(time), ..self }
+    }
+
+    /// Returns the problem as `jeton status`, the pages, the metrics and the alerts show it at `now`.
+    /// All else keeps the warning, because links, checks and `setup` still work.
+    pub fn raised_at(self, now: UnixSeconds) -> Self {
+        let is_due = self.error_from.is_some_and(|time| time <= now);
+        if is_due { Self { level: Level::Fault, ..self } } else { self }
     }
 
     pub fn is_fault(&self) -> bool {
@@ -197,6 +235,20 @@ mod tests {
             (named.about(Topic::Server("/s.conf".into())), "crl-expired: /s.conf: bad: renew"),
         ] {
             assert_eq!(serde_json::to_value(problem).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn an_expiry_is_an_error_in_its_last_week_or_the_last_tenth_of_its_life() {
+        let end = UnixSeconds::new(1_800_000_000);
+        for (life_hours, error_hours) in
+            [(825 * 24, 168), (70 * 24, 168), (45 * 24, 108), (160, 16)]
+        {
+            let from = last_stretch(end.minus(life_hours * 3_600), end);
+            assert_eq!(from, end.minus(error_hours * 3_600));
+            let warning = || Problem::warning("expires").becoming_error_at(from);
+            assert!(!warning().raised_at(from.minus(1)).is_fault());
+            assert!(warning().raised_at(from).is_fault());
         }
     }
 

@@ -36,7 +36,7 @@ macro_rules! names {
 
         impl ProblemName {
             /// The names that the manual explains.
-            const PRINTED: &[Self] = &[$(Self::Finding(FindingName::$finding),)* $(Self::$printed,)*];
+            pub const PRINTED: &[Self] = &[$(Self::Finding(FindingName::$finding),)* $(Self::$printed,)*];
 
             pub const fn as_str(self) -> &'static str {
                 match self {
@@ -138,6 +138,8 @@ names! {
         DevicesUnlisted "devices-unlisted",
         BindingsLost "bindings-lost",
         Configuration "configuration",
+        StatusUnknown "status-unknown",
+        JobOverdue "job-overdue",
         RevocationsNotInEffect "revocations-not-in-effect",
         ServerFileDisturbed "server-file-disturbed",
         LedgerRolledBack "ledger-rolled-back",
@@ -206,6 +208,25 @@ impl ProblemName {
 
     pub fn is_among(self, words: &[String]) -> bool {
         words.iter().any(|word| word == self.as_str())
+    }
+
+    /// Returns the problem that takes the place of this one if it gets worse, or is explained.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "most problems just end")]
+    pub const fn successor(self) -> Option<Self> {
+        match self {
+            Self::Finding(FindingName::CertificateExpires) => {
+                Some(Self::Finding(FindingName::CertificateExpired))
+            }
+            Self::Finding(FindingName::CrlExpires) => Some(Self::Finding(FindingName::CrlExpired)),
+            Self::LinksCertificateOverdue => Some(Self::LinksCertificateRefused),
+            Self::ServerNotRunning => Some(Self::ServerCannotStart),
+            _ => None,
+        }
+    }
+
+    /// Returns `true` if the problem concerns a job that a timer runs, and not the VPN or its links.
+    pub const fn is_about_jobs(self) -> bool {
+        matches!(self, Self::JobOverdue)
     }
 
     /// Returns `true` if the problem concerns the public URL or its HTTPS certificate.

@@ -19,6 +19,8 @@ pub enum NodeTopic {
     Access,
     /// The problems with users who must be out, as far as the node can see.
     AccessProblems,
+    /// The same without asking a management socket.
+    RecentAccessProblems,
     /// The members that make no progress. Only the leader knows them.
     Stalls,
     /// The digests of the node's trusted keys and files.
@@ -35,6 +37,7 @@ impl NodeTopic {
     const ALL: &[Self] = &[
         Self::Access,
         Self::AccessProblems,
+        Self::RecentAccessProblems,
         Self::Stalls,
         Self::Digests,
         Self::Files,
@@ -46,6 +49,7 @@ impl NodeTopic {
         match self {
             Self::Access => "/access",
             Self::AccessProblems => "/access-problems",
+            Self::RecentAccessProblems => "/recent-access-problems",
             Self::Stalls => "/stalls",
             Self::Digests => "/digests",
             Self::Files => "/files",

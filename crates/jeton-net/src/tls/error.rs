@@ -3,6 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
+use jeton_core::problem::{Problem, ProblemName};
 use jeton_core::token::UnixSeconds;
 use thiserror::Error;
 
@@ -18,15 +19,28 @@ pub enum CertificateFault {
     /// Clients connect to a host that it does not name.
     #[error("is not for the host of `public_url`: clients refuse it")]
     OtherHost,
-    /// It expires at this time, and should have been renewed.
+    /// It expires at this time, should have been renewed, and is an error from the second time on.
     #[error("expires at {0} and has not been renewed")]
-    ExpiresSoon(UnixSeconds),
+    ExpiresSoon(UnixSeconds, UnixSeconds),
 }
 
 impl CertificateFault {
     /// Returns `true` if clients refuse the certificate already.
     pub const fn is_refused(self) -> bool {
-        !matches!(self, Self::ExpiresSoon(_))
+        !matches!(self, Self::ExpiresSoon(..))
+    }
+
+    /// Returns the problem of the certificate that messages call `what`.
+    pub fn to_problem(self, what: &str) -> Problem {
+        let cause = format!("{what} {self}");
+        match self {
+            Self::ExpiresSoon(_, error_from) => Problem::warning(cause)
+                .named(ProblemName::LinksCertificateOverdue)
+                .becoming_error_at(error_from),
+            Self::NotYetValid(_) | Self::Expired(_) | Self::OtherHost => {
+                Problem::fault(cause).named(ProblemName::LinksCertificateRefused)
+            }
+        }
     }
 }
 

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use jeton_core::problem::last_stretch;
+
 pub use jeton_core::problem::FindingName;
 use jeton_core::problem::{Level, Problem, Topic};
 use jeton_core::token::UnixSeconds;
@@ -30,6 +32,8 @@ pub struct VpnFinding {
     pub yields_to_probe: bool,
     /// When the expiry that this finding announces locks all users out.
     pub locks_out_at: Option<UnixSeconds>,
+    /// From when that expiry is so near that it counts as an error.
+    pub(super) error_from: Option<UnixSeconds>,
 }
 
 impl VpnFinding {
@@ -46,6 +50,7 @@ impl VpnFinding {
             stops_downloads: false,
             yields_to_probe: false,
             locks_out_at: None,
+            error_from: None,
         }
     }
 
@@ -77,6 +82,7 @@ impl VpnFinding {
         Problem {
             name: Some(self.name.into()),
             subject: self.server.clone().map(Topic::Server),
+            error_from: self.error_from,
             ..Problem::new(self.level, &self.cause).with_remedy(&self.remedy)
         }
     }
@@ -86,11 +92,12 @@ impl VpnFinding {
     }
 
     pub(super) fn about_own_certificate(self) -> Self {
-        Self { is_about_own_certificate: true, locks_out_at: None, ..self }
+        Self { is_about_own_certificate: true, locks_out_at: None, error_from: None, ..self }
     }
 
-    pub(super) fn locking_out_at(self, expiry: UnixSeconds) -> Self {
-        Self { locks_out_at: Some(expiry), ..self }
+    /// Marks the announcement of an `expiry` that locks all users out, of something valid from `start`.
+    pub(super) fn locking_out(self, start: UnixSeconds, expiry: UnixSeconds) -> Self {
+        Self { locks_out_at: Some(expiry), error_from: Some(last_stretch(start, expiry)), ..self }
     }
 
     pub(super) fn into_warning(self) -> Self {

@@ -20,6 +20,10 @@ impl Hostname {
         Self(name.to_owned())
     }
 
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
     /// Returns `true` if the machine is named after `host`. Only the first labels are compared,
     /// because `/etc/hosts` often has the domain that the kernel's name is missing.
     pub fn matches(&self, host: &str) -> bool {

@@ -9,7 +9,7 @@
 mod configuration;
 mod control_failure;
 mod handshake;
-mod hostname;
+pub mod hostname;
 pub mod knock;
 mod leads_here;
 mod outcome;

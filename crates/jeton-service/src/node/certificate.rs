@@ -63,12 +63,8 @@ impl ServedCertificate for ReloadingCertificate {
         Self::not_after(self)
     }
 
-    fn fault(&self) -> Option<String> {
-        Self::fault(self).map(|fault| fault.to_string())
-    }
-
-    fn is_refused(&self) -> bool {
-        Self::fault(self).is_some_and(CertificateFault::is_refused)
+    fn fault(&self) -> Option<CertificateFault> {
+        Self::fault(self)
     }
 
     fn is_self_signed(&self) -> bool {
@@ -85,12 +81,8 @@ impl ServedCertificate for Acme {
         self.served().not_after()
     }
 
-    fn fault(&self) -> Option<String> {
-        ServedCertificate::fault(&*self.served())
-    }
-
-    fn is_refused(&self) -> bool {
-        self.served().is_refused()
+    fn fault(&self) -> Option<CertificateFault> {
+        self.served().fault()
     }
 
     fn is_placeholder(&self) -> bool {

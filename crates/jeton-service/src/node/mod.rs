@@ -185,6 +185,7 @@ impl Node {
         service.mint_with(minter);
         service.mail_with(mailer::open(&config, &public_url));
         service.back_up_to(opening::daily_backups(&config));
+        service.jobs.follow(config.job_runs(), config.job_reader());
         let runner = Runner {
             vpn_watch: VpnWatch::new(&config),
             ca_cert: Arc::new(Mutex::new(config.ca_cert().map(PathBuf::from))),

@@ -3,8 +3,8 @@
 
 use jeton_core::text::plain_text::error_chain;
 
-use super::minter::is_gone;
-use super::{Runner, minter, opening};
+use super::minter::{self, is_gone};
+use super::{Runner, opening};
 use crate::node::config::{Config, ProfilesConfig};
 
 impl Runner {
@@ -29,6 +29,7 @@ impl Runner {
             }
         }
         self.service.coordinator.allow_probes(config.openvpn.probe);
+        self.service.jobs.reread_settings();
         self.reload_minter(&config);
         self.service.sign_in_with(config.sign_in.as_ref());
         self.reload_profiles(&config);

@@ -26,6 +26,7 @@
 mod backups;
 pub(crate) mod health;
 mod invitations;
+mod jobs;
 pub(crate) mod link_records;
 mod lists;
 mod loss;
@@ -44,6 +45,7 @@ mod user_certificates;
 mod voters;
 
 pub use health::links::PublicEndpoint;
-pub use health::{CertificateState, server_not_running};
+pub(crate) use health::survey::SurveyFor;
+pub use health::{CertificateState, raise_outage, server_not_running};
 pub(crate) use jeton_access::error::ServiceError;
 pub use state::{ServedCertificate, Service};

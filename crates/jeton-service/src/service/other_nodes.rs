@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, join_all};
+use jeton_access::access::TunnelLists;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::PeerAddress;
 use jeton_net::peers::answers::NodeAnswers;
@@ -74,9 +75,12 @@ impl NodeAnswers for Service {
                 let question = serde_json::from_slice(question).ok()?;
                 serde_json::to_vec(&self.access.answer_about_verdicts(question).await.ok()?).ok()
             }),
-            NodeTopic::AccessProblems => Box::pin(async move {
+            NodeTopic::AccessProblems | NodeTopic::RecentAccessProblems => Box::pin(async move {
+                let is_fresh = topic == NodeTopic::AccessProblems;
+                let lists = if is_fresh { TunnelLists::Fresh } else { TunnelLists::Recent };
                 let about = serde_json::from_slice(question).ok()?;
-                serde_json::to_vec(&self.access.answer_about_problems(about).await.ok()?).ok()
+                serde_json::to_vec(&self.access.answer_about_problems(about, lists).await.ok()?)
+                    .ok()
             }),
             // The listener passes these to their own parts.
             NodeTopic::Acme | NodeTopic::Account => Box::pin(async { None }),

@@ -3,17 +3,20 @@
 use jeton_access::enforce::instance_names;
 use jeton_access::people::People;
 use jeton_api::json::people::{Overview, ProblemInfo, ServerOverview};
+use jeton_ledger::raft::DailyBackups;
 use jeton_openvpn::findings::FindingName;
 
 use super::Service;
 use super::health::causes::without_consequences;
+use super::health::survey::SurveyFor;
 
 impl Service {
-    pub(crate) async fn overview(&self, people: &People) -> Overview {
+    pub(crate) async fn overview(&self, people: &People, asker: SurveyFor) -> Overview {
         let members = self.cluster.members().await;
         let sign_in = self.sign_in.overview().await;
         let provider_error = sign_in.as_ref().and_then(|provider| provider.problem.clone());
-        let problems = self.problems(&members, &self.full_survey(people, provider_error).await);
+        let survey = self.full_survey(people, provider_error, asker).await;
+        let problems = self.raised(self.problems(&members, &survey));
         let problems = without_consequences(&problems, &self.coordinator.standings());
 
         Overview {
@@ -37,6 +40,8 @@ impl Service {
             unassigned: self.access.unassigned_task(people).await.unwrap_or_default(),
             connections: self.people_sources.connections.total(),
             sign_in,
+            alerts: self.alert_overview(),
+            last_backup: self.backups.get().and_then(DailyBackups::last_archive),
             problems: problems.into_iter().map(ProblemInfo::from).collect(),
         }
     }

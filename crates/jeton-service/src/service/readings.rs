@@ -8,6 +8,7 @@ use jeton_api::json::servers::{Proof, ServerConfirmation, ServerState};
 use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::token::KeyPurpose;
 use jeton_ledger::{ClockFault, LedgerStatus, MemberRole, MemberStatus};
+use jeton_net::tls::CertificateFault;
 use jeton_openvpn::findings::FindingName;
 
 use super::Service;
@@ -32,12 +33,15 @@ impl Service {
         let links = self.link_overview().map_or(LinkHealth::Unchecked, |links| links.state);
         let renewal = self.renewal();
         let people = self.people_sources.summary.load();
-        let problems = self.recent_problems();
+        let problems = self.raised(self.recent_problems());
         Readings {
             verify_cache_hits: lookups.hits,
             verify_cache_misses: lookups.misses,
             certificate_expires_at: self.certificate_expires_at(),
-            certificate_refused: self.certificate.as_ref().map(|served| served.is_refused()),
+            certificate_refused: self
+                .certificate
+                .as_ref()
+                .map(|served| served.fault().is_some_and(CertificateFault::is_refused)),
             link_check: LinkHealth::ALL.map(|it| (it.as_str(), usize::from(it == links))).into(),
             acme_next_attempt: renewal.as_ref().map(|renewal| renewal.next_attempt.max(self.now())),
             acme_failed: renewal.map(|renewal| renewal.last_error.is_some()),

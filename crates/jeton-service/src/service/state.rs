@@ -18,13 +18,14 @@ use jeton_mint::Minter;
 use jeton_net::acme::AcmeStatus;
 use jeton_net::peers::caller::NodeCaller;
 use jeton_net::peers::node_files::Comparisons;
-use jeton_net::tls::ReloadingCertificate;
+use jeton_net::tls::{CertificateFault, ReloadingCertificate};
 use jeton_openvpn::findings::VpnFinding;
 use jeton_redeem::Redeemer;
 use tokio::sync::watch;
 
 use super::health::links::checks::LinkChecks;
 use super::health::survey::Surveys;
+use super::jobs::ConfiguredJobs;
 use super::link_records::LinkRecords;
 use super::reloads::ReloadRequests;
 use crate::sign_in::{ACCOUNT_PATH, AccountSources, SignIn, SignInSettings};
@@ -57,6 +58,7 @@ pub struct Service {
     pub sign_in: Arc<SignIn>,
     pub(crate) reloads: ReloadRequests,
     pub(crate) surveys: Surveys,
+    pub(crate) jobs: ConfiguredJobs,
     pub(crate) links: LinkChecks,
     pub(crate) comparisons: Comparisons,
     pub(crate) link_records: Arc<LinkRecords>,
@@ -69,11 +71,8 @@ pub trait ServedCertificate: Debug + Send + Sync {
     /// Returns the first moment at which it is no longer valid.
     fn not_after(&self) -> UnixSeconds;
 
-    /// Returns what is wrong with it, such as `expired at ...`.
-    fn fault(&self) -> Option<String>;
-
-    /// Returns `true` if clients refuse it because of that.
-    fn is_refused(&self) -> bool;
+    /// Returns what is wrong with it.
+    fn fault(&self) -> Option<CertificateFault>;
 
     /// Returns `true` if recipients see it, and it has signed itself.
     fn is_self_signed(&self) -> bool {
@@ -152,6 +151,7 @@ impl Service {
             people_sources,
             sign_in,
             surveys: Surveys::default(),
+            jobs: ConfiguredJobs::default(),
             links: LinkChecks::default(),
             comparisons: Comparisons::default(),
             link_records: Arc::default(),

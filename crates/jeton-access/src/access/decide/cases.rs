@@ -86,7 +86,6 @@ impl Case {
                 let judged = JudgedUser { other_owners, ..names.judged_user(user) };
                 let same_address = names.same_address_doubt(&judged);
                 let mut case = Self::of_user(judged, files);
-                // Only a verdict has these doubts, because they are no problem for `jeton status`.
                 case.reasons.doubts.extend(files.successor_doubts(user));
                 case.reasons.doubts.extend(same_address);
                 if !files.is_relayed {

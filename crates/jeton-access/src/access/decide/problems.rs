@@ -11,10 +11,10 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{LastDay, LastDayState};
 use serde::{Deserialize, Serialize};
 
-use super::cases::{AccessEvidence, Case};
+use super::cases::{AccessEvidence, Case, Judged};
 use super::command_lines::CommandLines;
 use super::doubt::{Doubt, Limitation, NAME_IT, at_node, blocked_login};
-use super::files::{FileEvidence, is_recently_revoked};
+use super::files::{FileEvidence, OtherNames, is_recently_revoked};
 use super::reasons::Reasons;
 use super::servers::ServerEvidence;
 use super::verdict::{JudgedUser, unmanaged_way};
@@ -53,6 +53,8 @@ pub struct NodeProblem {
     cause: String,
     #[serde(deserialize_with = "plain")]
     remedy: String,
+    #[serde(default)]
+    users: Vec<UserName>,
 }
 
 impl NodeProblem {
@@ -63,6 +65,7 @@ impl NodeProblem {
             is_fault: problem.is_fault(),
             cause: problem.cause,
             remedy: problem.remedy.unwrap_or_default(),
+            users: problem.users,
         }
     }
 }
@@ -74,10 +77,10 @@ pub(crate) fn from_node(
     own: &[UserProblem],
 ) -> Vec<UserProblem> {
     let mut problems = Vec::new();
-    for NodeProblem { user, name, is_fault, cause, remedy } in theirs {
+    for NodeProblem { user, name, is_fault, cause, remedy, users } in theirs {
         let Some(name) = RELAYED.into_iter().find(|known| name == *known) else { continue };
         let level = if is_fault { Level::Fault } else { Level::Warning };
-        let problem = Problem::new(level, cause).named(name).with_remedy(&remedy);
+        let problem = Problem::new(level, cause).named(name).with_remedy(&remedy).of_users(users);
         if own.iter().all(|(_, known)| *known != problem) {
             problems.push((user, problem.with_remedy(at_node(address, &remedy))));
         }
@@ -95,11 +98,11 @@ pub(crate) fn problems(evidence: &AccessEvidence<'_>) -> Vec<UserProblem> {
     let AccessEvidence { files, servers, .. } = evidence;
     let (now, commands) = (files.people.now, &files.facts.commands);
     let mut problems = Vec::new();
-    let mut unchecked = UncheckedBlocks::default();
+    let (mut unchecked, names) = (UncheckedBlocks::default(), OtherNames::new(files.people));
     for person in files.people.holders().filter(|person| may_have_problems(person, now)) {
         let mut own = Vec::new();
         if person.must_be_out() {
-            let mut case = Case::of_user(JudgedUser::new(person.name.clone()), files);
+            let mut case = case_of(&person.name, files, &names);
             case.complete(evidence);
             own = blocked_user_problems(person, &case.reasons, commands);
             unchecked.add(&person.name, case.reasons.doubts, files, servers);
@@ -107,12 +110,27 @@ pub(crate) fn problems(evidence: &AccessEvidence<'_>) -> Vec<UserProblem> {
             own.extend(revoked_device_problems(person, files));
         }
         own.extend(held_last_day(person, now, commands));
-        problems.extend(own.into_iter().map(|problem| (Some(person.name.clone()), problem)));
+        for problem in own {
+            problems.push((Some(person.name.clone()), problem.of_users(vec![person.name.clone()])));
+        }
     }
 
     let general = unchecked.warnings(commands).into_iter().chain(server_problems(files, servers));
     problems.extend(general.map(|problem| (None, problem)));
     problems
+}
+
+/// Returns the case of a user who must be out. Only a recent block is worth the search for other
+/// names, whose doubts are no problem after a day.
+fn case_of(user: &UserName, files: &FileEvidence<'_>, names: &OtherNames<'_>) -> Case {
+    if !is_recently_revoked(&files.state, user, files.people.now) {
+        let mut case = Case::of_user(JudgedUser::new(user.clone()), files);
+        case.reasons.doubts.extend(files.successor_doubts(user));
+        return case;
+    }
+    let mut case = Case::new(&Judged::User(user.clone()), files, names);
+    case.reasons.doubts.extend(case.subject.user().and_then(JudgedUser::similar_name_doubt));
+    case
 }
 
 fn blocked_user_problems(
@@ -261,8 +279,8 @@ struct UncheckedBlocks {
 }
 
 impl UncheckedBlocks {
-    /// Takes the doubts of a recent block. A password that may work with a shared profile stays a
-    /// warning until the administrator has disabled it.
+    /// Takes the doubts of a recent block. A password that may work with a shared profile, and a
+    /// successor under another name, stay a warning until the administrator has dealt with them.
     fn add(
         &mut self,
         user: &UserName,
@@ -274,7 +292,9 @@ impl UncheckedBlocks {
         for doubt in doubts {
             if let Doubt::SharedProfile { line, .. } = doubt {
                 self.users_by_line.entry(line).or_default().push(user.clone());
-            } else if is_recent && is_repeated(&doubt, servers) {
+            } else if matches!(doubt, Doubt::StraySuccessor { .. })
+                || (is_recent && is_repeated(&doubt, servers))
+            {
                 self.users_by_doubt.entry(doubt).or_default().push(user.clone());
             }
         }
@@ -295,6 +315,7 @@ impl UncheckedBlocks {
             Problem::warning(cause)
                 .named(ProblemName::BlockUnchecked)
                 .with_remedy("`jeton user block NAME` checks again")
+                .of_users(users)
         };
         passwords.chain(self.users_by_doubt).take(DOUBTS_MAX).map(warning).collect()
     }
@@ -324,6 +345,11 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::SharedProfile { .. }
         | Doubt::OpaqueProfile { .. }
         | Doubt::UnknownCertificate { .. }
+        | Doubt::SimilarNames { .. }
+        | Doubt::Unassigned { .. }
+        | Doubt::SimilarFiles { .. }
+        | Doubt::StraySuccessor { .. }
+        | Doubt::SameAddress { .. }
         | Doubt::UnknownTunnels { .. } => true,
         Doubt::Appliance
         | Doubt::ServerUnreadable(_)
@@ -344,11 +370,6 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::BlockedLogin { .. }
         | Doubt::CameBack { .. }
         | Doubt::UnknownName { .. }
-        | Doubt::SimilarNames { .. }
-        | Doubt::Unassigned { .. }
-        | Doubt::SimilarFiles { .. }
-        | Doubt::StraySuccessor { .. }
-        | Doubt::SameAddress { .. }
         | Doubt::NodeUnasked { .. }
         | Doubt::AtNode { .. } => false,
     }

@@ -178,10 +178,9 @@ fn add_other_names(
     open_ways: &mut Vec<WayIn>,
     doubts: &mut Vec<Doubt>,
 ) {
-    let JudgedUser { name, related, older_certificates, near, .. } = user;
-    let mut similar = Vec::new();
+    let JudgedUser { name, related, near, .. } = user;
     match (user.is_known, related.is_empty()) {
-        (true, _) => similar.clone_from(related),
+        (true, _) => {}
         (false, _) if !user.other_owners.is_empty() => {
             let command = CommandLines::default().for_users("user block", &user.other_owners);
             let remedy = format!("if you mean that user, run `{command}`");
@@ -201,10 +200,18 @@ fn add_other_names(
         }
     }
 
-    // `anna.smith` is no sign that `smith` was mistyped, so such a name never opens the verdict.
-    similar.extend(older_certificates.iter().filter(|other| !related.contains(other)).cloned());
-    if !similar.is_empty() {
-        doubts.push(Doubt::SimilarNames { user: name.clone(), related: similar });
+    doubts.extend(user.similar_name_doubt());
+}
+
+impl JudgedUser {
+    /// Returns the doubt about the other names under which this user may still connect.
+    pub(super) fn similar_name_doubt(&self) -> Option<Doubt> {
+        let Self { name, related, older_certificates, .. } = self;
+        // The related names of an unknown user open the verdict instead.
+        let mut similar = if self.is_known { related.clone() } else { Vec::new() };
+        // `anna.smith` is no sign that `smith` was mistyped, so such a name never opens the verdict.
+        similar.extend(older_certificates.iter().filter(|other| !related.contains(other)).cloned());
+        (!similar.is_empty()).then(|| Doubt::SimilarNames { user: name.clone(), related: similar })
     }
 }
 

@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout};
 use crate::access::act::changes::revoke_device;
 use crate::access::decide::due::pending_last_days;
 use crate::access::test_support::{PATIENCE, Site, add_pki, run_until};
-use crate::access::{AccessSettings, Judged};
+use crate::access::{AccessSettings, Judged, TunnelLists};
 use crate::people::test_support::{day, user};
 
 /// How long a test watches a task that must do nothing.
@@ -66,7 +66,7 @@ async fn a_node_that_is_cut_off_closes_no_tunnel() {
     *site.ledger.cut_off.lock().unwrap() = Duration::from_secs(60);
     timeout(A_WHILE, node.access.watch_intruders(dir.path())).await.unwrap_err();
     assert_eq!(node.closed(), []);
-    assert!(node.access.answer_about_problems(None).await.is_err());
+    assert!(node.access.answer_about_problems(None, TunnelLists::Fresh).await.is_err());
 }
 
 #[tokio::test]

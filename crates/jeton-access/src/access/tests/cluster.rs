@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use super::blocks::requests;
 use crate::access::decide::doubt::Doubt;
 use crate::access::test_support::{Site, TestNode, add_pki, run_until};
-use crate::access::{Access, Judged};
+use crate::access::{Access, Judged, TunnelLists};
 use crate::people::test_support::user;
 use crate::people::{ViewOf, ViewScope};
 
@@ -54,8 +54,10 @@ impl NodeCalls for Line {
                     self.other.answer_about_verdicts(serde_json::from_slice(&question).unwrap());
                 answer.await.ok().map(|answer| serde_json::to_vec(&answer).unwrap())
             } else {
-                let answer =
-                    self.other.answer_about_problems(serde_json::from_slice(&question).unwrap());
+                let answer = self.other.answer_about_problems(
+                    serde_json::from_slice(&question).unwrap(),
+                    TunnelLists::Fresh,
+                );
                 answer.await.ok().map(|answer| serde_json::to_vec(&answer).unwrap())
             };
             answer.map(AnswerBytes::new).ok_or(NodeCallError::NoAnswer)

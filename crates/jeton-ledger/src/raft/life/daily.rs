@@ -13,7 +13,7 @@ use std::io::{self, BufWriter, Write as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use jeton_core::os::durable;
+use jeton_core::os::{durable, input};
 use jeton_core::text::hex;
 use jeton_core::token::UnixSeconds;
 use rustix::fs::statvfs;
@@ -36,6 +36,9 @@ const UNFINISHED: &str = "unfinished";
 
 /// An empty file whose modification time is that of the last `jeton backup`.
 const LAST_ARCHIVE: &str = "last-archive";
+
+/// A file with the Unix time, in decimal, at which `jeton backup` last wrote into `backup.to`.
+const LAST_SCHEDULED: &str = "last-scheduled-archive";
 
 /// The directory of daily backups.
 #[derive(Clone, Debug)]
@@ -157,10 +160,27 @@ impl DailyBackups {
         disk.sync_dir()
     }
 
-    /// Returns the time of the last [`note_archive`](Self::note_archive).
+    /// Returns when `jeton backup` last wrote an archive, on its schedule or not.
     #[must_use]
     pub fn last_archive(&self) -> Option<UnixSeconds> {
-        modified_at(&self.dir.join(LAST_ARCHIVE))
+        modified_at(&self.dir.join(LAST_ARCHIVE)).max(self.last_scheduled_archive())
+    }
+
+    /// Records that the daily `jeton backup` has succeeded at `now`.
+    ///
+    /// # Errors
+    ///
+    /// An error of the disk.
+    pub fn note_scheduled_archive(&self, now: UnixSeconds) -> io::Result<()> {
+        durable::create_dirs(&self.dir, 0o700)?;
+        durable::replace(&self.dir.join(LAST_SCHEDULED), 0o600, now.get().to_string().as_bytes())
+    }
+
+    /// Returns the time of the last [`note_scheduled_archive`](Self::note_scheduled_archive).
+    #[must_use]
+    pub fn last_scheduled_archive(&self) -> Option<UnixSeconds> {
+        let digits = input::regular(&self.dir.join(LAST_SCHEDULED), input::KEY_MAX).ok()?;
+        str::from_utf8(&digits).ok()?.parse().ok().map(UnixSeconds::new)
     }
 }
 

@@ -112,5 +112,5 @@ fn check_crl(pair: &Pairing<'_>, ca: &Certificate) -> Option<VpnFinding> {
         return None;
     }
     let cause = format!("{subject} expires at {end}, and the server then refuses every client");
-    Some(VpnFinding::warning(FindingName::CrlExpires, cause, remedy()).locking_out_at(end))
+    Some(VpnFinding::warning(FindingName::CrlExpires, cause, remedy()).locking_out(start, end))
 }

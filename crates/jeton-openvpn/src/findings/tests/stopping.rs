@@ -2,7 +2,7 @@
 
 use jeton_core::token::ProfileKind::UserLocked;
 
-use super::pki::{TestCert, client_params, day};
+use super::pki::{TestCert, client_params, day, server_params};
 use super::site::user;
 use super::{Site, check, fault, stops, warning};
 use crate::findings::FindingName::{
@@ -119,4 +119,28 @@ fn an_examination_is_due_again_when_a_warning_begins() {
     let site = Site::new();
     site.write("crl.pem", &site.ca.crl_during(day(-1)..day(40), &[]));
     assert_eq!(site.examine().due, Some(day(10)));
+}
+
+#[test]
+fn an_expiry_that_locks_everyone_out_becomes_an_error_and_stops_nothing() {
+    for (first_day, error_day) in [(-791, 2), (-21, 6)] {
+        let life = day(first_day)..day(9);
+        let [server, crl] = [Site::new(), Site::new()];
+        server.server_certificate(&server.ca.sign(server_params("server", life.clone())));
+        crl.write("crl.pem", &crl.ca.crl_during(life, &[]));
+        for site in [server, crl] {
+            let result = site.examine();
+            let [finding] = result.findings.as_slice() else { panic!("{:?}", result.findings) };
+            let times = [day(error_day).minus(1), day(error_day)];
+            assert_eq!(
+                times.map(|at| finding.to_problem().raised_at(at).is_fault()),
+                [false, true]
+            );
+            assert_eq!(result.stops, Stops::default());
+        }
+    }
+
+    let mut site = Site::new();
+    site.client_certificate(&site.ca.sign(client_params("alice", day(-99)..day(9))));
+    assert!(!site.examine().findings[0].to_problem().raised_at(day(8)).is_fault());
 }

@@ -20,7 +20,10 @@ const MAX_STALENESS: Duration = Duration::from_secs(10);
 pub const PEERS_MAX: usize = 64;
 
 /// The settings that an ephemeral node refuses, because it keeps no files and hosts no VPN server.
-const NOT_EPHEMERAL: [&str; 8] = [
+const NOT_EPHEMERAL: [&str; 11] = [
+    "alerts.heartbeat_url_file",
+    "alerts.to",
+    "backup.to",
     "gate.crl",
     "gate.rules",
     "gate.status",

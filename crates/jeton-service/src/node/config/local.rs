@@ -12,7 +12,8 @@ use super::cluster::refused_by_ephemeral;
 use super::document::{Environment, Settings};
 use super::editing::with_value;
 use super::error::{ConfigError, ConfigFault, Origin};
-use super::{Config, PLACES, find, use_copies};
+use super::places::{PLACES, find};
+use super::{Config, use_copies};
 use crate::listeners::cluster::{NodeAddress, SharedSecrets};
 
 /// The sections that can be checked only together with the cluster's settings.

@@ -13,9 +13,11 @@ mod cluster;
 mod document;
 mod editing;
 mod error;
+mod for_jobs;
 mod for_other_nodes;
 #[doc(hidden)]
 pub mod fuzzing;
+mod jobs;
 mod limits;
 mod local;
 mod log;
@@ -23,6 +25,7 @@ mod mail;
 mod openvpn;
 mod optional;
 mod owner;
+mod places;
 mod profiles;
 mod setting;
 mod share;
@@ -48,6 +51,7 @@ use jeton_openvpn::pki;
 use jeton_openvpn::pki::reader::PkiPlaces;
 use rustix::process::geteuid;
 
+use crate::jobs::JobSettings;
 use crate::sign_in::SignInSettings;
 use document::Settings;
 use setting::{HostNames, Switchable};
@@ -63,14 +67,12 @@ pub use local::LocalSettings;
 pub use log::{LogConfig, LogFormat, LogLevel};
 pub use openvpn::OpenVpnConfig;
 pub(super) use owner::ledger_owner;
+pub use places::PLACES;
 pub use profiles::{AS_EXPORTED, ControlKey, ProfilesConfig};
 pub use signing_dir::{Keys, NODE_KEY_DIR};
 
 /// Every key with its default and a comment, as `jeton config example` prints it.
 pub const EXAMPLE: &str = include_str!("example.toml");
-
-/// The default paths of the configuration, in the order in which they are tried.
-pub const PLACES: [&str; 2] = ["jeton.toml", "/etc/jeton/jeton.toml"];
 
 /// Where `jeton gate` looks for its rules.
 pub const GATE_RULES: &str = jeton_openvpn::findings::GATE_RULES;
@@ -122,6 +124,8 @@ pub struct Config {
     pub mail: Option<MailConfig>,
     /// How people sign in with a company account, if they do.
     pub sign_in: Option<SignInSettings>,
+    /// The jobs that timers run.
+    pub jobs: JobSettings,
     /// A line for each unknown `JETON_*` variable that is ignored.
     pub warnings: Vec<String>,
 }
@@ -297,12 +301,7 @@ impl Config {
     /// [`ConfigError`] if there is no such file, if other users can change it, or if a setting in
     /// it or in a variable is wrong, if a key is unknown, or if a variable is misspelled.
     pub fn load(explicit: Option<&Path>) -> Result<Self, ConfigError> {
-        let environment = Environment::from_variables(std::env::vars_os());
-        let (config, faults) = Self::examine(explicit, &environment)?;
-        let is_named = explicit.is_some() || environment.get("JETON_CONFIG").is_some();
-        if let Some(file) = &config.file {
-            config.check_writers(file, is_named || file.is_absolute())?;
-        }
+        let (config, faults) = Self::examine_if_safe(explicit)?;
         if config.cluster.is_ephemeral && !config.cluster.peers.is_empty() {
             return Err(ConfigError::Ephemeral);
         }
@@ -310,6 +309,17 @@ impl Config {
             return Ok(config);
         }
         Err(ConfigError::Faults { name: config.name(), faults })
+    }
+
+    /// Does what [`Config::examine`] does, unless other users can change the file.
+    fn examine_if_safe(explicit: Option<&Path>) -> Result<(Self, Vec<ConfigFault>), ConfigError> {
+        let environment = Environment::from_variables(std::env::vars_os());
+        let (config, faults) = Self::examine(explicit, &environment)?;
+        let is_named = explicit.is_some() || environment.get("JETON_CONFIG").is_some();
+        if let Some(file) = &config.file {
+            config.check_writers(file, is_named || file.is_absolute())?;
+        }
+        Ok((config, faults))
     }
 
     /// Rejects a file that other users can change: they could have this user sign a token and send
@@ -335,7 +345,7 @@ impl Config {
         explicit: Option<&Path>,
         environment: &Environment,
     ) -> Result<(Self, Vec<ConfigFault>), ConfigError> {
-        let Some(path) = find(explicit, environment)? else {
+        let Some(path) = places::find(explicit, environment)? else {
             let (config, faults) = Self::parse("", environment, Path::new(""));
             return Ok((Self { file: None, ..config }, faults));
         };
@@ -367,6 +377,7 @@ impl Config {
         );
         let has_tls = public.tls_cert.is_some() || acme.is_some();
         let profiles = ProfilesConfig::read(settings);
+        let jobs = jobs::read(settings);
         Self {
             file: Some(path.to_owned()),
             public_url,
@@ -387,6 +398,7 @@ impl Config {
             gate_status: settings.take_path("gate.status"),
             log: LogConfig::read(settings),
             mail: mail::read(settings),
+            jobs,
             // Last, because the keys are known only when they are taken.
             warnings: settings.warnings(),
         }
@@ -461,29 +473,6 @@ impl LedgerConfig {
     fn read(settings: &mut Settings<'_>) -> Self {
         Self { dir: settings.take_path("ledger.dir").unwrap_or_else(|| settings.resolve("ledger")) }
     }
-}
-
-/// Returns the path of the file to read; `None` if there is none, and the environment is enough.
-fn find(
-    explicit: Option<&Path>,
-    environment: &Environment,
-) -> Result<Option<PathBuf>, ConfigError> {
-    if let Some(named) = explicit {
-        return Ok(Some(named.to_owned()));
-    }
-    if let Some(named) = environment.get("JETON_CONFIG") {
-        return Ok(Some(named.into()));
-    }
-    // A file that may exist but cannot be accessed must be reported and not skipped, so an error
-    // counts as "exists".
-    let exists = |place: &Path| place.try_exists().unwrap_or(true);
-    let found = PLACES.map(PathBuf::from).into_iter().find(|place| exists(place));
-    // Serving and minting both need the public URL, unless the cluster supplies it.
-    let essential = ["JETON_PUBLIC_URL", "JETON_CLUSTER_PEERS", "JETON_CLUSTER_EPHEMERAL"];
-    if found.is_none() && essential.iter().all(|name| environment.get(name).is_none()) {
-        return Err(ConfigError::NotFound);
-    }
-    Ok(found)
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use jeton_openvpn::findings::FindingName;
 use jeton_openvpn::server::{ManagementChoice, ManagementSettings};
 
 use super::document::Settings;
-use super::setting::{FromSetting, Raw, list};
+use super::setting::{FromSetting, Raw, list, one_or_many, problem_names};
 
 /// The most instances of OpenVPN on one machine.
 const SERVERS_MAX: usize = 64;
@@ -74,10 +74,6 @@ impl FromSetting for ManagementChoices {
     }
 }
 
-fn one_or_many(raw: &Raw<'_>, example: &str) -> Result<Vec<String>, String> {
-    list(raw, example).or_else(|why| raw.text().map(|one| vec![one.to_owned()]).map_err(|_| why))
-}
-
 /// A list of paths, or one path.
 #[derive(Default)]
 struct ServerFiles(Vec<String>);
@@ -118,15 +114,6 @@ impl FromSetting for FindingNames {
             .chain(Limitation::ALL.map(Limitation::as_str))
             .chain(IGNORABLE.map(ProblemName::as_str))
             .collect();
-        let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) else {
-            return Ok(Self(names));
-        };
-        let near = known
-            .into_iter()
-            .min_by_key(|name| strsim::levenshtein(name, unknown))
-            .unwrap_or_default();
-        Err(format!(
-            "contains {unknown:?}, which is not the name of a problem: did you mean \"{near}\"?"
-        ))
+        problem_names(names, &known).map(Self)
     }
 }

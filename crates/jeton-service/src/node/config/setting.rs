@@ -160,6 +160,22 @@ impl FromSetting for HostNames {
     }
 }
 
+/// Returns `names`, unless one of them is not among the `known` names of problems.
+pub(super) fn problem_names(names: Vec<String>, known: &[&str]) -> Result<Vec<String>, String> {
+    let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) else {
+        return Ok(names);
+    };
+    let near = known.iter().min_by_key(|name| strsim::levenshtein(name, unknown)).unwrap_or(&"");
+    Err(format!(
+        "contains {unknown:?}, which is not the name of a problem: did you mean \"{near}\"?"
+    ))
+}
+
+/// Returns the elements of a list, or a single text as a list.
+pub(super) fn one_or_many(raw: &Raw<'_>, example: &str) -> Result<Vec<String>, String> {
+    list(raw, example).or_else(|why| raw.text().map(|one| vec![one.to_owned()]).map_err(|_| why))
+}
+
 /// Returns the elements of a list, which a variable separates with commas.
 pub(super) fn list(raw: &Raw<'_>, example: &str) -> Result<Vec<String>, String> {
     match raw {

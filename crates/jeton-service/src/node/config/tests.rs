@@ -166,8 +166,8 @@ fn the_config_option_overrides_the_variable() {
     let variables = [("JETON_CONFIG".into(), "/from/variable".into())];
     let environment = Environment::from_variables(variables);
     let named = Path::new("/from/flag");
-    assert_eq!(find(Some(named), &environment).unwrap().as_deref(), Some(named));
-    let from_variable = find(None, &environment).unwrap();
+    assert_eq!(places::find(Some(named), &environment).unwrap().as_deref(), Some(named));
+    let from_variable = places::find(None, &environment).unwrap();
     assert_eq!(from_variable.as_deref(), Some(Path::new("/from/variable")));
 }
 

@@ -2,6 +2,7 @@
 
 use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_net::acme::AcmeStatus;
+use jeton_net::tls::CertificateFault;
 
 use crate::service::Service;
 
@@ -10,10 +11,7 @@ const SEE_GUIDE: &str = "see \"HTTPS\" in the manual";
 /// What is known of the certificate that recipients see.
 #[derive(Debug, Default)]
 pub struct CertificateState {
-    /// What is wrong with it, such as `expired at ...`.
-    pub fault: Option<String>,
-    /// Whether clients refuse it because of `fault`.
-    pub is_refused: bool,
+    pub fault: Option<CertificateFault>,
     /// Whether it has signed itself.
     pub is_self_signed: bool,
     /// The state of its order, with `[acme]`.
@@ -25,16 +23,9 @@ impl CertificateState {
     #[must_use]
     pub fn problems(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
-        if let Some(fault) = &self.fault {
-            let cause = format!("the HTTPS certificate {fault}");
-            let problem = if self.is_refused {
-                Problem::fault(cause).named(ProblemName::LinksCertificateRefused)
-            } else {
-                Problem::warning(cause).named(ProblemName::LinksCertificateOverdue)
-            };
-            problems.push(problem.with_remedy(SEE_GUIDE));
+        if let Some(fault) = self.fault {
+            problems.push(fault.to_problem("the HTTPS certificate").with_remedy(SEE_GUIDE));
         }
-
         if let Some(order) = &self.order
             && let Some(cause) = order.trouble()
         {
@@ -62,7 +53,6 @@ impl Service {
         let Some(served) = &self.certificate else { return CertificateState::default() };
         CertificateState {
             fault: served.fault(),
-            is_refused: served.is_refused(),
             is_self_signed: served.is_self_signed() || served.is_placeholder(),
             order: served.renewal(),
         }
@@ -95,9 +85,13 @@ mod tests {
             let unissued = CertificateState { order, is_self_signed, ..Default::default() };
             assert_eq!(names(unissued), [(Some(ProblemName::LinksCertificateOverdue), is_fault)]);
         }
-        let expiring = CertificateState { fault: text(), ..Default::default() };
+        let expiring = CertificateState {
+            fault: Some(CertificateFault::ExpiresSoon(UnixSeconds::new(9), UnixSeconds::new(5))),
+            ..Default::default()
+        };
         assert_eq!(names(expiring), [(Some(ProblemName::LinksCertificateOverdue), false)]);
-        let expired = CertificateState { fault: text(), is_refused: true, ..Default::default() };
+        let expired =
+            CertificateState { fault: Some(CertificateFault::OtherHost), ..Default::default() };
         assert_eq!(names(expired), [(Some(ProblemName::LinksCertificateRefused), true)]);
     }
 }

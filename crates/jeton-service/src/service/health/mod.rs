@@ -13,6 +13,7 @@
 //! links         whether the public URL leads to this service, and the profiles to the VPN server
 //! notice        the one problem that everyday commands mention
 //! test_device   a server that does not accept the valid test device
+//! jobs          timers that have stopped succeeding
 //! disks         full file systems
 //! ```
 
@@ -22,6 +23,7 @@ mod certificate;
 mod differences;
 mod disks;
 mod integrity;
+mod jobs;
 pub(crate) mod links;
 mod node;
 mod notice;
@@ -39,7 +41,7 @@ use jeton_openvpn::findings::VpnFinding;
 pub use self::certificate::CertificateState;
 pub(crate) use self::node::caught_up_at;
 use self::survey::Survey;
-pub use self::test_device::server_not_running;
+pub use self::test_device::{raise_outage, server_not_running};
 use jeton_access::people::binding;
 
 use super::Service;
@@ -91,10 +93,19 @@ impl Service {
         problems.extend(self.certificate_state().problems());
         problems.extend(link_problems);
         problems.extend(self.provider_problem(survey));
+        problems.extend(survey.job_problems.iter().cloned());
         if self.sign_in.settings().is_some() && state.holds_bindings() {
             problems.push(binding::hold_warning().named(ProblemName::BindingsLost));
         }
 
+        problems.sort_by_key(|problem| problem.level);
+        problems
+    }
+
+    /// Returns `problems` with the levels that they have now for those who watch the site.
+    pub(crate) fn raised(&self, problems: Vec<Problem>) -> Vec<Problem> {
+        let now = self.now();
+        let mut problems = Vec::from_iter(problems.into_iter().map(|it| it.raised_at(now)));
         problems.sort_by_key(|problem| problem.level);
         problems
     }

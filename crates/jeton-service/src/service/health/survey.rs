@@ -11,11 +11,21 @@ use jeton_ledger::StalledMember;
 use jeton_openvpn::findings::VpnFinding;
 use parking_lot::Mutex;
 
+/// For whom a survey is made on request.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum SurveyFor {
+    Administrator,
+    /// `jeton status --mail`. It runs so often that it must not make OpenVPN log anything, and it is
+    /// not overdue while it asks.
+    Alerts,
+}
+
 /// The result of one survey.
 #[derive(Debug, Default)]
 pub(crate) struct Survey {
     pub(super) user_problems: Vec<Problem>,
     pub(super) full_disks: Vec<Problem>,
+    pub(super) job_problems: Vec<Problem>,
     /// The findings about users; `None` to use those of the node's last periodic look.
     pub(super) people_findings: Option<Vec<VpnFinding>>,
     /// Why the sign-in provider cannot be used, if it was asked.

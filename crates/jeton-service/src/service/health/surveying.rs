@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_access::access::TunnelLists;
 use jeton_access::people::People;
 use jeton_access::people::findings::check_people;
 use jeton_core::os::file_version::FileWatch;
@@ -18,7 +19,8 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::disks;
-use super::survey::Survey;
+use super::survey::{Survey, SurveyFor};
+use crate::jobs::Job;
 use crate::service::Service;
 
 /// The bounds of the pause between two surveys in the background.
@@ -33,16 +35,28 @@ const PAUSE_FACTOR: u32 = 200;
 const COMPARED_WITHIN: Duration = Duration::from_millis(500);
 
 impl Service {
-    /// Returns a survey for an administrator, for whom the sign-in provider was asked, too.
+    /// Returns a survey for an overview, for which the sign-in provider was asked, too.
     pub(crate) async fn full_survey(
         &self,
         people: &People,
         provider_error: Option<String>,
+        asker: SurveyFor,
     ) -> Survey {
         self.wait_for_current_findings().await;
         let people_findings = Some(check_people(people, &self.people_sources.settings.load()));
-        let faults = self.access.problems(people).await;
-        Survey { people_findings, provider_error, ..self.survey(people, faults).await }
+        let (lists, running_job) = match asker {
+            SurveyFor::Administrator => (TunnelLists::Fresh, None),
+            SurveyFor::Alerts => (TunnelLists::Recent, Some(Job::Alerts)),
+        };
+        let faults = self.access.problems(people, lists).await;
+        self.jobs.reread_settings();
+        let job_problems = self.job_problems(running_job);
+        Survey {
+            people_findings,
+            provider_error,
+            job_problems,
+            ..self.survey(people, faults).await
+        }
     }
 
     /// Waits for the next comparison if a file has changed since an error was found, because that
@@ -96,7 +110,9 @@ impl Service {
             self.surveys.latest.store(Arc::default());
         } else if let Ok(people) = self.access.people_with_problems().await {
             let faults = self.access.unasked_problems(&people).await;
-            self.surveys.latest.store(Arc::new(self.survey(&people, faults).await));
+            let job_problems = self.job_problems(None);
+            let survey = Survey { job_problems, ..self.survey(&people, faults).await };
+            self.surveys.latest.store(Arc::new(survey));
         }
     }
 

@@ -40,6 +40,11 @@ impl Service {
             let clients = RealClients { latest: latest.unwrap_or_default(), count };
             problems.extend(judge(&label, &failure, clients));
         }
+        let stopped =
+            problems.iter().filter(|it| it.is_named(ProblemName::ServerNotRunning)).count();
+        if stopped > 0 && stopped >= self.coordinator.standings().len() {
+            return problems.into_iter().map(raise_outage).collect();
+        }
         problems
     }
 
@@ -57,7 +62,7 @@ impl Service {
                           jeton is not installed from a package";
             outages.push(Problem::warning(cause).with_remedy(remedy));
         }
-        outages
+        self.raised(outages)
     }
 
     /// Remembers when a device from jeton last began a connection at each server.
@@ -119,6 +124,14 @@ pub fn server_not_running(server: &str, is_certain: bool) -> Problem {
         shell::word(&format!("openvpn@{name}")),
     );
     Problem::warning(cause).named(ProblemName::ServerNotRunning).with_remedy(remedy)
+}
+
+/// Makes an error of a warning that a server is down. Call this if no other VPN server runs.
+#[must_use]
+pub fn raise_outage(problem: Problem) -> Problem {
+    let is_down = problem.is_named(ProblemName::ServerNotRunning)
+        || problem.is_named(ProblemName::ServerCannotStart);
+    if is_down { problem.becoming_error_at(UnixSeconds::default()) } else { problem }
 }
 
 fn judge(server: &str, failure: &ControlFailure, clients: RealClients) -> Option<Problem> {

@@ -20,12 +20,13 @@ use jeton_ledger::{
     MemberTraits, NodeId, RegistryChange, StalledMember,
 };
 use jeton_net::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
+use jeton_net::tls::CertificateFault;
 use jeton_openvpn::findings::{FindingName, VpnFinding};
 use jeton_openvpn::probe::{ControlFailure, FailureStage};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::survey::Survey;
-use crate::service::{ServedCertificate, Service};
+use crate::service::{ServedCertificate, Service, SurveyFor};
 
 /// A certificate that is about to expire.
 #[derive(Debug)]
@@ -36,12 +37,8 @@ impl ServedCertificate for Overdue {
         day(1)
     }
 
-    fn fault(&self) -> Option<String> {
-        Some("expires tomorrow".to_owned())
-    }
-
-    fn is_refused(&self) -> bool {
-        false
+    fn fault(&self) -> Option<CertificateFault> {
+        Some(CertificateFault::ExpiresSoon(day(1), UnixSeconds::default()))
     }
 }
 
@@ -57,7 +54,12 @@ fn names(service: &Service, survey: &Survey) -> Vec<&'static str> {
 }
 
 async fn surveyed(service: &Service) -> Vec<&'static str> {
-    names(service, &service.full_survey(&service.people().await.unwrap(), None).await)
+    names(
+        service,
+        &service
+            .full_survey(&service.people().await.unwrap(), None, SurveyFor::Administrator)
+            .await,
+    )
 }
 
 #[test]
@@ -69,9 +71,15 @@ fn lists_the_problems_of_each_source_with_the_errors_first() {
         full_disks: problem(Problem::fault(""), ProblemName::DiskFault),
         provider_error: Some("no answer".to_owned()),
         people_findings: None,
+        job_problems: problem(Problem::fault(""), ProblemName::JobOverdue),
     };
-    let expected =
-        ["disk-fault", "sign-in-unavailable", "block-unchecked", "links-certificate-overdue"];
+    let expected = [
+        "disk-fault",
+        "sign-in-unavailable",
+        "job-overdue",
+        "block-unchecked",
+        "links-certificate-overdue",
+    ];
     assert_eq!(names(&service, &survey), expected);
 }
 
@@ -103,7 +111,7 @@ fn the_alarms_are_the_errors_and_an_overdue_certificate() {
     let has = |words: &str| alarms.iter().any(|alarm| alarm.contains(words));
     assert_eq!(alarms.len(), 3, "{alarms:?}");
     assert!(
-        has("crl-verify-missing") && has("expires tomorrow") && !has("no-majority"),
+        has("crl-verify-missing") && has("has not been renewed") && !has("no-majority"),
         "{alarms:?}"
     );
 }
@@ -211,7 +219,10 @@ async fn a_survey_reports_the_provider_and_an_unreadable_pki_unless_that_is_igno
         let settings = PeopleSettings { ignore: vec![ignored.to_owned()], ..Default::default() };
         service.people_sources.settings.store(Arc::new(settings));
         assert_eq!(
-            names(&service, &service.full_survey(&people, provider_error).await),
+            names(
+                &service,
+                &service.full_survey(&people, provider_error, SurveyFor::Administrator).await
+            ),
             [expected]
         );
     }
@@ -437,4 +448,19 @@ async fn a_server_that_ran_before_the_service_started_is_probed_without_a_proces
             assert_eq!(stored.probe.unwrap().pending_from.is_some(), is_probed);
         }
     }
+}
+
+#[tokio::test]
+async fn only_the_overview_and_the_metrics_make_an_error_of_a_near_expiry() {
+    let service = service(&Site::new(), Some(Arc::new(Overdue)));
+    let people = service.people().await.unwrap();
+    let [mut shown] =
+        service.overview(&people, SurveyFor::Alerts).await.problems.try_into().unwrap();
+    assert!(shown.is_fault() && shown.raised);
+    assert!(service.readings().faults.contains(&("links-certificate-overdue", 1)));
+
+    shown.lower();
+    assert!(!shown.is_fault());
+    assert!(!service.urgent_problem().unwrap().is_fault());
+    assert!(service.status().problems.iter().all(|problem| !problem.is_fault()));
 }

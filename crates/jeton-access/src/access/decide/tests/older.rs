@@ -116,7 +116,7 @@ fn one_doubt_counts_all_and_names_those_that_resemble_the_user() {
                  (filed as mira-old). ";
     assert!(doubt.starts_with(start) && doubt.contains("`jeton device assign`"), "{doubt}");
 
-    assert!(scene.problems().is_empty());
+    assert_eq!(scene.problems().len(), 1, "it is `block-unchecked`");
     assert_eq!(scene.case("mira").unfinished_user(&scene.office.state, day(0)), None);
     assert_verdicts(Scene::revoke_olgas_device, &[(&[CLIENT1], Out)]);
 }

@@ -61,8 +61,8 @@ fn a_successor_under_another_name_is_named_with_a_step_that_revokes_only_it() {
         scene.revoke_download(revoked);
         let step = left.map(|id| (StepAction::RevokeDevice, id.common_name(&user("client2"))));
         assert_eq!(scene.mira().verdict, if step.is_some() { Unchecked } else { Out });
+        assert_eq!(scene.problems().len(), usize::from(step.is_some()));
         assert_eq!(scene.steps(), Vec::from_iter(step));
-        assert_eq!(scene.problems().len(), 0, "`jeton status` does not report it");
     }
 }
 

@@ -130,7 +130,8 @@ fn repeats_for_a_day_only_the_doubts_that_have_no_problem_of_their_own() {
         (&[stranger], UNCHECKED, "m.keller"),
         (&[|it| it.lists[0].socket = unusable()], &[], ""),
         (&[|it| it.add_server("old.conf"), |it| it.stop(1)], &[], ""),
-        (&[|it| _ = it.office.issue("mira-b", 100)], &[], ""),
+        (&[|it| _ = it.office.issue("mira-b", 100)], UNCHECKED, "is mira-b the same person"),
+        (&[|it| _ = it.office.issue("mira-b", 100), a_day_passes], &[], ""),
         (&[|it| it.report(ServerState::Confirmed, Some("off"))], &[], ""),
         (&[|it| it.facts.blind_spots.push(Doubt::PkiUnreadable(String::new()))], &[], ""),
     ]);

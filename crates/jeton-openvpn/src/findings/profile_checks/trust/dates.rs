@@ -84,7 +84,7 @@ pub(super) fn check(
         let cause = format!("{what} expires at {expiry}, and no profile connects after that");
         return Some(
             VpnFinding::warning(FindingName::CertificateExpires, cause, remedy)
-                .locking_out_at(expiry),
+                .locking_out(certificate.not_before(), expiry),
         );
     }
     None

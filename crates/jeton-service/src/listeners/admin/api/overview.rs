@@ -10,8 +10,8 @@ use super::error_responses::ReadErrors;
 use super::fields::Fields;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
-use crate::service::ServiceError;
 use crate::service::health::links::LinkInquiry;
+use crate::service::{ServiceError, SurveyFor};
 
 /// Show the service, its VPN servers, its users and all problems
 ///
@@ -20,6 +20,7 @@ use crate::service::health::links::LinkInquiry;
     get,
     path = "/api/v1/overview",
     operation_id = "show_overview",
+    params(("alerts" = Option<bool>, Query, description = "Answer as for `jeton status --mail`: with the last results of the checks of addresses and management sockets, so that a VPN server logs nothing, and without `job-overdue` for the alerts.")),
     responses((status = 200, description = "The overview", body = Overview), ReadErrors),
 )]
 pub(super) async fn show(
@@ -27,15 +28,18 @@ pub(super) async fn show(
     listener: Data<AdminListener>,
 ) -> Result<Json<Overview>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
-    Fields::none(&request)?;
-    let links = listener.service.links.refresh(LinkInquiry::Status);
-    tokio::join!(links, listener.service.coordinator.recheck_remotes());
-    let people = match listener.service.people_live().await {
+    let is_for_alerts = Fields::from_query(&request)?.read(|fields| fields.flag("alerts"))?;
+    let service = &listener.service;
+    let asker = if is_for_alerts { SurveyFor::Alerts } else { SurveyFor::Administrator };
+    if !is_for_alerts {
+        let links = service.links.refresh(LinkInquiry::Status);
+        tokio::join!(links, service.coordinator.recheck_remotes());
+        service.people_sources.connections.refresh().await;
+    }
+    let people = match service.people().await {
         // The finding `profiles-unreadable` reports this error.
-        Err(ServiceError::Profiles(_)) => {
-            listener.service.people_within(ViewScope::Devices).await?
-        }
+        Err(ServiceError::Profiles(_)) => service.people_within(ViewScope::Devices).await?,
         result => result?,
     };
-    Ok(Json(listener.service.overview(&people).await))
+    Ok(Json(service.overview(&people, asker).await))
 }

@@ -22,6 +22,7 @@ use super::response::html;
 use super::rows::{ConnectionRow, DeviceTitle, ProblemRow, visible_email};
 use super::users::ShownUsers;
 use crate::listeners::admin::AdminListener;
+use crate::service::SurveyFor;
 use crate::service::health::links::LinkInquiry;
 
 /// The most entries that a card shows.
@@ -86,7 +87,8 @@ pub(super) async fn show(
     listener.service.links.refresh(LinkInquiry::InPassing).await;
     let people = listener.service.people_live().await?;
 
-    let Overview { mut problems, sign_in, .. } = listener.service.overview(&people).await;
+    let Overview { mut problems, sign_in, .. } =
+        listener.service.overview(&people, SurveyFor::Administrator).await;
     // The frame of every page shows the outages already.
     let outages = frame.outages.iter().cloned().map(ProblemInfo::from);
     let shown: Vec<_> = outages.filter_map(|outage| outage.name).collect();

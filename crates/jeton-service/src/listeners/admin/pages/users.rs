@@ -6,6 +6,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_access::access::TunnelLists;
 use jeton_access::people::{People, Person};
 use jeton_api::texts::share::Language;
 use jeton_core::text::counted;
@@ -93,7 +94,7 @@ pub(super) async fn show(
     let matching = counted(users.len(), "user");
     let users = listing.arrange(&COLUMNS, users);
 
-    let faults = listener.service.access.problems(&people).await;
+    let faults = listener.service.access.problems(&people, TunnelLists::Fresh).await;
     let page = UsersPage {
         rows: UserRow::load(&listener, &people, &users, &faults, &frame).await,
         matching,

@@ -33,6 +33,7 @@ use jeton_ledger::{
     Issuance, Ledger as _, NodeId, PublicKeyHash, RequestId, Revocation, TokenRecord,
 };
 use jeton_mint::Minter;
+use jeton_net::tls::CertificateFault;
 use jeton_redeem::Redeemer;
 use jeton_redeem::cache::CacheSizes;
 use jeton_redeem::fake_profiles::FakeProfiles;
@@ -55,12 +56,8 @@ impl ServedCertificate for ValidUntil2100 {
         UnixSeconds::new(4_102_444_800)
     }
 
-    fn fault(&self) -> Option<String> {
+    fn fault(&self) -> Option<CertificateFault> {
         None
-    }
-
-    fn is_refused(&self) -> bool {
-        false
     }
 
     fn renewal(&self) -> Option<jeton_net::acme::AcmeStatus> {

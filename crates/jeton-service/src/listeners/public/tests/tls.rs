@@ -227,8 +227,8 @@ fn tells_when_clients_refuse_the_certificate_or_will_soon() {
         (valid_from.minus(1), Some(NotYetValid(valid_from))),
         (valid_from, None),
         (YEAR_2030.minus(14 * DAY + 1), None),
-        (YEAR_2030.minus(14 * DAY), Some(ExpiresSoon(YEAR_2030))),
-        (YEAR_2030.minus(1), Some(ExpiresSoon(YEAR_2030))),
+        (YEAR_2030.minus(14 * DAY), Some(ExpiresSoon(YEAR_2030, YEAR_2030.minus(7 * DAY)))),
+        (YEAR_2030.minus(1), Some(ExpiresSoon(YEAR_2030, YEAR_2030.minus(7 * DAY)))),
         (YEAR_2030, Some(Expired(YEAR_2030))),
     ] {
         clock.set(now);

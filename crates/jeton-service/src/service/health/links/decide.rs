@@ -146,18 +146,12 @@ impl Deployment {
     }
 
     fn judge_certificate(&self, fault: Option<CertificateFault>, is_trusted: bool) -> LinkOutcome {
-        let mut problem = None;
-        if let Some(fault) = fault {
-            let why = format!("the HTTPS certificate at {} {fault}", self.url);
-            let remedy = "replace it in the proxy or the node that serves it, and reload that";
-            if fault.is_refused() {
-                return LinkOutcome::dead(ProblemName::LinksCertificateRefused, why, remedy);
-            }
-            problem = Some(
-                Problem::warning(why)
-                    .named(ProblemName::LinksCertificateOverdue)
-                    .with_remedy(remedy),
-            );
+        let what = format!("the HTTPS certificate at {}", self.url);
+        let remedy = "replace it in the proxy or the node that serves it, and reload that";
+        let problem = fault.map(|fault| fault.to_problem(&what).with_remedy(remedy));
+        if let Some(refused) = problem.as_ref().filter(|problem| problem.is_fault()) {
+            let why = refused.cause.clone();
+            return LinkOutcome::dead(ProblemName::LinksCertificateRefused, why, remedy);
         }
         let detail =
             (!is_trusted).then(|| "this machine does not trust the certificate".to_owned());

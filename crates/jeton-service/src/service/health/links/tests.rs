@@ -93,7 +93,7 @@ fn a_certificate_in_front_of_this_ledger_counts_at_any_address() {
     for (fault, expected) in [
         (Expired(DATE), (Dead, "links-certificate-refused")),
         (OtherHost, (Dead, "links-certificate-refused")),
-        (ExpiresSoon(DATE), (Working, "links-certificate-overdue")),
+        (ExpiresSoon(DATE, DATE), (Working, "links-certificate-overdue")),
     ] {
         assert_eq!(outcome(&proxied(), &[(OTHER, jeton(Some(fault)))]), expected);
     }
