@@ -186,7 +186,7 @@ class Mail(Tasks):
         self.follow("users.md", "Renew profiles")
         self.use_link_in(self.take_mails()["alice"])
         self.assertEqual(self.states("alice"), ["replaced", "valid"])
-        self.follow("users.md", "Renew every day")
+        self.follow("unattended.md", "Renew profiles")
         self.must("systemctl start jeton-renew")
         self.assertEqual(self.take_mails(), {})
 
