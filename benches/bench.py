@@ -219,10 +219,9 @@ def downloads(report, contenders):
 
 
 def certificates(report, contenders):
-    """Measures what a certificate for each device adds to a counted download, and what the same
-    key and certificate cost with other programs."""
+    """Measures a counted download with a new certificate, and what the same key and certificate
+    cost with other programs."""
     servers = {f"{name}, new certificate": contenders.issuing(one) for name, one in BUILDS.items()}
-    servers["jeton, existing certificate"] = contenders.stored(LINKS)
     servers |= {NGINX: contenders.nginx(), "cfssl": contenders.cfssl()}
     script = partial(contenders.issue_with_easy_rsa, 1 if IS_SMOKE else 3)
     for keeps, connection in CONNECTIONS.items():
