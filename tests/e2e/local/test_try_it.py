@@ -58,7 +58,7 @@ class TryIt(Case):
         self.follow(f"{START_THE_NODE}{page}\n```console\n$ kill %jeton\n```\n")
 
     def test_a_link_that_was_minted_offline_works_once_at_a_node_without_a_private_key(self):
-        work = self.follow((ROOT / "docs" / "guide" / "try-it.md").read_text())
+        work = self.follow((ROOT / "docs" / "guide" / "how-it-works.md").read_text())
         [profile] = work.glob("*/alice.ovpn")
         self.assertIn("<key>", profile.read_text())
         keys = [file.read_text() for file in (profile.parent / "keys").rglob("*.pem")]

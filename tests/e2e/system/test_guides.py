@@ -73,7 +73,7 @@ class Guide(Case):
     """A machine with the VPN server of an installer, on which the test does what a page says."""
 
     installer = staticmethod(installers.angristan)
-    set_up_by = ("../reference/setup.md", "Manual setup")
+    set_up_by = ("other-installs.md", "Manual setup")
 
     def setUp(self):
         self.machine = Machine(self)

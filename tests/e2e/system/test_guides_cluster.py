@@ -87,7 +87,7 @@ class ThreeMachines(Case):
 
     def follow_the_five_commands(self):
         """Returns what each command has printed."""
-        commands = commands_of("Without a shared secret", "../reference/cluster.md")
+        commands = commands_of("Without a shared secret")
         self.assertEqual(len(commands), 5)
         said = [""]
         for name, command in commands:

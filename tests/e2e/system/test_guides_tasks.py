@@ -267,7 +267,7 @@ class KeysAndCa(Tasks):
             self.assertIn(expected, self.must(shlex.join(["jeton", "mint", "--user", "bob", *words])))
 
         old = self.profile_of("alice")
-        self.follow("../reference/vpn-server.md", "Install a CRL")
+        self.follow("older-certificates.md", "Install a CRL")
         self.assert_connects(old)
         self.follow("ca.md", "Replace the CA", **{"easyrsa revoke": "easyrsa --batch revoke"})
         self.must(r"sed -i '/^ca_\(cert\|key\)/s|ca/|ca2/|' /etc/jeton/jeton.toml")
@@ -335,7 +335,7 @@ class NewRoot(Tasks):
 
 
 class OtherCas(Tasks):
-    set_up_by = ("../reference/setup.md", "Manual setup")
+    set_up_by = ("other-installs.md", "Manual setup")
 
     def test_each_way_to_create_the_ca_gives_profiles_that_connect(self) -> None:
         def blocks(heading: str) -> list[list[str]]:
