@@ -189,6 +189,32 @@ async fn the_download_of_a_revoked_device_is_neither_offered_nor_delivered_again
     assert_matches!(redeem(node, &text, request(1)).await, Err(Refusal::UsedUp));
 }
 
+/// No node keeps a certificate for the client's own key, so each repetition asks the signer.
+#[tokio::test(flavor = "local")]
+async fn the_repeated_certificate_request_of_a_revoked_device_is_refused_for_good() {
+    for (node, uses) in [(0, 1), (0, 2), (1, 1), (1, 2)] {
+        let (world, own, text) = (world(), ClientKey::generate().unwrap(), token(1, uses));
+        let attempt = Attempt {
+            token: &text,
+            client: Ipv4Addr::LOCALHOST.into(),
+            intent: Intent::Spend(RequestId([7; 16])),
+            public_key: Some(own.public()),
+            platform: Platform::Unknown,
+            is_import: false,
+        };
+        assert!(world.nodes[node].redeem(attempt).await.is_ok());
+        let rule = DownloadRule::Download { token: Nonce([1; 16]), number: 1 };
+        world.ledger.end_downloads(rule).await.unwrap();
+
+        let refusal = world.nodes[node].redeem(attempt).await.unwrap_err().refusal;
+        if uses == 1 {
+            assert_matches!(refusal, Refusal::UsedUp);
+        } else {
+            assert_matches!(refusal, Refusal::NotRepeatable { uses_left: Some(1) });
+        }
+    }
+}
+
 /// A node that does not lead applies a spend a round trip after the leader has confirmed it.
 #[tokio::test(flavor = "local")]
 async fn without_tls_keys_only_the_issuer_waits_until_it_has_applied_a_download() {
@@ -367,7 +393,7 @@ async fn a_download_that_is_ended_in_advance_gets_no_certificate() {
     world.ledger.end_downloads(rule).await.unwrap();
     issuer.issuing.crl().await.unwrap();
     let refusal = redeem(issuer, &token(1, 2), request(1)).await.unwrap_err();
-    assert_matches!(refusal, Refusal::NotIssued(IssuingError::NotAllowed));
+    assert_matches!(refusal, Refusal::NotRepeatable { uses_left: Some(1) });
     assert_eq!(
         crate::ca::RevocationList::from_pem(&second.issuing.crl().await.unwrap())
             .unwrap()

@@ -107,12 +107,18 @@ impl Redeemer {
             number: grant.used(),
             authority: Some(authority),
         };
-        let issued = self.issuing.certify(download, key, deadline).await;
-        let issued = issued.map_err(|error| Refusal::from_issuer(error, checked.uses_left()))?;
+        let device = DownloadId { token: token.id(), number: grant.used() };
+        let issued = self.issuing.certify(download, key, deadline).await.map_err(|error| {
+            // No signer certifies a revoked device, so no retry helps. Ask the ledger, because
+            // another node sends its refusal only as text.
+            if self.ledger.download(device).is_some_and(|record| record.ended_at.is_some()) {
+                return Refusal::not_repeatable(checked.uses_left().min(grant.left()));
+            }
+            Refusal::from_issuer(error, checked.uses_left())
+        })?;
         // A TLS key contains a date. Take it from the ledger, so that a retry gets the same key.
         let begun_at = if attempt.is_repeatable() && prepared.rendered.profile.has_tls_keys() {
-            let download = DownloadId { token: token.id(), number: grant.used() };
-            self.issuing.applied(download).await.map(|record| record.made_at)
+            self.issuing.applied(device).await.map(|record| record.made_at)
         } else {
             None
         };
