@@ -90,6 +90,8 @@ fn an_assignment_after_a_renewal_and_the_owners_block_name_the_new_device() {
     let (_, rest) = output.split_once("`jeton device revoke ").unwrap();
     let (device, _) = rest.split_once('`').unwrap();
     expect(node, "device list --user bob", true, "replaces bob (hugo.pki-");
+    expect(node, "user show hugo", true, &format!("its successor {device} works"));
+    expect(node, "user set hugo --until 2d", true, &format!("last day does not end {device}"));
     let (_, verdict) = run(node, "user block hugo --wait 0");
     assert!(
         verdict.contains(&format!("the device {device} has replaced a certificate")),

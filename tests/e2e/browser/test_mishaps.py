@@ -224,6 +224,17 @@ class Dialogs(Scenarios):
         self.run_scenario("older_profile", world, older=older["name"])
         self.assertEqual(operator.must("GET", "devices")["devices"], [])
 
+    def test_revoking_the_old_profile_of_a_lost_device_offers_its_successor(self):
+        world = self.issuing_world()
+        world.serve()
+        operator = Operator(world)
+        self.assert_profile(world.download(operator.mint("mira", note="laptop").token))
+        [older] = operator.must("GET", "devices")["devices"]
+        self.assert_profile(world.download(operator.mint("mira", renews=older["name"]).token))
+        [newer] = [one for one in operator.must("GET", "devices")["devices"] if "replaces" in one]
+        self.run_scenario("lost_after_renewal", world, older=older["name"], newer=newer["name"])
+        self.assertEqual(operator.must("GET", "devices")["devices"], [])
+
     def test_a_verdict_has_no_button_that_the_role_cannot_use(self):
         world = self.issuing_world("mira")
         world.serve()

@@ -180,6 +180,30 @@ class Devices(SignInCase):
         self.assert_says(page, 200, "device-older-profile")
         self.assertRegex(text_of(page), rf"{old}\s*\(\s*old profile")
 
+    def test_a_replaced_profile_is_marked_and_its_revocation_names_the_successor(self):
+        self.serve(adopt_existing=True)
+        operator = Operator(self.world)
+        self.assert_profile(self.world.download(operator.mint("alice", note="laptop").token))
+        [old] = [one["name"] for one in operator.must("GET", "devices?user=alice")["devices"]]
+        self.assert_profile(self.world.download(operator.mint("alice", renews=old).token))
+        alice = self.signed_in("alice")
+        [new] = set(alice.devices()) - {old}
+        alice.add("phone")
+
+        page = alice.send("/account")
+        for message in "device-old-profile", "device-replaced", "limit-replaced-text":
+            self.assert_says(page, 200, message)
+        replaceable = re.findall(r'value="replace">\s*<input[^>]* value="(.*?)"', alice.page())
+        self.assertEqual(set(alice.devices()) - set(replaceable), {old})
+
+        operator.mint("alice")
+        page = alice.send(alice.submit("revoke", device=old).header("Location"))
+        self.assertRegex(text_of(page), rf"The new profile\W*{new}\W*keeps working")
+        self.assertNotIn("You still have a link", text_of(page))
+
+        page = alice.send(alice.submit("revoke", device=new).header("Location"))
+        self.assert_says(page, 200, "device-link-works")
+
     def test_refuses_forms_from_another_site(self):
         self.serve()
         alice, bob = self.signed_in("alice"), self.signed_in("bob")
@@ -336,6 +360,12 @@ class Sessions(SignInCase):
 
 
 class Paths(SignInCase):
+    def test_a_form_whose_body_stalls_gets_an_answer(self):
+        self.serve()
+        form = "Content-Type: application/x-www-form-urlencoded", "Content-Length: 99"
+        head = request("/account", "POST", ["Sec-Fetch-Site: same-origin", *form])
+        self.assertEqual(self.world.send(head).status, 408)
+
     def test_the_paths_exist_only_with_the_settings(self):
         world, client = self.world, Operator.anonymous(self.world)
         world.serve()

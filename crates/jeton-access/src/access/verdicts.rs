@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::decide::cases::{Case, Judged};
 use super::decide::command_lines::CommandLines;
+use super::decide::doubt::DoubtSource;
 use super::decide::files::FileEvidence;
 use super::decide::node_verdict::NodeVerdict;
 use super::decide::survey::TunnelSurvey;
@@ -60,13 +61,23 @@ pub struct NodeVerdicts {
 /// What a user who has signed in learns about the revocation of a device.
 #[derive(Debug, Eq, PartialEq)]
 pub struct OwnDeviceVerdict {
+    /// The verdict about the device itself, apart from the `older` profiles.
     pub verdict: Verdict,
     /// The names of the user's older devices, which may be the same phone.
     pub older: Vec<String>,
+    /// The names of the user's devices that have replaced it, and still work.
+    pub replaced_by: Vec<String>,
+    /// Whether the user has a link that a lost device may find in its mailbox.
+    pub has_link: bool,
 }
 
 impl OwnDeviceVerdict {
-    const UNCHECKED: Self = Self { verdict: Verdict::Unchecked, older: Vec::new() };
+    const UNCHECKED: Self = Self {
+        verdict: Verdict::Unchecked,
+        older: Vec::new(),
+        replaced_by: Vec::new(),
+        has_link: false,
+    };
 }
 
 /// The reasons for each subject, in the order of the request.
@@ -240,7 +251,7 @@ impl Access {
         name: &str,
     ) -> Option<OwnDeviceVerdict> {
         let deadline = Instant::now() + DEFAULT_WAIT;
-        let Ok(people) = self.view(ViewScope::Devices, ViewOf::users([user])).await else {
+        let Ok(people) = self.view(ViewScope::Everything, ViewOf::users([user])).await else {
             return Some(OwnDeviceVerdict::UNCHECKED);
         };
         let person = people.user(user)?;
@@ -251,15 +262,25 @@ impl Access {
         if !device.is_working() && device.revoked_at.is_none() {
             return None;
         }
+
+        let (state, replaced_by) = (self.state(), device.own_successors());
+        // A link from signing in lasts for minutes, and is in no mailbox.
+        let mut links = person.live_links().map(|link| link.token.record.token);
+        // If the device is lost, its user revokes the successor next, and is warned then.
+        let has_link =
+            replaced_by.is_empty() && links.any(|link| !state.registry().is_from_account(link));
+        let mut own = OwnDeviceVerdict { replaced_by, has_link, ..OwnDeviceVerdict::UNCHECKED };
+
         let judged = [Judged::Device(user.clone(), device.id)];
-        let Ok(Judgment { cases, commands, .. }) = self.settle(&judged, None, deadline).await
-        else {
-            return Some(OwnDeviceVerdict::UNCHECKED);
-        };
-        cases.first().map(|case| OwnDeviceVerdict {
-            verdict: decide(&case.subject, &case.reasons, &commands).verdict,
-            older: case.reasons.older_profiles().into_iter().collect(),
-        })
+        if let Ok(Judgment { mut cases, commands, .. }) = self.settle(&judged, None, deadline).await
+            && let Some(Case { subject, mut reasons, .. }) = cases.pop()
+        {
+            own.older = reasons.older_profiles().into_iter().collect();
+            // The page names each of these, and must not also say that the revocation is in doubt.
+            reasons.doubts.retain(|doubt| doubt.source() != DoubtSource::OtherProfiles);
+            own.verdict = decide(&subject, &reasons, &commands).verdict;
+        }
+        Some(own)
     }
 
     /// Returns those of the blocked `users` who have a way in, or whose recent block is unchecked.

@@ -7,7 +7,7 @@ use jeton_api::json::people::NotAsNamed;
 use jeton_api::names::{KnownUsers, NameQuestion, NameSource};
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{NewUserName, UnixSeconds, UserName, UserNameError};
-use jeton_ledger::{Assignment, CertificateKey, State, TokenRecord};
+use jeton_ledger::{Assignment, CertificateKey, DeviceId, State, TokenRecord};
 use jeton_openvpn::findings::some_of;
 use thiserror::Error;
 
@@ -289,7 +289,11 @@ pub fn not_invited(people: &People) -> HashSet<&UserName> {
 /// Returns why the unassigned `device` does not go to the user of its own name.
 pub fn not_as_named(people: &People, device: &Device) -> Option<NotAsNamed> {
     let namesakes = people.older.called(device.user.as_str());
-    let mut others = namesakes.filter(|one| one.details.key != device.older.key);
+    let is_successor = |serial| {
+        device.successors.iter().any(|new| new.is_certain && new.id == DeviceId::Pki(serial))
+    };
+    let mut others = namesakes
+        .filter(|one| one.details.key != device.older.key && !is_successor(one.certificate.serial));
     if device.older.is_nameless() {
         Some(NotAsNamed::OddName)
     } else if device.older.is_ca {

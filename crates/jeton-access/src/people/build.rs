@@ -17,6 +17,7 @@ use jeton_openvpn::pki::{OlderDetails, PkiClient, PkiIndex};
 use super::device::{DAY_S, Device};
 use super::evidence::{Evidence, ViewScope};
 use super::person::{Person, UserLink};
+use super::successors::RenewalChains;
 use super::view::People;
 use super::{invitation, old_root, sightings, stand_in};
 
@@ -59,7 +60,7 @@ impl People {
             index_bypasses: pkis.iter().filter_map(|pki| pki.bypassed_by.clone()).collect(),
             intermediates: pkis.iter().flat_map(intermediates).collect(),
             server_node: None,
-            successions: evidence.state.successions().clone(),
+            state: evidence.state.clone(),
             older: Arc::clone(&evidence.older),
             unindexed: pkis.iter().flat_map(|pki| pki.unindexed.clone()).collect(),
             serves_any_user: evidence.serves_any_user,
@@ -145,11 +146,17 @@ impl PersonsByName {
     fn add_devices(&mut self, evidence: &Evidence<'_>) {
         let (state, now) = (evidence.state, evidence.now);
         let issued = evidence.downloads().map(|record| Device::issued(record, state));
-        for device in issued.chain(pki_devices(evidence)) {
-            // Only this device shows the verdict of a block that its successor has another user.
-            let has_stray =
-                || !device.stray_successors(&device.user, state, &evidence.older, now).is_empty();
-            if device.is_listed(now) || has_stray() {
+        let chains = RenewalChains { state, older: &evidence.older, now };
+        for mut device in issued.chain(pki_devices(evidence)) {
+            device.replaces = chains.predecessor(&device).map(Box::new);
+            if device.details.label.is_empty() {
+                device.inherited_label = chains.inherited_label(&device);
+            }
+            device.successors = chains.successors(&device);
+            // Only this device shows that its successor has another user, or an unknown one.
+            let has_open_question = device.stray_successors(&device.user).next().is_some()
+                || (device.older.is_unassigned() && !device.successors.is_empty());
+            if device.is_listed(now) || has_open_question {
                 let devices = &mut self.person(&device.user).devices;
                 // Most users have one device, and the first `push` would make room for four.
                 devices.reserve_exact(usize::from(devices.is_empty()));
@@ -255,7 +262,6 @@ fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
     let mut devices = std::mem::take(&mut person.devices);
     for device in &mut devices {
         device.is_replaced = evidence.state.is_replaced(device.id, &device.user, now);
-        device.replaces = device.predecessor(evidence.state, &evidence.older).map(Box::new);
         device.link_mailed_to = person.other_recipient(device, evidence.state);
         if let Some(origin) = &device.details.origin
             && device.revoked_at.is_none()

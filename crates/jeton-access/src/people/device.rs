@@ -51,6 +51,10 @@ pub struct Device {
     pub(super) is_replaced: bool,
     /// The device whose renewal link has delivered this one.
     pub replaces: Option<Box<Predecessor>>,
+    /// The label or the common name of a predecessor, if the device has no label of its own.
+    pub(super) inherited_label: Option<Note>,
+    /// The working devices that have replaced this one, or may have.
+    pub successors: Vec<Successor>,
     /// Where its link was emailed, if that is not its user's present address.
     pub link_mailed_to: Option<MailAddress>,
     pub outdated_by: Option<ProfileChange>,
@@ -74,6 +78,25 @@ pub struct Device {
     pub older: OlderDetails,
     /// A command's request to revoke the certificate in the PKI.
     pub revocation_request: Option<PkiRevocation>,
+}
+
+/// A working device that came from the renewal link of another, or from that of its successor.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Successor {
+    /// Its name in lists.
+    pub device: String,
+    pub user: UserName,
+    pub(super) id: DeviceId,
+    pub(super) expires_at: UnixSeconds,
+    /// `false` if the ledger knows only that the renewal link was used, and this is one of the
+    /// devices that it may have delivered.
+    pub is_certain: bool,
+}
+
+impl Successor {
+    pub(crate) const fn is_from_pki(&self) -> bool {
+        matches!(self.id, DeviceId::Pki(_))
+    }
 }
 
 /// When a user or a device was last connected.
@@ -111,6 +134,8 @@ impl Device {
             state: DeviceState::Valid,
             is_replaced: false,
             replaces: None,
+            inherited_label: None,
+            successors: Vec::new(),
             link_mailed_to: None,
             outdated_by: None,
             is_due: false,
@@ -161,13 +186,16 @@ impl Device {
         self.older_common_name().is_some_and(|name| name != self.user.as_str())
     }
 
-    /// Returns the label, or else the common name of an assigned certificate. Its listed name shows
-    /// only the owner, but people know it as `laptop`.
+    /// Returns the label, or else the common name of an assigned certificate, or else the name of the
+    /// device that this one replaces. A listed name shows only the owner, but people know the device
+    /// as `laptop`.
     pub fn shown_label(&self) -> Note {
-        let common_name = self.older_common_name().filter(|_| self.is_reassigned());
-        match common_name {
-            Some(name) if self.details.label.is_empty() => Note::new(name).unwrap_or_default(),
-            Some(_) | None => self.details.label.clone(),
+        if !self.details.label.is_empty() {
+            return self.details.label.clone();
+        }
+        match self.older_common_name().filter(|_| self.is_reassigned()) {
+            Some(name) => Note::new(name).unwrap_or_default(),
+            None => self.inherited_label.clone().unwrap_or_default(),
         }
     }
 
@@ -258,7 +286,7 @@ impl Device {
     }
 
     /// Returns `true` if the device's renewal link was used, and has led to a working device of its user.
-    pub(crate) const fn is_replaced(&self) -> bool {
+    pub const fn is_replaced(&self) -> bool {
         self.is_replaced
     }
 

@@ -108,7 +108,7 @@ fn escaped_successors(people: &People, rules: &[UserRules]) -> Option<VpnFinding
         // A file with the user's own name is reported by `escaped_rules`.
         for old in person.devices.iter().filter(|it| it.is_working() && it.has_other_name()) {
             let Some(old_name) = old.older_common_name() else { continue };
-            let successors = people.successions.descendants(old.id);
+            let successors = people.state.successions().descendants(old.id);
             for new in
                 person.devices.iter().filter(|it| it.is_working() && successors.contains(&it.id))
             {

@@ -18,6 +18,7 @@
 //! sightings        when a user or a device was last connected
 //! connected        the addresses and the traffic of a user's connections
 //! invitation       who was given a link and has not used it
+//! successors       which device replaces which
 //! person, device   the rows of the view
 //! view             the view, and the search for a user or a device
 //! known_users      the rows for the resolver of names
@@ -75,13 +76,13 @@ mod tests;
 mod to_api;
 mod view;
 
-pub use device::{Device, Sighting};
+pub use device::{Device, Sighting, Successor};
 pub(crate) use evidence::{ClientNames, Evidence};
 pub use evidence::{ViewOf, ViewScope};
+pub use older::with_owners;
 pub(crate) use older::{OlderCertificate, OlderCertificates, OlderPlace};
-pub use older::{count_unassigned, with_owners};
 pub(crate) use person::must_be_out;
 pub use person::{Person, UserLink};
 pub use sightings::download_last_seen;
-pub(crate) use successors::StraySuccessor;
+pub use successors::count_unassigned;
 pub use view::{People, PeopleError};

@@ -25,13 +25,6 @@ pub fn with_owners(mut pkis: Vec<PkiIndex>, state: &State) -> Vec<PkiIndex> {
     pkis
 }
 
-/// Returns how many certificates in `pkis` are valid at `now`, and have no owner.
-pub fn count_unassigned(pkis: &[PkiIndex], state: &State, now: UnixSeconds) -> usize {
-    let owned = with_owners(pkis.to_vec(), state);
-    let all = owned.iter().flat_map(certificates_of);
-    all.filter(|one| one.is_valid(now) && !one.details.has_owner()).count()
-}
-
 /// Returns the user to whom `certificate` is assigned, or else to whom jeton has delivered it.
 fn owner<'a>(
     certificate: &PkiDevice,

@@ -50,6 +50,10 @@ pub struct Office {
 
 impl Office {
     pub fn new() -> Self {
+        Self::with_version(StateVersion::NEWEST)
+    }
+
+    pub(crate) fn with_version(version: StateVersion) -> Self {
         let mut office = Self {
             now: day(0),
             state: State::new(day(0)),
@@ -66,7 +70,7 @@ impl Office {
             last_pkis: Arc::default(),
             last_id: 0,
         };
-        office.apply(Command::Upgrade(StateVersion::NEWEST));
+        office.apply(Command::Upgrade(version));
         office
     }
 

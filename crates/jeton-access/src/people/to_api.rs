@@ -59,6 +59,8 @@ impl Device {
             not_as_named: None,
             not_invited: false,
             replaces: self.replaces.as_deref().cloned(),
+            inherited_label: self.inherited_label.as_ref().map(ToString::to_string),
+            replaced_by: self.replaced_by(),
             link_mailed_to: self.link_mailed_to.clone().filter(|_| shows_email),
         }
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use jeton_api::names::{NameIndex, NameQuestion, NameSource, NamesByWords};
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{CertificateKey, RegistryChange, Successions, UserSettings};
+use jeton_ledger::{CertificateKey, RegistryChange, State, UserSettings};
 use jeton_openvpn::pki::UnindexedCertificate;
 use thiserror::Error;
 
@@ -41,8 +41,8 @@ pub struct People {
     pub(crate) intermediates: Vec<(PathBuf, String)>,
     /// The address of the node beside the VPN server, if this node is beside none.
     pub(crate) server_node: Option<String>,
-    /// Which device has replaced which.
-    pub(super) successions: Successions,
+    /// The ledger as the view has read it. A chain of renewals may lead to a user outside the view.
+    pub(super) state: State,
     /// All certificates that jeton did not issue, whether or not this view covers their users.
     pub older: Arc<OlderCertificates>,
     /// The client certificates that a PKI has as files, although its index lacks them.

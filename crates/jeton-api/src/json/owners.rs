@@ -1,7 +1,7 @@
 //! Assigning the older certificates to their owners.
 
-use jeton_core::text::counted;
 use jeton_core::text::plain_fields::plain;
+use jeton_core::text::{counted, shell};
 use jeton_core::token::{Nonce, UserName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -126,10 +126,19 @@ pub struct AssignedDevice {
     /// Its owner before the assignment, which is the `expected_owner` after a dry run; `null` for none.
     #[schema(required = true)]
     pub former_owner: Option<UserName>,
-    /// The working devices that have replaced it, and belong to another user than its owner; missing if
-    /// there are none. A block of the owner does not revoke them.
+    /// The working devices that have replaced it, or may have, and belong to another user than its
+    /// owner; missing if there are none. A block of the owner does not revoke them.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Vec::is_empty")]
     pub stray_successors: Vec<String>,
+}
+
+/// Returns what to do about the device `stray`, which has replaced a certificate of `user` under
+/// another name.
+pub fn stray_remedy(user: &UserName, stray: &str) -> String {
+    format!(
+        "if {user} has that device, send {user} a new link, and then run `jeton device revoke {}`",
+        shell::operand(stray)
+    )
 }
 
 /// Says that `count` working certificates have no owner.

@@ -95,6 +95,14 @@ pub struct DeviceInfo {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Predecessor, required = false)]
     pub replaces: Option<Predecessor>,
+    /// The label or the common name of a device that this one replaces; missing if there is none, or
+    /// if this device has a `label`.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub inherited_label: Option<String>,
+    /// The working devices that came from its renewal link, or from that of a successor; missing if
+    /// there are none.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Vec::is_empty")]
+    pub replaced_by: Vec<String>,
     /// Where the device's link was emailed, if that is not its user's present address. It is missing
     /// for a viewer, and once the ledger has forgotten the link.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -305,6 +313,10 @@ pub struct ChangedUserSettings {
     /// or because they are in exported profiles.
     #[serde(default, deserialize_with = "plain")]
     pub cannot_revoke: Vec<String>,
+    /// The devices that will outlast it, because they have replaced a certificate of the user under
+    /// another name, or may have; missing if there are none.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Vec::is_empty")]
+    pub stray_successors: Vec<String>,
     /// Whether the last day ends only the user's links, because profiles are exported from a VPN server
     /// at which someone has to revoke them; missing if not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

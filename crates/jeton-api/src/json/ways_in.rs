@@ -224,6 +224,10 @@ pub struct DeviceRevocation {
     /// The user's links that still work. A lost phone may have them in its mailbox.
     #[serde(default)]
     pub links: Vec<Nonce>,
+    /// The devices that have replaced it, and still work; missing if there are none. If the device is
+    /// lost, revoke them too.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Vec::is_empty")]
+    pub replaced_by: Vec<String>,
     /// Why the device can still connect.
     pub open_ways: Vec<WayIn>,
     /// What jeton cannot see.

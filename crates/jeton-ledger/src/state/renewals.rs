@@ -66,7 +66,8 @@ impl State {
 
     /// Returns `true` if `device` was renewed before the ledger stored successors, and the upgrade did
     /// not find the new device.
-    fn has_unknown_successor(&self, device: DeviceId) -> bool {
+    #[must_use]
+    pub fn has_unknown_successor(&self, device: DeviceId) -> bool {
         self.was_renewed(device) && self.successions().successors(device).next().is_none()
     }
 

@@ -190,7 +190,11 @@ fn own_device(device: &Device, now: UnixSeconds) -> OwnDevice {
         is_expired: !device.is_working(),
         needs_new_profile: is_late || (is_asked_for && !device.is_retired()),
         is_due: device.is_due,
-        has_never_connected: device.is_working() && device.last_seen == Sighting::Never,
+        has_never_connected: device.is_working()
+            && !device.is_replaced()
+            && device.last_seen == Sighting::Never,
         is_revocable: matches!(device.id, DeviceId::Jeton(_)),
+        is_replaced: device.is_replaced(),
+        replaced_by: device.own_successors(),
     }
 }

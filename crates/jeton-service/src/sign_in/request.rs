@@ -68,6 +68,12 @@ pub(crate) struct OwnDevice {
     pub(crate) has_never_connected: bool,
     /// Whether jeton has issued the certificate. Only an admin revokes in the installer's PKI.
     pub(crate) is_revocable: bool,
+    /// Whether the user has got a new profile for it, which works.
+    #[serde(default)]
+    pub(crate) is_replaced: bool,
+    /// The names of those profiles, as far as the ledger knows them.
+    #[serde(default)]
+    pub(crate) replaced_by: Vec<String>,
 }
 
 impl OwnDevice {
@@ -80,6 +86,11 @@ impl AccountView {
     /// Returns how many devices count for the limit.
     pub(crate) fn devices_in_use(&self) -> usize {
         self.devices.iter().filter(|device| device.counts_for_limit()).count()
+    }
+
+    /// Returns the old profiles that count for the limit, although their user no longer needs them.
+    pub(crate) fn replaced_devices(&self) -> impl Iterator<Item = &OwnDevice> {
+        self.devices.iter().filter(|device| device.is_replaced && device.counts_for_limit())
     }
 
     /// Returns `true` if a new device is worth a link. The ledger decides at the download.

@@ -6,13 +6,14 @@ use std::path::PathBuf;
 use clap::ArgGroup;
 use jeton_access::enforce::pki::{PkiTarget, TypedCertificates};
 use jeton_api::json::owners::{
-    AssignedDevice, AssignedDevices, NewOwner, NewOwners, own_names, unassigned_notice,
+    AssignedDevice, AssignedDevices, NewOwner, NewOwners, own_names, stray_remedy,
+    unassigned_notice,
 };
 use jeton_api::json::people::DeviceInfo;
 use jeton_api::json::verdict::VerdictQuery;
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
-use jeton_core::text::{counted, shell};
+use jeton_core::text::counted;
 use jeton_core::token::UserName;
 use jeton_service::node::config::Config;
 use jeton_tables::owner_table;
@@ -254,11 +255,7 @@ fn warn_of_stray_successors(AssignedDevice { device, stray_successors, .. }: &As
         let cause = format!(
             "{name} was renewed under another name, so a block of {user} does not revoke {stray}"
         );
-        let remedy = format!(
-            "if {user} has that device, send {user} a new link, and then run `jeton device revoke {}`",
-            shell::operand(stray)
-        );
-        output::report(&Problem::warning(cause).with_remedy(remedy));
+        output::report(&Problem::warning(cause).with_remedy(stray_remedy(user, stray)));
     }
 }
 

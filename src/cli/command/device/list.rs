@@ -1,7 +1,7 @@
 //! `jeton device list`: one row for each certificate.
 
 use clap::Args;
-use jeton_api::json::people::DeviceInfo;
+use jeton_api::json::people::{DeviceInfo, DeviceState};
 use jeton_core::failure::Failure;
 use jeton_core::token::{UnixSeconds, UserName};
 use serde_json::{Value, json};
@@ -44,7 +44,7 @@ pub(super) struct DeviceListArgs {
     #[arg(long)]
     due: bool,
 
-    /// Only the older certificates that work and have no owner
+    /// Only the older certificates that have no owner, and work or have a successor that does
     #[arg(long, conflicts_with_all = ["all", "due"])]
     unassigned: bool,
 
@@ -89,7 +89,7 @@ pub(in crate::cli::command) fn for_people(devices: &[DeviceInfo]) -> Table {
             ("last seen", |device| {
                 last_seen_text(device.connected, device.last_seen, device.never_seen).into()
             }),
-            ("label", label_or_common_name),
+            ("label", shown_label),
             ("remark", |device| json!(remark(device))),
         ],
     );
@@ -100,16 +100,19 @@ pub(in crate::cli::command) fn for_people(devices: &[DeviceInfo]) -> Table {
 fn remark(device: &DeviceInfo) -> Option<String> {
     let replaces = device.replaces.iter().map(|old| format!("replaces {old}"));
     let mailed = device.link_mailed_to.iter().map(|to| format!("its link went to {to}"));
-    replaces.chain(mailed).reduce(|first, second| format!("{first}; {second}"))
+    // Only the state `replaced` shows by itself that there is a successor.
+    let successors = device.replaced_by.iter().filter(|_| device.state != DeviceState::Replaced);
+    let successors = successors.map(|new| format!("its successor {new} works"));
+    replaces.chain(successors).chain(mailed).reduce(|first, second| format!("{first}; {second}"))
 }
 
 /// An assigned certificate is listed under its owner, so only its common name says which one it is.
-fn label_or_common_name(device: &DeviceInfo) -> Value {
-    match &device.common_name {
-        Some(name) if device.label.as_str().is_empty() && name != device.user.as_str() => {
-            format!("({name})").into()
-        }
-        _ => json!(device.label),
+/// A successor keeps the name of the device that it replaces.
+fn shown_label(device: &DeviceInfo) -> Value {
+    let common_name = device.common_name.as_ref().filter(|name| *name != device.user.as_str());
+    match common_name.or(device.inherited_label.as_ref()) {
+        Some(name) if device.label.is_empty() => format!("({name})").into(),
+        Some(_) | None => json!(device.label),
     }
 }
 

@@ -30,6 +30,9 @@ still connect, or the revocation failed.";
 ///
 /// This cannot be undone. The user's other devices and links keep working. jeton lists those links,
 /// and the user's replaced and outdated profiles, because the lost phone may hold them, too.
+///
+/// If the device was renewed, its successor stays valid, and jeton names it. If the device is lost,
+/// revoke the successor too.
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct RevokeDeviceArgs {
@@ -81,7 +84,8 @@ pub(super) fn run(
     })?;
     let json = result.to_json([&recorded]).pop();
     output::show_change(args.format, result.text().trim_end(), &json)?;
-    if !recorded.links.is_empty() {
+    // This is the ordinary end of a renewal. For a lost device, revoking the successor names the links.
+    if !recorded.links.is_empty() && recorded.replaced_by.is_empty() {
         let ids = Vec::from_iter(recorded.links.iter().map(ToString::to_string)).join(" ");
         output::remark(&format!(
             "{} still has {} that a lost device may find in its mailbox. To revoke: jeton revoke {ids}",

@@ -1,6 +1,7 @@
 //! `jeton user set`: a user's last day of access, mail address and company account.
 
 use clap::{ArgGroup, Args};
+use jeton_api::json::owners::stray_remedy;
 use jeton_api::json::people::{ChangedUserSettings, NewUserSettings};
 use jeton_api::mint::access_end::{AccessEnd, AccessEndError};
 use jeton_api::names::{NameQuestion, NameSource, given_name};
@@ -142,6 +143,7 @@ fn store(
     }
     if new.until.is_none() {
         changed.cannot_revoke.clear();
+        changed.stray_successors.clear();
         changed.ends_only_links = false;
     }
     // The command fails for these, and names them then.
@@ -235,6 +237,12 @@ pub(in crate::cli) fn warnings(changed: &ChangedUserSettings) -> Vec<Problem> {
             "set `revoke_in_pki = true` under [openvpn]; if the CA's key has a passphrase, run \
              `jeton user block NAME` as root on the last day",
         ));
+    }
+    for stray in &changed.stray_successors {
+        let cause = format!(
+            "a certificate of {user} was renewed under another name, so the last day does not end {stray}"
+        );
+        warnings.push(Problem::warning(cause).with_remedy(stray_remedy(user, stray)));
     }
     if !changed.revived_links.is_empty() {
         let links: Vec<_> = changed.revived_links.iter().map(ToString::to_string).collect();

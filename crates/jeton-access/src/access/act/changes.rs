@@ -137,6 +137,7 @@ impl Access {
             since,
             position,
             links: Vec::new(),
+            replaced_by: device.replaced_by(),
             open_ways: Vec::new(),
             doubts: Vec::new(),
             verdict: None,

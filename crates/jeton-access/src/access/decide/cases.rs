@@ -126,6 +126,7 @@ impl Case {
         let name = device.map(|device| device.name()).unwrap_or_default();
         let mut reasons = files.device_reasons(user, id);
         reasons.doubts.extend(files.older_profile_doubts(user, &[id]));
+        reasons.successors = files.successors(user, &[id]);
 
         if let DeviceId::Pki(_) = id {
             reasons.open_ways.extend(files.unlisted_export_way(user));
@@ -140,12 +141,10 @@ impl Case {
             let devices = RevokedDevices { has_plain_name: names.is_empty(), names, until };
             let scope = TunnelScope { user: user.clone(), devices: Some(devices) };
             let scopes = Vec::from_iter(reasons.open_ways.is_empty().then_some(scope));
-            return Self {
-                subject: VerdictSubject::PkiDevice(device.map_or(name, Device::described)),
-                reasons,
-                scopes,
-                all_devices_of: None,
-            };
+            // After a renewal, a common name such as `laptop` stands for the successor, too.
+            let described = device.filter(|it| it.successors.is_empty()).map(Device::described);
+            let subject = VerdictSubject::PkiDevice(described.unwrap_or(name));
+            return Self { subject, reasons, scopes, all_devices_of: None };
         }
 
         let mut reasons = files.own_part(reasons);
@@ -168,6 +167,7 @@ impl Case {
         if let Some(first) = records.first().filter(|_| revocation.is_about_one_link()) {
             let ids: Vec<_> = records.iter().map(|record| DeviceId::Jeton(record.id)).collect();
             reasons.doubts.extend(files.older_profile_doubts(&first.user, &ids));
+            reasons.successors = files.successors(&first.user, &ids);
         }
         let mut reasons = files.own_part(reasons);
         if !matches!(subject, VerdictSubject::Device(_)) {

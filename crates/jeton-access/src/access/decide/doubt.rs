@@ -205,6 +205,10 @@ pub(crate) enum Doubt {
         user: UserName,
         device: String,
         is_from_pki: bool,
+        /// `false` if the device only has the common name of a certificate whose successor is unknown.
+        /// Nodes compare their doubts as JSON, and older nodes do not know this field.
+        #[serde(skip)]
+        is_certain: bool,
     },
     /// `other` is the only user with access who has the stored address of `user`.
     SameAddress {
@@ -300,6 +304,8 @@ pub(crate) enum DoubtSource {
     Tunnels,
     /// Who has a certificate or another name. No repetition of a block changes that.
     Owners,
+    /// Whether an older profile is on the revoked device, too. The device itself is not in doubt.
+    OtherProfiles,
     #[default]
     #[serde(other)]
     Other,
@@ -329,11 +335,11 @@ impl Doubt {
             | Self::FormerCa { .. }
             | Self::DeviceOfRevokedCa { .. }
             | Self::DeviceOlderThanCa { .. }
-            | Self::OlderProfile { .. }
             | Self::SharedProfile { .. }
             | Self::OpaqueProfile { .. }
             | Self::UnknownCertificate { .. }
             | Self::NodeUnasked { .. } => DoubtSource::Files,
+            Self::OlderProfile { .. } => DoubtSource::OtherProfiles,
             Self::SocketUnusable { .. }
             | Self::NoList { .. }
             | Self::ServerRemark { .. }

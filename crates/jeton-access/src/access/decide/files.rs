@@ -1,6 +1,6 @@
 //! The users and the ledger, together with what the servers' files admit. Pure.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, OnceLock};
 
 use jeton_api::json::ways_in::WayIn;
@@ -15,7 +15,7 @@ use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdin
 use super::reasons::Reasons;
 use super::verdict::JudgedUser;
 use crate::people::connections::ServerTunnels;
-use crate::people::{ClientNames, Device, OlderPlace, People, StraySuccessor};
+use crate::people::{ClientNames, Device, OlderPlace, People, Successor};
 
 /// For how many seconds a block counts as recent, so that its doubts are shown.
 const RECENT_S: u64 = 86_400;
@@ -83,16 +83,23 @@ impl FileEvidence<'_> {
     }
 
     /// Returns a doubt for each device that has replaced a certificate of `user` under another name.
-    pub(super) fn successor_doubts(&self, user: &UserName) -> BTreeSet<Doubt> {
-        let People { older, now, .. } = self.people;
-        let devices = self.people.user(user).into_iter().flat_map(|person| &person.devices);
-        let strays = devices.flat_map(|it| it.stray_successors(user, &self.state, older, *now));
-        let doubt = |StraySuccessor { device, is_from_pki }| Doubt::StraySuccessor {
+    pub(super) fn successor_doubts(&self, user: &UserName) -> impl Iterator<Item = Doubt> {
+        self.people.stray_successors(user).into_iter().map(|new| Doubt::StraySuccessor {
             user: user.clone(),
-            device,
-            is_from_pki,
-        };
-        strays.map(doubt).collect()
+            device: new.device.clone(),
+            is_from_pki: new.is_from_pki(),
+            is_certain: new.is_certain,
+        })
+    }
+
+    /// Returns the devices that have replaced the `revoked` devices of `user`, and still work.
+    pub(super) fn successors(&self, user: &UserName, revoked: &[DeviceId]) -> Vec<Successor> {
+        let devices = self.people.user(user).into_iter().flat_map(|person| &person.devices);
+        let revoked = devices.filter(|device| revoked.contains(&device.id));
+        let mut successors: Vec<_> = revoked.flat_map(|it| it.successors.clone()).collect();
+        successors.sort_by(|left, right| left.device.cmp(&right.device));
+        successors.dedup();
+        successors
     }
 
     /// Returns a doubt if a server has listed `user` as the common name of a certificate that jeton

@@ -1,6 +1,7 @@
 //! What the older certificates mean for the verdict about a user. Pure.
 //!
-//! No rule can tell whose `client1` is. So `out` needs an owner for each certificate that works.
+//! No rule can tell whose `client1` is. So `out` needs an owner for each certificate that works, or
+//! whose successor does.
 
 use std::collections::HashSet;
 use std::path::Path;
@@ -26,10 +27,17 @@ impl AccessFacts {
         now < one.certificate.not_after && self.is_admitted(one.certificate.serial, pki)
     }
 
-    /// Returns the certificates that work and have no owner. Copies of a PKI give each only once.
+    /// Returns `true` if the holder of the certificate can connect: with the certificate itself, or
+    /// with a successor whose holder is just as unknown.
+    fn gives_access(&self, one: &OlderCertificate, people: &People) -> bool {
+        self.accepts(one, people.now) || people.has_ownerless_successor(one)
+    }
+
+    /// Returns the certificates that give access and have no owner. Copies of a PKI give each only
+    /// once.
     pub(crate) fn unassigned<'a>(&self, people: &'a People) -> Vec<&'a OlderCertificate> {
         let mut seen = HashSet::new();
-        let working = people.older.unassigned().filter(|one| self.accepts(one, people.now));
+        let working = people.older.unassigned().filter(|one| self.gives_access(one, people));
         let mut is_first =
             |one: &OlderCertificate| one.details.key.is_none_or(|it| seen.insert(it));
         working.filter(|one| !one.may_have_copy || is_first(one)).collect()
@@ -53,7 +61,7 @@ impl AccessFacts {
         unassigned: usize,
     ) -> Vec<Doubt> {
         let older = &people.older;
-        let works = |one: &&OlderCertificate| self.accepts(one, people.now);
+        let works = |one: &&OlderCertificate| self.gives_access(one, people);
         let by_alias: Vec<_> = older.with_alias_like(user).into_iter().filter(works).collect();
 
         // The block covers those with the user's own name, and the verdict reports each that is left.

@@ -18,6 +18,7 @@ use super::files::{FileEvidence, OtherNames, is_recently_revoked};
 use super::reasons::Reasons;
 use super::servers::ServerEvidence;
 use super::verdict::{JudgedUser, unmanaged_way};
+use super::wording::stray_successor;
 use crate::people::Person;
 
 /// The most warnings about blocks that could not be checked.
@@ -171,6 +172,12 @@ fn blocked_user_problems(
                           or disable that. This error ends after a day";
             connection.get_or_insert_with(|| (intrusion.describe(user), or_unblock(remedy, true)));
         }
+        // However old the block is, only a revocation or its expiry ends this device.
+        if let Doubt::StraySuccessor { device, is_certain, .. } = doubt {
+            let (cause, remedy) = stray_successor(user, device, *is_certain, commands);
+            let problem = Problem::warning(format!("{standing} {cause}"));
+            problems.push(problem.named(ProblemName::BlockUnchecked).with_remedy(remedy));
+        }
         if let Doubt::BlockedLogin { server, holder, device, .. } = doubt {
             let (cause, remedy) =
                 blocked_login((server, user, holder), device.as_deref(), commands);
@@ -279,8 +286,8 @@ struct UncheckedBlocks {
 }
 
 impl UncheckedBlocks {
-    /// Takes the doubts of a recent block. A password that may work with a shared profile, and a
-    /// successor under another name, stay a warning until the administrator has dealt with them.
+    /// Takes the doubts of a recent block. A password that may work with a shared profile stays a
+    /// warning until the administrator has dealt with it.
     fn add(
         &mut self,
         user: &UserName,
@@ -292,9 +299,7 @@ impl UncheckedBlocks {
         for doubt in doubts {
             if let Doubt::SharedProfile { line, .. } = doubt {
                 self.users_by_line.entry(line).or_default().push(user.clone());
-            } else if matches!(doubt, Doubt::StraySuccessor { .. })
-                || (is_recent && is_repeated(&doubt, servers))
-            {
+            } else if is_recent && is_repeated(&doubt, servers) {
                 self.users_by_doubt.entry(doubt).or_default().push(user.clone());
             }
         }
@@ -348,7 +353,6 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::SimilarNames { .. }
         | Doubt::Unassigned { .. }
         | Doubt::SimilarFiles { .. }
-        | Doubt::StraySuccessor { .. }
         | Doubt::SameAddress { .. }
         | Doubt::UnknownTunnels { .. } => true,
         Doubt::Appliance
@@ -360,6 +364,7 @@ fn is_repeated(doubt: &Doubt, servers: &ServerEvidence) -> bool {
         | Doubt::NotRestarted { is_certain: true, .. }
         | Doubt::OldRootLoaded { .. }
         | Doubt::OlderProfile { .. }
+        | Doubt::StraySuccessor { .. }
         | Doubt::UnknownLinks { .. }
         | Doubt::NoProcess { .. }
         | Doubt::NotTested { .. }

@@ -8,6 +8,7 @@ use jeton_core::token::UserName;
 use jeton_openvpn::probe::RemoteAddress;
 
 use super::doubt::Doubt;
+use crate::people::Successor;
 
 /// All that decides a verdict, apart from the question whether the subject's name is right.
 #[derive(Clone, Debug, Default)]
@@ -23,6 +24,8 @@ pub(crate) struct Reasons {
     pub(crate) tunnels_elsewhere: Vec<String>,
     /// The devices that other nodes have found to be older profiles. `doubts` has those only as text.
     pub(crate) older_profiles_elsewhere: Vec<String>,
+    /// The devices that have replaced a revoked device. They are meant to stay, so they decide nothing.
+    pub(crate) successors: Vec<Successor>,
     /// Whether the PKI has a valid certificate of the user; `None` if that is not known.
     pub(crate) pki_certificate: Option<bool>,
     pub(crate) devices_revoked: usize,

@@ -8,12 +8,14 @@ use jeton_api::json::verdict::AccessVerdict;
 use jeton_api::json::ways_in::{FINISH_MOVE, Verdict, WayIn, WayInKind};
 use jeton_core::text::counted;
 use jeton_core::token::UserName;
+use jeton_openvpn::findings::some_of;
 use serde::{Deserialize, Serialize};
 
 use super::command_lines::CommandLines;
 use super::doubt::{Doubt, DoubtSource, Limitation, first, listed};
 use super::reasons::{OpenTunnel, Reasons, UnmanagedServer};
 use super::steps::steps;
+use crate::people::Successor;
 
 /// What is judged.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -112,6 +114,9 @@ pub(crate) fn decide(
     };
     if let Some(user) = subject.user().filter(|it| it.is_known && !it.other_owners.is_empty()) {
         summary += &format!(" ({})", user.spared_certificate());
+    }
+    if !reasons.successors.is_empty() {
+        summary += &format!("; {}", successors_stay(&reasons.successors));
     }
     let user = if let VerdictSubject::User(user) = subject { Some(&user.name) } else { None };
     AccessVerdict {
@@ -282,6 +287,20 @@ fn unchecked_summary(subject: &VerdictSubject, is_partial: bool, doubts: &[Doubt
         None => "revoked",
     };
     format!("{who} {is} {done}, but jeton could not check everything")
+}
+
+/// Revoking a replaced profile usually ends a renewal, but its reader may have lost the whole device.
+fn successors_stay(successors: &[Successor]) -> String {
+    let possible = if successors.iter().all(|new| new.is_certain) { "" } else { "possible " };
+    let names = some_of(successors.iter().map(|new| &new.device));
+    let (noun, verb, pronoun) = if let [_] = successors {
+        ("successor", "stays", "it")
+    } else {
+        ("successors", "stay", "them")
+    };
+    format!(
+        "the {possible}{noun} {names} {verb} valid, so revoke {pronoun} too if the device is lost"
+    )
 }
 
 fn out_summary(subject: &VerdictSubject, reasons: &Reasons) -> String {

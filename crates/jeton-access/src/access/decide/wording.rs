@@ -133,11 +133,10 @@ impl Doubt {
             Self::UnknownCertificate { user, dirs } => unknown_certificate(user, dirs),
             Self::Unassigned { count, similar } => unassigned(*count, similar, commands),
             Self::SimilarFiles { user, similar } => similar_files(user, similar, commands),
-            Self::StraySuccessor { user, device, .. } => format!(
-                "the device {device} has replaced a certificate of {user}, and can still connect \
-                 under another name; unless somebody else has it, {}",
-                commands.run(&commands.line("device revoke", &shell::operand(device)), "revoke it")
-            ),
+            Self::StraySuccessor { user, device, is_certain, .. } => {
+                let (cause, remedy) = stray_successor(user, device, *is_certain, commands);
+                format!("{cause}; {remedy}")
+            }
             Self::SameAddress { user, other } => format!(
                 "{other} has the same email address: {}",
                 similar_names(user, slice::from_ref(other), commands)
@@ -217,6 +216,23 @@ fn older_profile(
          phone or on another machine; if it is lost too, {}",
         commands.run(&commands.line("device revoke", &shell::operand(device)), "revoke it")
     )
+}
+
+/// Returns the sentence about a `device` that has replaced a certificate of `user`, and its remedy.
+pub(super) fn stray_successor(
+    user: &UserName,
+    device: &str,
+    is_certain: bool,
+    commands: &CommandLines,
+) -> (String, String) {
+    let has = if is_certain { "has" } else { "may have" };
+    let cause = format!(
+        "the device {device} {has} replaced a certificate of {user}, and can still connect under \
+         another name"
+    );
+    let revoke =
+        commands.run(&commands.line("device revoke", &shell::operand(device)), "revoke it");
+    (cause, format!("unless somebody else has it, {revoke}"))
 }
 
 fn unassigned(count: usize, similar: &[NamedCertificate], commands: &CommandLines) -> String {

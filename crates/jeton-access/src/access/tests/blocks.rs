@@ -239,7 +239,23 @@ async fn a_user_who_revokes_a_renewed_device_learns_of_its_older_profile() {
 
     let [older, newer] = [older, newer].map(|id| id.common_name(&user("mira")));
     let own = node.access.own_device_verdict(&user("mira"), &newer).await.unwrap();
-    assert_eq!((own.verdict, own.older), (Unchecked, vec![older]));
+    assert_eq!((own.verdict, own.older), (Out, vec![older]));
+}
+
+#[tokio::test]
+async fn a_user_who_revokes_a_replaced_profile_is_only_told_of_its_successor() {
+    let site = Site::new();
+    let node = site.node().await;
+    let older = site.issue("mira").await;
+    site.clock.set(day(1));
+    let newer = site.issue_instead_of("mira", Some(DeviceRef::Jeton(older))).await;
+    revoke_device(&*site.ledger, DeviceRef::Jeton(older)).await.unwrap();
+    site.report(NodeId(1), |_| ()).await;
+
+    let [older, newer] = [older, newer].map(|id| id.common_name(&user("mira")));
+    let own = node.access.own_device_verdict(&user("mira"), &older).await.unwrap();
+    assert_eq!((own.verdict, own.has_link), (Out, false));
+    assert_eq!((own.older, own.replaced_by), (vec![], vec![newer]));
 }
 
 #[tokio::test]

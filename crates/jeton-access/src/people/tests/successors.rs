@@ -1,9 +1,12 @@
 //! A device is replaced only while its owner has a successor.
 
 use jeton_api::json::renewals::RenewalReason;
-use jeton_ledger::{Command, DeviceId, DeviceRef, DownloadId, DownloadRule, PkiDevice};
+use jeton_ledger::{
+    Command, DeviceId, DeviceRef, DownloadId, DownloadRule, PkiDevice, RegistryChange,
+};
 
 use super::{Office, day, user};
+use crate::people::{ViewOf, ViewScope};
 
 impl Office {
     /// Uses a renewal link of `name` for the `old` device, and returns the new device.
@@ -126,4 +129,62 @@ fn the_old_profile_on_a_lost_phone_is_named_although_it_is_no_longer_replaced() 
     let people = office.view();
     let anna = people.user(&user("anna")).unwrap();
     assert!(anna.older_profiles(&anna.devices[0]).map(|device| device.id).eq([old.id()]));
+}
+
+impl Office {
+    /// Renews `old` with a link that has no note, and returns the new device.
+    fn renew_unlabeled(&mut self, name: &str, old: &DeviceRef) -> DeviceRef {
+        let new = DeviceRef::Jeton(self.renew(name, old, 900));
+        self.label(&new, "");
+        new
+    }
+
+    fn label(&mut self, device: &DeviceRef, label: &str) {
+        let (device, label) = (device.clone(), label.parse().unwrap());
+        self.register(RegistryChange::SetLabel { device, label });
+    }
+
+    fn shown_label(&self, device: &DeviceRef) -> String {
+        let people = self.view();
+        people.devices().find(|it| it.id == device.id()).unwrap().shown_label().to_string()
+    }
+}
+
+#[test]
+fn a_successor_is_shown_under_the_name_of_its_predecessor_until_it_gets_a_label() {
+    let mut office = Office::new();
+    let certificate = office.pki("laptop", 900, None);
+    office.assign(&certificate, "olga");
+    let olgas = PkiDevice { user: user("olga"), ..certificate };
+    let second = office.renew_unlabeled("olga", &DeviceRef::Pki(olgas.clone()));
+    let third = office.renew_unlabeled("olga", &second);
+    assert_eq!([&second, &third].map(|it| office.shown_label(it)), ["laptop"; 2]);
+
+    office.label(&second, "work");
+    office.label(&third, "home");
+    assert_eq!([&second, &third].map(|it| office.shown_label(it)), ["work", "home"]);
+    office.label(&third, "");
+    assert_eq!(office.shown_label(&third), "work");
+
+    office.label(&second, "");
+    office.assign(&olgas, "bert");
+    assert_eq!(office.shown_label(&third), "", "the laptop is not hers after all");
+}
+
+#[test]
+fn a_last_day_names_the_successors_under_another_name_that_outlast_it() {
+    let mut office = Office::new();
+    let certificate = office.pki("client2", 100, None);
+    let stray = office.renew("client2", &DeviceRef::Pki(certificate.clone()), 900);
+    office.assign(&certificate, "hugo");
+    office.renew("hugo", &DeviceRef::Pki(PkiDevice { user: user("hugo"), ..certificate }), 900);
+    let outlasting = |office: &mut Office, until| {
+        let people = office.view_of(ViewScope::Devices, &ViewOf::users([&user("hugo")]));
+        people.strays_outlasting(&user("hugo"), day(until))
+    };
+    assert_eq!(outlasting(&mut office, 50), [stray.common_name(&user("client2"))]);
+    assert!(outlasting(&mut office, 900).is_empty(), "it expires in time");
+
+    office.register(RegistryChange::SetLastDay { user: user("client2"), until: Some(day(50)) });
+    assert!(outlasting(&mut office, 50).is_empty(), "its own last day ends it");
 }

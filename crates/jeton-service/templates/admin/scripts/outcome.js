@@ -16,7 +16,7 @@ const STYLES = { open: "problem", unchecked: "remark", out: "good" };
 
 /** Shows the verdicts in the `results` of the API. Unless all are `out`, it then waits for the VPN
  * servers, and asks again about the `users` or the `device`, which belongs to `owner` and is called `name`.
- * The `remarks` follow the verdicts. */
+ * The `remarks` follow the verdicts. If the device `isReplaced`, they name its successors. */
 export function reportRevocation(opener, revoked, results) {
   return followVerdicts(opener, { ...revoked, since: results[0].since }, describe(titled(revoked, results)));
 }
@@ -77,8 +77,8 @@ async function askAgain(users, device, since) {
   return verdicts;
 }
 
-function titled({ users, device, name }, verdicts) {
-  return verdicts.map((one, index) => ({ ...one, title: device ? deviceTitle(one, name) : userTitle(one, users[index]) }));
+function titled({ users, device, name, isReplaced }, verdicts) {
+  return verdicts.map((one, index) => ({ ...one, isReplaced, title: device ? deviceTitle(one, name) : userTitle(one, users[index]) }));
 }
 
 const userTitle = ({ verdict, summary }, user) => (verdict === "out" ? `${user} can no longer connect` : summary);
@@ -95,7 +95,8 @@ function describe(verdicts) {
   const sorted = Object.keys(STYLES).flatMap((name) => verdicts.filter(({ verdict }) => verdict === name));
   const lines = sorted.flatMap((one, index) => {
     // The title of `out` leaves out what jeton has revoked, closed or spared.
-    const facts = one.verdict === "out" ? `${one.summary}.` : "";
+    // The holder of a replaced profile still connects, which must not look like a lost device that is out.
+    const facts = one.verdict === "out" && !one.isReplaced ? `${one.summary}.` : "";
     if (index > 0) return [message("p", STYLES[one.verdict], facts || `${one.title}.`), ...verdictLines(one)];
     return facts ? [message("p", "good", facts)] : verdictLines(one);
   });

@@ -5,6 +5,7 @@ import { $, deviceName, hasAppliance, message, nearUsers, showToast, subject, wi
 import { linksLeft, listLinks, renewWarnings, usedLink } from "./earlier_links.js";
 import { swap } from "./lists.js";
 import { reportRevocation } from "./outcome.js";
+import { control } from "./steps.js";
 import { formatDate } from "./times.js";
 import { presentUser } from "./user_names.js";
 
@@ -75,18 +76,25 @@ export async function revokeDevice(button) {
   const device = subject(button);
   const { id, user, shown, described } = device;
   // A link that renews the device ends with it.
-  const { links } = await api("GET", `users/${encodeURIComponent(user)}`);
-  const working = links.filter((link) => !link.refusal && link.renews !== id);
+  const { links, devices } = await api("GET", `users/${encodeURIComponent(user)}`);
+  const { state, replaced_by: successors = [] } = devices.find(({ name }) => name === id) ?? {};
+  // The label of a replaced profile stands for the whole device, which keeps its access.
+  const isReplaced = state === "replaced" || successors.length > 0;
+  // If such a device is lost, the question about its successor offers these links.
+  const working = successors.length ? [] : links.filter((link) => !link.refusal && link.renews !== id);
   const hasRenewal = links.some(({ refusal, renews }) => !refusal && renews === id);
   const also = Object.assign(document.createElement("input"), { type: "checkbox" });
   const choice = message("label", "check", "");
   choice.append(also, ` Also revoke ${working.length === 1 ? "this link" : "these links"}, which a lost device may find in its mailbox`);
   ask(button, {
-    title: `Revoke the device ${described}?`,
+    title: `Revoke the ${isReplaced ? "old profile" : "device"} ${described}?`,
     text: hasAppliance()
       ? `jeton cannot revoke an exported profile. It marks the certificate as lost, and tells you what to do at your VPN server. All devices of ${shown} share this certificate. This cannot be undone.`
       : `jeton asks the VPN servers to refuse and disconnect it. ${hasRenewal ? "Its renewal link stops working, too. " : ""}Other devices of ${shown} keep working. This cannot be undone.`,
-    details: working.length ? [message("p", "", `${withUnit(working.length, "link")} of this user will keep working:`), listLinks(working), choice] : [],
+    details: [
+      ...(isReplaced ? [successorsStay(successors)] : []),
+      ...(working.length ? [message("p", "", `${withUnit(working.length, "link")} of this user will keep working:`), listLinks(working), choice] : []),
+    ],
     action: "Revoke",
     send: async () => {
       // The links come first, so that none can add a device after the verdict.
@@ -98,16 +106,40 @@ export async function revokeDevice(button) {
     },
     report: (result) => {
       renewWarnings();
+      // The device may have been renewed, or its successor revoked, while the question was open.
+      const left = result.replaced_by ?? [];
+      if (left.length > 0 || (isReplaced && successors.length === 0)) {
+        const old = { device: result.device, name: `the old profile ${result.device}`, owner: user, isReplaced: true };
+        return reportRevocation(button, { ...old, remarks: [withRevokeButtons(successorsStay(left), left)] }, [result]);
+      }
       const remarks = result.links.length ? [linksLeft(user, result.links)] : [];
       return reportRevocation(button, { device: result.device, name: deviceName(device), owner: user, remarks }, [result]);
     },
   });
 }
 
+/** Returns a paragraph that the `successors` of an old profile keep working. The ledger may not know their names. */
+function successorsStay(successors) {
+  const paragraph = message("p", "", "");
+  const names = successors.length ? ` ${successors.join(" and ")}` : "";
+  paragraph.textContent = successors.length > 1
+    ? `The new profiles${names} keep working. If the device is lost, revoke them too.`
+    : `The new profile${names} keeps working. If the device is lost, revoke it too.`;
+  return paragraph;
+}
+
+function withRevokeButtons(paragraph, devices) {
+  const controls = message("span", "tools steps", "");
+  controls.append(...devices.map((target) => control({ action: "revoke_device", target })));
+  if (devices.length) paragraph.append(controls);
+  return paragraph;
+}
+
 /** Revokes a device of which `button` has only the name. */
 export async function revokeNamedDevice(button) {
-  const { devices: [{ name, user, label: own, common_name: commonName }] } = await api("GET", `devices?${new URLSearchParams({ name: button.dataset.id })}`);
-  const label = own || (commonName !== user && commonName) || "";
+  const { devices: [device] } = await api("GET", `devices?${new URLSearchParams({ name: button.dataset.id })}`);
+  const { name, user, common_name: commonName } = device;
+  const label = device.label || (commonName !== user && commonName) || device.inherited_label || "";
   Object.assign(button.dataset, { user, shown: user, label, described: label ? `${label} (${name})` : name });
   await revokeDevice(button);
 }

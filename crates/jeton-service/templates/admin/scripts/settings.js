@@ -75,6 +75,7 @@ function reportSettings(opener, title, saved, hasNewLastDay, warnings) {
   const devices = [
     ["remark", "jeton will then revoke these devices:", saved.will_revoke],
     ["problem", "jeton cannot revoke these certificates without `revoke_in_pki`:", saved.cannot_revoke],
+    ["problem", "The last day does not end these devices, because a certificate was renewed under another name. If this user has one, send a new link, and then revoke it:", saved.stray_successors ?? []],
     ["remark", "These devices stop working earlier. Renew those that still work; the others need a new link:", saved.ending_early],
   ].filter(([, , names]) => hasNewLastDay && names.length);
   if (devices.length === 0) {

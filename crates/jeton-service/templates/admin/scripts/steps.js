@@ -34,7 +34,8 @@ function withControls(line, steps) {
   return line;
 }
 
-function control({ action, target }) {
+/** Returns the button or the link for a step. */
+export function control({ action, target }) {
   if (action === "assign") return Object.assign(message("a", "button small", "Assign owners"), { href: "/downloads?state=unassigned" });
   const [text, task] = BUTTONS[action];
   const button = Object.assign(message("button", "button small step", ""), { type: "button", textContent: `${text} ${target}` });

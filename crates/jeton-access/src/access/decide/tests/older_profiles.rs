@@ -58,6 +58,25 @@ fn only_an_older_profile_that_is_replaced_or_outdated_changes_the_verdict() {
 }
 
 #[test]
+fn a_replaced_profile_is_out_and_its_verdict_names_the_successor_while_that_works() {
+    let mut scene = Scene::new();
+    let (first, second) = (scene.olgas_device, add_device(&mut scene, true));
+    let [old, new] = [first, second].map(|id| id.common_name(&user("olga")));
+    let judged = revoke(&mut scene, first);
+    let stays =
+        format!("; the successor {new} stays valid, so revoke it too if the device is lost");
+
+    let verdict = scene.verdict(judged.clone());
+    assert_eq!((verdict.verdict, verdict.doubts, verdict.steps), (Out, vec![], vec![]));
+    assert_eq!(verdict.summary, format!("the device {old} is out{stays}"));
+    let by_link = NewRevocation::token(first.token.nonce, None).with_downloads();
+    assert!(scene.verdict(Judged::Revocation(by_link)).summary.ends_with(&stays));
+
+    revoke(&mut scene, second);
+    assert_eq!(scene.verdict(judged).summary, format!("the device {old} is out"));
+}
+
+#[test]
 fn the_older_profile_is_listed_with_its_label_and_last_connection_until_it_is_revoked() {
     let mut scene = Scene::new();
     let name = DeviceId::Jeton(scene.olgas_device).name(&user("olga"));

@@ -3,13 +3,14 @@
 use jeton_api::json::verdict::StepAction;
 use jeton_api::json::ways_in::Verdict::{Out, Unchecked};
 use jeton_ledger::{
-    Command, DeviceRef, DownloadId, DownloadRule, PkiDevice, RegistryChange, RevocationCause,
+    AccessChange, Command, DeviceId, DeviceRef, DownloadId, DownloadRule, PkiDevice,
+    RegistryChange, RevocationCause, StateVersion,
 };
 
 use super::scene::{Change, Scene, assert_verdicts};
 use crate::access::decide::cases::Judged;
-use crate::people::test_support::{day, user};
-use crate::people::{ViewOf, ViewScope};
+use crate::people::test_support::{Office, day, user};
+use crate::people::{ViewOf, ViewScope, count_unassigned};
 
 impl Scene {
     fn renew(&mut self, name: &str, old: DeviceRef) -> DownloadId {
@@ -76,6 +77,102 @@ fn a_successor_under_another_name_is_a_doubt_for_as_long_as_it_works() {
         let is_named = verdict.steps.iter().any(|step| step.action == StepAction::RevokeDevice);
         assert_eq!(is_named, expected, "day {today}: {verdict:?}");
     }
+}
+
+#[test]
+fn a_successor_under_another_name_is_a_problem_of_its_holder_until_it_is_revoked() {
+    let endings: [(Change, &str); 2] = [
+        (|_| (), "mira is blocked, but"),
+        (
+            |scene| {
+                scene.change(AccessChange::Unblock(user("mira")));
+                scene.set_last_day("mira", day(0).plus(60));
+                scene.end_last_day("mira", day(0).plus(60));
+            },
+            "mira is past the last day of access, but",
+        ),
+    ];
+    for (end, start) in endings {
+        let mut scene = Scene::new();
+        let new = scene.renew_before_assignment();
+        end(&mut scene);
+        scene.office.now = day(30);
+        let [(about, problem)] = &scene.problems()[..] else { panic!("{:?}", scene.problems()) };
+        assert_eq!(*about, Some(user("mira")));
+        let named = format!("{start} the device {} has", new.common_name(&user("client2")));
+        assert!(problem.cause.starts_with(&named), "{problem}");
+
+        scene.revoke_download(new);
+        assert_eq!(scene.problems(), []);
+    }
+}
+
+#[test]
+fn a_certificate_needs_an_owner_while_its_successor_works() {
+    let mut scene = Scene::new();
+    scene.facts.ignore.clear();
+    let old = scene.office.pki("client2", 100, Some(0));
+    scene.facts.servers[0].trust.revoke(old.serial);
+    assert_eq!(scene.mira().verdict, Out, "it is revoked, and was never renewed");
+
+    let new = scene.renew("client2", DeviceRef::Pki(old));
+    assert_eq!(scene.mira().verdict, Unchecked);
+    // The certificate expires on day 100, lists would drop it on day 400, and its successor ends last.
+    for (today, count) in [(0, 1), (101, 1), (450, 1), (900, 0)] {
+        scene.office.now = day(today);
+        let (people, office) = (scene.office.view(), &scene.office);
+        let steps = scene.mira().steps.into_iter().filter(|step| step.action == StepAction::Assign);
+        assert_eq!(steps.count(), count, "day {today}");
+        assert_eq!(scene.facts.unassigned_devices(&people).len(), count, "day {today}");
+        let pkis = std::slice::from_ref(&office.index);
+        assert_eq!(count_unassigned(pkis, &office.state, office.now), count, "day {today}");
+    }
+
+    scene.office.now = day(0);
+    scene.revoke_download(new);
+    assert_eq!(scene.mira().verdict, Out);
+}
+
+#[test]
+fn a_renewed_certificate_with_an_owner_is_no_doubt_for_other_users() {
+    for owner in ["client2", "olga"] {
+        let mut scene = Scene::new();
+        scene.facts.ignore.clear();
+        let old = scene.office.pki("client2", 100, Some(0));
+        scene.facts.servers[0].trust.revoke(old.serial);
+        scene.renew("client2", DeviceRef::Pki(old.clone()));
+        scene.office.assign(&old, owner);
+        assert_eq!((scene.mira().verdict, scene.problems()), (Out, vec![]), "{owner}");
+    }
+}
+
+/// Two certificates are renewed in one minute, and get their owners afterwards. The links are forgotten
+/// before the upgrade, which therefore cannot tell which download has replaced which certificate.
+#[test]
+fn the_devices_under_its_common_name_are_doubted_if_the_upgrade_has_found_no_successor() {
+    let mut scene = Scene::new();
+    scene.office = Office::with_version(StateVersion::OWNERS);
+    let old = ["client1", "client2"].map(|name| scene.office.pki(name, 100, Some(0)));
+    let [new, _] = old.clone().map(|it| scene.renew(it.user.as_str(), DeviceRef::Pki(it.clone())));
+    for (certificate, owner) in old.iter().zip(["mira", "bert"]) {
+        scene.office.assign(certificate, owner);
+        scene.facts.servers[0].trust.revoke(certificate.serial);
+    }
+    for today in 1..=9 {
+        scene.office.now = day(today);
+        scene.office.issue("olga", 100);
+    }
+    scene.office.apply(Command::Upgrade(StateVersion::NEWEST));
+    assert!(scene.office.state.has_unknown_successor(DeviceId::Pki(old[0].serial)));
+
+    scene.block("mira");
+    let (verdict, name) = (scene.mira(), new.common_name(&user("client1")));
+    assert_eq!(verdict.verdict, Unchecked);
+    assert!(verdict.doubts[0].starts_with(&format!("the device {name} may have")), "{verdict:?}");
+    assert_eq!(scene.steps(), [(StepAction::RevokeDevice, name)]);
+
+    scene.revoke_download(new);
+    assert_eq!(scene.mira().verdict, Out);
 }
 
 #[test]

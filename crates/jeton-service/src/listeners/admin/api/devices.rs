@@ -33,7 +33,7 @@ use crate::listeners::admin::listener::{AdminListener, Changeable};
         ("due" = Option<bool>, Query,
             description = "Whether to list only the devices that are due for renewal."),
         ("unassigned" = Option<bool>, Query,
-            description = "Whether to list only the older certificates that work and have no owner."),
+            description = "Whether to list only the older certificates that have no owner, and work or have a successor that does."),
     ),
     responses((status = 200, description = "The devices", body = DeviceList), DeviceListErrors),
 )]
@@ -115,5 +115,7 @@ pub(super) async fn label(
     let register = |node: Changeable| async move { node.ledger.register(vec![change]).await };
     let what = format!("labeled the device {}", device.name());
     listener.change(operator.about(&device.user), what, register).await?;
-    Ok(Json(DeviceInfo { label, ..device.to_api(true) }))
+    let mut labeled = DeviceInfo { label, ..device.to_api(true) };
+    labeled.inherited_label.take_if(|_| !labeled.label.is_empty());
+    Ok(Json(labeled))
 }

@@ -7,7 +7,7 @@ use actix_web::web::{Data, Json, Payload};
 use jeton_access::activity::AccessEvent;
 use jeton_access::people::assignment::{self, PlannedOwner};
 use jeton_access::people::owner_changes::OwnerChanges;
-use jeton_access::people::{People, ViewOf, ViewScope};
+use jeton_access::people::{ViewOf, ViewScope};
 use jeton_api::json::owners::{
     ASSIGNMENTS_LEN_MAX, ASSIGNMENTS_MAX, AssignedDevice, AssignedDevices, NewOwner, NewOwners,
 };
@@ -54,7 +54,7 @@ pub(super) async fn assign(
     let OwnerChanges { questions, stale_links, changes } =
         OwnerChanges::new(&people, &planned, &state);
 
-    let devices: Vec<_> = planned.iter().map(|one| describe(one, &people, &state)).collect();
+    let devices: Vec<_> = planned.iter().map(|one| describe(one, &state)).collect();
     let revoked = devices.iter().filter(|one| one.revokes);
     let mut recheck: BTreeSet<_> = revoked.map(|one| one.device.user.clone()).collect();
     if unassigned == 0 && !before.is_empty() {
@@ -78,15 +78,15 @@ pub(super) async fn assign(
     Ok(Json(done))
 }
 
-fn describe(planned: &PlannedOwner<'_>, people: &People, state: &State) -> AssignedDevice {
+fn describe(planned: &PlannedOwner<'_>, state: &State) -> AssignedDevice {
     let PlannedOwner { device, change, .. } = planned;
-    let strays = device.stray_successors(&change.user, state, &people.older, people.now);
+    let strays = device.stray_successors(&change.user);
     AssignedDevice {
         device: planned.assigned_device().to_api(true),
         from: change.from.clone(),
         revokes: planned.revokes(state),
         former_owner: device.owner().cloned(),
-        stray_successors: strays.into_iter().map(|stray| stray.device).collect(),
+        stray_successors: strays.map(|stray| stray.device.clone()).collect(),
     }
 }
 

@@ -236,6 +236,7 @@ fn changed(
         ending_early: ending_early.map(Device::name).collect(),
         will_revoke: revocable.into_iter().map(Device::name).collect(),
         cannot_revoke: others.into_iter().map(Device::name).collect(),
+        stray_successors: until.map(|at| people.strays_outlasting(&user, at)).unwrap_or_default(),
         ends_only_links: has_appliance && until.is_some(),
         user,
     }

@@ -145,11 +145,12 @@ pub(super) async fn show(
 }
 
 fn searched(device: &Device, frame: &Frame) -> SearchedRow {
-    let label = device.details.label.as_str().to_owned();
+    let label = device.shown_label().to_string();
     let download = device.download_name().map(|name| name.to_string());
+    let logged_name = device.older_common_name().map_or_else(|| device.name(), str::to_owned);
     SearchedRow {
         texts: vec![device.name(), label, origin(device, frame), own_names(device)],
-        ids: download.into_iter().chain([device.serial()]).collect(),
+        ids: download.into_iter().chain([device.serial(), logged_name]).collect(),
     }
 }
 

@@ -9,11 +9,11 @@ use jeton_api::json::people::{DeviceSource, DeviceState, ProblemInfo};
 use jeton_api::json::tokens::EmailInfo;
 use jeton_api::json::users::{Invitation, ProfileReadiness, UserConnection};
 use jeton_api::texts::humanize::byte_size;
-use jeton_core::problem::{Level, Problem};
+use jeton_core::problem::{Level, Problem, ProblemName};
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::safe_for_terminal;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{CertificateKey, ProfileChange, State};
+use jeton_ledger::{CertificateKey, EmailOutcome, ProfileChange, State};
 use jeton_mint::time::Moment;
 
 use super::frame::Frame;
@@ -112,6 +112,8 @@ pub(super) struct DeviceRow {
     pub(super) own_names: String,
     /// The device that it replaces.
     pub(super) replaces: Option<String>,
+    /// The working devices that have replaced it.
+    pub(super) replaced_by: String,
     /// Where its link went, if that is not its user's address and the reader may see that.
     pub(super) link_mailed_to: Option<MailAddress>,
 }
@@ -159,7 +161,10 @@ impl UserRow {
         let infos = listener.service.with_readiness(infos).await;
         let state = listener.service.ledger.copy().state;
         let rows = users.iter().zip(infos).map(|(person, info)| {
-            let has_way_in = faults.iter().any(|(user, _)| user.as_ref() == Some(&person.name));
+            let has_way_in = faults.iter().any(|(user, fault)| {
+                user.as_ref() == Some(&person.name)
+                    && fault.name != Some(ProblemName::BlockUnchecked)
+            });
             let row = Self::new(person, &state, info.ready.unwrap_or_default(), has_way_in, frame);
             let resending = Resending::new(person, &state, frame.now);
             Self { resending: resending.filter(|_| row.can_download), ..row }
@@ -271,8 +276,9 @@ fn user_badge(
         ("", "Past the last day")
     } else if !has_profile {
         ("soon", "No profile to deliver")
-    } else if person.is_invited() && person.failed_email(state, now).is_some() {
-        ("soon", "Invitation not emailed")
+    } else if let Some(email) = person.failed_email(state, now).filter(|_| person.is_invited()) {
+        let is_certain = email.outcome == EmailOutcome::Failed;
+        ("soon", if is_certain { "Invitation not emailed" } else { "Invitation perhaps emailed" })
     } else if person.may_have_revoked_invitation() {
         ("soon", "Invitation no longer works")
     } else if person.has_expired_invitation() {
@@ -312,6 +318,7 @@ impl DeviceRow {
         let revoked_at = device.revoked_at.filter(|_| device.state == DeviceState::Revoked);
         // A tunnel outlasts its certificate until the next renegotiation.
         let has_tunnel = device.is_connected && device.revoked_at.is_none();
+        let needs_owner = frame.now < device.expires_at || !device.successors.is_empty();
         Self {
             name: device.name(),
             shown_name: safe_for_terminal(&device.name()).into_owned(),
@@ -340,15 +347,13 @@ impl DeviceRow {
             has_self_service_user: person.is_self_service(),
             can_revoke: (device.is_working() || has_tunnel)
                 && (frame.is_admin() || !is_from_pki(device)),
-            assignable: device
-                .older
-                .key
-                .filter(|_| frame.is_admin() && frame.now < device.expires_at),
+            assignable: device.older.key.filter(|_| frame.is_admin() && needs_owner),
             own_names: safe_for_terminal(&own_names(device)).into_owned(),
             replaces: device
                 .replaces
                 .as_ref()
                 .map(|old| safe_for_terminal(&old.to_string()).into()),
+            replaced_by: safe_for_terminal(&device.replaced_by().join(", ")).into_owned(),
             link_mailed_to: device.link_mailed_to.clone().filter(|_| frame.is_operator()),
         }
     }

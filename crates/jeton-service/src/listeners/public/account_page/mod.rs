@@ -127,7 +127,7 @@ impl AccountVisit<'_> {
         let AccountAnswer::Devices(view) = self.ask(AccountRequest::Show(session)).await? else {
             return Err(other_answer());
         };
-        let mut older = Vec::new();
+        let mut revoked = None;
         // Anyone can write the query, so it is only believed as far as the list confirms it.
         let listed = view.devices.iter().find(|listed| listed.name == device);
         let remark = match done {
@@ -136,19 +136,18 @@ impl AccountVisit<'_> {
             }
             Some(FormAction::Revoke) if listed.is_some() => None,
             Some(FormAction::Revoke) => {
-                self.listener.device_verdict(&view.user, &device).await.map(|judged| {
-                    older = judged.older;
-                    match judged.verdict {
-                        Verdict::Out => "device-revoked",
-                        Verdict::Unchecked => "device-unchecked",
-                        Verdict::Open => "device-still-connects",
-                    }
+                revoked = self.listener.device_verdict(&view.user, &device).await;
+                revoked.as_ref().map(|judged| match judged.verdict {
+                    Verdict::Out if judged.replaced_by.is_empty() => "device-revoked",
+                    Verdict::Out => "device-old-revoked",
+                    Verdict::Unchecked => "device-unchecked",
+                    Verdict::Open => "device-still-connects",
                 })
             }
             Some(FormAction::Add | FormAction::Replace | FormAction::SignOut) | None => None,
         };
         let label = parse_label(&label).unwrap_or_default();
-        Ok(self.pages.devices(&view, &form_token, label.as_str(), remark, &older))
+        Ok(self.pages.devices(&view, &form_token, label.as_str(), remark, revoked.as_ref()))
     }
 
     async fn begin(&self) -> Result<HttpResponse, SignInRefusal> {

@@ -3,6 +3,7 @@
 use actix_web::http::StatusCode;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_access::access::OwnDeviceVerdict;
 use jeton_api::texts::share::{Html, Language};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::Note;
@@ -43,8 +44,8 @@ struct OwnDevicesPage<'a> {
     view: &'a AccountView,
     /// The message that says what the last form has done.
     remark: Option<&'static str>,
-    /// The names of the devices that may be older profiles on the device that was just revoked.
-    older: &'a [String],
+    /// What is left of the device that was just revoked.
+    revoked: Option<&'a OwnDeviceVerdict>,
     /// The path to which the forms are sent.
     action: String,
     form_token: &'a str,
@@ -56,6 +57,11 @@ impl OwnDevicesPage<'_> {
         let id = if device.is_expired { "device-expired" } else { "device-valid-until" };
         let date = self.language.end(device.expires_at, self.now).date;
         self.language.message(id).markup("date", date).html()
+    }
+
+    /// Returns the message `id` about the device with this `name`.
+    fn about(&self, id: &str, name: &str) -> Html {
+        self.language.message(id).with("device", name).html()
     }
 
     fn due(&self, device: &OwnDevice) -> String {
@@ -91,7 +97,7 @@ impl<'a> AccountPages<'a> {
         form_token: &str,
         suggested_label: &str,
         remark: Option<&'static str>,
-        older: &[String],
+        revoked: Option<&OwnDeviceVerdict>,
     ) -> HttpResponse {
         let page = OwnDevicesPage {
             site: self.site,
@@ -99,7 +105,7 @@ impl<'a> AccountPages<'a> {
             now: self.listener.now(),
             view,
             remark,
-            older,
+            revoked,
             action: self.path(Route::Account),
             form_token,
             suggested_label,

@@ -147,7 +147,12 @@ impl World {
         let counted: usize = people.users().map(|it| it.to_api(people, false).devices).sum();
         prop_assert_eq!(counted, working.len(), "the users' numbers of devices");
 
-        let older = working.iter().filter_map(|it| it.older);
+        let gives_access = |(position, old): &(usize, &Credential)| {
+            let mut later = self.descendants(*position).into_iter().map(|at| &self.credentials[at]);
+            self.admits(old) || later.any(|new| new.user == old.user && self.admits(new))
+        };
+        let older = self.credentials.iter().enumerate().filter(gives_access);
+        let older = older.filter_map(|(_, it)| it.older);
         let unassigned: BTreeSet<_> = older.filter(|it| !it.has_owner).map(|it| it.key).collect();
         let facts = &self.scene.facts;
         let doubted = facts.unassigned(people).into_iter().filter_map(|it| it.details.key);
