@@ -47,6 +47,11 @@ pub(crate) fn is_active(unit: &str) -> bool {
     property(unit, "ActiveState") == "active"
 }
 
+/// Returns `true` if `unit` is starting, or waits for its next attempt.
+pub(crate) fn is_activating(unit: &str) -> bool {
+    property(unit, "ActiveState") == "activating"
+}
+
 /// Returns `true` if `unit` has failed or is about to be tried again, and so was not stopped on purpose.
 pub(crate) fn is_failing(unit: &str) -> bool {
     matches!(property(unit, "ActiveState").as_str(), "failed" | "activating")
@@ -158,4 +163,22 @@ pub(crate) fn connected_clients(server: &VpnServer) -> Option<usize> {
 /// Returns the hint for a VPN server that does not start.
 pub(crate) fn see_log(unit: &str) -> String {
     format!("`journalctl --unit {unit}` says why")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    #[test]
+    fn no_packaged_unit_gives_up_restarting() {
+        let files = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/system")).unwrap();
+        let texts = files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap());
+        let restarting = Vec::from_iter(texts.filter(|text| text.contains("\nRestart=")));
+        assert!(restarting.len() >= super::SERVICES.len());
+        for text in restarting {
+            // systemd ignores this setting in `[Service]`.
+            let (unit, _) = text.split_once("\n[Service]").unwrap();
+            assert!(unit.lines().any(|line| line == "StartLimitIntervalSec=0"), "{unit}");
+        }
+    }
 }

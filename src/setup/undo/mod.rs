@@ -422,7 +422,8 @@ fn running_units(layout: &Layout) -> Vec<&'static str> {
     }
     // The socket would start the service again.
     let units = systemd::timers().chain(["jeton.socket"]).chain(SERVICES);
-    units.filter(|unit| systemd::is_enabled(unit) || systemd::is_active(unit)).collect()
+    let runs = |unit: &str| systemd::is_active(unit) || systemd::is_activating(unit);
+    units.filter(|unit| systemd::is_enabled(unit) || runs(unit)).collect()
 }
 
 fn is_named_by_jeton(path: &Path) -> bool {
