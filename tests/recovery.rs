@@ -139,6 +139,26 @@ fn a_move_of_an_older_copy_is_refused_with_the_file_that_contradicts_it() {
 }
 
 #[test]
+fn a_move_marks_the_former_server_if_this_machine_answers_for_its_name() {
+    // The C library resolves `127.1` without DNS, as it does a name in /etc/hosts.
+    for (host, expected) in [("192.0.2.1", false), ("127.1", true)] {
+        let (dir, _) = init();
+        let dir = dir.path();
+        let template = dir.join("openvpn/client-template.txt");
+        fs::write(&template, fs::read_to_string(&template).unwrap().replace("127.0.0.1", host))
+            .unwrap();
+        copy_ledger(dir, "ledger", "moved");
+        copy_ledger(dir, "moved", "ledger");
+        let mut command = jeton(dir, &["ledger", "moved", "--is-newest"]);
+        let output = command.env("JETON_OPENVPN_CONFIG", "openvpn/server.conf").output().unwrap();
+        let remarks = text(&output.stderr);
+        assert!(output.status.success(), "{remarks}");
+        let is_marked = dir.join("former-server").exists();
+        assert_eq!([is_marked, remarks.contains("former-server")], [expected; 2], "{remarks}");
+    }
+}
+
+#[test]
 fn a_crash_and_a_move_are_no_rollback() {
     let (dir, used) = after_a_download();
     let dir = dir.path();

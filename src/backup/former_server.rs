@@ -6,10 +6,8 @@
 
 use std::net::IpAddr;
 use std::path::Path;
-use std::time::UNIX_EPOCH;
 use std::{fs, io};
 
-use jeton_access::enforce::{instance_names, progress_files};
 use jeton_core::failure::{Failure, SUDO};
 use jeton_core::os::durable;
 use jeton_core::text::shell;
@@ -48,6 +46,8 @@ pub(super) fn record(config: &Path, is_stopped: bool) -> Result<(), Failure> {
 
 /// Writes the mark if the administrator may have copied the VPN servers of `config` from a machine that
 /// jeton cannot see. Returns the task to confirm in that case.
+///
+/// No file shows whether the servers came with the ledger, so a move to another disk gets the mark, too.
 pub(crate) fn record_copied(
     config: &Config,
     surroundings: &dyn Surroundings,
@@ -56,38 +56,25 @@ pub(crate) fn record_copied(
     let is_unseen =
         |host: &str| host.parse::<IpAddr>().is_err() && is_answered_here(host, surroundings);
     // Further hosts may belong to standby servers.
-    if have_servers_run_here(config)
+    if config.openvpn.config.is_empty()
         || !address::in_template(config).first().is_some_and(|first| is_unseen(&first.host))
     {
         return Ok(None);
     }
     record(file, false)?;
-    Ok(task(file))
-}
-
-/// Returns `true` if jeton has written the progress of each server on this machine, so that at most
-/// the ledger has moved, for example to another disk.
-fn have_servers_run_here(config: &Config) -> bool {
-    let servers = &config.openvpn.config;
-    instance_names(servers).iter().zip(servers).all(|(name, server)| {
-        let paths = progress_files(name, server, config.gate_rules.as_deref());
-        let files: Vec<_> = paths.iter().filter_map(|path| path.symlink_metadata().ok()).collect();
-        !files.is_empty() && files.iter().all(is_original)
-    })
-}
-
-/// Returns `false` if a file may be a copy. tar, rsync and `cp -a` create a file now, but keep the
-/// earlier time of its content. Some file systems store no time of creation.
-fn is_original(file: &fs::Metadata) -> bool {
-    let times = file.created().ok().zip(file.modified().ok());
-    times.is_some_and(|(created, modified)| UNIX_EPOCH < created && created <= modified)
+    Ok(task_with(file, ", or that only the ledger has moved"))
 }
 
 /// Returns the task to confirm, if there is a mark beside `config`.
 pub(super) fn task(config: &Path) -> Option<PlanStep> {
+    task_with(config, "")
+}
+
+fn task_with(config: &Path, alternative: &str) -> Option<PlanStep> {
     let mark = former_server_mark(config);
     let text = format!(
-        "No block counts as checked until you confirm that the old VPN server is stopped: rm -f {}",
+        "No block counts as checked until you confirm that the old VPN server is \
+         stopped{alternative}: rm -f {}",
         shell::path(&mark)
     );
     mark.exists().then(|| PlanStep::new(TaskKind::ConfirmFormerServer, text).due(Due::Later))

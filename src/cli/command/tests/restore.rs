@@ -1,6 +1,5 @@
 //! `jeton restore` on a new machine.
 
-use jeton_access::enforce::{instance_names, progress_files};
 use jeton_core::problem::{Problem, ProblemName};
 use jeton_ledger::raft::LedgerCopy;
 use jeton_mint::keys::passphrase::PassphraseArgs;
@@ -155,29 +154,21 @@ fn marks_a_former_server_that_it_cannot_see_unless_that_is_confirmed_to_be_stopp
 }
 
 #[test]
-fn a_move_by_copying_marks_the_former_server_but_a_move_of_the_ledger_alone_does_not() {
-    for (is_in_hosts_file, progress_age_s, expected) in [
-        (true, Some(60), true),
-        (true, None, true),
-        (true, Some(0), false),
-        (false, Some(60), false),
-    ] {
+fn a_move_by_copying_marks_only_a_former_server_that_it_cannot_see() {
+    for (is_in_hosts_file, has_server, expected) in
+        [(true, true, true), (false, true, false), (true, false, false)]
+    {
         let mut model = installed(&format!("--vpn-host {HOST}"));
         model.names.insert(HOST, ADDRESS.parse().unwrap());
         model.hosts_file = Vec::from_iter(is_in_hosts_file.then_some(HOST));
-        let config = model.config().unwrap();
-        let servers = &config.openvpn.config;
-        let files = progress_files(&instance_names(servers)[0], &servers[0], None);
-        let file = files.iter().find(|it| it.starts_with(model.machine.path("vpn"))).unwrap();
-        if let Some(age) = progress_age_s {
-            let file = fs::File::create(file).unwrap();
-            let written_at = file.metadata().unwrap().modified().unwrap();
-            file.set_modified(written_at - std::time::Duration::from_secs(age)).unwrap();
+        let mut config = model.config().unwrap();
+        if !has_server {
+            config.openvpn.config.clear();
         }
 
         let task = former_server::record_copied(&config, &model).unwrap();
         let is_marked = model.machine.path("node/former-server").exists();
-        assert_eq!([is_marked, task.is_some()], [expected; 2], "{progress_age_s:?}");
+        assert_eq!([is_marked, task.is_some()], [expected; 2], "{is_in_hosts_file} {has_server}");
     }
 }
 
