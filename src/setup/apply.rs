@@ -49,6 +49,10 @@ impl SetupPlan<'_> {
         let is_finished = !plan.has_changes() && self.restart_reasons().is_empty();
         let may_restart = consent.covers(&restart::step_id());
         let config = self.apply(may_restart)?;
+        // This comes before anything else can fail, because the next run finds the copies unchanged.
+        if let Some(exports) = self.request.exports {
+            dialog.result.extend(exports.resending_task(&self.request.layout));
+        }
         // A restore or a join may have asked for the same restarts, and for the same proxy.
         dialog.result.add_unless_given(self.restart_tasks(
             match (may_restart, consent.has_declined(&restart::step_id())) {

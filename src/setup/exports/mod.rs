@@ -256,6 +256,28 @@ impl ExportPlan {
             .then(|| PlanStep::new(TaskKind::FixSkippedExports, text).due(Due::Later))
     }
 
+    /// Returns the task of sending new links to the users whose files are replaced. Only the appliance
+    /// knows whether their earlier files still connect.
+    pub(super) fn resending_task(&self, layout: &Layout) -> Option<PlanStep> {
+        let copies = self.copies.iter().zip(&self.matches);
+        let replaced = copies.filter(|(_, found)| **found != ExportMatch::NewUser);
+        let users = Vec::from_iter(replaced.map(|(export, _)| export.user.as_str()));
+        let mint = format!("jeton mint{}", layout.config_option());
+        let text = match users[..] {
+            [] => return None,
+            [user] => format!(
+                "If {user} has the earlier profile, it may no longer connect. Send a new link: {mint} {}",
+                shell::option("--user", user)
+            ),
+            _ => format!(
+                "The earlier profiles of these users may no longer connect:{}\n\
+                 Send them new links: {mint} --user NAME, or --csv FILE for a list",
+                indented(users.iter().copied())
+            ),
+        };
+        Some(PlanStep::new(TaskKind::InviteAgain, text).due(Due::Later))
+    }
+
     /// Adds the step that shows who gets which file, and the settings that the `present`
     /// configuration lacks.
     pub(super) fn add_to(

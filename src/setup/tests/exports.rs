@@ -231,6 +231,28 @@ fn never_guesses_between_two_files_in_one_run_or_across_runs() {
 }
 
 #[test]
+fn asks_to_send_new_links_only_to_the_users_whose_file_is_replaced() {
+    let run = ModelMachine::new();
+    let task = |answer| {
+        let task = run.read_exports("in", answer).unwrap().resending_task(&run.request().layout);
+        task.map(|task| task.text().to_owned())
+    };
+    let plain = export(SYNOLOGY, "");
+    run.machine.write("in/ann.ovpn", &plain);
+    run.machine.write("in/bob.ovpn", export(PFSENSE, "bob").as_str());
+    assert_eq!(task(true), None, "a first import");
+    run.import("in", true).unwrap();
+    run.machine.write("in/eve.ovpn", &plain);
+    assert_eq!(task(true), None, "unchanged files and a new user");
+
+    run.machine.write("in/ann.ovpn", plain.replace("127.0.0.1", "192.0.2.1").as_str());
+    run.machine.write("in/bob.ovpn", export(PFSENSE, "bob").as_str());
+    let without_bob = task(false).unwrap();
+    assert!(without_bob.ends_with(" --user ann"), "{without_bob}");
+    assert_has(&task(true).unwrap(), ":\n    ann\n    bob\nSend");
+}
+
+#[test]
 fn checks_the_stored_files_again_before_writing_and_before_delivering() {
     let run = ModelMachine::new();
     let ann = export(PFSENSE, "ann");
