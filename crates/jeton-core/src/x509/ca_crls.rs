@@ -2,6 +2,9 @@
 //!
 //! Only `crl_choice` in `jeton-redeem` has a rule of its own, for the CRLs that jeton's CA signs.
 //!
+//! A delta CRL lists only the changes since a full CRL. Older versions of OpenSSL use it like a full
+//! CRL, and newer ones ignore it. So it proves no revocation, and supersedes no CRL.
+//!
 //! Source: OpenSSL 3.0, `get_crl_sk`, `get_crl_score` and `cert_crl` in `crypto/x509/x509_vfy.c`.
 
 use std::cmp::Reverse;
@@ -52,7 +55,7 @@ impl<'a> CaCrls<'a> {
     }
 
     /// Returns the CRL that OpenVPN uses after it has loaded the file: the latest valid CRL, or else
-    /// the latest. Of two with one date, it uses the first.
+    /// the latest. Of two with one date, it uses the first. A newer OpenSSL skips it if it is a delta CRL.
     pub fn in_effect(&self) -> Option<&'a Crl> {
         let usable = self.in_file.iter().copied().filter(|crl| !is_passed_over(crl));
         usable.rev().max_by_key(|crl| (self.score(crl), crl.this_update()))
@@ -71,7 +74,11 @@ impl<'a> CaCrls<'a> {
                 revoked.retain(|serial| listed.contains(serial));
             }
         }
-        revoked
+        if used.is_delta() {
+            &revoked & &self.without_deltas().certainly_revoked()
+        } else {
+            revoked
+        }
     }
 
     /// Returns those of the [`certainly_revoked`](Self::certainly_revoked) certificates that stay
@@ -86,7 +93,17 @@ impl<'a> CaCrls<'a> {
                 revoked = &revoked & &other.revoked().collect();
             }
         }
-        revoked
+        if used.is_delta() {
+            &revoked & &self.without_deltas().lastingly_revoked()
+        } else {
+            revoked
+        }
+    }
+
+    /// Returns the CRLs that a newer OpenSSL chooses from.
+    fn without_deltas(&self) -> Self {
+        let full = |crls: &[&'a Crl]| crls.iter().copied().filter(|crl| !crl.is_delta()).collect();
+        Self { in_file: full(&self.in_file), replaced: full(&self.replaced), now: self.now }
     }
 
     /// Returns the CRLs that may decide about some client: the CRL in effect, those that may be used
@@ -97,15 +114,17 @@ impl<'a> CaCrls<'a> {
             used.is_none_or(|used| {
                 std::ptr::eq(*crl, used)
                     || self.may_displace(crl, used)
+                    || (used.is_delta() && !crl.is_delta())
                     || (is_passed_over(crl) && crl.this_update() >= used.this_update())
             })
         })
     }
 
     /// Returns the CRLs in the file that no later CRL supersedes. A CRL from a wrong clock
-    /// supersedes nothing before its date, so these are the latest CRL, its ties and future CRLs.
+    /// supersedes nothing before its date, so these are the latest full CRL, its ties, later delta CRLs
+    /// and future CRLs.
     pub fn current(&self) -> impl Iterator<Item = &'a Crl> + use<'a, '_> {
-        let dates = self.in_file.iter().map(|crl| crl.this_update());
+        let dates = self.in_file.iter().filter(|crl| !crl.is_delta()).map(|crl| crl.this_update());
         let latest = dates.filter(|date| *date <= self.now).max();
         self.in_file.iter().copied().filter(move |crl| Some(crl.this_update()) >= latest)
     }
@@ -116,11 +135,13 @@ impl<'a> CaCrls<'a> {
         self.current().flat_map(Crl::revoked).collect()
     }
 
-    /// Returns the CRL that the CA has signed last, even if it has expired. A CRL from the future
-    /// counts only if there is no other. Between equal dates, the number and then the order decide.
+    /// Returns the CRL that the CA has signed last, even if it has expired. A delta CRL or a CRL
+    /// from the future counts only if there is no other. Between equal dates, the number and then the
+    /// order decide.
     pub fn latest(&self) -> Option<&'a Crl> {
-        self.current()
-            .max_by_key(|crl| (crl.this_update() <= self.now, crl.this_update(), crl.number()))
+        self.current().max_by_key(|crl| {
+            (!crl.is_delta(), crl.this_update() <= self.now, crl.this_update(), crl.number())
+        })
     }
 
     /// Returns the CRLs that the [`latest`](Self::latest) CRL supersedes, the most recent first.
@@ -177,13 +198,19 @@ fn is_passed_over(crl: &Crl) -> bool {
 }
 
 impl Crl {
+    /// Returns `true` if the CRL lists only the changes since a full CRL.
+    pub fn is_delta(&self) -> bool {
+        self.extension(ID_CE_DELTA_CRL_INDICATOR).is_some()
+    }
+
     /// Returns the name and the value of each extension that may keep OpenSSL from applying the CRL to
-    /// all certificates of its CA. A distribution point does that even if it is not critical.
+    /// all certificates of its CA. A distribution point or a delta indicator does that even if it is not
+    /// critical.
     pub fn limiting_extensions(&self) -> impl Iterator<Item = (String, Vec<u8>)> {
-        let known = [ID_CE_AUTHORITY_KEY_IDENTIFIER, ID_CE_ISSUING_DISTRIBUTION_POINT];
-        let critical = self.critical_extensions().filter(move |id| !known.contains(id));
+        let unknown = self.critical_extensions().filter(|id| !UNDERSTOOD.contains(id));
+        let others = unknown.chain(self.is_delta().then_some(ID_CE_DELTA_CRL_INDICATOR));
         let point = scope(self).map(|der| ("issuingDistributionPoint".to_owned(), der.to_vec()));
-        point.into_iter().chain(critical.map(|id| (id.to_string(), Vec::new())))
+        point.into_iter().chain(others.map(|id| (id.to_string(), Vec::new())))
     }
 
     /// Returns `true` if one CA has signed this CRL and `other`.
@@ -220,6 +247,10 @@ mod tests {
         CrlIssuingDistributionPoint, Issuer, KeyIdMethod, RevocationReason, RevokedCertParams,
         date_time_ymd,
     };
+    use x509_cert::crl::CertificateList;
+    use x509_cert::der::Encode as _;
+    use x509_cert::der::asn1::OctetString;
+    use x509_cert::ext::Extension;
 
     use super::*;
     use crate::x509::params::generate_key;
@@ -262,6 +293,41 @@ mod tests {
         for (case, other, expected) in cases {
             let all = signed(&[params(20, 500, &[1, 2]), other]);
             assert_eq!(numbers(CaCrls::new(&all, NOW).lastingly_revoked()), expected, "{case}");
+        }
+    }
+
+    /// Returns `crl` as a delta CRL, with a signature that no longer fits.
+    fn as_delta(crl: &CertificateRevocationListParams) -> Crl {
+        let issuer = Issuer::new(CertificateParams::default(), generate_key().unwrap());
+        let mut list: CertificateList =
+            CertificateList::from_der(crl.signed_by(&issuer).unwrap().der()).unwrap();
+        list.tbs_cert_list.crl_extensions.get_or_insert_default().push(Extension {
+            extn_id: ID_CE_DELTA_CRL_INDICATOR,
+            critical: true,
+            extn_value: OctetString::new([2, 1, 1]).unwrap(),
+        });
+        Crl::from_der(&list.to_der().unwrap()).unwrap()
+    }
+
+    #[test]
+    fn a_delta_crl_proves_no_revocation_and_supersedes_no_full_crl() {
+        let cases: [(&str, Vec<_>, [&[u8]; 3]); 4] = [
+            ("no full CRL", vec![], [&[], &[], &[2, 3]]),
+            ("an earlier full CRL", vec![params(10, 999, &[1, 2])], [&[2], &[2], &[1, 2, 3]]),
+            ("a later full CRL", vec![params(30, 999, &[1, 2])], [&[1, 2], &[1, 2], &[1, 2]]),
+            (
+                "another full CRL outlasts it",
+                vec![params(5, 999, &[]), params(10, 400, &[2])],
+                [&[2], &[], &[2, 3]],
+            ),
+        ];
+        for (case, full, expected) in cases {
+            let mut all = signed(&full);
+            all.push(as_delta(&params(20, 999, &[2, 3])));
+            let crls = CaCrls::new(&all, NOW);
+            let found = [crls.certainly_revoked(), crls.lastingly_revoked(), crls.listed()];
+            assert_eq!(found.map(numbers), expected, "{case}");
+            assert_eq!(crls.latest().unwrap().is_delta(), full.is_empty(), "{case}");
         }
     }
 

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use jeton_core::text::encoding;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{CaCrls, Certificate, Crl, is_jeton_crl, pem};
-use x509_cert::der::oid::db::rfc5280::ID_CE_DELTA_CRL_INDICATOR;
 
 use super::pem_block::finish_line;
 use super::repair::repair;
@@ -55,7 +54,7 @@ pub(crate) fn parse_new_crls(input: &[u8], now: UnixSeconds) -> Result<Vec<Crl>,
 
     let mut latest = Vec::new();
     for crl in all.iter().filter(|crl| !is_jeton_crl(crl)) {
-        if crl.extension(ID_CE_DELTA_CRL_INDICATOR).is_some() {
+        if crl.is_delta() {
             return Err(CrlRefusal::Delta);
         }
         if crl.this_update() > now {

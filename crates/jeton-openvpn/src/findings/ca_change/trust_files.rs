@@ -161,7 +161,7 @@ impl TrustFiles {
         let used = crls.in_effect();
         judgment.fate = if used.is_some() && bad == count && judgment.extensions.is_empty() {
             ClientFate::Refused(ChainFault::BadCrl)
-        } else if used.is_some_and(|crl| !crls.is_valid(crl)) {
+        } else if used.is_some_and(|crl| !crls.is_valid(crl) && !crl.is_delta()) {
             ClientFate::Lapsed
         } else if bad > 0 || !judgment.extensions.is_empty() {
             ClientFate::Unclear
