@@ -140,7 +140,8 @@ pub(super) fn refusal(directive: &Directive) -> Clients {
             (is_known && !is_new, if is_known { Clients::V2_6 } else { Clients::V2 })
         }
         "tls-groups" => return groups::refusal(first),
-        "dns" => (dns_option::is_valid(directive), Clients::V2),
+        "dhcp-option" => return dns_option::dhcp_refusal(directive),
+        "dns" => return dns_option::refusal(directive),
         "keying-material-exporter" => {
             let length = directive.arg(1).and_then(|length| length.parse::<u32>().ok());
             let fits = length.is_none_or(|length| (16..=4095).contains(&length));
@@ -191,6 +192,8 @@ pub(super) fn contradictions(document: &OvpnDocument<'_>) -> Vec<(usize, &'stati
         found.push((at, "http-proxy", Clients::ALL));
     }
     found.extend(dns_option::server_without_address(document).map(|at| (at, "dns", Clients::V2)));
+    let surplus = dns_option::surplus_dhcp_line(document);
+    found.extend(surplus.map(|at| (at, "dhcp-option", dns_option::DHCP_READERS)));
     let keepalive = |at| value("keepalive", at).and_then(|text| text.parse::<u32>().ok());
     if let (Some(interval), Some(limit)) = (keepalive(0), keepalive(1))
         && limit / 2 < interval
@@ -245,6 +248,23 @@ mod tests {
             ("dns server 1 dnssec yes", Clients::NONE),
             ("dns server 1 dnssec yes please", Clients::V2),
             ("dns server 1 transport DoT DoH", Clients::V2),
+            ("dns server 1 address 10.0.0.256", Clients::V2),
+            ("dns server 1 address 10.0.0.1:0", Clients::V2),
+            ("dns server 1 address [fd00::1]", Clients::V2),
+            ("dns server 1 address fd00::1 fe80::1%lo 0x0a.0.0.1", Clients::NONE),
+            ("dns search-domains a.test,b.test", Clients::V2_7),
+            ("dns server 1 resolve-domains a.test ~b.test", Clients::V2_7),
+            ("dns server 1 resolve-domains . _a-1.test b\u{fc}cher.test", Clients::NONE),
+            ("dns server 1 sni *.test", Clients::V2_7),
+            ("dhcp-option DOMAIN a.test", Clients::NONE),
+            ("dhcp-option DOMAIN ~.", Clients::V2_7),
+            ("dhcp-option DOMAIN-ROUTE ~.", Clients::NONE),
+            ("dhcp-option DOMAIN-SEARCH a.test,b.test", Clients::V2_7),
+            ("dhcp-option DNS 10.0.0.01", Clients::NONE),
+            ("dhcp-option DNS6 fd00::1", Clients::NONE),
+            ("dhcp-option DNS 10.0.0.1,10.0.0.2", dns_option::DHCP_READERS),
+            ("setenv opt dhcp-option DNS dns.test", dns_option::DHCP_READERS),
+            ("dhcp-option DNS 10.0.0.1:53", Clients::V2.without(Clients::V2.except_on_windows())),
             ("remote h 1194 tcp-client", Clients::NONE),
             ("remote h 1194 //", Clients::ALL),
             ("remote-cert-tls server", Clients::NONE),
@@ -254,6 +274,18 @@ mod tests {
             let document = OvpnDocument::parse(line);
             let (_, directive) = document.directives().next().unwrap();
             assert_eq!(refusal(directive), clients, "{line}");
+        }
+    }
+
+    #[test]
+    fn counts_the_lines_of_each_list_of_dhcp_options() {
+        let lists = [("DNS 10.0.0.1", 4), ("DNS fd00::1", 4), ("DOMAIN-SEARCH a.test", 10)];
+        let full =
+            lists.map(|(line, count)| format!("dhcp-option {line}\n").repeat(count)).concat();
+        assert_eq!(contradictions(&OvpnDocument::parse(&full)), []);
+        for (line, _) in lists {
+            let found = contradictions(&OvpnDocument::parse(&format!("{full}dhcp-option {line}")));
+            assert_eq!(found, [(19, "dhcp-option", dns_option::DHCP_READERS)], "{line}");
         }
     }
 
