@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::os::address::{is_foreign, source_for};
 use jeton_core::os::input;
 use jeton_openvpn::probe::{LeadsHere, routes};
+use jeton_openvpn::server::process::{parse_table_address, parse_table_ip};
 
 use super::public_host::is_public;
 
@@ -71,22 +72,7 @@ fn parse_listener(line: &str) -> Option<(SocketAddr, PathBuf)> {
     else {
         return None;
     };
-    let (ip, port) = local.split_once(':')?;
-    let address = SocketAddr::new(parse_ip(ip)?, u16::from_str_radix(port, 16).ok()?);
-    Some((address, format!("socket:[{inode}]").into()))
-}
-
-/// Parses an address that the kernel has printed as 32-bit words in this machine's byte order.
-fn parse_ip(hex: &str) -> Option<IpAddr> {
-    let mut bytes = Vec::new();
-    for start in (0..hex.len()).step_by(8) {
-        let word = u32::from_str_radix(hex.get(start..start + 8)?, 16).ok()?;
-        bytes.extend(u32::from_be(word).to_be_bytes());
-    }
-    match <[u8; 4]>::try_from(bytes) {
-        Ok(v4) => Some(v4.into()),
-        Err(bytes) => <[u8; 16]>::try_from(bytes).ok().map(IpAddr::from),
-    }
+    Some((parse_table_address(local)?, format!("socket:[{inode}]").into()))
 }
 
 /// Returns this machine's address in its local network, if `host` reaches it through NAT.
@@ -94,7 +80,7 @@ pub(crate) fn address_behind_nat(host: &str) -> Option<Ipv4Addr> {
     if host == "localhost" || host.contains(':') {
         return None;
     }
-    let gateway = parse_ip(ipv4_default_route(&read("/proc/net/route"))?.1)?;
+    let gateway = parse_table_ip(ipv4_default_route(&read("/proc/net/route"))?.1)?;
     let IpAddr::V4(local) = source_for(gateway)? else { return None };
     if local.is_loopback() || is_public(&local.to_string()) {
         return None;
@@ -127,7 +113,9 @@ pub(crate) fn docker_bridge() -> Option<IpAddr> {
 /// Returns the first address of the network on `interface`.
 fn first_host_on(interface: &str, routes: &str) -> Option<Ipv4Addr> {
     let route = routes.lines().find(|line| line.split_whitespace().next() == Some(interface))?;
-    let IpAddr::V4(network) = parse_ip(route.split_whitespace().nth(1)?)? else { return None };
+    let IpAddr::V4(network) = parse_table_ip(route.split_whitespace().nth(1)?)? else {
+        return None;
+    };
     Some(Ipv4Addr::from_bits(network.to_bits() | 1))
 }
 
@@ -138,7 +126,7 @@ pub(crate) fn tunnel_networks() -> Vec<IpAddr> {
 
 fn networks_in_tunnels(routes: &str) -> Vec<IpAddr> {
     let into_tunnels = routes.lines().filter(|route| route.starts_with("tun"));
-    into_tunnels.filter_map(|route| parse_ip(route.split_whitespace().nth(1)?)).collect()
+    into_tunnels.filter_map(|route| parse_table_ip(route.split_whitespace().nth(1)?)).collect()
 }
 
 /// Returns the interfaces of the default routes for IPv4 and IPv6.

@@ -3,11 +3,15 @@
 //! The server talks to one program at a time, and lets others wait without a word. So a connection
 //! is brief, and nothing is sent before the greeting: a command in the queue would run later.
 //!
+//! jeton does not even join that queue if it can see the other program. With TCP, and with any
+//! protocol in 2.7, a queued connection keeps the server's CPU busy until that program leaves.
+//!
 //! Source: `doc/management-notes.txt` and `manage.c` of OpenVPN 2.6.
 
 use std::io::{self, BufRead as _, BufReader, ErrorKind, Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpStream, ToSocketAddrs as _};
 use std::sync::RwLock;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use jeton_core::os::local_socket;
@@ -18,13 +22,22 @@ use socket2::Socket;
 use thiserror::Error;
 use zeroize::Zeroizing;
 
-use super::server::{ClientDetails, ListedClient, ManagementAddress, VpnServer, listed_clients};
+use super::server::process::{ServerProcess, has_tcp_client};
+use super::server::{
+    ClientDetails, ListedClient, ManagementAddress, ManagementInterface, VpnServer, listed_clients,
+};
 
 /// How long the server may be silent. It has one thread, which also runs its scripts.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 
+/// How often to check whether another program still holds the socket.
+const POLL: Duration = Duration::from_millis(25);
+
 /// The most bytes that are read of one connection: the status of 100,000 clients has some 30 MB.
 const READ_MAX: u64 = 64 << 20;
+
+/// The host that stands for the server's address inside the VPN.
+const IN_TUNNEL: &str = "tunnel";
 
 /// The prompt for the password, which has no line end.
 const PROMPT: &[u8] = b"ENTER PASSWORD:";
@@ -123,6 +136,8 @@ impl Management {
             return Err(ManagementError::Reserved);
         }
         drop(WAITING_FOR_CLIENTS.read());
+        let process = server.current_process();
+        wait_until_free(interface, process.as_ref())?;
         let socket = match &interface.address {
             ManagementAddress::Unix(path) => local_socket::connect(path, SILENCE_MAX)?.into(),
             ManagementAddress::Tcp { host, port } if interface.is_from_settings => {
@@ -131,16 +146,19 @@ impl Management {
             ManagementAddress::Tcp { host, port } => connect_to_server(server, host, *port)?,
         };
         let mut open = Self::greeted(socket, || server.management_password())?;
-        if !interface.is_from_settings {
-            open.check_process(server)?;
+        if let Some(process) = process.filter(|_| !interface.is_from_settings) {
+            open.check_process(server, &process)?;
         }
         Ok(open)
     }
 
     /// Fails if the process of another server answers. Of two servers with the same `management`
     /// line, the later one takes the socket.
-    fn check_process(&mut self, server: &VpnServer) -> Result<(), ManagementError> {
-        let Some(own) = server.current_process() else { return Ok(()) };
+    fn check_process(
+        &mut self,
+        server: &VpnServer,
+        own: &ServerProcess,
+    ) -> Result<(), ManagementError> {
         // A container numbers its processes by itself.
         if own.has_own_namespace("pid") {
             return Ok(());
@@ -296,6 +314,40 @@ impl Management {
     }
 }
 
+/// Waits for a brief client to leave, such as another process of jeton.
+fn wait_until_free(
+    interface: &ManagementInterface,
+    process: Option<&ServerProcess>,
+) -> Result<(), ManagementError> {
+    let deadline = Instant::now() + SILENCE_MAX;
+    while is_held(interface, process) {
+        if deadline <= Instant::now() {
+            return Err(ManagementError::Busy);
+        }
+        thread::sleep(POLL);
+    }
+    Ok(())
+}
+
+/// Returns `true` if the server is known to have a client at `interface`. A socket from jeton's
+/// settings may be that of a proxy, which is itself the server's client and serves several others.
+fn is_held(interface: &ManagementInterface, process: Option<&ServerProcess>) -> bool {
+    match (&interface.address, interface.is_from_settings) {
+        (ManagementAddress::Unix(path), true) => {
+            process.is_some_and(|process| process.has_unix_client(|bound| bound == path))
+        }
+        // The server may know the directory by another path, for example in a container.
+        (ManagementAddress::Unix(path), false) => process.is_some_and(|process| {
+            process.has_unix_client(|bound| bound.file_name() == path.file_name())
+        }),
+        (ManagementAddress::Tcp { host, port }, false) if host != IN_TUNNEL => {
+            let addresses = (host.as_str(), *port).to_socket_addrs().unwrap_or_default();
+            has_tcp_client(process, addresses.as_slice())
+        }
+        (ManagementAddress::Tcp { .. }, _) => false,
+    }
+}
+
 /// Adds one line of a notification about an admitted `client`. Returns the result at the last line.
 fn read_notification(
     line: &str,
@@ -334,7 +386,7 @@ fn connect_to_server(server: &VpnServer, host: &str, port: u16) -> Result<Socket
 }
 
 fn connect(host: &str, port: u16) -> Result<Socket, ManagementError> {
-    if host == "tunnel" {
+    if host == IN_TUNNEL {
         return Err(ManagementError::Unusable("it listens inside the VPN"));
     }
     let mut error = io::Error::from(ErrorKind::ConnectionRefused);
@@ -414,6 +466,30 @@ mod tests {
         let (open, server) = scripted("");
         assert!(matches!(open, Err(ManagementError::Busy)));
         assert_eq!(io::read_to_string(server).unwrap(), "");
+    }
+
+    #[test]
+    fn joins_no_queue_while_the_server_has_a_client_and_connects_once_that_has_left() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("server.conf");
+        let lines = "dev tun\nserver 10.8.0.0 255.255.255.0\nmanagement 127.0.0.1";
+        std::fs::write(&file, format!("{lines} {}\n", address.port())).unwrap();
+        let server = VpnServer::read(&file).unwrap();
+        let monitor = (TcpStream::connect(address).unwrap(), listener.accept().unwrap());
+
+        assert!(matches!(Management::open(&server), Err(ManagementError::Busy)));
+        listener.set_nonblocking(true).unwrap();
+        assert_eq!(listener.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+
+        listener.set_nonblocking(false).unwrap();
+        thread::spawn(move || {
+            thread::sleep(2 * POLL);
+            drop(monitor);
+            listener.accept().unwrap().0.write_all(b">INFO:\n").unwrap();
+        });
+        assert!(Management::open(&server).is_ok());
     }
 
     #[test]

@@ -50,7 +50,7 @@ pub use seen_crls::{kept_path, remember_crls};
 pub use transport::{DEFAULT_MTU, port_number};
 pub(crate) use transport::{DEFAULT_PORT, compresses, offered_ciphers, parse_version};
 pub use tunnel_names::{TunnelName, TunnelNames};
-pub(crate) use value::{Compression, Located};
+pub(crate) use value::{Compression, Located, ManagementInterface};
 pub use value::{
     ControlChannelKey, ControlChannelKind, CrlVerify, DeviceType, IpFamily, ManagementAddress,
     NameRule, PemSource, VpnListener, VpnProtocol, VpnServer,
