@@ -2,7 +2,7 @@
 //!
 //! `jeton gate follow` has only an admin token, so it gets the same long poll at another path.
 
-use actix_web::http::{StatusCode, header};
+use actix_web::http::header;
 use actix_web::web::{self, Data, Json, Payload, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
 use jeton_access::enforce::coordinator::{EnforcementError, ProberKind, StateScope};
@@ -214,10 +214,7 @@ pub(super) async fn read<T: DeserializeOwned>(
     payload: Payload,
     len_max: usize,
 ) -> Result<T, AdminError> {
-    let bytes = body::read(payload.into_inner(), len_max).await.map_err(|status| match status {
-        StatusCode::PAYLOAD_TOO_LARGE => AdminError::TooLarge,
-        _ => RequestFault::BodyIncomplete.into(),
-    })?;
+    let bytes = body::read(payload.into_inner(), len_max).await.map_err(AdminError::of_body)?;
     let wrong = |error: serde_json::Error| RequestFault::NoObject {
         line: error.line(),
         column: error.column(),

@@ -18,6 +18,10 @@ pub(super) enum RequestFault {
     NoObject { line: usize, column: usize },
     #[error("the body {0}: send JSON in UTF-8")]
     BodyEncoding(&'static str),
+    #[error("the body is not a form")]
+    NoForm,
+    #[error("the body has more than {max} JSON {what}")]
+    TooMany { what: &'static str, max: usize },
     #[error("the query is badly encoded")]
     QueryEncoding,
     #[error("{part} `{name}` {what}")]

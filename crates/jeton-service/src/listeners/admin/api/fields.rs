@@ -17,7 +17,7 @@ use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, Visitor};
 use serde_json::Value;
 
-use super::body::RequestBody;
+use super::body::{RequestBody, check_value_count};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::request_fault::{Part, RequestFault};
 
@@ -51,6 +51,7 @@ impl Fields {
         if std::str::from_utf8(json).is_err() {
             return Err(RequestFault::BodyEncoding("is not UTF-8").into());
         }
+        check_value_count(json)?;
         let Object(pairs) = serde_json::from_slice(json).map_err(|error| {
             RequestFault::NoObject { line: error.line(), column: error.column() }
         })?;

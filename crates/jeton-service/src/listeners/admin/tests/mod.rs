@@ -2,6 +2,7 @@
 
 mod access_server;
 mod authentication;
+mod bodies;
 mod corrections;
 mod document;
 mod downloads;

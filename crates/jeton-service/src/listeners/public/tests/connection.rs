@@ -91,6 +91,27 @@ fn disconnects_a_client_whose_body_never_ends() {
 }
 
 #[test]
+fn answers_a_stalled_form_or_certificate_request_without_counting_a_use() {
+    let (fixture, server, token) = Fixture::with_token(1);
+    let share = format!("/t/{}", token.as_str());
+    let form = "x-www-form-urlencoded";
+    let stalled = [(&*share, form), (&*share, "pkcs10"), ("/openvpn-api/profile", form)].map(
+        |(path, kind)| {
+            let kind = format!("Content-Type: application/{kind}");
+            let mut stream = server.connect();
+            stream.write_all(&request("POST", path, &[&kind, "Content-Length: 99"])).unwrap();
+            stream
+        },
+    );
+    for mut stream in stalled {
+        let mut start = [0; 8];
+        stream.read_exact(&mut start).unwrap();
+        assert_eq!(&start, b"HTTP/1.1");
+    }
+    assert_eq!(fixture.used(&token), 0);
+}
+
+#[test]
 fn disconnects_a_client_that_sends_its_head_slowly() {
     let fixture = Fixture::new();
     let head_time = Duration::from_millis(400);
