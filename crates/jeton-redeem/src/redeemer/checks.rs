@@ -84,3 +84,25 @@ pub(super) fn check_stops(
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use std::assert_matches;
+
+    use jeton_core::problem::Problem;
+
+    use super::*;
+
+    #[test]
+    fn refuses_only_a_certificate_that_would_bypass_the_rule_for_its_user() {
+        let mut stops = Stops::default();
+        stops.bypasses.insert("mira".to_owned(), Problem::warning("ccd/mira has `disable`"));
+        let check = |user, kind| check_stops(&stops, &UserName::new(user).unwrap(), kind);
+        for kind in [ProfileKind::UserLocked, ProfileKind::Autologin] {
+            let refusal = check("mira", kind).unwrap_err();
+            assert_matches!(refusal, Refusal::NoProfile(ProfileError::BypassesRule { .. }));
+            assert_matches!(check("olga", kind), Ok(()));
+        }
+        assert_matches!(check("mira", ProfileKind::ServerLocked), Ok(()));
+    }
+}

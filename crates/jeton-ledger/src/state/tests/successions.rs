@@ -96,6 +96,17 @@ fn a_forgotten_successor_counts_as_working_and_the_pair_goes_with_the_old_device
 }
 
 #[test]
+fn a_chain_still_leads_through_a_forgotten_device() {
+    let mut ledger = TestLedger::with_version(StateVersion::FACTS);
+    let first = DeviceRef::Pki(PkiDevice { not_after: day(600), ..pki_device(1) });
+    let second = ledger.download_after(0, 1, Some(first.clone()));
+    let chain = [second, ledger.renew_after(1, 2, second)].map(DeviceId::Jeton);
+    ledger.run_until(day(510));
+    assert!(ledger.state.registry().device(chain[0]).is_none());
+    assert_eq!(ledger.state.successions().descendants(first.id()), chain);
+}
+
+#[test]
 fn the_upgrade_finds_each_successor_by_its_time_once_the_links_are_forgotten() {
     let mut ledger = TestLedger::with_version(StateVersion::OWNERS);
     let laptop = ledger.download_after(0, 1, None);

@@ -18,7 +18,7 @@ pub struct Stops {
     /// The names that each server accepts. A user whom no server accepts cannot connect.
     pub(crate) admissions: Vec<NameAdmission>,
     /// The users whose new devices would bypass their files in `client-config-dir`.
-    pub(crate) bypasses: BTreeMap<String, Problem>,
+    pub bypasses: BTreeMap<String, Problem>,
 }
 
 /// The common names that a server accepts.

@@ -163,6 +163,19 @@ async fn a_node_without_a_signing_key_does_not_mint() {
 }
 
 #[tokio::test(flavor = "local")]
+async fn a_record_keeps_the_network_limit_of_its_link() {
+    for network in [Some("192.0.2.0/24"), None] {
+        let world = world();
+        let profile = claims(Purpose::Profile(ProfileKind::UserLocked));
+        let profile = Claims { network: network.map(|it| it.parse().unwrap()), ..profile };
+        let request = json!({ "tokens": [token(&profile)] });
+        let (status, _) = world.post("/api/v1/records", &admin(AdminRole::Operator), request).await;
+        assert_eq!(status, StatusCode::OK);
+        assert_eq!(all(&world).await["tokens"][0]["network"], json!(network));
+    }
+}
+
+#[tokio::test(flavor = "local")]
 async fn a_record_is_listed_before_its_first_use() {
     let world = world();
     let operator = admin(AdminRole::Operator);
