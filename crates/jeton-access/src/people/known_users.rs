@@ -23,6 +23,11 @@ impl People {
         })
     }
 
+    /// Returns `true` if `person` has access that a block would end.
+    pub fn is_active(&self, person: &Person) -> bool {
+        self.name_state(person) == NameState::Active
+    }
+
     /// Returns `true` if `person` has a working device, or can get one without a new link.
     pub(crate) fn can_connect(&self, person: &Person) -> bool {
         let can_download = self.has_own_profile(person)

@@ -20,6 +20,10 @@ pub struct UserList {
     /// Whether others can have a profile, too: each device gets its own certificate.
     #[serde(default)]
     pub any_user: bool,
+    /// With `count`: the number of users who have a working device, or can get one without a new link.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub with_access: Option<usize>,
     /// Why the list may be incomplete.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,

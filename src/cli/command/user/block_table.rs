@@ -95,6 +95,9 @@ fn given(row: &PersonRow) -> UserName {
 }
 
 fn users_with_access(node: &AdminClient) -> Result<usize, Failure> {
+    if let Some(count) = node.count_users_with_access()? {
+        return Ok(count);
+    }
     let names = Vec::from_iter(node.users()?.users.into_iter().map(|info| info.user));
     let users = node.resolve_names(&names, AS_CELL)?;
     Ok(users.iter().filter(|user| user.state == Some(NameState::Active)).count())

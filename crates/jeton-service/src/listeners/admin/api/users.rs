@@ -35,6 +35,8 @@ use crate::sign_in::AccountCode;
         ("related" = Option<UserName>, Query,
             description = "Only the user with this name, and the users who may be the same person, \
                 such as `Mira` and `mira-laptop` for `mira`."),
+        ("count" = Option<bool>, Query,
+            description = "Whether to leave `users` empty, and to count those with access instead."),
     ),
     responses((status = 200, description = "The users", body = UserList), UserErrors),
 )]
@@ -47,6 +49,7 @@ pub(super) async fn list(
     let ready = fields.flag("ready")?;
     let idle = fields.number("idle", 1..=u32::MAX)?.map(u64::from);
     let related: Option<UserName> = fields.optional("related")?;
+    let is_count = fields.flag("count")?;
     fields.finish()?;
 
     let people = match &related {
@@ -69,9 +72,12 @@ pub(super) async fn list(
     let users = people
         .users()
         .filter(|person| related.as_ref().is_none_or(|names| names.contains(&person.name)))
-        .filter(|person| idle.is_none_or(|seconds| people.is_idle(person, seconds)))
-        .map(|person| person.to_api(&people, sees_email(&operator)))
-        .collect();
+        .filter(|person| idle.is_none_or(|seconds| people.is_idle(person, seconds)));
+    let (users, with_access) = if is_count {
+        (Vec::new(), Some(users.filter(|person| people.is_active(person)).count()))
+    } else {
+        (users.map(|person| person.to_api(&people, sees_email(&operator))).collect(), None)
+    };
     let users = if ready { listener.service.with_readiness(users).await } else { users };
 
     let mut warnings = people.doubts();
@@ -83,7 +89,7 @@ pub(super) async fn list(
         warnings.push(format!("jeton cannot tell who is idle, because {reason}"));
     }
     let any_user = people.serves_any_user;
-    Ok(Json(UserList { users, any_user, warnings, did_you_mean, pasted_address }))
+    Ok(Json(UserList { users, any_user, with_access, warnings, did_you_mean, pasted_address }))
 }
 
 fn pasted_address(name: &UserName) -> Option<UserName> {

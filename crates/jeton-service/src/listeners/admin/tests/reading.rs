@@ -1,6 +1,7 @@
 //! Users, inspected tokens, the state hash and the activity.
 
 use jeton_access::activity::{Event, EventKind, TokenSeen};
+use jeton_api::names::NamePurpose;
 use jeton_core::token::{KeyId, TokenId};
 use jeton_redeem::Reason;
 
@@ -23,6 +24,24 @@ async fn users_have_their_permission() {
     assert_eq!(users, expected);
     let (status, body) = world.permit("a%2Fb", true).await;
     assert_eq!(status, StatusCode::BAD_REQUEST, "{body}");
+}
+
+#[tokio::test(flavor = "local")]
+async fn the_count_of_users_with_access_agrees_with_their_resolved_names() {
+    let (world, bearer) = (world(), admin(AdminRole::Admin));
+    for user in ["mira", "noor"] {
+        world.issue(user, 30).await;
+    }
+    world.permit("idle", true).await;
+    world.ask(Method::PUT, "/api/v1/users/noor/blocked", &bearer, json!({ "blocked": true })).await;
+
+    let names = ["alice", "idle", "mira", "noor"];
+    let query = json!({ "names": names, "purpose": NamePurpose::ALL[0], "source": "cell" });
+    let (_, resolved) = world.post("/api/v1/names", &bearer, query).await;
+    let states = resolved["names"].as_array().unwrap().iter().map(|name| &name["state"]);
+    assert_eq!(states.filter(|state| *state == "active").count(), 2);
+    let (_, list) = world.get("/api/v1/users?count=true", &admin(AdminRole::Viewer)).await;
+    assert_eq!((&list["with_access"], &list["users"]), (&json!(2), &json!([])));
 }
 
 /// A name that older rules allowed must remain deniable.
