@@ -173,6 +173,7 @@ def add_company(node: Node) -> None:
 
 def photograph(node: Node) -> None:
     """Gives the node some users, and has Chromium write PNG files into its directory."""
+    node.run("device", "assign", "--as-named", "--yes")
     node.run("mint", "--user", "cleo", "--expires", "5s", "--record")
     token = node.mint("alice", "phone", uses=3)
     node.download(token, PHONE)

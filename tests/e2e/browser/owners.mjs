@@ -15,6 +15,7 @@ await runScenario(async (browser, options) => {
     await form.getByRole('button', { name: 'Assign' }).click();
   };
   await signIn(page, options.link, '/overview');
+  assert.equal(await page.getByText('no problems').count(), 0);
   await page.getByRole('link', { name: 'Assign owners' }).click();
   await auditState(page, options, 'owners-unassigned');
 
