@@ -25,7 +25,7 @@ async function signInAsOperator(page, { link, token }) {
   await signIn(page, link);
   await assertAbsent(page, token);
   const cookies = await page.context().cookies();
-  assert.deepEqual(cookies.map((cookie) => cookie.name), ['jeton']);
+  assert.deepEqual(cookies.map((cookie) => cookie.name), [`jeton-${new URL(link).port}`]);
   assert.ok(cookies[0].httpOnly && cookies[0].sameSite === 'Strict');
   for (const user of ['alice', 'bob']) await row(page, user).waitFor();
 }

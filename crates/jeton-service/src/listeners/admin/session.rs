@@ -10,6 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix_web::cookie::{Cookie, SameSite};
+use actix_web::http::header::HOST;
+use actix_web::http::uri::Authority;
 use actix_web::{HttpRequest, HttpResponse};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
@@ -23,6 +25,7 @@ use thiserror::Error;
 use super::cookies::CookieForm;
 use crate::sign_in::OperatorAccount;
 
+/// The name of the cookie, without the port.
 const COOKIE: &str = "__Host-jeton";
 
 /// The most sessions that are kept. The least recently used one is dropped first.
@@ -95,12 +98,12 @@ impl Default for Sessions {
 }
 
 impl Sessions {
-    /// Opens a session at `now` and returns its cookie, which must be set in this `form`. `random`
-    /// must return fresh random bytes.
+    /// Opens a session at `now` for the browser of `request`. Returns its cookie, which must be set in
+    /// the request's [`CookieForm`]. `random` must return fresh random bytes.
     pub(super) fn open(
         &self,
         session: Session,
-        form: CookieForm,
+        request: &HttpRequest,
         now: UnixSeconds,
         random: impl FnOnce() -> Result<[u8; 32], NoRandomness>,
     ) -> Result<Cookie<'static>, SessionError> {
@@ -117,10 +120,10 @@ impl Sessions {
             opened.pop_front();
         }
         let id = BASE64_URL_SAFE_NO_PAD.encode(random()?);
-        let hash = KeyDigest::from_key((form, id.as_str()));
+        let hash = KeyDigest::from_key((CookieForm::of(request), id.as_str()));
         opened.push_back((now, hash));
         self.kept.insert(hash, Arc::new(session));
-        Ok(cookie(id))
+        Ok(cookie(request, id))
     }
 
     /// Returns the session in the cookie of a request, unless it has expired at `now`.
@@ -144,7 +147,7 @@ impl Sessions {
         for hash in presented(request) {
             self.kept.remove(hash);
         }
-        let mut gone = cookie(String::new());
+        let mut gone = cookie(request, String::new());
         gone.make_removal();
         CookieForm::of(request).set(response, gone);
     }
@@ -157,9 +160,10 @@ fn presented(request: &HttpRequest) -> Vec<KeyDigest> {
         CookieForm::Secure => &[CookieForm::Secure],
         CookieForm::Loopback => &[CookieForm::Loopback, CookieForm::Secure],
     };
+    let name = cookie_name(request);
     let mut keys = Vec::new();
     for &form in forms {
-        if let Some((_, id)) = request_cookies(&form.received(request)).find(|it| it.0 == COOKIE) {
+        if let Some((_, id)) = request_cookies(&form.received(request)).find(|it| it.0 == name) {
             keys.push(KeyDigest::from_key((form, id)));
         }
     }
@@ -167,8 +171,18 @@ fn presented(request: &HttpRequest) -> Vec<KeyDigest> {
 }
 
 /// Builds the cookie. It has no lifetime, so it ends with the browser at the latest.
-fn cookie(id: String) -> Cookie<'static> {
-    let mut cookie = host_cookie(COOKIE.to_owned(), id);
+fn cookie(request: &HttpRequest, id: String) -> Cookie<'static> {
+    let mut cookie = host_cookie(cookie_name(request), id);
     cookie.set_same_site(SameSite::Strict);
     cookie
+}
+
+/// Returns the name of the cookie, which ends with the port in the browser's address. Browsers share
+/// cookies between all ports of a host, so sites behind two tunnels would replace each other's.
+fn cookie_name(request: &HttpRequest) -> String {
+    let host = request.headers().get(HOST).and_then(|it| Authority::try_from(it.as_bytes()).ok());
+    match host.and_then(|host| host.port_u16()) {
+        Some(port) => format!("{COOKIE}-{port}"),
+        None => COOKIE.to_owned(),
+    }
 }

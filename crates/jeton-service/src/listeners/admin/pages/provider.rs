@@ -80,7 +80,7 @@ pub(super) async fn finish(
         Ok(account) => {
             let (operator, session) = listener.sign_in_account(&request, account)?;
             let now = listener.service.now();
-            let cookie = listener.sessions.open(session, form, now, random::bytes)?;
+            let cookie = listener.sessions.open(session, &request, now, random::bytes)?;
             operator.did("signed in with a company account");
             let mut response = html(StatusCode::OK, &SignedInPage { next: after_sign_in(&next) })?;
             form.set(&mut response, cookie);

@@ -133,11 +133,11 @@ pub(super) async fn submit(
     let next = own_address(&form.next).unwrap_or_default();
     let (status, problem) = match listener.sign_in(&request, &token_in(&form.token)) {
         Ok((viewer, session)) => {
-            let (cookie_form, now) = (CookieForm::of(&request), listener.service.now());
-            let cookie = listener.sessions.open(session, cookie_form, now, random::bytes)?;
+            let now = listener.service.now();
+            let cookie = listener.sessions.open(session, &request, now, random::bytes)?;
             viewer.did("signed in");
             let mut response = see_other(&after_sign_in(next));
-            cookie_form.set(&mut response, cookie);
+            CookieForm::of(&request).set(&mut response, cookie);
             return Ok(response);
         }
         Err(TokenFault::Ledger(error)) => return Err(PageError::Listener(error.into())),

@@ -71,8 +71,10 @@ impl World {
         let app = test::init_service(app).await;
         let mut request = test::TestRequest::with_uri(uri)
             .method(method)
-            .peer_addr("127.0.0.1:9".parse().unwrap())
-            .insert_header(("Host", HOST));
+            .peer_addr("127.0.0.1:9".parse().unwrap());
+        if headers.iter().all(|(name, _)| *name != "Host") {
+            request = request.insert_header(("Host", HOST));
+        }
         for header in headers {
             request = request.append_header(*header);
         }

@@ -15,7 +15,7 @@ async fn a_sign_in_opens_a_session_and_a_sign_out_ends_it() {
         assert_eq!(answer.status, StatusCode::SEE_OTHER);
         assert_eq!(answer.header("location"), "/?signed-in=1#top");
         let set = answer.header("set-cookie");
-        assert!(set.starts_with("jeton="), "{set}");
+        assert!(set.starts_with("jeton-8444="), "{set}");
         assert!(set.ends_with("; HttpOnly; SameSite=Strict; Path=/"), "{set}");
         let cookie = answer.cookie();
         assert!(!cookie.contains(&admin(AdminRole::Viewer)));
@@ -40,19 +40,37 @@ async fn a_session_that_was_opened_over_plain_http_works_nowhere_else() {
     let form = [("token", &*admin(AdminRole::Viewer))];
     let answer = world.request(Method::POST, "/sign-in", &own, Some(&form)).await;
     let set = answer.header("set-cookie");
-    assert!(set.starts_with("__Host-jeton="), "{set}");
+    assert!(set.starts_with("__Host-jeton-8444="), "{set}");
     assert!(set.ends_with("; HttpOnly; SameSite=Strict; Secure; Path=/"), "{set}");
 
     for (cookie, scheme, status) in [
         (answer.cookie(), "https", StatusCode::OK),
         (answer.cookie(), "http", StatusCode::OK),
-        (format!("__Host-jeton=gone; malformed; {plain}"), "http", StatusCode::OK),
+        (format!("__Host-jeton-8444=gone; malformed; {plain}"), "http", StatusCode::OK),
         (format!("__Host-{plain}"), "https", StatusCode::UNAUTHORIZED),
         (plain, "https", StatusCode::UNAUTHORIZED),
     ] {
         let headers = [("Cookie", cookie.as_str()), ("X-Forwarded-Proto", scheme)];
         let answer = world.request(Method::GET, "/api/v1/status", &headers, None).await;
         assert_eq!(answer.status, status, "{cookie} by {scheme}");
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn sites_on_two_ports_of_one_host_keep_their_own_sessions() {
+    let sites = [(world(), "localhost:8444"), (world(), "localhost:9444")];
+    let form = [("token", &*admin(AdminRole::Viewer))];
+    let mut cookies = Vec::new();
+    for (site, host) in &sites {
+        let answer = site.request(Method::POST, "/sign-in", &[("Host", host)], Some(&form)).await;
+        cookies.push(answer.cookie());
+    }
+    let jar = cookies.join("; ");
+    for (site, host) in &sites {
+        let own = [("Host", *host), ("Cookie", &jar), ("Sec-Fetch-Site", "same-origin")];
+        assert_eq!(site.request(Method::GET, "/users", &own, None).await.status, StatusCode::OK);
+        let removal = site.request(Method::POST, "/sign-out", &own, None).await.cookie();
+        assert_eq!(cookies.iter().filter(|cookie| cookie.starts_with(&removal)).count(), 1);
     }
 }
 
@@ -133,7 +151,7 @@ async fn a_sign_in_leads_back_to_the_requested_page() {
     ] {
         assert_eq!(world.page(asked, "").await.header("location"), location);
     }
-    let gone = world.page("/nodes", "__Host-jeton=gone").await;
+    let gone = world.page("/nodes", "__Host-jeton-8444=gone").await;
     assert_eq!(gone.header("location"), "/sign-in?next=%2Fnodes&why=ended");
     let form = [("token", &*admin(AdminRole::Viewer)), ("next", "/tokens?user=a%26b")];
     let answer = world.request(Method::POST, "/sign-in", &[], Some(&form)).await;
