@@ -52,9 +52,15 @@ impl Search {
         let (texts, ids) = (fold(&row.texts), fold(&row.ids));
         self.words.iter().map(String::as_str).all(|word| {
             texts.iter().any(|text| text.contains(word))
+                || ids.iter().any(|id| is_log_prefix(word, id))
                 || (word.len() >= ID_START_MIN && ids.iter().any(|id| id.starts_with(word)))
         })
     }
+}
+
+/// Returns `true` if `word` is `name/address:port`, with which OpenVPN's log begins a client's lines.
+fn is_log_prefix(word: &str, name: &str) -> bool {
+    word.rsplit_once('/').is_some_and(|(own, address)| own == name && address.contains(':'))
 }
 
 /// Returns what to search for if `text` contains a link, which is a secret: the ID of that link.
@@ -107,6 +113,8 @@ mod tests {
             ("Xy7Q", true),
             ("Xy7", false),
             ("bob3", false),
+            ("Xy7Qbob3/192.0.2.7:50123", true),
+            ("Xy7Qbob3/2", false),
         ] {
             assert_eq!(Search::new(typed).finds(row), expected, "{typed}");
         }

@@ -114,11 +114,17 @@ fn searched(person: &Person, state: &State, frame: &Frame) -> SearchedRow {
     // An address is stored only once an email to it has been sent.
     let failed = person.failed_email(state, frame.now).filter(|_| frame.is_operator());
     texts.extend(failed.map(|email| email.to.to_string()));
+    let links = person.links.iter().map(|link| link.token.record.token.nonce.to_string());
+    let mut ids: Vec<_> = links.collect();
     for device in &person.devices {
         texts.extend(device.older_common_name().map(str::to_owned));
         texts.extend(device.older.file_name.clone());
+        // The end of a name is random, so a few letters of it must not match.
+        let name = device.name();
+        ids.extend(name.rsplit_once('.').map(|(_, digits)| digits.to_owned()));
+        ids.push(name);
+        ids.extend(device.older_common_name().map(str::to_owned));
     }
-    let ids = person.links.iter().map(|link| link.token.record.token.nonce.to_string()).collect();
     SearchedRow { texts, ids }
 }
 

@@ -101,6 +101,20 @@ async fn a_search_finds_a_mail_address_only_for_those_who_may_see_it() {
 }
 
 #[tokio::test(flavor = "local")]
+async fn a_device_is_found_by_its_name_in_the_log_of_the_vpn_server() {
+    let world = office().await;
+    let cookie = world.signed_in(AdminRole::Viewer).await;
+    let state = world.ledger.copy().state;
+    let name = state.downloads().iter().find(|it| it.user.as_str() == "Zoe").unwrap().common_name();
+    for typed in [&name, &name["Zoe.".len()..], &format!("{name}/192.0.2.7:50123")] {
+        for list in ["/users", "/downloads"] {
+            let body = world.page(&format!("{list}?q={typed}"), &cookie).await.body;
+            assert_eq!(users_in(&body), ["Zoe"], "{list} {typed}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "local")]
 async fn a_failed_email_is_shown_and_found_by_its_address() {
     let world = world();
     for user in ["bob", "cleo"] {
