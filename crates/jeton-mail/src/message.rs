@@ -119,7 +119,7 @@ impl RenewalNotice {
             // For all that jeton knows, these profiles still work.
             RenewalReason::Pki | RenewalReason::All => "renewal-phased-out",
         };
-        let date = language.date(self.expires_at, &TimeZone::system());
+        let date = language.end_date(self.expires_at, &TimeZone::system());
         language.message(id).part("date", date).plain()
     }
 }
@@ -264,7 +264,7 @@ impl Letterhead {
 fn token_facts(minted: &Minted, language: Language) -> Vec<(String, String)> {
     let claims = &minted.claims;
     let mut facts = vec![
-        (language.text("expires"), language.date(minted.ends_at(), &TimeZone::system())),
+        (language.text("expires"), language.end_date(minted.ends_at(), &TimeZone::system())),
         (language.text("valid-for"), language.uses(claims.uses.count())),
     ];
     facts.extend(claims.network.map(|network| (language.text("works-from"), network.to_string())));

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, BufWriter, Write};
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use askama::Template;
@@ -25,6 +26,9 @@ use thiserror::Error;
 
 /// The number of cards that browsers print without problems.
 pub const CARDS_EASY_MAX: usize = 5_000;
+
+/// How many characters a line of the printed address may have. 110 still fit between the margins.
+const LINE_LENS: RangeInclusive<usize> = 60..=110;
 
 const FOOT: &str = "</main>\n</body>\n</html>\n";
 
@@ -60,6 +64,8 @@ struct Card<'a> {
     network: Option<String>,
     qr: QrDrawing,
     share: &'a str,
+    /// The number of characters after which `share` breaks.
+    line_len: usize,
 }
 
 /// Why the sheet was not written.
@@ -169,13 +175,25 @@ impl<'a> Card<'a> {
             site: site(links),
             batch: claims.nonce.batch().to_string(),
             last_step: last_step(*kind, design.passwords),
-            expires: language.date(minted.ends_at(), zone),
+            expires: language.end_date(minted.ends_at(), zone),
             uses: language.uses(claims.uses.count()),
             network: claims.network.map(|network| language.isolated(&network.to_string())),
             qr: QrDrawing::for_paper(&links.scan)?,
             share: &links.share,
+            line_len: line_len(&links.share),
         })
     }
+}
+
+/// Returns the longest line with which `address` breaks at no hyphen. A reader would take a hyphen at
+/// a break for hyphenation, and not type it.
+fn line_len(address: &str) -> usize {
+    let bytes = address.as_bytes();
+    let is_clear = |len: &usize| {
+        let mut breaks = (*len..bytes.len()).step_by(*len);
+        breaks.all(|at| bytes.get(at - 1..=at).is_some_and(|around| !around.contains(&b'-')))
+    };
+    LINE_LENS.rev().find(is_clear).unwrap_or(*LINE_LENS.end())
 }
 
 /// Returns the host of the links, by which users recognize the site.
@@ -260,5 +278,16 @@ mod tests {
         assert!(message.contains("sheet.html") && message.contains("exists"), "{message}");
         assert_eq!(std::fs::read_to_string(&path).unwrap(), "mine");
         assert_eq!(temp.path().read_dir().unwrap().count(), 1);
+    }
+
+    #[test]
+    fn an_address_breaks_at_no_hyphen() {
+        for (hyphens, expected) in
+            [(&[5][..], 110), (&[109], 108), (&[110], 109), (&[219], 109), (&[109, 215], 107)]
+        {
+            let address: String =
+                (0..250).map(|at| if hyphens.contains(&at) { '-' } else { 'a' }).collect();
+            assert_eq!(line_len(&address), expected, "{hyphens:?}");
+        }
     }
 }

@@ -1,9 +1,9 @@
 //! Formats times in UTC and in the local time zone.
 
 use jeton_core::token::UnixSeconds;
-use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
+use jiff::{Timestamp, ZonedDateTime};
 
 const TO_THE_SECOND: &str = "%F %T %Z";
 
@@ -27,6 +27,15 @@ pub fn on_paper(at: UnixSeconds) -> String {
 /// Returns the day of a time in the local time zone.
 pub fn day(at: UnixSeconds) -> Date {
     timestamp(at).map_or(Date::MAX, |at| at.to_zoned_datetime(TimeZone::system()).date())
+}
+
+/// Returns the last second of the day that ends `at` this time in `zone`, if one does. Pages show such
+/// an end as 24:00 of that day, so that a last day reads as it was entered.
+pub fn ended_day(at: UnixSeconds, zone: &TimeZone) -> Option<ZonedDateTime> {
+    let zoned = |at| Some(timestamp(at)?.to_zoned_datetime(zone.clone()));
+    // The pages end a last day at the next midnight, and the command line at its last second.
+    let mut seconds = [at.minus(1), at].into_iter().filter_map(zoned);
+    seconds.find(|it| (it.hour(), it.minute(), it.second()) == (23, 59, 59))
 }
 
 fn both_in(at: UnixSeconds, zone: &TimeZone) -> String {

@@ -4,7 +4,7 @@ use jeton_core::text::counted;
 use jeton_core::token::UnixSeconds;
 use jiff::tz::TimeZone;
 
-use super::local_time::{format_in, on_paper_in};
+use super::local_time::{ended_day, format_in, on_paper_in};
 
 const MINUTE_S: u64 = 60;
 
@@ -26,7 +26,11 @@ impl Moment {
             Some(left) if left > 0 => format!("in {}", span(left)),
             _ => format!("{} ago", span(now.get().saturating_sub(at.get()))),
         };
-        Self { exact: at.to_string(), date: on_paper_in(at, &TimeZone::UTC), relative }
+        let date = match ended_day(at, &TimeZone::UTC) {
+            Some(day) => day.strftime("%-d %B %Y, 24:00 UTC").to_string(),
+            None => on_paper_in(at, &TimeZone::UTC),
+        };
+        Self { exact: at.to_string(), date, relative }
     }
 
     /// Formats the time of an event, to the second.

@@ -146,6 +146,20 @@ fn dates_read_as_in_their_language() {
 }
 
 #[test]
+fn the_end_of_a_day_reads_the_same_wherever_it_was_set() {
+    let midnight: UnixSeconds = "2026-12-01T21:00:00Z".parse().unwrap();
+    for (end, text) in [
+        (midnight.minus(2), "1 December 2026, 23:59"),
+        (midnight.minus(1), "1 December 2026, 24:00"),
+        (midnight, "1 December 2026, 24:00"),
+        (midnight.plus(1), "2 December 2026, 00:00"),
+    ] {
+        let shown = Language::english().end_date(end, &TimeZone::fixed(offset(3)));
+        assert_eq!(shown, format!("{text} UTC+03"));
+    }
+}
+
+#[test]
 fn arguments_stay_text() {
     let title = |tag| language(tag).message("share-title").with("user", "<b>{ $x }&");
     assert_eq!(title("en").html().to_string(), "VPN profile for <bdi>&#60;b&#62;{ $x }&#38;</bdi>");

@@ -1,8 +1,9 @@
 //! Dates in a language, and how long it is until them.
 
 use jeton_core::token::UnixSeconds;
-use jiff::Timestamp;
+use jeton_mint::time::local_time::ended_day;
 use jiff::tz::TimeZone;
+use jiff::{Timestamp, ZonedDateTime};
 
 use super::language::Language;
 use super::message::Html;
@@ -27,6 +28,18 @@ impl Language {
             return at.to_string();
         };
         let at = timestamp.to_zoned_datetime(zone.clone());
+        self.day_and_time(&at, &at.strftime("%H:%M").to_string())
+    }
+
+    /// Formats an end as [`date`](Self::date) does, but the end of a day as 24:00 of that day.
+    pub fn end_date(self, at: UnixSeconds, zone: &TimeZone) -> String {
+        match ended_day(at, zone) {
+            Some(day) => self.day_and_time(&day, "24:00"),
+            None => self.date(at, zone),
+        }
+    }
+
+    fn day_and_time(self, at: &ZonedDateTime, time: &str) -> String {
         let month = self.message("month").count("number", at.month().unsigned_abs().into());
         // A zone without a name has only its offset, such as +03.
         let zone = at.strftime("%Z").to_string();
@@ -35,7 +48,7 @@ impl Language {
             .count("day", at.day().unsigned_abs().into())
             .part("month", month.plain())
             .part("year", at.year().to_string())
-            .part("time", at.strftime("%H:%M").to_string())
+            .part("time", time.to_owned())
             .part("zone", zone)
             .plain()
     }
@@ -43,14 +56,15 @@ impl Language {
     /// Formats an end, past or future. Rounds down, so that the time left is never overstated.
     pub fn end(self, at: UnixSeconds, now: UnixSeconds) -> LocalizedTime {
         let id = if at > now { "in-span" } else { "span-ago" };
-        self.time(at, at, id, at.get().abs_diff(now.get()))
+        self.time(at, &self.end_date(at, &TimeZone::system()), id, at.get().abs_diff(now.get()))
     }
 
     /// Formats a beginning. Rounds up, so that it is never announced too early.
     pub fn beginning(self, at: UnixSeconds, now: UnixSeconds) -> LocalizedTime {
         let rounded_up = |seconds: u64| seconds.div_ceil(MINUTE_S).saturating_mul(MINUTE_S);
         let wait = rounded_up(at.get().saturating_sub(now.get()));
-        self.time(at, UnixSeconds::new(rounded_up(at.get())), "in-span", wait)
+        let date = self.date(UnixSeconds::new(rounded_up(at.get())), &TimeZone::system());
+        self.time(at, &date, "in-span", wait)
     }
 
     /// Formats a short wait to the second: `in 20 seconds`.
@@ -59,10 +73,9 @@ impl Language {
         self.message("in-span").part("span", span).plain()
     }
 
-    fn time(self, at: UnixSeconds, shown: UnixSeconds, id: &str, seconds: u64) -> LocalizedTime {
-        let date = self.date(shown, &TimeZone::system());
+    fn time(self, at: UnixSeconds, date: &str, id: &str, seconds: u64) -> LocalizedTime {
         LocalizedTime {
-            date: Html::element("time", &[("datetime", &at.to_string())], &date),
+            date: Html::element("time", &[("datetime", &at.to_string())], date),
             relative: self.message(id).part("span", self.span(seconds)).plain(),
         }
     }

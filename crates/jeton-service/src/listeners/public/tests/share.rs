@@ -17,7 +17,7 @@ pub(super) fn page_of(token: &Token) -> String {
 
 /// Formats the time that is `seconds` after the start of the test.
 fn as_in_emails(seconds: u64) -> String {
-    Language::english().date(NOW.plus(seconds), &TimeZone::system())
+    Language::english().end_date(NOW.plus(seconds), &TimeZone::system())
 }
 
 fn import_of(token: &Token) -> String {
