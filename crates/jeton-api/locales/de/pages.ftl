@@ -180,6 +180,7 @@ not-permitted = Nicht erlaubt
 not-permitted-text = Dieser Link führt zu einem Profil ohne Passwort (Autologin), das dieser Benutzer nicht haben darf. Fragen Sie Ihren Administrator.
 no-profile = Profil nicht verfügbar
 no-profile-text = Der Link ist gültig, aber sein Profil ist derzeit nicht verfügbar. Fragen Sie Ihren Administrator.
+profile-revoked = Das Profil aus diesem Link wurde widerrufen
 used-up = Dieser Link ist aufgebraucht
 used-up-text = Das Profil wurde so oft heruntergeladen, wie der Link erlaubt. Bitten Sie Ihren Administrator um einen neuen Link. Falls Sie es nicht selbst heruntergeladen haben, sagen Sie ihm das.
 expired-used-text = Das Profil wurde heruntergeladen, bevor der Link ablief. Falls Sie es nicht selbst heruntergeladen haben, sagen Sie das Ihrem Administrator.

@@ -182,6 +182,7 @@ not-permitted = Not permitted
 not-permitted-text = This link is for a profile that connects without a password (autologin), which its user is not allowed to have. Ask your administrator.
 no-profile = Profile not available
 no-profile-text = The link is valid, but its profile is not available at present. Ask your administrator.
+profile-revoked = The profile from this link was revoked
 used-up = This link is used up
 used-up-text = The profile was downloaded as often as the link allows. Ask your administrator for a new link. If you did not download it, tell them.
 expired-used-text = The profile was downloaded before the link expired. If you did not download it, tell your administrator.

@@ -180,6 +180,7 @@ not-permitted = No permitido
 not-permitted-text = Este enlace es para un perfil que conecta sin contraseña (acceso automático), que su usuario no puede tener. Consulte a su administrador.
 no-profile = Perfil no disponible
 no-profile-text = El enlace es válido, pero su perfil no está disponible ahora. Consulte a su administrador.
+profile-revoked = El perfil de este enlace fue revocado
 used-up = Este enlace está agotado
 used-up-text = El perfil ya se descargó tantas veces como permite el enlace. Pida un enlace nuevo a su administrador. Si no lo descargó usted, dígaselo.
 expired-used-text = El perfil se descargó antes de que caducara el enlace. Si no lo descargó usted, avise a su administrador.

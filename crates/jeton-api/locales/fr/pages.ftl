@@ -184,6 +184,7 @@ not-permitted = Non autorisé
 not-permitted-text = Ce lien mène à un profil sans mot de passe (connexion automatique), auquel cet utilisateur n’a pas droit. Contactez votre administrateur.
 no-profile = Profil indisponible
 no-profile-text = Le lien est valable, mais son profil est indisponible pour le moment. Contactez votre administrateur.
+profile-revoked = Le profil de ce lien a été révoqué
 used-up = Ce lien est épuisé
 used-up-text = Le profil a été téléchargé autant de fois que le lien le permet. Demandez un nouveau lien à votre administrateur. Si vous ne l’avez pas téléchargé, signalez-le-lui.
 expired-used-text = Le profil a été téléchargé avant l’expiration du lien. Si vous ne l’avez pas téléchargé, signalez-le à votre administrateur.

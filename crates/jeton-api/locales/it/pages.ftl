@@ -180,6 +180,7 @@ not-permitted = Non consentito
 not-permitted-text = Questo link è per un profilo senza password (accesso automatico), che questo utente non può avere. Chieda all’amministratore.
 no-profile = Profilo non disponibile
 no-profile-text = Il link è valido, ma il suo profilo al momento non è disponibile. Chieda all’amministratore.
+profile-revoked = Il profilo di questo link è stato revocato
 used-up = Questo link è esaurito
 used-up-text = Il profilo è stato scaricato tutte le volte che il link consente. Chieda un nuovo link all’amministratore. Se non lo ha scaricato lei, glielo segnali.
 expired-used-text = Il profilo è stato scaricato prima della scadenza del link. Se non lo ha scaricato lei, lo segnali all’amministratore.

@@ -176,6 +176,7 @@ not-permitted = Niet toegestaan
 not-permitted-text = Deze link is voor een profiel zonder wachtwoord (autologin), dat deze gebruiker niet mag hebben. Vraag het uw beheerder.
 no-profile = Profiel niet beschikbaar
 no-profile-text = De link is geldig, maar het profiel is nu niet beschikbaar. Vraag het uw beheerder.
+profile-revoked = Het profiel van deze link is ingetrokken
 used-up = Deze link is verbruikt
 used-up-text = Het profiel is zo vaak gedownload als de link toestaat. Vraag uw beheerder om een nieuwe link. Hebt u het niet zelf gedownload, meld dat dan.
 expired-used-text = Het profiel is gedownload voordat de link verliep. Hebt u het niet zelf gedownload, meld dat dan aan uw beheerder.

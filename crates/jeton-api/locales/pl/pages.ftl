@@ -192,6 +192,7 @@ not-permitted = Brak uprawnień
 not-permitted-text = Ten link prowadzi do profilu bez hasła (automatyczne logowanie), którego ten użytkownik nie może mieć. Zapytaj administratora.
 no-profile = Profil niedostępny
 no-profile-text = Link jest ważny, ale jego profil jest teraz niedostępny. Zapytaj administratora.
+profile-revoked = Profil z tego linku został unieważniony
 used-up = Ten link został zużyty
 used-up-text = Profil pobrano tyle razy, na ile pozwala link. Poproś administratora o nowy link. Jeśli pobrał go ktoś inny, zgłoś to.
 expired-used-text = Profil pobrano, zanim link wygasł. Jeśli pobrał go ktoś inny, zgłoś to administratorowi.

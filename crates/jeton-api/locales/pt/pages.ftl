@@ -180,6 +180,7 @@ not-permitted = Não permitido
 not-permitted-text = Este link é de um perfil que conecta sem senha (login automático), que este usuário não pode ter. Fale com seu administrador.
 no-profile = Perfil indisponível
 no-profile-text = O link é válido, mas o perfil não está disponível no momento. Fale com seu administrador.
+profile-revoked = O perfil deste link foi revogado
 used-up = Este link está esgotado
 used-up-text = O perfil já foi baixado tantas vezes quanto o link permite. Peça um novo link ao seu administrador. Se não foi você quem baixou, avise-o.
 expired-used-text = O perfil foi baixado antes de o link expirar. Se não foi você quem baixou, avise o seu administrador.

@@ -156,6 +156,7 @@ not-permitted = İzin verilmiyor
 not-permitted-text = Bu bağlantı parolasız bağlanan (otomatik giriş) bir profil içindir ve bu kullanıcının buna izni yoktur. Yöneticinize danışın.
 no-profile = Profil kullanılamıyor
 no-profile-text = Bağlantı geçerli, ancak profili şu anda kullanılamıyor. Yöneticinize danışın.
+profile-revoked = Bu bağlantıdan indirilen profil iptal edildi
 used-up = Bu bağlantı tükendi
 used-up-text = Profil, bağlantının izin verdiği kadar indirildi. Yöneticinizden yeni bir bağlantı isteyin. Siz indirmediyseniz bunu ona bildirin.
 expired-used-text = Profil, bağlantının süresi dolmadan önce indirildi. Siz indirmediyseniz yöneticinize bildirin.

@@ -156,6 +156,7 @@ not-permitted = 不允许
 not-permitted-text = 此链接对应无需密码即可连接（自动登录）的配置文件，但此用户无权使用。请咨询管理员。
 no-profile = 配置文件不可用
 no-profile-text = 链接有效，但其配置文件目前不可用。请咨询管理员。
+profile-revoked = 通过此链接下载的配置文件已被撤销
 used-up = 此链接已用完
 used-up-text = 配置文件的下载次数已达上限。请向管理员索取新链接。如果不是您下载的，请告知管理员。
 expired-used-text = 配置文件已在链接过期前被下载。如果不是您下载的，请告知管理员。

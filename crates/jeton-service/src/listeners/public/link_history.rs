@@ -1,6 +1,7 @@
 //! What jeton knows about a link that its pages tell the reader. Pure.
 
 use jeton_access::people::Device;
+use jeton_api::json::people::DeviceState;
 use jeton_core::token::{ProfileKind, Purpose, TokenId, UnixSeconds, VerifiedToken};
 use jeton_ledger::{DeviceId, DownloadId, State};
 
@@ -11,8 +12,15 @@ pub(super) struct LinkHistory {
     pub(super) files: Option<DeliveredFiles>,
     /// Whether its user got it by signing in.
     pub(super) is_from_account: bool,
-    /// Whether its user is neither blocked nor past the last day.
-    pub(super) has_access: bool,
+    pub(super) access: HolderAccess,
+}
+
+/// Whether the user of a link could get another one.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum HolderAccess {
+    Granted,
+    Blocked,
+    PastLastDay,
 }
 
 /// Whether the files that a link has delivered still work. The reader may have any of them.
@@ -22,8 +30,10 @@ pub(super) enum DeliveredFiles {
     Working,
     /// jeton cannot tell, for example because they are exports of another server.
     Unknown,
-    /// At least one is revoked, expired or outdated.
+    /// At least one is expired or outdated, or some are revoked.
     Broken,
+    /// All are revoked.
+    Revoked,
 }
 
 impl LinkHistory {
@@ -35,11 +45,19 @@ impl LinkHistory {
         now: UnixSeconds,
     ) -> Self {
         let (user, id) = (&token.claims().user, token.id());
-        let has_access = !state.is_name_blocked(user)
-            && state.registry().access_until(user).is_none_or(|until| now < until);
-        let files = match use_count(state, id) {
+        let access = if state.is_name_blocked(user) {
+            HolderAccess::Blocked
+        } else if state.registry().access_until(user).is_some_and(|until| until <= now) {
+            HolderAccess::PastLastDay
+        } else {
+            HolderAccess::Granted
+        };
+        let used = use_count(state, id);
+        let revoked_keys = revoked_tls_keys(state, token, used);
+        let files = match used {
             0 => None,
-            used if !has_access || has_revoked_tls_key(state, token, used) => {
+            _ if revoked_keys == used as usize => Some(DeliveredFiles::Revoked),
+            _ if revoked_keys > 0 || access != HolderAccess::Granted => {
                 Some(DeliveredFiles::Broken)
             }
             // Such a profile has no certificate, so it belongs to no device.
@@ -48,7 +66,7 @@ impl LinkHistory {
             }
             used => Some(DeliveredFiles::judge(id, used, devices)),
         };
-        Self { files, is_from_account: state.registry().is_from_account(id), has_access }
+        Self { files, is_from_account: state.registry().is_from_account(id), access }
     }
 }
 
@@ -58,18 +76,31 @@ impl DeliveredFiles {
         let is_own =
             |device: &&Device| matches!(device.id, DeviceId::Jeton(id) if id.token == token);
         let own = devices.iter().filter(is_own);
+        if own.clone().filter(|device| is_revoked(device)).count() >= used as usize {
+            return Self::Revoked;
+        }
         if !own.clone().all(can_connect) {
             return Self::Broken;
         }
-        if own.count() >= used as usize {
+        if own.clone().count() >= used as usize {
             return Self::Working;
         }
 
         // The ledger does not record which certificate of the PKI a link has delivered, so all
         // that any link has delivered to the user must agree.
-        let mut states = devices.iter().filter_map(Self::of_pki_device);
-        let first = states.next().unwrap_or(Self::Unknown);
-        if states.all(|state| state == first) { first } else { Self::Unknown }
+        let states: Vec<_> = devices.iter().filter_map(Self::of_pki_device).collect();
+        let are_all = |wanted: &[Self]| {
+            !states.is_empty() && states.iter().all(|state| wanted.contains(state))
+        };
+        if are_all(&[Self::Working]) {
+            Self::Working
+        } else if are_all(&[Self::Revoked]) && own.count() == 0 {
+            Self::Revoked
+        } else if are_all(&[Self::Revoked, Self::Broken]) {
+            Self::Broken
+        } else {
+            Self::Unknown
+        }
     }
 
     /// Returns the state of `device`, if jeton has delivered it with a certificate of the PKI.
@@ -77,7 +108,9 @@ impl DeliveredFiles {
         if !matches!(device.id, DeviceId::Pki(_)) || !device.is_from_jeton() {
             return None;
         }
-        Some(if !can_connect(device) {
+        Some(if is_revoked(device) {
+            Self::Revoked
+        } else if !can_connect(device) {
             Self::Broken
         } else if device.pki_dir.is_some() || device.is_fingerprint {
             Self::Working
@@ -86,6 +119,10 @@ impl DeliveredFiles {
             Self::Unknown
         })
     }
+}
+
+fn is_revoked(device: &Device) -> bool {
+    device.state == DeviceState::Revoked
 }
 
 fn can_connect(device: &Device) -> bool {
@@ -99,13 +136,14 @@ pub(super) fn use_count(state: &State, token: TokenId) -> u32 {
     state.token(token).map_or_else(by_devices, |link| link.used)
 }
 
-/// Returns `true` if a download without its own certificate may be revoked by its TLS key.
-fn has_revoked_tls_key(state: &State, token: &VerifiedToken, used: u32) -> bool {
+/// Returns how many downloads without their own certificate are revoked by their TLS key.
+fn revoked_tls_keys(state: &State, token: &VerifiedToken, used: u32) -> usize {
     let (claims, token) = (token.claims(), token.id());
-    (1..=used).any(|number| {
-        state.download_rules().cover(token, number, &claims.user, claims.issued_at)
-            && !has_certificate(state, token, number)
-    })
+    let revoked = (1..=used).filter(|number| {
+        state.download_rules().cover(token, *number, &claims.user, claims.issued_at)
+            && !has_certificate(state, token, *number)
+    });
+    revoked.count()
 }
 
 fn has_certificate(state: &State, token: TokenId, number: u32) -> bool {
@@ -127,7 +165,6 @@ pub(super) fn replaced_device(state: &State, token: TokenId) -> Option<String> {
 mod tests {
     use std::path::Path;
 
-    use jeton_api::json::people::DeviceState;
     use jeton_core::token::{KeyId, Nonce, UserName};
     use jeton_ledger::{
         DeviceOrigin, DownloadRecord, NodeId, PkiSerial, Platform, ProfileChange, PublicKeyHash,
@@ -167,7 +204,7 @@ mod tests {
 
     #[test]
     fn the_files_of_a_link_work_only_if_all_of_its_devices_are_known_to() {
-        use DeliveredFiles::{Broken, Unknown, Working};
+        use DeliveredFiles::{Broken, Revoked, Unknown, Working};
         for (used, devices, expected) in [
             (2, &["issued", "issued"][..], Working),
             (2, &["issued", "issued revoked"], Broken),
@@ -175,7 +212,9 @@ mod tests {
             (1, &["issued", "other-link revoked", "pki revoked"], Working),
             (2, &["issued", "pki revoked"], Broken),
             (1, &["pki", "pki by-hand revoked"], Working),
-            (1, &["pki revoked", "other-link"], Broken),
+            (1, &["pki revoked", "other-link"], Revoked),
+            (1, &["issued revoked", "other-link"], Revoked),
+            (1, &["pki revoked", "pki outdated"], Broken),
             (1, &["pki revoked", "pki"], Unknown),
             (1, &["pki export"], Unknown),
             (1, &[], Unknown),

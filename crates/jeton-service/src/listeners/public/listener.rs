@@ -14,7 +14,7 @@ use jeton_api::texts::share::Sender;
 use jeton_core::profile::Passwords;
 use jeton_core::text::percent;
 use jeton_core::token::url::PublicUrl;
-use jeton_core::token::{KeyPurpose, UnixSeconds, UserName, VerifiedToken};
+use jeton_core::token::{KeyPurpose, Purpose, UnixSeconds, UserName, VerifiedToken};
 use jeton_ledger::{Ledger, LedgerError, OutcomeUnknown, Platform, RequestId, State};
 use jeton_net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
 use jeton_net::rate_limit::{Subnet, SubnetRates};
@@ -25,6 +25,7 @@ use jeton_redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt, RepeatS
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
+use super::begun_download;
 use super::limits::PublicLimits;
 use super::link_history::{self, LinkHistory};
 use super::qr_codes::QrCodes;
@@ -196,6 +197,27 @@ impl PublicListener {
     /// Returns what has become of the download of `token` with this `id`.
     pub(super) fn repeat_state(&self, token: &VerifiedToken, id: RequestId) -> RepeatState {
         self.redeemer.repeat_state(token, id)
+    }
+
+    /// Returns for how many more seconds the download `id` of the link `text` can be repeated, if it
+    /// can. A repeat needs the link, so the offer ends with the link at the latest.
+    pub(super) fn seconds_to_repeat(&self, text: &str, id: RequestId) -> Option<u64> {
+        let token = self.redeemer.keys.verify(text).ok()?;
+        self.seconds_to_repeat_verified(&token, id)
+    }
+
+    /// Does what [`Self::seconds_to_repeat`] does, for a link that is verified.
+    pub(super) fn seconds_to_repeat_verified(
+        &self,
+        token: &VerifiedToken,
+        id: RequestId,
+    ) -> Option<u64> {
+        let (claims, now) = (token.claims(), self.now());
+        let Purpose::Profile(kind) = claims.purpose else { return None };
+        let standing = self.state().standing(token.id(), claims);
+        let ends_at = standing.answer(kind, claims.uses, claims.expires_at(), now).ends_at;
+        let of_link = ends_at.get().checked_sub(now.get()).filter(|left| *left > 0)?;
+        Some(begun_download::seconds_left(id, now)?.min(of_link))
     }
 
     /// Returns why no profile can be delivered now, if so, in words that any client may see.

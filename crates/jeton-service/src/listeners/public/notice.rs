@@ -8,7 +8,7 @@ use jeton_core::token::UnixSeconds;
 use jeton_net::http_server::UnknownClient;
 use jeton_redeem::{Reason, Refusal};
 
-use super::link_history::{DeliveredFiles, LinkHistory};
+use super::link_history::{DeliveredFiles, HolderAccess, LinkHistory};
 use super::platform::ClientSystem;
 use super::refusal::Denial;
 
@@ -90,11 +90,23 @@ impl Notice {
         system: ClientSystem,
     ) -> Self {
         let language = self.language;
-        let can_sign_in = history.is_from_account && history.has_access;
+        let can_sign_in = history.is_from_account;
+        // A reader who comes back to a used link wants to know why the VPN has stopped working.
+        let title = match (history.files, reason) {
+            (Some(DeliveredFiles::Revoked), Reason::UsedUp) => language.text("profile-revoked"),
+            _ => self.title,
+        };
         let text = match (history.files, reason) {
+            // These readers cannot get a new link, so the page must not tell them to ask for one.
+            _ if history.access == HolderAccess::Blocked => language.text("blocked-text"),
+            _ if history.access == HolderAccess::PastLastDay => language.text("access-ended-text"),
             (Some(DeliveredFiles::Working), _) if can_sign_in => language.text("account-used-text"),
             _ if can_sign_in => language.text("account-new-link"),
             (Some(DeliveredFiles::Working), Reason::Revoked) => language.text("revoked-used-text"),
+            (Some(DeliveredFiles::Revoked), Reason::Expired) => {
+                let facts = ["repeat-revoked", "expired-used-text"].map(|id| language.text(id));
+                format!("{} {}", self.text, facts.join(" "))
+            }
             (Some(_), Reason::Expired) => {
                 format!("{} {}", self.text, language.text("expired-used-text"))
             }
@@ -103,9 +115,9 @@ impl Notice {
         let import = match history.files {
             Some(DeliveredFiles::Working) => Some(("file-still-works", system)),
             Some(DeliveredFiles::Unknown) => Some(("file-import", system)),
-            Some(DeliveredFiles::Broken) | None => None,
+            Some(DeliveredFiles::Broken | DeliveredFiles::Revoked) | None => None,
         };
-        Self { text, import, ..self }
+        Self { title, text, import, ..self }
     }
 
     /// Puts the message `id` before the text.

@@ -11,7 +11,7 @@ use jeton_redeem::{Reason, RepeatState};
 
 use super::agent::UserAgent;
 use super::begun_download::{self, AGAIN};
-use super::link_history::LinkHistory;
+use super::link_history::{HolderAccess, LinkHistory};
 use super::listener::PublicListener;
 use super::notice::Notice;
 use super::page::Site;
@@ -65,7 +65,8 @@ fn refusal_notice(
     let mut notice = Notice::for_denial(denial, language, now);
     if matches!(reason, Reason::OutcomeUnknown | Reason::NotIssued)
         && let Some((_, id)) = begun_download::split_path(listener.own_path(request))
-        && let Some(seconds) = begun_download::seconds_left(id, now)
+        && let Some(token) = denial.token()
+        && let Some(seconds) = listener.seconds_to_repeat_verified(token, id)
     {
         return notice.repeatable_for(seconds);
     }
@@ -79,7 +80,8 @@ fn refusal_notice(
     {
         notice = notice.beginning_with(cause);
     }
-    let may_help = reason == Reason::DeviceLimit || history.is_some_and(|it| it.has_access);
+    let may_help = reason == Reason::DeviceLimit
+        || history.is_some_and(|it| it.access == HolderAccess::Granted);
     if may_help && listener.admits_users() {
         notice = notice.leading_to(listener.public_path(ACCOUNT_PATH), "my-devices");
     }

@@ -123,7 +123,7 @@ impl BegunDownload {
 
     /// Returns the offer to repeat the download, if that is free.
     fn free_repeat(self, listener: &PublicListener, token: &str) -> Option<FreeRepeat> {
-        let seconds_left = begun_download::seconds_left(self.id, listener.now())?;
+        let seconds_left = listener.seconds_to_repeat(token, self.id)?;
         let file = format!("{}{FILE}?{AGAIN}", download_path(listener, token, self.id));
         (self.state == RepeatState::Free).then_some(FreeRepeat { file, seconds_left })
     }
@@ -211,23 +211,26 @@ async fn download(
     let agent = UserAgent::from_request(request);
     let is_file = listener.own_path(request).ends_with(FILE);
     let is_browser = *request.method() == Method::GET && agent.reads_pages();
-    let Some(seconds_left) = begun_download::seconds_left(begun, listener.now()) else {
+    if begun_download::seconds_left(begun, listener.now()).is_none() {
         if is_browser && is_file {
             return refuse_late_repeat(request, listener, id, token).await;
         }
         return response::see_other(&listener.public_path(&link));
-    };
+    }
     // Show the page to a preview bot, because a person may paste this address into a chat. A request
     // from our own page is no preview, although the browser in an app may send a bot's name.
     if agent.is_bot() && values(request.headers(), SEC_FETCH_SITE) != [Some("same-origin")] {
         return show(request, listener, id, token).await;
     }
+    let text = token.as_ref().ok().copied().unwrap_or_default();
     if is_browser && !is_file {
+        let Some(seconds_left) = listener.seconds_to_repeat(text, begun) else {
+            return show(request, listener, id, token).await;
+        };
         let path = listener.public_path(listener.own_path(request));
         let repeat = FreeRepeat { file: format!("{path}{FILE}"), seconds_left };
         return instructions(request, listener, &repeat, DownloadStart::AtOnce);
     }
-    let text = token.as_ref().ok().copied().unwrap_or_default();
     let is_head = *request.method() == Method::HEAD;
     let intent = match request.query_string() {
         _ if is_head => Intent::Look,

@@ -1,7 +1,7 @@
 //! A browser that comes back to a link's page gets the download that it has begun.
 
 use jeton_core::token::Token;
-use jeton_ledger::{DownloadRule, Ledger, Revocation};
+use jeton_ledger::{AccessChange, DownloadRule, Ledger, RegistryChange, Revocation};
 
 use super::fixture::{Fixture, NOW, Server, wait_for};
 use super::share::{BROWSER, page_of};
@@ -45,6 +45,52 @@ fn the_page_and_its_button_lead_to_the_same_download_for_two_minutes() {
         fixture.clock.set(NOW.plus(120));
         let late = server.ask("GET", &page_of(&token), &[BROWSER, &cookie]);
         assert_eq!((late.status, late.body.contains(&file)), (status_for_others, false));
+    }
+}
+
+#[test]
+fn the_offer_to_repeat_ends_with_the_link_or_the_last_day() {
+    for has_last_day in [false, true] {
+        let (fixture, server, token) = Fixture::with_token(1);
+        let claims = fixture.claims(1);
+        let end = if has_last_day { NOW.plus(600) } else { claims.expires_at() };
+        let last_day =
+            RegistryChange::SetLastDay { user: claims.user, until: has_last_day.then_some(end) };
+        wait_for(fixture.ledger.register(vec![last_day])).unwrap();
+        fixture.clock.set(end.minus(30));
+        let (file, cookie) = begin(&server, &token);
+        assert_eq!(server.get(&file).status, 200);
+
+        let pages = [file.strip_suffix("/profile.ovpn").unwrap(), &page_of(&token)];
+        for page in pages {
+            let body = server.ask("GET", page, &[BROWSER, &cookie]).body;
+            assert!(body.contains("This offer ends in 30 seconds."), "{body}");
+        }
+        fixture.clock.set(end.minus(1));
+        assert_eq!(server.get(&format!("{file}?again")).status, 200);
+        fixture.clock.set(end);
+        for page in pages {
+            assert_eq!(server.ask("GET", page, &[BROWSER, &cookie]).status, 410);
+        }
+    }
+}
+
+#[test]
+fn the_page_of_a_dead_link_gives_the_reason_that_matters_to_its_user() {
+    let (fixture, server, used) = Fixture::with_token(1);
+    let (unused, user) = (fixture.mint(1), fixture.claims(1).user);
+    assert_eq!(server.get(&begin(&server, &used).0).status, 200);
+    let page = |token: &Token| server.ask("GET", &page_of(token), &[BROWSER]).body;
+    assert!(page(&used).contains("<h1>This link is used up"));
+    wait_for(fixture.ledger.end_downloads(DownloadRule::Token(used.id().nonce))).unwrap();
+    assert!(page(&used).contains("<h1>The profile from this link was revoked"));
+
+    wait_for(fixture.ledger.change_access(AccessChange::Block { user, at: NOW })).unwrap();
+    for now in [NOW, NOW.plus(3_600)] {
+        fixture.clock.set(now);
+        for body in [page(&used), page(&unused)] {
+            assert!(body.contains("Your access is blocked") && !body.contains("a new"), "{body}");
+        }
     }
 }
 
