@@ -160,12 +160,26 @@ async function compareStaff(page, options) {
   await dialog.getByText('if your VPN users have no domain').waitFor();
   await compare('someone');
   await dialog.getByText('the list names only 0 of').waitFor();
+  await dialog.getByRole('link', { name: 'finn' }).waitFor();
   await auditState(page, options, 'staff-list');
 
   await compare('"dora"\n Erik \n');
   await dialog.getByLabel('Is the first line').selectOption('user');
   await dialog.getByRole('button', { name: 'Compare' }).click();
   await dialog.getByRole('button', { name: 'Block 1 user' }).waitFor();
+
+  // A last day from elsewhere spares finn, although the open plan blocks him.
+  const headers = { Authorization: `Bearer ${options.token}` };
+  const setLastDay = (until) => page.request.post(`${options.adminUrl}/api/v1/users/finn/settings`, { headers, data: { until } });
+  await setLastDay(`${YEAR}-01-31T23:00:00Z`);
+  await dialog.getByRole('button', { name: 'Block 1 user' }).click();
+  await dialog.getByText(`finn: has never been in the list, and has access until 31 Jan ${YEAR}, 24:00 CET`).waitFor();
+  await setLastDay(null);
+
+  // jeton has remembered that dora was on the confirmed list.
+  await dialog.getByRole('button', { name: 'Back to the list' }).click();
+  await compare('user\nerik\nfinn\n');
+  await dialog.getByText(/^Unchanged until you decide:\s*dora: not in the list, but has access until/).waitFor();
   await page.keyboard.press('Escape');
 
   await page.getByRole('button', { name: 'Compare with staff list' }).click();
@@ -189,6 +203,11 @@ async function compareStaff(page, options) {
   await dialog.getByText('finn: Statut is Sorti (line 4)').waitFor();
   await dialog.getByText('erik: Statut is Sorti, but Motif is Congé (line 3)').waitFor();
   await auditState(page, options, 'staff-plan');
+
+  // Cancel keeps the list and the answers.
+  await dialog.getByRole('button', { name: 'Cancel' }).click();
+  await page.getByRole('button', { name: 'Compare with staff list' }).click();
+  await dialog.getByRole('button', { name: 'Compare' }).click();
   await dialog.getByRole('button', { name: 'Block 1 user' }).click();
   const result = await outcome(page);
   assert.match(await result.innerText(), /mira can STILL connect/);

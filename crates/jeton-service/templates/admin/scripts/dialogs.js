@@ -14,12 +14,13 @@ export function open(dialog, opener) {
   dialog.showModal();
 }
 
-/** Opens a dialog with an empty form, and returns the form. The dialog shows the errors of `submit`.
+/** Opens a dialog, and returns its form, which is empty unless it `keepsInput`. The dialog shows the
+ * errors of `submit`.
  *
  * The reader may close the dialog while `submit` waits, and open it for something else. So after an
  * `await`, `submit` must not read the form, and must reach the dialog only through its second argument:
  * `isOpen` says whether the dialog still shows this form, and `close` closes it only then. */
-export function openForm(dialog, opener, submit) {
+export function openForm(dialog, opener, submit, { keepsInput = false } = {}) {
   const form = $("form", dialog);
   const title = $("h2", dialog).textContent;
   // Each opening has a button of its own, because that of an earlier opening may still be busy.
@@ -29,7 +30,7 @@ export function openForm(dialog, opener, submit) {
   const isOpen = () => dialog.open && button.isConnected;
   const opening = { isOpen, close: () => isOpen() && dialog.close() };
 
-  form.reset();
+  if (!keepsInput) form.reset();
   clearErrors(form);
   form.onsubmit = (event) => {
     event.preventDefault();
@@ -79,7 +80,8 @@ function showFormError(form, error) {
   text.scrollIntoView({ block: "nearest" });
 }
 
-/** Asks a question. If the reader agrees, runs `send` and then `report` with its result, and reloads the page. */
+/** Asks a question. If the reader agrees, runs `send` and then `report` with its result, and reloads the page.
+ * `send` gets the same second argument as the `submit` of `openForm`. */
 export function ask(opener, { title, text, details = [], action, isHarmless = false, send, report }) {
   const dialog = $("#question");
   $("h2", dialog).textContent = title;
@@ -88,7 +90,7 @@ export function ask(opener, { title, text, details = [], action, isHarmless = fa
   Object.assign($("[type=submit]", dialog), { className: isHarmless ? "button main" : "button danger solid", textContent: action });
 
   openForm(dialog, opener, async (_, opening) => {
-    const result = await send();
+    const result = await send(opening);
     opening.close();
     report(result);
     await swap();

@@ -40,15 +40,18 @@ export function byReason(titles, entries) {
   return [...reasons].flatMap((reason) => listed(titles[reason] ?? reason, namesWith(reason)));
 }
 
-/** Shows a message for a while, in front of any dialog. Screen readers read it out. */
+/** Shows a message for a while, in front of any dialog, and returns its element. Screen readers read it
+ * out. It replaces an equal message. */
 export function showToast(text, hint = "", isBad = false) {
   const toast = message("div", isBad ? "toast bad" : "toast", text, hint);
   const toasts = $("#toasts");
+  $$(".toast").find((shown) => shown.isEqualNode(toast))?.remove();
   // What was shown last is in front.
   toasts?.togglePopover?.(false);
   toasts?.togglePopover?.(true);
   toasts?.append(toast);
   setTimeout(() => toast.remove(), isBad ? 20_000 : 6_000);
+  return toast;
 }
 
 /** Returns the text and the hint of an error. */

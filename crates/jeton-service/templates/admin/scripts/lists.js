@@ -17,6 +17,15 @@ let latest;
 /** The fields of a search whose result is not shown yet, so that the address does not have them. */
 let pendingSearch;
 
+/** The last message about whether the page is up to date. */
+let freshness;
+
+/** Says whether the page is up to date, in place of the last such message. */
+function showFreshness(text, hint, isBad) {
+  freshness?.remove();
+  freshness = showToast(text, hint, isBad);
+}
+
 /** Shows the present state of the page, or the result of a `search`, and keeps the focus. Returns
  * `true` on success.
  *
@@ -28,6 +37,7 @@ export function swap(search = pendingSearch) {
     if (latest !== mine) return latest;
     pendingSearch = undefined;
     if (!found) return false;
+    freshness?.remove();
     if (search) adopt(search, found.address);
     show(found.page);
     return true;
@@ -52,7 +62,7 @@ async function fetchPage(search) {
     response = await fetch(url, { method, body: search, headers: { Accept: "text/html" } });
     text = await response.text();
   } catch {
-    return showToast("jeton is not responding, so this page may be out of date.", "Is it running, and are you connected?", true);
+    return showFreshness("jeton is not responding, so this page may be out of date.", "Is it running, and are you connected?", true);
   }
   if (new URL(response.url).pathname === "/sign-in") return afterDialogs(signIn);
   // A user is no longer listed once the last setting or link is gone.
@@ -60,7 +70,7 @@ async function fetchPage(search) {
 
   const page = new DOMParser().parseFromString(text, "text/html");
   if (response.ok) return { page, address: new URL(response.url) };
-  return showToast("This page may be out of date.", $("main p", page)?.textContent ?? `jeton returned status ${response.status}.`, true);
+  return showFreshness("This page may be out of date.", $("main p", page)?.textContent ?? `jeton returned status ${response.status}.`, true);
 }
 
 /** Replaces the header and the content with those of `page`. */
@@ -110,7 +120,7 @@ export function swapAfter(error) {
 }
 
 export async function refresh() {
-  if (await swap()) showToast("The page is up to date.");
+  if (await swap()) showFreshness("The page is up to date.");
 }
 
 // Back can bring up the page as it was when the reader left it.

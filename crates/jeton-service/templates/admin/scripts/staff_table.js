@@ -13,11 +13,23 @@ let answers = [];
 export function forgetQuestions() {
   answers = [];
   questionsBox().replaceChildren();
+  $("#staff-ask-again").hidden = true;
+}
+
+/** The first line of the list that the questions are about. */
+let header;
+
+/** Forgets the questions if `table` has other columns. A corrected row leaves the answers valid. */
+export function followTable(table) {
+  const [firstLine] = table.trimStart().split("\n", 1);
+  if (firstLine !== header) forgetQuestions();
+  header = firstLine;
 }
 
 /** Returns the accounts of the list in `form`. Throws an error if the list raises a question. */
 export async function readStaff(form) {
   const request = { table: form.staff.value, drop_domain: form.domain.checked, with_rows: true, leaving_date_columns: [], ignore_columns: [] };
+  if (form.column.value.trim()) request.user_column = form.column.value.trim();
   for (const answer of answers) answer(request);
   const result = await api("POST", "staff-tables", request);
   if (!result.refusal) return result;
@@ -28,6 +40,7 @@ export async function readStaff(form) {
   for (const question of ofType("header")) askAboutHeader(question);
   for (const question of ofType("user")) askAboutUsers(question);
   askAboutLeavers(ofType("status", "leaving_date"));
+  $("#staff-ask-again").hidden = answers.length === 0;
   if (result.questions.length > hints.length) hints.push("answer the question below");
   throw new ApiError(result.refusal, hints.join(", and ") || "correct the table");
 }

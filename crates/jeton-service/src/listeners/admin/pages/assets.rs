@@ -45,6 +45,7 @@ const ASSETS: &[(&str, &str, &str)] = &[
     script!("settings.js"),
     script!("shown_link.js"),
     script!("sign_in.js"),
+    script!("staff_plan.js"),
     script!("staff_table.js"),
     script!("steps.js"),
     script!("times.js"),
