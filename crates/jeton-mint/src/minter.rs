@@ -155,7 +155,12 @@ impl Minter {
         self.mint_with(Nonce::new(batch, draw(&mut random)?), order, now)
     }
 
-    fn mint_with(
+    /// Mints the token with this `nonce`. Use a nonce again only to reproduce its token.
+    ///
+    /// # Errors
+    ///
+    /// [`MintError`] if it cannot be minted.
+    pub fn mint_with(
         &self,
         nonce: Nonce,
         order: &Order,

@@ -27,26 +27,17 @@ async function addUsers({ dialog, button, loseAnswer }) {
   await dialog.getByRole('button', { name: 'Create' }).click();
   await dialog.getByText('accepted the email to nora@example.com').waitFor();
   await close(dialog);
-
-  // Nobody has seen a link that was not emailed, so another one takes its place.
-  await loseAnswer('tokens');
-  await button('Add user').click();
-  await dialog.getByLabel('User name').fill('otto');
-  await make(dialog);
-  await close(dialog);
 }
 
-async function addDuringAnOutage({ page, dialog, button }) {
+// The second attempt shows the dialog's own link, and leaves alone the one that a colleague has made.
+async function addDuringAnOutage({ dialog, button, post, loseAnswer }) {
+  await loseAnswer('tokens', 2);
   await button('Add user').click();
-  await dialog.getByLabel('User name').fill('paul');
-  await page.route('**/api/v1/tokens', async (route) => {
-    await route.fetch();
-    await page.route('**/api/v1/tokens?*', (lookup) => lookup.abort(), { times: 1 });
-    await route.abort();
-  }, { times: 1 });
+  await dialog.getByLabel('User name').fill('otto');
   await dialog.getByRole('button', { name: 'Create' }).click();
-  await dialog.getByText('The link of paul may or may not exist').waitFor();
-  await make(dialog);
+  await dialog.getByText('The link of otto may or may not exist').waitFor();
+  const other = await post('tokens', { user: 'otto' });
+  assert.notEqual((await make(dialog)).shareUrl, other.share_url);
   await close(dialog);
 }
 

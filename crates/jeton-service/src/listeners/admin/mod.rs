@@ -6,6 +6,7 @@
 //! `host` (which names this listener has). `error` and `request_fault` say why a request failed. `api`, for
 //! programs, and `pages`, for people, translate requests into calls of the
 //! [`Service`](crate::service::Service), or of `links`, which mints, records and emails links.
+//! `keyed_mints` remembers the recent requests for a link that have an idempotency key.
 //! `enforcement` has the routes of `jeton enforce`, and `sign_in_test` that of `jeton sign-in test`.
 
 mod api;
@@ -14,6 +15,7 @@ mod enforcement;
 mod error;
 mod field_error;
 mod host;
+mod keyed_mints;
 mod links;
 mod listener;
 mod node_setup;

@@ -16,11 +16,11 @@ const HINTS = {
 /** How long jeton gets to finish a request whose answer was lost. */
 const LOST_ANSWER_MS = 1_000;
 
-/** The routes that create a link or send an email each time. */
+/** The routes that create a link or send an email each time, unless they get an idempotency key. */
 const NOT_REPEATABLE = ["tokens", "renewals/reminders"];
 
-/** The routes that take a POST, but change nothing. */
-const READ_ONLY = ["staff-plans", "verdicts"];
+/** The routes that take a POST, but change nothing that a page shows. */
+const READ_ONLY = ["staff-plans", "staff-tables", "verdicts"];
 
 export class ApiError extends Error {
   constructor(message, hint, code) {
@@ -38,9 +38,6 @@ export class FieldError extends ApiError {
   }
 }
 
-/** Resolves when jeton should have finished a request whose answer was lost. */
-export const afterLostAnswer = () => new Promise((resolve) => setTimeout(resolve, LOST_ANSWER_MS));
-
 /** Sends a request to the API. If the session has ended, goes to the sign-in page, which leads back
  * here. While a dialog is open, it throws instead, so that the dialog keeps its input.
  *
@@ -50,8 +47,9 @@ export async function api(method, path, body) {
   try {
     return await sendOnce(method, path, body);
   } catch (error) {
-    if (!error.isInDoubt || NOT_REPEATABLE.includes(path)) throw error;
-    await afterLostAnswer();
+    const isRepeatable = !NOT_REPEATABLE.includes(path) || body.idempotency_key;
+    if (!error.isInDoubt || !isRepeatable) throw error;
+    await new Promise((resolve) => setTimeout(resolve, LOST_ANSWER_MS));
     // A refusal of the repeat does not say what the first request has done.
     return sendOnce(method, path, body).catch((refusal) => {
       throw Object.assign(refusal, { isInDoubt: true });

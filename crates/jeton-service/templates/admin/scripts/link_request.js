@@ -1,9 +1,5 @@
-// Creates a link, and finds out what has happened if jeton's answer is lost.
-import { afterLostAnswer, api, ApiError } from "./api.js";
-import { mailboxOf } from "./earlier_links.js";
-
-/** How often one press of the button asks for a link. */
-const ATTEMPTS = 2;
+// Creates the link of a dialog, at most once even if jeton's answers are lost.
+import { api, ApiError } from "./api.js";
 
 /** Returns the recorded links of `user`, in any state. */
 export async function linksOf(user) {
@@ -15,51 +11,36 @@ export async function linksOf(user) {
   return tokens;
 }
 
-/** The attempts of one dialog to create its link. They leave at most one link, and one email. */
+/** The attempts of one dialog to create its link. They share an idempotency key, so they leave at most
+ * one link and one email. */
 export class LinkRequest {
-  /** The user of the last attempt that got no answer. */
-  attemptedUser;
+  #key = crypto.randomUUID();
 
-  /** The IDs of the links that this user had before, until the outcome of that attempt is known. */
-  #before;
+  /** The requests that got no answer, and may therefore have created the link. */
+  #unanswered = [];
 
-  /** Returns the API's answer to `request`. If an attempt without an answer has emailed its link,
-   * returns what the list says about that link, with `isLost`. */
-  async send(request) {
-    for (let attempt = 0; ; attempt += 1) {
-      const emailed = await this.#settle();
-      if (emailed) return emailed;
-      if (attempt === ATTEMPTS) throw new ApiError("jeton's answers keep getting lost, so there is no new link", "check your connection, and try again");
-
-      const before = (await linksOf(request.user)).map(({ id }) => id);
-      try {
-        return await api("POST", "tokens", request);
-      } catch (error) {
-        if (!error.isInDoubt) throw error;
-        [this.attemptedUser, this.#before] = [request.user, before];
-        await afterLostAnswer();
-      }
-    }
+  /** Returns `true` if an earlier attempt may have created a link for `user`. */
+  mayHaveAdded(user) {
+    return this.#unanswered.some((request) => request.user === user);
   }
 
-  /** Returns the link of the attempt without an answer if it may be in a mailbox. Otherwise nobody has
-   * seen that link, so this revokes it. */
-  async #settle() {
-    if (!this.#before) return undefined;
+  /** Returns the API's answer to `request`. The link `hasEarlierSettings` if it may come from an attempt
+   * before the reader changed the form. */
+  async send(request) {
     try {
-      const added = (await linksOf(this.attemptedUser)).filter(({ id }) => !this.#before.includes(id));
-      const emailed = added.find(mailboxOf);
-      if (emailed) {
-        const { to, outcome } = emailed.email;
-        return { ...emailed, isLost: true, mail: { to, sent: outcome === "sent", failure: { may_arrive: true } } };
-      }
-      // Of several new links, some are another operator's.
-      if (added.length === 1) await api("POST", "revocations", { token: added[0].id, expires_at: added[0].expires_at });
-      this.#before = undefined;
-      return undefined;
+      const token = await api("POST", "tokens", { ...request, idempotency_key: this.#key });
+      const differs = (earlier) => JSON.stringify(earlier) !== JSON.stringify(request);
+      return { ...token, hasEarlierSettings: token.repeated && this.#unanswered.some(differs) };
     } catch (error) {
-      const text = `${error.message}. The link of ${this.attemptedUser} may or may not exist`;
-      throw Object.assign(new ApiError(text, "try again in this dialog, which first finds that out"), { isInDoubt: true });
+      if (error.code === "dead") {
+        // The link of this key no longer works, so the next attempt must create another one.
+        this.#key = crypto.randomUUID();
+        throw error;
+      }
+      if (!error.isInDoubt) throw error;
+      this.#unanswered.push(request);
+      const text = `${error.message}. The link of ${request.user} may or may not exist`;
+      throw Object.assign(new ApiError(text, "try again in this dialog, which shows that link if it exists"), { isInDoubt: true });
     }
   }
 }

@@ -55,7 +55,7 @@ export async function sendAgain(pressed) {
 
   const { user, shown } = subject(button);
   const known = await presentUser(user);
-  const { kind, kindTitle, lostAutologin, network, uses, note, failure = "" } = button.dataset;
+  const { kind, kindTitle, lostAutologin, network, uses, note, failedTo, failure = "" } = button.dataset;
   Object.assign($("[data-failure]", createDialog), { textContent: failure, hidden: !failure });
   const earlier = $$("li", $("template", button).content.cloneNode(true));
   const replaces = earlier.length
@@ -71,7 +71,7 @@ export async function sendAgain(pressed) {
   updateTimes(createDialog);
 
   const parts = ["email", "resending", ...(network === undefined ? ["unknown-network"] : [])];
-  const settings = { title: `Send again to ${shown}`, known, parts, hours: INVITATION_HOURS };
+  const settings = { title: `Send again to ${shown}`, known, failedTo, parts, hours: INVITATION_HOURS };
   const identify = () => {
     if (network === undefined && !createForm.network.value.trim() && !createForm.anywhere.checked) {
       throw new FieldError("network", "The earlier link may have had a network limit", "Enter the network, or select Works from anywhere");
@@ -110,7 +110,8 @@ export async function renew(button) {
   const device = subject(button);
   const isGuest = button.dataset.isGuest === "true";
   const parts = ["email", "renewal", ...(isGuest ? ["guest"] : [])];
-  const settings = { title: `Renew ${deviceName(device)}`, known: await presentUser(device.user), parts, hours: INVITATION_HOURS };
+  const failedTo = button.closest("[data-failed-to]")?.dataset.failedTo;
+  const settings = { title: `Renew ${deviceName(device)}`, known: await presentUser(device.user), failedTo, parts, hours: INVITATION_HOURS };
   const identify = () => {
     const { lasting } = createForm;
     if (isGuest && !lasting.checked) throw new FieldError("lasting", "This is a guest's device", "Set a last day first, or select Renew for the full lifetime");
@@ -125,12 +126,12 @@ export function addUser(button) {
   // The address in the form, and the existing user whose name is nearly the new one.
   let address, similar;
   const parts = hasPasswords() ? ["user", "kind"] : ["user"];
-  const identify = async (attempted) => {
+  const identify = async (request) => {
     let user = createForm.user.value.trim();
     const until = createForm.until ? untilFrom(createForm.until) : null;
     address = createForm.address?.value.trim() || null;
     // An earlier attempt whose answer was lost may have added the user.
-    if (user !== added && user !== attempted) ({ user, similar } = await checkNewName(user, createForm.user));
+    if (user !== added && !request.mayHaveAdded(user)) ({ user, similar } = await checkNewName(user, createForm.user));
 
     // No link may exist before the last day is stored. Emailing a link stores the address.
     const email = createForm.email ? null : address;
@@ -199,7 +200,7 @@ let lastDay;
 /** Opens the form with the optional `parts`, for a `known` user or else a new one. `identify` returns the fields that say whose link it is, and
  * `undo` takes back what it has stored, and a link that came too late. `finish` runs once the link is shown, and
  * may return a paragraph to show with it. */
-function openCreateDialog(opener, { title, known = {}, parts, hours = 1 }, { identify, undo = withdraw, finish }) {
+function openCreateDialog(opener, { title, known = {}, failedTo, parts, hours = 1 }, { identify, undo = withdraw, finish }) {
   $("h2", createDialog).textContent = title;
   for (const part of $$("[data-part]", createDialog)) {
     part.hidden = !parts.includes(part.dataset.part);
@@ -210,13 +211,11 @@ function openCreateDialog(opener, { title, known = {}, parts, hours = 1 }, { ide
   $("#why-not").hidden = known.autologin === true;
 
   const request = new LinkRequest();
-  openForm(createDialog, opener, async (_, { isOpen, close }) => {
+  openForm(createDialog, opener, async (_, { isOpen }) => {
     const token = await createLink(request, identify, undo, isOpen);
-    if (token?.isLost) {
-      close();
-      reportLostLink(opener, token);
-    } else if (token) {
+    if (token) {
       showLinks(token, opener);
+      if (token.hasEarlierSettings) addRemark(token, earlierSettingsWarning());
       const remark = await finish?.(token);
       if (remark) addRemark(token, remark);
     }
@@ -224,7 +223,8 @@ function openCreateDialog(opener, { title, known = {}, parts, hours = 1 }, { ide
   });
   usualHours = hours;
   lastDay = known.until;
-  if (createForm.email) createForm.email.value = known.email ?? "";
+  // An address is stored only once an email has reached it, so a failed one may be all that is known.
+  if (createForm.email) createForm.email.value = known.email ?? failedTo ?? "";
   updateForm();
   createForm.hours.focus();
   createForm.hours.select();
@@ -241,7 +241,7 @@ async function createLink(request, identify, undo, isWanted) {
   try {
     let token;
     try {
-      const whose = await identify(request.attemptedUser);
+      const whose = await identify(request);
       if (isWanted()) token = await request.send({ ...fields, ...whose });
     } catch (error) {
       // A link that may exist needs the last day of its user.
@@ -256,12 +256,9 @@ async function createLink(request, identify, undo, isWanted) {
   }
 }
 
-/** Says that jeton has created and emailed a link, although its answer was lost. */
-function reportLostLink(opener, { user, mail }) {
-  const fate = mail.sent
-    ? message("p", "good", `The mail server has accepted the email to ${mail.to}.`)
-    : message("p", "remark", `The link may or may not have been emailed to ${mail.to}.`, "The user's page shows what has become of the email.");
-  showOutcome(opener, `Created a link for ${user}`, [fate, message("p", "", "jeton's answer was lost, so this page cannot show the link.")]);
+function earlierSettingsWarning() {
+  const text = "An earlier attempt has created this link, so it may lack your later changes to the form.";
+  return message("p", "remark", text, "If you need them, revoke this link on the user's page, and create another one.");
 }
 
 /** Revokes the link of a dialog that was canceled too late to stop it, if there is one, and says so. */

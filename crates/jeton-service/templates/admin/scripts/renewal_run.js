@@ -7,7 +7,7 @@ import { MINUTE_MS } from "./times.js";
 /** Emails a renewal link. Returns the API's report on the email. */
 export async function mailLink({ user, device, email }) {
   const request = { user, renews: device, exclusive: true, email, lifetime: INVITATION_HOURS * 3600 };
-  const { id, expires_at, mail } = await api("POST", "tokens", request);
+  const { id, expires_at, mail } = await api("POST", "tokens", { ...request, idempotency_key: crypto.randomUUID() });
   if (!mail.sent && !mail.failure.may_arrive) {
     // While this link is valid, no renewal would send another one.
     await api("POST", "revocations", { token: id, expires_at }).catch((error) => {

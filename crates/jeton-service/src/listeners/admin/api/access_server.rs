@@ -12,7 +12,6 @@ use actix_web::{HttpRequest, HttpResponse};
 use jeton_api::json::access_server::{AuthToken, LoginProperties, NewTokenUrl, PasswordLogin};
 use jeton_api::json::tokens::MintedToken;
 use jeton_core::token::{AdminRole, Lifetime, ProfileKind, UseLimit};
-use jeton_ledger::Note;
 use jeton_mint::Order;
 
 use super::body::RequestBody;
@@ -20,7 +19,7 @@ use super::error_responses::{LoginErrors, MintErrors, RoleErrors};
 use super::fields::Fields;
 use super::mint::lifetime;
 use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::links::minting::mint_and_record;
+use crate::listeners::admin::links::minting::{MintOptions, mint_and_record};
 use crate::listeners::admin::listener::{
     AdminListener, LOGIN_PREFIX, is_logged_in, token_in_headers,
 };
@@ -92,7 +91,7 @@ pub(super) async fn token_url(
     let minting = async {
         let operator = listener.enter(&request, AdminRole::Operator)?;
         let order = order_of(fields?.read(read)?);
-        mint_and_record(&listener, operator, order, Note::default(), None, None, false).await
+        mint_and_record(&listener, operator, order, MintOptions::default()).await
     };
     let minted = minting.await.map(|(_, answer)| answer);
     if has_limits || is_logged_in(&request) {

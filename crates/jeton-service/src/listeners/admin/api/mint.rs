@@ -15,7 +15,7 @@ use super::body::RequestBody;
 use super::error_responses::MintErrors;
 use super::fields::{Fields, integer};
 use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::links::minting::mint_new;
+use crate::listeners::admin::links::idempotency::{KEY_LENS, mint_once};
 use crate::listeners::admin::listener::AdminListener;
 
 /// Mint a link
@@ -38,7 +38,7 @@ pub(super) async fn mint(
     let operator = listener.enter(&request, AdminRole::Operator)?;
     let new = Fields::from_body(&request, &body)?.read(read)?;
     // A handler is dropped when its client disconnects, but the outcome of an email must be recorded.
-    let task = rt::spawn(async move { mint_new(&listener, operator, new).await });
+    let task = rt::spawn(async move { mint_once(&listener, operator, new).await });
     let aborted = |_| LedgerError::OutcomeUnknown(OutcomeUnknown::Aborted);
     Ok(HttpResponse::Created().json(task.await.map_err(aborted)??))
 }
@@ -59,7 +59,17 @@ pub(super) fn read(fields: &mut Fields) -> Result<NewToken, AdminError> {
         include_guests: fields.switch("include_guests")?,
         replaces: fields.switch("replaces")?,
         language: language(fields)?,
+        idempotency_key: idempotency_key(fields)?,
     })
+}
+
+fn idempotency_key(fields: &mut Fields) -> Result<Option<String>, AdminError> {
+    let key: Option<String> = fields.optional("idempotency_key")?;
+    if key.as_ref().is_some_and(|key| !KEY_LENS.contains(&key.chars().count())) {
+        let what = format!("must have {} to {} characters", KEY_LENS.start(), KEY_LENS.end());
+        return Err(fields.wrong("idempotency_key", what));
+    }
+    Ok(key)
 }
 
 pub(super) fn language(fields: &mut Fields) -> Result<Option<Language>, AdminError> {

@@ -12,10 +12,10 @@ use jeton_api::mint::token_record;
 use jeton_core::os::random;
 use jeton_core::profile::Passwords;
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::{ProfileKind, TokenId, UnixSeconds};
+use jeton_core::token::{Batch, Nonce, ProfileKind, TokenId, UnixSeconds};
 use jeton_ledger::{LedgerError, Note, Platform};
 use jeton_mint::qr::QrDrawing;
-use jeton_mint::{Minted, Minter, Order};
+use jeton_mint::{MintError, Minted, Minter, Order};
 use jeton_redeem::{Attempt, Delivery, Intent, Refusal};
 
 use super::corrections::{correct_address, end_links, stored_address, used_elsewhere};
@@ -29,11 +29,23 @@ use crate::service::link_records::{RenewedDevice, UnrecordedLink};
 /// The resolution of issue times.
 const A_SECOND: Duration = Duration::from_secs(1);
 
-/// Mints the link that `new` asks for, emails it, and ends the links that it replaces.
-pub(in crate::listeners::admin) async fn mint_new(
+/// What a new link has besides its claims.
+#[derive(Default)]
+pub(in crate::listeners::admin) struct MintOptions<'a> {
+    note: Note,
+    batch: Option<Batch>,
+    /// The address to which the link is about to be emailed, for the audit log.
+    to: Option<&'a MailAddress>,
+    renewed: Option<RenewedDevice>,
+}
+
+/// Mints the link that `new` asks for, emails it, and ends the links that it replaces. Without a
+/// `batch`, the link gets a random one.
+pub(super) async fn mint_new(
     listener: &AdminListener,
     operator: Operator,
     new: NewToken,
+    batch: Option<Batch>,
 ) -> Result<MintedToken, AdminError> {
     let mail =
         new.email.clone().map(|to| MailRequest::new(listener, to, new.language)).transpose()?;
@@ -55,16 +67,9 @@ pub(in crate::listeners::admin) async fn mint_new(
     let (order, note) = order_of(new, renewed);
     let operator = operator.about(&user);
     let to = mail.as_ref().map(|mail| mail.to.clone());
-    let (minted, mut answer) = mint_and_record(
-        listener,
-        operator.clone(),
-        order,
-        note,
-        to.as_ref(),
-        renewed,
-        is_exclusive,
-    )
-    .await?;
+    let renews = renewed.map(|device| RenewedDevice::new(device, is_exclusive));
+    let options = MintOptions { note, batch, to: to.as_ref(), renewed: renews };
+    let (minted, mut answer) = mint_and_record(listener, operator.clone(), order, options).await?;
     if let Some((people, device)) = people.as_ref().zip(renewed) {
         answer.changes_address = rule_effects(listener, people, device).changes_address;
     }
@@ -108,29 +113,21 @@ fn replaced_links(person: &Person, renewed: Option<&Device>, replaces: bool) -> 
     renewals.chain(invitations).map(|link| link.token.record.token).collect()
 }
 
-/// Mints a link that works now, and records it. The audit log says that it is to be emailed `to` an address.
+/// Mints a link that works now, and records it.
 pub(in crate::listeners::admin) async fn mint_and_record(
     listener: &AdminListener,
     operator: Operator,
     order: Order,
-    note: Note,
-    to: Option<&MailAddress>,
-    renewed: Option<&Device>,
-    is_exclusive: bool,
+    MintOptions { note, batch, to, renewed }: MintOptions<'_>,
 ) -> Result<(Minted, MintedToken), AdminError> {
     if let Some(withholding) = listener.service.withholding(order.user.name()).await? {
         return Err(AdminError::Withheld(withholding));
     }
     let minter = listener.service.minter.load_full().ok_or(AdminError::NoSigningKey)?;
-    let (mut minted, profile_valid_until) = mint_usable(listener, &minter, order).await?;
-    minted.access_until =
-        listener.service.ledger.copy().state.registry().access_until(&minted.claims.user);
-    let qr_svg = QrDrawing::of(&minted.links.scan).map(|drawing| drawing.svg());
-    let qr_svg = qr_svg.map_err(RequestFault::NoQrCode)?;
+    let (mut minted, profile_valid_until) = mint_usable(listener, &minter, order, batch).await?;
+    let answer = describe(listener, &mut minted, note.clone()).await?;
 
     let user = &minted.claims.user;
-    let lost_keys = listener.service.access.users_with_lost_keys(Some(user.clone())).await?;
-    let delivers_lost_key = lost_keys.contains(user);
     let what = LinkAction {
         step: LinkStep::Minted,
         id: minted.claims.nonce,
@@ -139,14 +136,27 @@ pub(in crate::listeners::admin) async fn mint_and_record(
         email: to.cloned().map(EmailFacts::begun),
     };
     let (record, network) = (token_record(&minted), minted.claims.network);
-    let link = UnrecordedLink { record, note: note.clone(), network };
-    let renews = renewed.map(|device| RenewedDevice::new(device, is_exclusive));
+    let link = UnrecordedLink { record, note, network };
     let records = Arc::clone(&listener.service.link_records);
-    let record = |node: Changeable| async move { records.store(&*node.ledger, link, renews).await };
+    let record =
+        |node: Changeable| async move { records.store(&*node.ledger, link, renewed).await };
     listener.change(operator.about(user), what, record).await?;
+    Ok((minted, MintedToken { profile_valid_until, ..answer }))
+}
 
-    let answer = MintedToken::new(&minted, note, qr_svg);
-    Ok((minted, MintedToken { profile_valid_until, delivers_lost_key, ..answer }))
+/// Adds the user's last day to `minted`, and returns the response that shows the link.
+pub(super) async fn describe(
+    listener: &AdminListener,
+    minted: &mut Minted,
+    note: Note,
+) -> Result<MintedToken, AdminError> {
+    let user = &minted.claims.user;
+    minted.access_until = listener.service.ledger.copy().state.registry().access_until(user);
+    let qr_svg = QrDrawing::of(&minted.links.scan).map(|drawing| drawing.svg());
+    let qr_svg = qr_svg.map_err(RequestFault::NoQrCode)?;
+    let lost_keys = listener.service.access.users_with_lost_keys(Some(user.clone())).await?;
+    let delivers_lost_key = lost_keys.contains(user);
+    Ok(MintedToken { delivers_lost_key, ..MintedToken::new(minted, note, qr_svg) })
 }
 
 /// Returns the kind for the audit log. Without passwords, the usual kind is not worth a word.
@@ -161,21 +171,35 @@ async fn mint_usable(
     listener: &AdminListener,
     minter: &Minter,
     order: Order,
+    batch: Option<Batch>,
 ) -> Result<(Minted, Option<UnixSeconds>), AdminError> {
-    let mut minted = minter.mint_one(&order, listener.service.now(), random::fill)?;
+    let mut minted = mint_in(minter, &order, batch, listener.service.now())?;
     let mut decision = look(listener, &minted).await;
     if let Err(Refusal::Revoked) = decision {
         // The user's tokens may have been revoked within this second, which includes all that are
         // issued until its end. A token of the next second would outlive a second revocation in
         // this one, so wait until the second is over.
         tokio::time::sleep(A_SECOND).await;
-        minted = minter.mint_one(&order, listener.service.now(), random::fill)?;
+        minted = mint_in(minter, &order, batch, listener.service.now())?;
         decision = look(listener, &minted).await;
     }
     Ok((minted, decision.map_err(unusable)?.valid_until))
 }
 
-async fn look(listener: &AdminListener, minted: &Minted) -> Result<Delivery, Refusal> {
+fn mint_in(
+    minter: &Minter,
+    order: &Order,
+    batch: Option<Batch>,
+    now: UnixSeconds,
+) -> Result<Minted, MintError> {
+    match batch {
+        Some(batch) => minter.mint_with(Nonce::new(batch, random::bytes()?), order, now),
+        None => minter.mint_one(order, now, random::fill),
+    }
+}
+
+/// Returns what a download with the link would deliver now. Spends nothing.
+pub(super) async fn look(listener: &AdminListener, minted: &Minted) -> Result<Delivery, Refusal> {
     let anywhere = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
     let client = minted.claims.network.map_or(anywhere, |network| network.address());
     let attempt = Attempt {
@@ -190,7 +214,7 @@ async fn look(listener: &AdminListener, minted: &Minted) -> Result<Delivery, Ref
 }
 
 /// Returns why a new token would give no profile.
-fn unusable(refusal: Refusal) -> AdminError {
+pub(super) fn unusable(refusal: Refusal) -> AdminError {
     match refusal {
         Refusal::Unverified(_) | Refusal::KeyMissing(_) | Refusal::NotAProfileToken => {
             AdminError::UntrustedSigningKey

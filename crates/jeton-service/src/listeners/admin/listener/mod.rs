@@ -12,6 +12,7 @@ use jeton_net::peers::node_files::InvitationSecrets;
 use zeroize::Zeroizing;
 
 use crate::listeners::admin::error::NoInvitation;
+use crate::listeners::admin::keyed_mints::KeyedMints;
 use crate::listeners::admin::session::Sessions;
 use crate::service::Service;
 
@@ -30,6 +31,7 @@ pub struct AdminListener {
     pub(super) inviter: Option<Arc<dyn Inviter>>,
     /// The sessions of the pages.
     pub(super) sessions: Sessions,
+    pub(super) keyed_mints: KeyedMints,
 }
 
 /// Creates invitations for new nodes.
@@ -50,6 +52,6 @@ impl AdminListener {
     /// Creates a listener without sessions.
     #[must_use]
     pub fn new(service: Arc<Service>, inviter: Option<Arc<dyn Inviter>>) -> Self {
-        Self { service, inviter, sessions: Sessions::default() }
+        Self { service, inviter, sessions: Sessions::default(), keyed_mints: KeyedMints::default() }
     }
 }

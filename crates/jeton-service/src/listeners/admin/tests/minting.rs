@@ -244,3 +244,60 @@ async fn one_token_gives_one_record_and_a_list_gives_a_list() {
         assert_eq!(record(request.clone()).await.0, StatusCode::BAD_REQUEST, "{request}");
     }
 }
+
+const KEY: &str = "0f8fad5b-d9cb-469f-a165-70867728950e";
+
+#[tokio::test(flavor = "local")]
+async fn a_repeat_gets_the_same_link_and_leaves_later_links_alone() {
+    let mut world = minting_world();
+    mint(&world, json!({ "user": "alice" })).await;
+    let request = json!({
+        "user": "alice", "network": "192.0.2.0/24", "replaces": true, "idempotency_key": KEY,
+    });
+    let ((_, mut first), (_, second)) =
+        tokio::join!(mint(&world, request.clone()), mint(&world, request.clone()));
+    assert_eq!(
+        (first.get("repeated"), &first["earlier_links"][0]["fate"]),
+        (None, &json!("revoked"))
+    );
+    first["repeated"] = true.into();
+    assert_eq!(second, first);
+
+    mint(&world, json!({ "user": "alice" })).await;
+    // A restarted service knows only what the ledger has.
+    world.listener = Arc::new(AdminListener::new(Arc::clone(&world.listener.service), None));
+    world.clock.set(UnixSeconds::new(NOW + 5));
+    let (status, third) = mint(&world, request).await;
+    assert_eq!((status, &third["token"]), (StatusCode::CREATED, &first["token"]));
+    let links = all(&world).await;
+    let links = links["tokens"].as_array().unwrap();
+    assert_eq!((links.len(), links.iter().filter(|it| it["state"] == "unused").count()), (3, 2));
+}
+
+#[tokio::test(flavor = "local")]
+async fn an_idempotency_key_reveals_no_link_of_another_operator_or_user() {
+    let world = minting_world();
+    let request = |user| json!({ "user": user, "idempotency_key": KEY });
+    let (_, own) = mint(&world, request("alice")).await;
+    let user = UserName::new("colleague").unwrap();
+    let colleague = token(&Claims { user, ..claims(Purpose::Admin(AdminRole::Operator)) });
+    let (status, other) = world.post("/api/v1/tokens", &colleague, request("alice")).await;
+    assert_eq!(status, StatusCode::CREATED);
+    assert_ne!(other["batch"], own["batch"]);
+    assert_eq!(mint(&world, request("bob")).await.1.get("repeated"), None);
+}
+
+#[tokio::test(flavor = "local")]
+async fn a_repeat_sends_no_email_and_shows_no_revoked_link() {
+    let world = minting_world();
+    let mut request = json!({ "user": "alice", "idempotency_key": KEY });
+    let (_, link) = mint(&world, request.clone()).await;
+    request["email"] = "alice@example.com".into();
+    assert_eq!(mint(&world, request.clone()).await.1["mail"]["sent"], false);
+
+    let revocation = json!({ "token": link["id"] });
+    world.post("/api/v1/revocations", &admin(AdminRole::Operator), revocation).await;
+    assert_eq!(mint(&world, request.clone()).await.1["error"]["code"], "dead");
+    request["idempotency_key"] = "1".into();
+    assert_eq!(mint(&world, request).await.0, StatusCode::BAD_REQUEST);
+}
