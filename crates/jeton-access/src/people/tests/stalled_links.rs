@@ -61,6 +61,20 @@ fn a_failed_email_counts_until_the_user_has_got_a_link_or_needs_none() {
 }
 
 #[test]
+fn an_email_without_an_outcome_counts_as_failed_once_it_cannot_be_under_way() {
+    let mut office = Office::new();
+    let link = office.link("carol", None);
+    email(&mut office, &link, EmailOutcome::Unknown);
+    let begun_at = office.now;
+    for (seconds, expected) in [(119, false), (120, true)] {
+        office.now = begun_at.plus(seconds);
+        let people = office.view();
+        let unsent = people.user(&user("carol")).unwrap().failed_email(&office.state, office.now);
+        assert_eq!(unsent.is_some(), expected, "{seconds}");
+    }
+}
+
+#[test]
 fn only_a_link_that_nothing_else_stops_is_dormant_after_the_last_day() {
     let mut office = Office::new();
     let [unused, used, revoked] = [(); 3].map(|()| office.link("carol", None));

@@ -100,6 +100,19 @@ fn the_failed_email_of_an_invitation_outlives_its_link_until_another_is_sent() {
 }
 
 #[test]
+fn an_unsent_link_is_kept_for_90_days_after_its_expiry_from_version_9_on() {
+    for (version, kept) in [(StateVersion::FACTS, 0), (StateVersion::UNSENT_LINKS, 1)] {
+        let mut ledger = TestLedger::with_version(version);
+        ledger.register(record(1, None, Some(DeviceRef::Pki(pki_device(1)))));
+        ledger.register(emails::email(EmailOutcome::Failed, None));
+        for (today, expected) in [(119, kept), (123, 0)] {
+            ledger.run_until(day(today));
+            assert_eq!(ledger.state.unsent_links(&alice()).count(), expected, "day {today}");
+        }
+    }
+}
+
+#[test]
 fn an_emailed_renewal_link_is_no_invitation() {
     for (version, is_invited) in [(StateVersion::OWNERS, true), (StateVersion::FACTS, false)] {
         let mut ledger = TestLedger::with_version(version);

@@ -17,7 +17,7 @@ use super::error::PageError;
 use super::frame::Frame;
 use super::link::{HasPage as _, OVERVIEW};
 use super::link_form::LinkForm;
-use super::resending::Resending;
+use super::resending::{Resending, email_fate};
 use super::response::html;
 use super::rows::{ConnectionRow, DeviceTitle, ProblemRow, visible_email};
 use super::users::ShownUsers;
@@ -177,8 +177,10 @@ fn connected(
 fn invited(people: &People, state: &State, frame: &Frame) -> OverviewCard {
     let entries = people.users().filter_map(|person| {
         let invitation = person.invitation()?;
-        let (line, at) = if person.failed_email(state, people.now).is_some() {
-            ("The email has failed", None)
+        let failed = person.failed_email(state, people.now);
+        let failure = failed.map(|email| format!("The email {}", email_fate(email.outcome)));
+        let (line, at) = if let Some(failure) = &failure {
+            (failure.as_str(), None)
         } else if person.may_have_revoked_invitation() {
             ("The link no longer works", None)
         } else if invitation.expired {

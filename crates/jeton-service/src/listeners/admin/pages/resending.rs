@@ -1,8 +1,10 @@
 //! What *Send again* needs to know about the invitations that it replaces.
 
+use std::borrow::Borrow;
+
 use jeton_access::people::{Person, UserLink};
 use jeton_core::token::{ProfileKind, UnixSeconds};
-use jeton_ledger::{LinkEmail, LinkNetwork, State};
+use jeton_ledger::{EmailOutcome, LinkEmail, LinkNetwork, State};
 
 /// The settings of the new link, which are those of the invitation that lasts longest.
 pub(super) struct Resending {
@@ -51,6 +53,15 @@ impl Resending {
             earlier,
             failed_email: person.failed_email(state, now).cloned(),
         })
+    }
+}
+
+/// Returns what has become of an email with this `outcome`, as the end of a sentence about it.
+pub(super) fn email_fate(outcome: impl Borrow<EmailOutcome>) -> &'static str {
+    match outcome.borrow() {
+        EmailOutcome::Failed => "has failed",
+        EmailOutcome::Unknown => "may or may not have gone out",
+        EmailOutcome::Sent => "was sent",
     }
 }
 

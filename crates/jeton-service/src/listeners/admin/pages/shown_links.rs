@@ -79,7 +79,7 @@ impl ShownLinks {
                 self == Self::of(link.state, link.answer.refusal)
             }
             Self::NotEmailed => {
-                link.email.as_ref().is_some_and(|email| email.outcome == EmailOutcome::Failed)
+                link.email.as_ref().is_some_and(|email| email.outcome != EmailOutcome::Sent)
             }
             Self::All => true,
         }

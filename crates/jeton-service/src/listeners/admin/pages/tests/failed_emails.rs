@@ -50,7 +50,7 @@ impl World {
 
 #[tokio::test(flavor = "local")]
 async fn a_failed_invitation_is_shown_after_the_ledger_has_forgotten_its_link() {
-    for (outcome, has_failed) in [("failed", true), ("sent", false), ("unknown", false)] {
+    for (outcome, has_failed) in [("failed", true), ("sent", false), ("unknown", true)] {
         let world = minting_world();
         world.email_alice(json!({}), outcome).await;
         for day in 0..6 {
@@ -60,7 +60,8 @@ async fn a_failed_invitation_is_shown_after_the_ledger_has_forgotten_its_link() 
 
             assert_eq!(world.warns().await, has_failed, "{outcome}, day {day}");
             for uri in ["/overview", "/users", "/users/alice"] {
-                let failure = r#"data-failure="The last email, to a@typo, has failed: 550 no"#;
+                let failure =
+                    r#"data-failed-to="a@typo" data-failure="The last email, to a@typo, "#;
                 assert_eq!(
                     world.shown(uri).await.contains(failure),
                     has_failed,
@@ -72,6 +73,46 @@ async fn a_failed_invitation_is_shown_after_the_ledger_has_forgotten_its_link() 
 
         world.call("tokens", json!({ "user": "alice" })).await;
         assert!(!world.warns().await, "{outcome}");
+    }
+}
+
+#[tokio::test(flavor = "local")]
+async fn the_failed_email_of_a_user_with_a_device_outlasts_its_link_until_it_is_settled() {
+    for (renews, sequel) in [
+        (true, "nothing"),
+        (false, "nothing"),
+        (true, "another link"),
+        (false, "another link"),
+        (true, "a revocation of the link"),
+        (true, "a revocation of the device"),
+        (true, "an email that is sent"),
+    ] {
+        let world = minting_world();
+        let (device, rule) = world.add_device().await;
+        let mut fields = if renews { json!({ "renews": device }) } else { json!({}) };
+        let link = world.email_alice(fields.clone(), "failed").await;
+        world.clock.set(UnixSeconds::new(NOW + 1));
+        (fields["user"], fields["lifetime"]) = ("alice".into(), 10.into());
+        let sent = json!({ "token": link["token"], "mailed_to": "a@b", "outcome": "sent" });
+        match sequel {
+            "another link" => _ = world.call("tokens", fields).await,
+            "a revocation of the link" => {
+                world.call("revocations", json!({ "token": link["id"] })).await;
+            }
+            "a revocation of the device" => world.ledger.end_downloads(rule).await.unwrap(),
+            "an email that is sent" => _ = world.call("records", json!({ "links": [sent] })).await,
+            _ => {}
+        }
+
+        for day in 0..5 {
+            world.clock.set(UnixSeconds::new(NOW + 60 + day * DAY_S));
+            world.ledger.register(vec![RegistryChange::WatchConnections]).await.unwrap();
+            let is_on_own_page = world.shown("/users/alice").await.contains("has failed.");
+            let expected = [sequel == "nothing"; 2];
+            assert_eq!([world.warns().await, is_on_own_page], expected, "{sequel}, day {day}");
+        }
+        world.call("revocations", json!({ "user": "alice" })).await;
+        assert!(!world.warns().await, "{sequel}");
     }
 }
 
