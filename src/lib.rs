@@ -23,6 +23,7 @@
 //! | `cli` | parses arguments and prints output |
 //! | `alerts` | emails the problems of `jeton status` to the administrators |
 //! | `backup` | saves and restores a whole machine |
+//! | `staff` | follows the staff list, and reports what it has done |
 //! | `setup_run` | the stages of one run of `jeton setup`, with which `restore` also ends |
 //! | `cluster` | invites and joins nodes, and keeps their settings equal |
 //! | `setup` | plans, applies and undoes the changes of `jeton setup` |
@@ -33,7 +34,7 @@
 //! | `recovery` | creates, restores and repairs ledgers |
 //! | `grant` | the root service that lets the main service read its files |
 //! | `host` | this machine: file locations, `jeton.toml`, systemd, the network and the firewall |
-//! | `mailing` | mints, records and sends for `jeton mint --mail` and `jeton device renew` |
+//! | `mailing` | mints, records and sends for `jeton mint --mail`, `device renew` and `staff` |
 //! | `client` | calls the admin API |
 
 #![cfg_attr(
@@ -78,6 +79,8 @@ mod server_edit;
 mod setup;
 #[cfg(feature = "server")]
 mod setup_run;
+#[cfg(feature = "server")]
+mod staff;
 #[cfg(test)]
 #[cfg(feature = "server")]
 mod test_machine;

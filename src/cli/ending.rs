@@ -163,6 +163,7 @@ fn run_derived(
         plan.undone.clear();
         return Err(refusal);
     }
+    plan.warnings.iter().for_each(output::warn);
     if plan.is_empty() {
         return Ok(());
     }

@@ -26,7 +26,7 @@ type CommandGroup = (&'static str, &'static [&'static str]);
 const COMMON: &[CommandGroup] = &[
     ("Set up", &["setup", "demo", "config", "mail", "sign-in", "init"]),
     ("Manage links", &["mint", "list", "inspect", "revoke", "sacli"]),
-    ("Manage users and devices", &["user", "device"]),
+    ("Manage users and devices", &["user", "device", "staff"]),
     ("Open the admin pages", &["admin-link"]),
     ("Find problems", &["status", "doctor"]),
     ("Maintain keys and backups", &["backup", "restore", "key", "ca", "ledger"]),

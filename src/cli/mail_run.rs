@@ -15,6 +15,7 @@ use jeton_mail::recipients::{Posting, PostingState};
 use jeton_mail::run::RunEvent;
 use jeton_mint::time::local_time;
 
+use crate::cli::terminal::output::Details;
 use crate::cli::terminal::table::Table;
 use crate::cli::terminal::{output, progress};
 
@@ -98,6 +99,7 @@ pub(super) fn conclude(
     postings: &[Posting],
     journal: &Journal,
     result: Result<(), Failure>,
+    details: Details,
 ) -> Result<(), Failure> {
     let sent = postings.iter().filter(|posting| posting.is_sent()).count();
     let sent_now =
@@ -107,25 +109,26 @@ pub(super) fn conclude(
     } else {
         String::new()
     };
-    output::remark(&format!("Emailed {sent} of {}{before}.", counted(postings.len(), "link")));
+    let details = if result.is_err() || sent < postings.len() { Details::SHOWN } else { details };
+    let summary = format!("Emailed {sent} of {}{before}.", counted(postings.len(), "link"));
+    if sent_now > 0 { Details::SHOWN } else { details }.show(&summary);
 
     if let Some(remark) = dates_of_repeat(postings, SystemClock.now()) {
-        output::remark(&remark);
+        details.show(&remark);
     }
 
-    // A nightly table has a batch for each earlier night, and those runs have named theirs.
+    // A table that has grown has a batch for each earlier run, and those have named theirs.
     let own = postings.iter().filter(|it| !matches!(it.state, PostingState::SentBefore { .. }));
     let batches: BTreeSet<_> = own.filter_map(Posting::mailed).map(|(id, _)| id.batch()).collect();
     for batch in batches {
-        output::remark(&format!(
-            "To revoke the links of batch {batch}: jeton revoke --batch {batch}"
-        ));
+        details
+            .show(&format!("To revoke the links of batch {batch}: jeton revoke --batch {batch}"));
     }
     if sent > 0
         && let Some(path) = journal.path()
     {
         let path = shell::path(path);
-        output::remark(&format!(
+        details.show(&format!(
             "These people are not emailed again. --without-device invites those who still need a \
              link. To send everyone a new one, first: rm {path}"
         ));

@@ -1,10 +1,14 @@
 //! The options of the commands that read a table of people.
 
-use jeton_api::json::staff::KEEP_MAX;
+use jeton_api::json::staff::{KEEP_MAX, StaffPlan};
+use jeton_api::texts::humanize::first_names;
 use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
 use jeton_tables::TableOptions;
 use jeton_tables::staff_table::StaffColumns;
+
+use super::terminal::output;
 
 // Where the users are.
 #[derive(clap::Args)]
@@ -93,4 +97,17 @@ impl LeaverArgs {
             includes_disabled: false,
         }
     }
+}
+
+/// Writes the warnings of a comparison with a staff list. `keep` is where its patterns come from.
+pub(super) fn warn_of_plan(plan: &StaffPlan, keep: &str) {
+    if !plan.unused_patterns.is_empty() {
+        let patterns = first_names(&plan.unused_patterns);
+        let warning =
+            Problem::warning(format!("these patterns of {keep} match no user: {patterns}"));
+        output::report(
+            &warning.with_remedy("a pattern must match the whole name, such as 'router-*'"),
+        );
+    }
+    plan.warnings.iter().for_each(output::warn);
 }

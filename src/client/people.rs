@@ -26,13 +26,8 @@ impl AdminClient {
         self.get_as(AdminRole::Operator, &format!("users?ready=true{idle}"))
     }
 
-    /// Returns the number of users who have access; `None` if the node is too old to count them.
-    pub(crate) fn count_users_with_access(&self) -> Result<Option<usize>, ClientError> {
-        match self.get::<UserList>("users?count=true") {
-            // Before 0.13.0, a node rejects this query.
-            Err(ClientError::Refused { status: 400, .. }) => Ok(None),
-            answer => Ok(answer?.with_access),
-        }
+    pub(crate) fn count_users_with_access(&self) -> Result<usize, ClientError> {
+        Ok(self.get::<UserList>("users?count=true")?.with_access.unwrap_or_default())
     }
 
     /// Returns the user called `name`, and the users with related names.
@@ -86,20 +81,5 @@ impl AdminClient {
 
     pub(crate) fn label_device(&self, new: &NewLabel) -> Result<DeviceInfo, ClientError> {
         self.post(AdminRole::Operator, "devices/labels", new)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use crate::client::fake_node::FakeNode;
-
-    #[test]
-    fn only_a_node_that_rejects_the_query_is_too_old_to_count_users() {
-        let refusal = r#"{"error":{"code":"request","message":"unknown","hint":"see"}}"#;
-        let counted = r#"{"users":[],"with_access":7}"#;
-        let node = FakeNode::answering([(200, counted), (400, refusal), (403, refusal)]);
-        let client = node.client();
-        let answers = [(); 3].map(|()| client.count_users_with_access().ok());
-        assert_eq!(answers, [Some(Some(7)), Some(None), None]);
     }
 }

@@ -5,7 +5,7 @@ use std::thread;
 
 use indicatif::ProgressBar;
 use jeton_api::json::inspection::Forecast;
-use jeton_api::json::tokens::{
+use jeton_api::json::records::{
     LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX, RecordedToken,
 };
 use jeton_core::failure::Failure;

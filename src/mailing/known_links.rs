@@ -124,7 +124,7 @@ pub(crate) fn keep_without_device(
     served.retain(|user| known.is_served(user, listed.get(user)));
     if !served.is_empty() {
         let users = counted(served.len(), "user");
-        orders.remarks.push(format!("Skipped {users} with a working device or link."));
+        orders.remarks.details.push(format!("Skipped {users} with a working device or link."));
     }
     orders.last_days.retain(|user, _| !served.contains(user));
     orders.leave_out(served);

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use jeton_api::json::people::NewUserSettings;
-use jeton_api::json::tokens::{CORRECTED_MAX, EarlierLink, LinkRecord, RecordedToken};
+use jeton_api::json::records::{CORRECTED_MAX, EarlierLink, LinkRecord, RecordedToken};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::mail_address::MailAddress;

@@ -10,8 +10,8 @@ use jeton_mail::run::RunEvent;
 use jeton_mail::{Destination, Mailer};
 use jeton_mint::{Minted, Minter, Order};
 
-use super::renewal_records::RenewalRecords;
 use super::run;
+use super::run_records::RunRecords;
 use crate::client::recording::Recorder;
 
 /// A link for each renewal, in the same order. None is recorded yet.
@@ -61,7 +61,7 @@ impl<'a> RenewalLinks<'a> {
         show: impl FnOnce(Vec<(Minted, &PlannedRenewal)>) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
         let Self { renewals, links, batch, minter, recorder } = self;
-        let mut records = RenewalRecords::new(recorder, minter, &links, renewals);
+        let mut records = RunRecords::new(recorder, minter, &links, renewals);
         let shown = records.record(&links).and_then(|()| {
             let all = links.into_iter().zip(renewals);
             show(all.filter(|(link, _)| !records.is_passed_over(link)).collect())
@@ -77,7 +77,7 @@ impl<'a> RenewalLinks<'a> {
         report: impl FnMut(RunEvent<'_>),
     ) -> Result<MailedRenewals, Failure> {
         let Self { renewals, links, minter, recorder, .. } = self;
-        let mut records = RenewalRecords::new(recorder, minter, &links, renewals);
+        let mut records = RunRecords::new(recorder, minter, &links, renewals);
         let addressed = links.into_iter().zip(renewals);
         let (links, (destinations, devices)): (_, (_, Vec<_>)) = addressed
             .filter_map(|(link, it)| Some((link, (destination(it)?, it.device.clone()))))

@@ -92,7 +92,7 @@ const PROGRAM: &Layers = &[
     &[("setup", &[])],
     &[("cluster", &[])],
     &[("setup_run", &[])],
-    &[("alerts", &[]), ("backup", &[])],
+    &[("alerts", &[]), ("backup", &[]), ("staff", &[])],
     &[("cli", &[])],
     &[("lib", &[])],
 ];

@@ -35,6 +35,15 @@ pub(super) struct StaffRow {
     pub(super) status: &'static str,
     /// The last day of work, or nothing.
     pub(super) leaves: &'static str,
+    /// Whether no further event is to happen to this person.
+    pub(super) is_set_aside: bool,
+}
+
+impl StaffRow {
+    /// Returns `true` if the person is at work, and has no plans to leave.
+    pub(super) fn is_plain(&self) -> bool {
+        (self.status, self.leaves) == ("Active", "") && !self.login.is_empty() && !self.is_set_aside
+    }
 }
 
 pub(super) struct Staff {
@@ -74,7 +83,8 @@ impl Staff {
     pub(super) fn hire(&mut self, uses_vpn: bool) -> &mut StaffRow {
         let login = self.new_login();
         let email = format!("{login}@example.com");
-        self.rows.push_mut(StaffRow { login, email, uses_vpn, status: "Active", leaves: "" })
+        let (status, leaves) = ("Active", "");
+        self.rows.push_mut(StaffRow { login, email, uses_vpn, status, leaves, is_set_aside: false })
     }
 
     /// Gives a login to each hire who has none yet.
@@ -84,31 +94,31 @@ impl Staff {
         }
     }
 
-    /// Returns the row of some person who is at work, and has no plans to leave.
+    pub(super) fn set_aside(&mut self, login: &str) {
+        self.rows.iter_mut().find(|row| row.login == login).unwrap().is_set_aside = true;
+    }
+
+    /// Returns some plain row.
     pub(super) fn anyone(&mut self, uses_vpn: bool) -> &mut StaffRow {
-        let fits = |row: &&mut StaffRow| {
-            (row.uses_vpn, row.status, row.leaves) == (uses_vpn, "Active", "")
-                && !row.login.is_empty()
-        };
+        let fits = |row: &&mut StaffRow| row.uses_vpn == uses_vpn && row.is_plain();
         let mut rows = Vec::from_iter(self.rows.iter_mut().filter(fits));
         rows.swap_remove(self.random.random_range(..rows.len()))
     }
 
-    /// Returns the table of everybody. It has no addresses, which would excuse a mistyped login.
-    pub(super) fn of_all(&self) -> String {
-        // These three have certificates in the server's PKI.
-        let mut table =
-            String::from("Login,Status,Leaves\nalice,Active,\nbob,Active,\ngus,Active,\n");
-        for StaffRow { login, status, leaves, .. } in &self.rows {
-            writeln!(table, "{login},{status},{leaves}").unwrap();
+    /// Returns the table of everybody but the `cut`. It has no addresses, which would excuse a mistyped
+    /// login.
+    pub(super) fn of_all(&self, cut: &[String]) -> String {
+        let mut table = String::from("Login,Status,Leaves\n");
+        for row in self.rows.iter().filter(|row| !cut.contains(&row.login)) {
+            writeln!(table, "{},{},{}", row.login, row.status, row.leaves).unwrap();
         }
         table
     }
 
-    /// Returns the table of those who use the VPN.
-    pub(super) fn of_vpn_group(&self) -> String {
+    /// Returns the table of those who use the VPN, without the `cut`.
+    pub(super) fn of_vpn_group(&self, cut: &[String]) -> String {
         let mut table = String::from("Login,Email,Status,Leaves\n");
-        for row in self.rows.iter().filter(|row| row.uses_vpn) {
+        for row in self.rows.iter().filter(|row| row.uses_vpn && !cut.contains(&row.login)) {
             writeln!(table, "{},{},{},{}", row.login, row.email, row.status, row.leaves).unwrap();
         }
         table

@@ -75,6 +75,7 @@ mod registry_change;
 mod requester;
 mod size;
 pub mod snapshot;
+mod staff_record;
 mod state;
 mod state_version;
 mod time_range;
@@ -129,6 +130,10 @@ pub use query::{
 pub use readiness::{Staleness, Unready};
 pub use registry_change::{Assignment, LinkDetails, RecoveredDevice, RegistryChange, SignInLimits};
 pub use requester::{DownloadSpend, Requester};
+pub use staff_record::{
+    RefusedStaffList, StaffDoubt, StaffFinding, StaffInvitation, StaffNews, StaffRecord,
+    StaffStanding, StaffUpdate,
+};
 pub use state::State;
 pub use state::access_state::{AccessState, CrlDate, Loss, RevokedDates};
 pub use state::accounts::BindingRefusal;
@@ -143,8 +148,10 @@ pub use state::nodes::NodeRecords;
 pub use state::owners::Owners;
 pub use state::registry::Registry;
 pub use state::seen_parts::SeenParts;
+pub use state::staff_memory::StaffMemory;
 pub use state::standing::{LinkAnswer, LinkRefusal, Standing};
 pub use state::successions::Successions;
+pub use state::unsent_links::UnsentLink;
 pub use state::verdicts::VERDICT_MEMORY;
 pub use state_version::{StateVersion, UnknownStateVersion};
 pub use time_range::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};

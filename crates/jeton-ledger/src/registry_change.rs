@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     AccountHash, CertificateKey, DeviceId, DeviceRef, DownloadSerial, EmailUpdate, LinkFacts,
-    MachineCredential, NodeId, Note, PkiDevice, RevocationCause, ServerName, StateVersion,
-    TokenRecord,
+    MachineCredential, NodeId, Note, PkiDevice, RefusedStaffList, RevocationCause, ServerName,
+    StaffUpdate, StateVersion, TokenRecord,
 };
 
 /// One change. A change whose conditions do not hold does nothing.
@@ -174,6 +174,12 @@ pub enum RegistryChange {
         /// The first second without access.
         until: UnixSeconds,
     },
+    /// Stores what a run of the staff job has found in a list that it has accepted.
+    StaffFound(Vec<StaffUpdate>),
+    /// Notes that the staff job has reported all its news.
+    StaffSucceeded,
+    /// Notes that the staff job has refused its list.
+    StaffRefused(RefusedStaffList),
 }
 
 /// A certificate of which only the user and the serial number are known.
@@ -221,6 +227,9 @@ impl RegistryChange {
             | Self::SetLogin { .. }
             | Self::OnStaffList(_)
             | Self::SetLastDayFromTable { .. } => StateVersion::FACTS,
+            Self::StaffFound(_) | Self::StaffSucceeded | Self::StaffRefused(_) => {
+                StateVersion::STAFF
+            }
         }
     }
 }

@@ -15,6 +15,9 @@
 //!           14 Successions: postcard of state/successions.rs, from state version 8 on
 //!           15 LinkFacts: postcard of state/link_facts.rs, from state version 8 on
 //!           16 UserFacts: postcard of a list of state/user_facts.rs by user, from state version 8 on
+//!           17 Staff: postcard of state/staff_memory.rs, from state version 9 on
+//!           18 UnknownNetworks: postcard of a list of links, from state version 9 on
+//!           19 UnsentLinks: postcard of state/unsent_links.rs, from state version 9 on
 //!            7 Downloads: postcard of a list of downloads with certificates, from state version 3 on
 //!            8 Table: tokens with their uses, see state/token_table/mod.rs, from state version 3 on
 //!            2 Tokens: postcard of a list of the same, before that
@@ -57,6 +60,9 @@ const TAG_EMAILS: u8 = 13;
 const TAG_SUCCESSIONS: u8 = 14;
 const TAG_LINK_FACTS: u8 = 15;
 const TAG_USER_FACTS: u8 = 16;
+const TAG_STAFF: u8 = 17;
+const TAG_UNKNOWN_NETWORKS: u8 = 18;
+const TAG_UNSENT_LINKS: u8 = 19;
 const HEAD_LEN: usize = 13;
 
 /// The bytes of a long section that are in memory at once. Tests have short sections.
@@ -154,6 +160,11 @@ fn write_parts(parts: Parts, sink: &mut dyn FnMut(&[u8])) {
         write_long_section(TAG_SUCCESSIONS, &parts.successions, sink);
         write_long_section(TAG_LINK_FACTS, &parts.link_facts, sink);
         write_long_section(TAG_USER_FACTS, &parts.user_facts, sink);
+    }
+    if parts.version >= StateVersion::STAFF {
+        write_long_section(TAG_STAFF, &parts.staff, sink);
+        write_long_section(TAG_UNKNOWN_NETWORKS, &parts.unknown_networks, sink);
+        write_long_section(TAG_UNSENT_LINKS, &parts.unsent_links, sink);
     }
     drop(parts);
 }
@@ -362,6 +373,11 @@ impl<'a> Reader<'a> {
             parts.successions = self.section(TAG_SUCCESSIONS)?;
             parts.link_facts = self.section(TAG_LINK_FACTS)?;
             parts.user_facts = self.section(TAG_USER_FACTS)?;
+        }
+        if version >= StateVersion::STAFF {
+            parts.staff = self.section(TAG_STAFF)?;
+            parts.unknown_networks = self.section(TAG_UNKNOWN_NETWORKS)?;
+            parts.unsent_links = self.section(TAG_UNSENT_LINKS)?;
         }
         let has_downloads = version >= StateVersion::CERTIFICATES;
         let downloads: Vec<DownloadRecord> =

@@ -15,6 +15,7 @@
 //! | 6 | the commands `Admit` and `ClockReading`, the changes `SetHostsVpn`, `StartPlainNames`, `EndPlainNames`, `InvitationExpired` and `RecoverDevice`, and the records of nodes |
 //! | 7 | the changes `SetOwner`, `RevokedInPki` and `RecordEmail`, the owners of older certificates, and the emails of links |
 //! | 8 | the changes `RecordLinkWithFacts`, `ChangeOwner`, `SetLogin`, `OnStaffList` and `SetLastDayFromTable`, the successors of devices, and the facts about links and users; an emailed renewal link is no invitation, and a certificate takes its last connection away from its former owner |
+//! | 9 | the changes `StaffFound`, `StaffSucceeded` and `StaffRefused`, the memory of the staff job, and the unsent links; an unblock forgets the mark of the staff list, and a link without a network limit has no entry among the facts |
 //!
 //! Version 4 stores a machine's credential as the report of a server, and the upgrade moves it to the
 //! registry.
@@ -22,7 +23,8 @@
 //! With version 5, an expired invitation was noted as an email to a placeholder address. The upgrade
 //! to version 6 removes that address from any user who still has it.
 //!
-//! The upgrade to version 8 fills in the successors of the devices that were renewed before it.
+//! The upgrade to version 8 fills in the successors of the devices that were renewed before it. The
+//! upgrade to version 9 drops the facts of links that say nothing.
 //!
 //! Below [`StateVersion::OLDEST_SERVED`], a node applies the log and takes part in Raft, but is not
 //! ready.
@@ -74,10 +76,16 @@ impl StateVersion {
     /// The ledger stores the successors of devices, and the facts about [links](super::LinkFacts) and
     /// [users](super::UserFacts), from this version on.
     pub const FACTS: Self = Self(8);
+    /// The ledger has the [memory of the staff job](super::StaffMemory) from this version on.
+    pub const STAFF: Self = Self(9);
+    /// Only the links with a network limit, or with an unknown one, have an entry from this version on.
+    pub const SPARSE_LINK_FACTS: Self = Self(9);
+    /// The ledger keeps each [unsent link](super::UnsentLink) beyond its expiry from this version on.
+    pub const UNSENT_LINKS: Self = Self(9);
     /// The lowest version with which this jeton delivers profiles and accepts commands.
     pub const OLDEST_SERVED: Self = Self::FACTS;
     /// The highest version that this jeton supports.
-    pub const NEWEST: Self = Self::FACTS;
+    pub const NEWEST: Self = Self::STAFF;
 
     /// Returns a version that a later jeton may have.
     #[cfg(all(test, feature = "raft"))]

@@ -1,6 +1,6 @@
 //! Who gets which link, and what has become of each mail.
 
-use jeton_api::json::tokens::LinkRecord;
+use jeton_api::json::records::LinkRecord;
 use jeton_api::mint::recipient::Recipient;
 use jeton_api::texts::share::Language;
 use jeton_core::failure::Failure;

@@ -94,6 +94,7 @@ pub(super) enum DisabledMark {
 pub(super) struct AccountColumns {
     user: usize,
     marks: Vec<(usize, DisabledMark)>,
+    plain_status: Option<usize>,
     entry_type: Option<usize>,
     group_only: Option<usize>,
     /// Whether this is JumpCloud's report of groups, in which an empty group has a line.
@@ -121,6 +122,7 @@ impl AccountColumns {
         Self {
             user,
             marks: marks.collect(),
+            plain_status: find("status"),
             entry_type,
             group_only: find(GROUP_COLUMNS),
             lists_empty_groups: find("usergroupname").is_some(),
@@ -136,9 +138,16 @@ impl AccountColumns {
         self.marks.iter().find(|(at, _)| *at == column).map(|(_, mark)| *mark)
     }
 
+    /// Returns the column headed `Status`. Unlike `Enabled` or `Account status`, it may be about the
+    /// employment, and so run ahead of a leaving date or lag behind it.
+    pub(super) const fn plain_status(&self) -> Option<usize> {
+        self.plain_status
+    }
+
     /// Stops reading the columns for which `is_forgotten` returns `true`.
     pub(super) fn forget_marks(&mut self, is_forgotten: impl Fn(usize) -> bool) {
         self.marks.retain(|(at, _)| !is_forgotten(*at));
+        self.plain_status.take_if(|at| is_forgotten(*at));
     }
 
     pub(super) const fn has_entry_types(&self) -> bool {
@@ -152,11 +161,14 @@ impl AccountColumns {
         states.max().unwrap_or(AccountState::Enabled)
     }
 
-    /// Returns the first column that marks the account in `line` as disabled.
+    /// Returns a column that marks the account in `line` as disabled, and a plain status only if there
+    /// is no other.
     pub(super) fn disabling_column(&self, line: &TableLine<'_>) -> Option<usize> {
-        let mut marks = self.marks.iter();
-        let found =
-            marks.find(|(at, mark)| mark.read(line.cell(Some(*at))) == AccountState::Disabled);
+        let is_disabled = |(at, mark): &&(usize, DisabledMark)| {
+            mark.read(line.cell(Some(*at))) == AccountState::Disabled
+        };
+        let disabling = self.marks.iter().filter(is_disabled);
+        let found = disabling.min_by_key(|(at, _)| self.plain_status == Some(*at));
         found.map(|(at, _)| *at)
     }
 

@@ -17,8 +17,8 @@ use super::people::is_blank;
 use super::people_table::PeopleTable;
 use super::staff_row::{RowFate, RowRules};
 use super::status_words::{
-    HeadingTopic, asks_if_staff, is_about_employment, sounds_like_absence, sounds_like_answer,
-    sounds_like_leaver, sounds_like_staff,
+    HeadingTopic, asks_if_staff, is_about_employment, means_leaver, sounds_like_absence,
+    sounds_like_answer, sounds_like_leaver, sounds_like_staff,
 };
 
 /// The most different values of a column that are remembered. A status has fewer.
@@ -51,6 +51,7 @@ struct ColumnSurvey<'a> {
     /// The number of dates that have passed, or may have.
     passed: usize,
     first_passed: Option<String>,
+    first_coming: Option<String>,
 }
 
 impl TableSurvey {
@@ -117,7 +118,14 @@ impl TableSurvey {
                 asks_about_likeness.then(|| survey.candidate(people, kind, false))
             });
             let named = rules.status.map(|column| people.heading.label(column));
-            LeaverQuestion::about(candidates.collect(), named)
+            let mut candidates = Vec::from_iter(candidates);
+            if !candidates.is_empty() {
+                // These raise no question, but an answer without them would miss the next leavers.
+                let coming = others.iter().filter(|survey| survey.has_only_coming_days());
+                let kind = QuestionKind::LeavingDate;
+                candidates.extend(coming.map(|survey| survey.candidate(people, kind, true)));
+            }
+            LeaverQuestion::about(candidates, named)
         };
         Self { status_columns, question }
     }
@@ -140,6 +148,7 @@ impl<'a> ColumnSurvey<'a> {
             staying: 0,
             passed: 0,
             first_passed: None,
+            first_coming: None,
         }
     }
 
@@ -162,14 +171,15 @@ impl<'a> ColumnSurvey<'a> {
 
         self.staying += 1;
         let day = match self.topic {
-            HeadingTopic::Leaving => {
-                LeavingDay::read_any(&people.dated(self.column, cell), self.today)
-            }
+            HeadingTopic::Leaving => LeavingDay::read_any(&people.dated(cell), self.today),
             HeadingTopic::Absence | HeadingTopic::Entry | HeadingTopic::Other => None,
             HeadingTopic::Status | HeadingTopic::Unknown if self.has_other_text => None,
             HeadingTopic::Status | HeadingTopic::Unknown => LeavingDay::read(cell, self.today),
         };
         self.has_other_text |= day.is_none();
+        if day.is_some_and(LeavingDay::may_be_coming) {
+            self.first_coming.get_or_insert_with(|| excerpt(cell));
+        }
         if day.is_some_and(LeavingDay::may_have_passed) {
             self.passed += 1;
             self.first_passed.get_or_insert_with(|| excerpt(cell));
@@ -184,6 +194,12 @@ impl<'a> ColumnSurvey<'a> {
     /// Returns `false` if all who stay have the same value, which then is the staff's value.
     fn separates(&self) -> bool {
         self.values.values().filter(|stays| **stays).count() > 1
+    }
+
+    fn has_only_coming_days(&self) -> bool {
+        self.topic == HeadingTopic::Leaving
+            && self.first_coming.is_some()
+            && self.word_for_leaving().is_none()
     }
 
     fn is_yes_or_no(&self) -> bool {
@@ -266,10 +282,13 @@ impl<'a> ColumnSurvey<'a> {
         kind: QuestionKind,
         has_leaving_word: bool,
     ) -> Candidate {
-        let mut values: Vec<_> = match (kind, &self.first_passed) {
-            (QuestionKind::LeavingDate, Some(date)) => vec![(date.clone(), ValueMeaning::Unknown)],
-            _ => self.values.keys().map(|value| (value.clone(), self.meaning(value))).collect(),
-        };
+        let mut values: Vec<_> =
+            match (kind, self.first_passed.as_ref().or(self.first_coming.as_ref())) {
+                (QuestionKind::LeavingDate, Some(date)) => {
+                    vec![(date.clone(), ValueMeaning::Unknown)]
+                }
+                _ => self.values.keys().map(|value| (value.clone(), self.meaning(value))).collect(),
+            };
         // Where a word marks the leavers, an empty cell marks the staff.
         if values.iter().any(|(_, meaning)| *meaning == ValueMeaning::Leaving) {
             for (_, meaning) in values.iter_mut().filter(|(value, _)| is_blank(value)) {
@@ -292,8 +311,8 @@ impl<'a> ColumnSurvey<'a> {
             Some(is_yes) if self.topic == HeadingTopic::Leaving => is_yes,
             Some(is_yes) if asks_if_staff(self.heading) => !is_yes,
             _ if sounds_like_absence(value) || sounds_like_staff(value) => false,
-            _ if sounds_like_leaver(value) || state == Some(AccountState::Disabled) => true,
             _ if state == Some(AccountState::Enabled) => false,
+            _ if means_leaver(value) || state == Some(AccountState::Disabled) => true,
             Some(_) | None => return ValueMeaning::Unknown,
         };
         if has_left { ValueMeaning::Leaving } else { ValueMeaning::Active }

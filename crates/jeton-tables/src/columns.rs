@@ -22,6 +22,7 @@ use super::excerpts::{excerpt, listed};
 use super::heading::{Heading, TableOptions};
 use super::leaving_day::LeavingDay;
 use super::people_table::PeopleTable;
+use super::remarks::TableRemarks;
 use super::staff_row::RowRules;
 use super::status_words::HeadingTopic;
 use super::table_error::{FirstFew, LineError, TableError, warning};
@@ -169,11 +170,11 @@ impl Columns {
     }
 
     /// Returns remarks on the columns that have no effect, and on hidden columns that have one.
-    pub(super) fn remarks(&self, table: &PeopleTable) -> Vec<String> {
-        let mut remarks = Vec::new();
+    pub(super) fn remarks(&self, table: &PeopleTable) -> TableRemarks {
+        let mut remarks = TableRemarks::default();
         if !self.left_out.is_empty() {
             let own = WRITTEN.split(' ').filter(|name| self.left_out.contains(name));
-            remarks.push(format!(
+            remarks.details.push(format!(
                 "Left out, because jeton writes such columns itself: {}. Only the columns expires \
                  and network, or their options, limit the new links.",
                 own.collect::<Vec<_>>().join(", ")
@@ -187,7 +188,8 @@ impl Columns {
                 hidden.add(|| format!("`{}`", excerpt(table.heading.name(column))));
             }
         }
-        remarks.extend(hidden.warning("these columns are hidden in the workbook, but are used"));
+        remarks
+            .add_warnings(hidden.warning("these columns are hidden in the workbook, but are used"));
         remarks
     }
 
@@ -260,6 +262,18 @@ impl Columns {
         Ok(LineOptions { kind, expiry, lifetime, uses, network, access_until, note, bad_note })
     }
 
+    /// Parses the network limit of a line.
+    pub(super) fn network(
+        &self,
+        table: &PeopleTable,
+        line: &TableLine<'_>,
+    ) -> Result<Option<IpNetwork>, LineError> {
+        let [_, _, _, column, _] = self.options;
+        let mut cells = CellParser { table, line, errors: Vec::new() };
+        let network = cells.parse(column, |text, _| text.parse());
+        cells.errors.pop().map_or(Ok(network), Err)
+    }
+
     /// Returns the order of a line. `defaults` apply where the line has no option of its own.
     pub(super) fn row(
         &self,
@@ -326,8 +340,8 @@ impl CellParser<'_> {
         column: Option<usize>,
         parse: impl FnOnce(&str, CellOrigin) -> Result<T, E>,
     ) -> Option<T> {
-        let (table, at) = (self.table, column?);
-        self.parse(column, |text, origin| parse(&table.dated(at, text), origin))
+        let table = self.table;
+        self.parse(column, |text, origin| parse(&table.dated(text), origin))
     }
 
     /// Returns the value in `column`; `None` if the cell is missing, empty or bad.

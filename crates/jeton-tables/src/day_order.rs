@@ -1,20 +1,14 @@
-//! Whether a column writes the day or the month first. Pure.
+//! Whether a table writes the day or the month first. Pure.
 //!
-//! `03/04/2027` has two readings, but not in a column that also has `25/04/2027`.
-
-use std::collections::BTreeMap;
+//! `03/04/2027` has two readings, but not in a table that also has `25/04/2027`. One program has written
+//! all its columns, and the few leaving dates alone seldom show the order.
 
 use super::cell_rows::TableLine;
 
-/// The order of the dates in each column that shows one.
-pub(super) struct DayOrders(BTreeMap<usize, DayOrder>);
-
 #[derive(Clone, Copy, Eq, PartialEq)]
-enum DayOrder {
+pub(super) enum DayOrder {
     DayFirst,
     MonthFirst,
-    /// The column has both orders, so it decides nothing.
-    Mixed,
 }
 
 /// A date whose first two numbers are the day and the month, in any order.
@@ -25,31 +19,18 @@ pub(super) struct SlashDate<'a> {
     rest: &'a str,
 }
 
-impl DayOrders {
-    pub(super) fn find<'a>(lines: impl Iterator<Item = TableLine<'a>>) -> Self {
-        let mut orders = BTreeMap::new();
+impl DayOrder {
+    /// Returns `None` if no date shows an order, or if the dates show both.
+    pub(super) fn find<'a>(lines: impl Iterator<Item = TableLine<'a>>) -> Option<Self> {
+        let mut found = None;
         for line in lines {
-            for (column, cell) in line.cells.iter().enumerate() {
-                if let Some(order) = SlashDate::parse(cell).and_then(|date| date.order()) {
-                    let known = orders.entry(column).or_insert(order);
-                    if *known != order {
-                        *known = DayOrder::Mixed;
-                    }
+            for order in line.cells.iter().filter_map(|cell| SlashDate::parse(cell)?.order()) {
+                if *found.get_or_insert(order) != order {
+                    return None;
                 }
             }
         }
-        Self(orders)
-    }
-
-    /// Returns `date` with periods, which only the order day, month, year has. Returns `None` if
-    /// `column` shows no order.
-    pub(super) fn resolve(&self, column: usize, date: &SlashDate<'_>) -> Option<String> {
-        let (day, month) = match self.0.get(&column)? {
-            DayOrder::DayFirst => (date.first, date.second),
-            DayOrder::MonthFirst => (date.second, date.first),
-            DayOrder::Mixed => return None,
-        };
-        Some(format!("{day:02}.{month:02}.{}", date.rest))
+        found
     }
 }
 
@@ -58,8 +39,19 @@ impl<'a> SlashDate<'a> {
     pub(super) fn parse(cell: &'a str) -> Option<Self> {
         let mut parts = cell.splitn(3, ['/', '-']);
         let (first, second) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-        let rest = parts.next().filter(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))?;
-        Some(Self { first, second, rest })
+        // The length of the year tells a date from the number of a room or an employee.
+        let rest = parts.next()?;
+        let year_len = rest.bytes().take_while(u8::is_ascii_digit).count();
+        matches!(year_len, 2 | 4).then_some(Self { first, second, rest })
+    }
+
+    /// Returns the date with periods, which only the order day, month, year has.
+    pub(super) fn with_periods(&self, order: DayOrder) -> String {
+        let (day, month) = match order {
+            DayOrder::DayFirst => (self.first, self.second),
+            DayOrder::MonthFirst => (self.second, self.first),
+        };
+        format!("{day:02}.{month:02}.{}", self.rest)
     }
 
     const fn order(&self) -> Option<DayOrder> {

@@ -5,13 +5,13 @@ use std::io::Read;
 use std::path::Path;
 
 use jeton_core::failure::Failure;
-use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{UnixSeconds, UserName};
 
 use super::column_survey::TableSurvey;
 use super::heading::TableOptions;
 use super::leaver_question::LeaverQuestion;
 use super::people_table::{self, PeopleTable, Person};
+use super::remarks::TableRemarks;
 use super::skipped_rows::SkippedRows;
 pub use super::staff_row::Fate;
 use jeton_api::json::staff::STAFF_MAX;
@@ -38,7 +38,7 @@ pub struct LeaverRows {
     /// One visible row for each name, in the order of the table.
     pub rows: Vec<PersonRow>,
     /// How the table was read.
-    pub remarks: Vec<String>,
+    pub remarks: TableRemarks,
 }
 
 /// Reads the file at `path`, or stdin for `-`. Rejects a table that also lists current staff, and
@@ -48,7 +48,9 @@ pub fn read_leavers(
     options: &TableOptions<'_>,
     now: UnixSeconds,
 ) -> Result<LeaverRows, Failure> {
-    people_table::read_file(path, "no one was blocked", |file| parse(file, options, now))
+    people_table::read_file(path, "no one was blocked", options.style, |file| {
+        parse(file, options, now)
+    })
 }
 
 pub(super) fn parse(
@@ -91,9 +93,11 @@ pub(super) fn parse(
     whole_export::refuse(&people, &rules)?;
     rules.refuse_future_dates(&people, people.visible_lines())?;
 
-    let choices = people.choices.iter().cloned().chain(people.user_remark(options));
-    let remarks = choices.chain(checked).chain(skipped.remarks()).map(|text| one_line(&text));
-    Ok(LeaverRows { rows: one_for_each_name(rows), remarks: remarks.collect() })
+    let mut remarks = people.choices.clone();
+    remarks.add_details(people.user_remark(options));
+    remarks.append(checked);
+    remarks.append(skipped.remarks());
+    Ok(LeaverRows { rows: one_for_each_name(rows), remarks })
 }
 
 /// Keeps the row of each name that leaves the most access, because a block cannot be undone. For

@@ -5,6 +5,7 @@ use std::iter;
 
 use super::cell_rows::{LineStart, Separator, TableLines, first_line};
 use super::column_names::{EMAIL, LOGIN, is_in, is_known, key, may_be_user};
+use super::option_style::OptionStyle;
 use super::people::{is_comment, is_rule, user_name};
 use super::spreadsheet::Spreadsheet;
 use super::table_error::TableError;
@@ -33,12 +34,14 @@ pub struct TableOptions<'a> {
     pub drops_domain: bool,
     /// Which columns say who has left.
     pub staff_columns: StaffColumns,
+    /// How messages name these options.
+    pub style: OptionStyle,
     /// Returns `true` for a name that is a user's, although it looks like a display name.
     pub is_user: Option<&'a dyn Fn(&str) -> bool>,
 }
 
 /// What the administrator says about the columns of a staff list.
-#[derive(Clone, Default)]
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct StaffColumns {
     /// The column whose values are all in `active` or in `leaving`.
     pub status: Option<String>,

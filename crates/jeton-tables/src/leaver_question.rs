@@ -3,9 +3,9 @@
 use std::fmt;
 
 use jeton_api::json::staff::{ColumnQuestion, QuestionKind};
-use jeton_core::text::shell;
 
 use super::excerpts::{excerpt, listed};
+use super::option_style::{OptionStyle, OptionValue};
 
 /// The most values that the question shows of a column, if there are several candidates.
 const VALUES_SHOWN: usize = 4;
@@ -64,10 +64,10 @@ impl LeaverQuestion {
     }
 
     /// Returns the options to add to the command.
-    pub(super) fn hint(&self) -> String {
+    pub(super) fn hint(&self, style: OptionStyle) -> String {
         let (candidates, status_column) = match self {
             Self::Column { candidates, status_column } => (candidates, status_column),
-            Self::Values { unnamed, .. } => return format!("add {}", for_each_of(unnamed)),
+            Self::Values { unnamed, .. } => return format!("add {}", for_each_of(unnamed, style)),
         };
         let has_likely = candidates.iter().any(|candidate| candidate.has_leaving_word);
         let (dates, statuses): (Vec<_>, Vec<_>) =
@@ -80,7 +80,7 @@ impl LeaverQuestion {
         });
 
         // A status and a date may mark different people, so one suggestion covers both.
-        let mut choices = Vec::from_iter(suggestion(status, &dates));
+        let mut choices = Vec::from_iter(suggestion(status, &dates, style));
         let others = statuses.iter().skip(status.iter().len());
         let others: Vec<_> = others.map(|candidate| candidate.column.clone()).collect();
         match status_column {
@@ -91,18 +91,20 @@ impl LeaverQuestion {
                 excerpt(named)
             )),
             None => choices.push(format!(
-                "if the status is among {}, name it with `--status-column COLUMN`",
-                listed(&others)
+                "if the status is among {}, name it with {}",
+                listed(&others),
+                style.quoted("status-column", "COLUMN")
             )),
         }
         choices.extend(other_dates.iter().map(|candidate| {
-            format!("add `{}` if that column has leaving dates", candidate.date_option())
+            let option = style.given(&[candidate.date_option()]);
+            format!("add {option} if that column has leaving dates")
         }));
 
-        let ignoring = candidates.iter().map(|one| shell::option("--ignore-column", &one.column));
-        let ignoring = ignoring.collect::<Vec<_>>().join(" ");
+        let ignoring = candidates.iter().map(|one| ("ignore-column", one.column.as_str()));
+        let ignoring = style.given(&Vec::from_iter(ignoring));
         let otherwise = if candidates.len() == 1 { "it does not say" } else { "none of them says" };
-        format!("{}. If {otherwise} who has left, add `{ignoring}`", choices.join("; "))
+        format!("{}. If {otherwise} who has left, add {ignoring}", choices.join("; "))
     }
 
     /// Returns the candidates as the API describes them.
@@ -149,35 +151,40 @@ impl Candidate {
         format!("`{}` ({start}{}{end})", excerpt(&self.column), with_empty_cells(&shown))
     }
 
-    fn date_option(&self) -> String {
-        shell::option("--leaving-date-column", &self.column)
+    const fn date_option(&self) -> OptionValue<'_> {
+        ("leaving-date-column", self.column.as_str())
     }
 }
 
 /// Suggests the options that use all of these columns; `None` if there is no column.
-fn suggestion(status: Option<&Candidate>, dates: &[&Candidate]) -> Option<String> {
+fn suggestion(
+    status: Option<&Candidate>,
+    dates: &[&Candidate],
+    style: OptionStyle,
+) -> Option<String> {
     let mut options = Vec::new();
     let mut unknown = Vec::new();
     if let Some(status) = status {
-        options.push(shell::option("--status-column", &status.column));
+        options.push(("status-column", status.column.as_str()));
         for (value, meaning) in &status.values {
             match meaning {
-                ValueMeaning::Active => options.push(shell::option("--active", value)),
-                ValueMeaning::Leaving => options.push(shell::option("--leaving", value)),
+                ValueMeaning::Active => options.push(("active", value)),
+                ValueMeaning::Leaving => options.push(("leaving", value)),
                 ValueMeaning::Unknown => unknown.push(value.clone()),
             }
         }
     }
     options.extend(dates.iter().map(|candidate| candidate.date_option()));
 
-    let values =
-        if unknown.is_empty() { String::new() } else { format!(" and {}", for_each_of(&unknown)) };
-    (!options.is_empty()).then(|| format!("add `{}`{values}", options.join(" ")))
+    let values = (!unknown.is_empty()).then(|| format!(" and {}", for_each_of(&unknown, style)));
+    (!options.is_empty())
+        .then(|| format!("add {}{}", style.given(&options), values.unwrap_or_default()))
 }
 
-fn for_each_of(values: &[String]) -> String {
+fn for_each_of(values: &[String], style: OptionStyle) -> String {
     let empty = if values.iter().any(String::is_empty) { " (write them as '')" } else { "" };
-    format!("`--active VALUE` or `--leaving VALUE` for {}{empty}", with_empty_cells(values))
+    let [active, leaving] = ["active", "leaving"].map(|name| style.quoted(name, "VALUE"));
+    format!("{active} or {leaving} for {}{empty}", with_empty_cells(values))
 }
 
 fn with_empty_cells(values: &[String]) -> String {

@@ -3,6 +3,7 @@
 //! Exports write dates in any order and language. To know whether a day has passed, it is enough
 //! that all readings of the cell are on the same side of today.
 
+use jeton_api::names::plain_letters;
 use jeton_mint::expiry::serial_day;
 use jiff::Timestamp;
 use jiff::civil::Date;
@@ -11,8 +12,25 @@ use jiff::tz::TimeZone;
 use super::people::is_blank;
 use super::status_words::sounds_like_no_date;
 
-const MONTHS: [&str; 12] =
-    ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
+/// The names of each month in English, German, French, Spanish, Italian, Portuguese, Dutch and Swedish,
+/// without accents.
+const MONTHS: [&str; 12] = [
+    "january januari janvier enero gennaio janeiro",
+    "february februari fevrier febrero febbraio fevereiro",
+    "march marzo maerz mars marco maart",
+    "april avril abril aprile",
+    "mayo maio maggio mei maj",
+    "june junio juin giugno junho",
+    "july julio juillet luglio julho",
+    "augusti augustus aout agosto",
+    "september septembre septiembre settembre setembro",
+    "october oktober octobre octubre ottobre outubro",
+    "november novembre noviembre novembro",
+    "december dezember decembre diciembre dicembre dezembro",
+];
+
+/// The fewest letters of an abbreviated month.
+const MONTH_LEN_MIN: usize = 3;
 
 /// The seconds from 1601, where Windows begins to count, to 1970.
 const WINDOWS_EPOCH_S: i64 = 11_644_473_600;
@@ -92,9 +110,7 @@ impl LeavingDay {
 
 /// Returns the days that `text` with these `numbers` may be, or the first and the last of them.
 fn readings(text: &str, numbers: &[&str]) -> Vec<Date> {
-    let lower_case = text.to_lowercase();
-    let month = MONTHS.iter().position(|month| lower_case.contains(month));
-    let month = month.map(|index| (index + 1).to_string());
+    let month = month_in(text).map(|number| number.to_string());
     let has_word = text.chars().filter(|c| c.is_alphabetic()).count() >= 3;
 
     let orders = match (numbers, month.as_deref()) {
@@ -111,6 +127,18 @@ fn readings(text: &str, numbers: &[&str]) -> Vec<Date> {
         _ => Vec::new(),
     };
     orders.into_iter().filter_map(date).collect()
+}
+
+/// Returns the number of the month that a word of `text` names or abbreviates, if exactly one fits.
+/// `mar. 17 nov.` has two, because `mar` is also Tuesday.
+fn month_in(text: &str) -> Option<usize> {
+    let text = plain_letters(&text.to_lowercase());
+    let words = text.split(|c: char| !c.is_alphabetic()).filter(|word| word.len() >= MONTH_LEN_MIN);
+    let is_named =
+        |names: &str| words.clone().any(|word| names.split(' ').any(|name| name.starts_with(word)));
+    let mut fitting = (1..).zip(MONTHS).filter(|(_, names)| is_named(names));
+    let (number, _) = fitting.next()?;
+    fitting.next().is_none().then_some(number)
 }
 
 fn date([year, month, day]: [&str; 3]) -> Option<Date> {
@@ -149,13 +177,24 @@ mod tests {
         for (expected, cells) in [
             (past("2026-06-14"), "2026-06-14|14.06.2026|6/14/2026 12:00:00 AM"),
             (past("2026-02-01"), "01/02/2026"),
-            (past("2025-12-31"), "3 ao\u{fb}t 2025"),
+            (past("2025-12-31"), "3 sierpnia 2025"),
             (past("2025-11-30"), "30-Nov-25|2025-11-30T08:00:00+01:00|2025\u{5e74}11\u{6708}30"),
             (past("2025-11-30"), "45991|20251130|20251130000000Z|1764460800|134089344000000000"),
             (Some(Coming(today)), "2026-06-15|15/06/2026|6/15/2026|June 15, 2026|15.6.26|46188"),
-            (Some(ComingUnclear), "01/02/2027|3 ao\u{fb}t 2027"),
+            (Some(ComingUnclear), "01/02/2027|3 sierpnia 2027"),
+            (
+                past("2026-03-10"),
+                "10 Mar 2026|Tue, 10 Mar 2026|Tuesday, March 10, 2026|10-MAR-26|10. M\u{e4}rz 2026",
+            ),
+            (
+                past("2025-11-18"),
+                "mardi 18 novembre 2025|martes, 18 de noviembre de 2025|18 Nov. 2025",
+            ),
+            (past("2025-09-02"), "2 Sept 2025|2 septembre 2025"),
+            (Some(Ambiguous), "17. marraskuuta 2026"),
+            (Some(Ambiguous), "mar. 17 nov. 2026|mar. 4 ao\u{fb}t 2026|2 jui 2026"),
             (Some(Unset), "9999-12-31|2100-01-01|01/02/2999"),
-            (Some(Ambiguous), "01/07/2026|3 ao\u{fb}t 2026"),
+            (Some(Ambiguous), "01/07/2026|3 sierpnia 2026"),
             (Some(Unset), "|-|NULL|0|0000-00-00|1900-01-01|1/1/1601|Never|9223372036854775807"),
             (None, "soon|12|12/31/99|2026-13-45|10.0.0.1"),
         ] {

@@ -27,13 +27,16 @@ mod excerpts;
 pub mod fates;
 pub mod fuzzing;
 mod heading;
+pub mod joiners;
 mod leaver_question;
 mod leaving_day;
 mod name_remarks;
+mod option_style;
 pub mod orders_csv;
 pub mod owner_table;
 mod people;
 mod people_table;
+mod remarks;
 #[cfg(test)]
 #[path = "../../jeton-mint/tests/support/samples.rs"]
 mod samples;
@@ -60,6 +63,8 @@ use jeton_core::token::{Batch, UnixSeconds};
 pub use self::columns::OrderRow;
 pub use self::heading::TableOptions;
 pub use self::name_remarks::NewNames;
+pub use self::option_style::OptionStyle;
+pub use self::remarks::TableRemarks;
 use jeton_mint::{Minted, Minter};
 
 /// How many links are minted together.

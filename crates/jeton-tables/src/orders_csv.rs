@@ -28,6 +28,7 @@ use super::excerpts::{excerpt, listed};
 use super::heading::TableOptions;
 use super::name_remarks::{NameRemarks, NewNames};
 use super::people_table::{self, PeopleTable, Person};
+use super::remarks::TableRemarks;
 use super::skipped_rows::SkippedRows;
 use super::staff_row::{Fate, RowFate, RowRules};
 use super::table_error::{FirstFew, LineError, TableError};
@@ -56,7 +57,7 @@ pub struct Orders<'a> {
     /// What the service says about the users; nothing if it was not asked.
     pub new_names: NewNames,
     /// How the table was read, and what may be a mistake in it.
-    pub remarks: Vec<String>,
+    pub remarks: TableRemarks,
 }
 
 /// A table, with all that makes an order of a line.
@@ -109,7 +110,7 @@ impl Orders<'_> {
             leaving_days: BTreeMap::new(),
             unclear: BTreeMap::new(),
             new_names: NewNames::default(),
-            remarks: names.remarks().collect(),
+            remarks: TableRemarks { warnings: names.remarks().collect(), details: Vec::new() },
         })
     }
 
@@ -165,7 +166,7 @@ pub fn read<'a>(
     check: &OrderCheck,
     now: UnixSeconds,
 ) -> Result<Orders<'a>, Failure> {
-    people_table::read_file(path, "nothing was minted", |file| {
+    people_table::read_file(path, "nothing was minted", options.style, |file| {
         parse(file, options, order_for, check, now)
     })
 }
@@ -186,11 +187,11 @@ pub(super) fn parse<'a>(
 
     let mut summary = TableSummary::default();
     let mut remarks = table.people.choices.clone();
-    remarks.extend(table.people.user_remark(options));
-    remarks.extend(table.columns.remarks(&table.people));
-    remarks.extend(table.columns.lost_last_days(&table.people, &rules));
+    remarks.add_details(table.people.user_remark(options));
+    remarks.append(table.columns.remarks(&table.people));
+    remarks.add_warnings(table.columns.lost_last_days(&table.people, &rules));
     let mut skipped = SkippedRows::default();
-    remarks.extend(table.people.check(
+    remarks.append(table.people.check(
         |line| table.may_lack_name(line, &rules),
         |line, person| {
             if let Some(Person { user, .. }) = &person {
@@ -215,7 +216,7 @@ pub(super) fn parse<'a>(
     }
     let due = table.people.person_lines().filter(|line| !skipped.contains(line));
     rules.refuse_future_dates(&table.people, due)?;
-    remarks.extend(skipped.remarks());
+    remarks.append(skipped.remarks());
     table.skipped = skipped;
 
     Ok(Orders {
@@ -228,7 +229,7 @@ pub(super) fn parse<'a>(
         other_columns: table.columns.other_names(),
         has_email: table.columns.has_email() || summary.has_address,
         email_column: excerpt(table.people.heading.name(table.columns.address_column())),
-        remarks: remarks.into_iter().chain(summary.remarks()).map(|text| one_line(&text)).collect(),
+        remarks: summary.add_to(remarks),
         table: Some(table),
         left_out: BTreeSet::new(),
     })
@@ -336,17 +337,18 @@ impl TableSummary {
         first.get_or_insert_with(|| expiry.clone());
     }
 
-    fn remarks(self) -> impl Iterator<Item = String> {
+    fn add_to(self, mut remarks: TableRemarks) -> TableRemarks {
         let unnamed: FirstFew<_> =
             self.unnamed.iter().map(|at| format!("column {}", at + 1)).collect();
-        let remarks = [
-            unnamed.remark("Left out, because the header has no name for it"),
-            self.day.and_then(|day| day.reading()),
-            self.local_time.and_then(|time| time.reading()),
-            self.bad_notes.warning("these notes are not recorded"),
+        remarks.add_details(unnamed.remark("Left out, because the header has no name for it"));
+        remarks
+            .add_details([self.day, self.local_time].iter().flatten().filter_map(Expiry::reading));
+        remarks.add_warnings(self.bad_notes.warning("these notes are not recorded"));
+        remarks.add_warnings(
             self.unclear
                 .warning("jeton cannot tell from the table whether these accounts may sign in"),
-        ];
-        remarks.into_iter().flatten().chain(self.names.remarks())
+        );
+        remarks.add_warnings(self.names.remarks());
+        remarks
     }
 }

@@ -5,9 +5,9 @@ use std::path::Path;
 
 use jeton_api::json::owners::NewOwner;
 use jeton_core::failure::Failure;
-use jeton_core::text::plain_text::one_line;
 
 use super::heading::TableOptions;
+use super::option_style::OptionStyle;
 use super::people::{is_blank, is_comment, is_rule, user_name};
 use super::people_table::{PeopleTable, read_file};
 use super::skipped_rows::SkippedRows;
@@ -34,7 +34,9 @@ pub fn read(path: &Path) -> Result<OwnerTable, Failure> {
         );
         if is_about_header { TableError::OfOwners(Box::new(error)) } else { error }
     };
-    read_file(path, "nothing was changed", |file| parse(file).map_err(with_own_hint))
+    read_file(path, "nothing was changed", OptionStyle::CommandLine, |file| {
+        parse(file).map_err(with_own_hint)
+    })
 }
 
 pub(super) fn parse(file: impl Read) -> Result<OwnerTable, TableError> {
@@ -86,7 +88,7 @@ pub(super) fn parse(file: impl Read) -> Result<OwnerTable, TableError> {
     if !errors.is_empty() {
         return Err(TableError::Lines(errors));
     }
-    Ok(OwnerTable { owners, remarks: skipped.remarks().map(|text| one_line(&text)).collect() })
+    Ok(OwnerTable { owners, remarks: skipped.remarks().all() })
 }
 
 #[cfg(test)]

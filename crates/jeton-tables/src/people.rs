@@ -98,6 +98,15 @@ impl<'a> People<'a> {
                 excerpt(name)
             ));
         }
+        // In a table of one column, such a line may as well be a user with an odd name.
+        if is_alone
+            && self.header.len() > 1
+            && first == user
+            && first.contains(": ")
+            && is_remark(first)
+        {
+            return LineKind::Other("not a person");
+        }
         if let Some(doubt) = self.doubt(name, line, is_after_gap) {
             return LineKind::Doubtful(format!("`{}` {doubt}", excerpt(name)));
         }
@@ -204,6 +213,15 @@ pub(super) fn user_name(cell: &str) -> &str {
 /// Returns `true` if a cell is empty, or stands for a missing value.
 pub(super) fn is_blank(cell: &str) -> bool {
     ["", "-", "\u{2013}", "\u{2014}", "null"].contains(&cell) || MISSING.contains(&cell)
+}
+
+/// Returns `true` for a text that can be neither the name nor the address of a person: it has several
+/// words, and a digit or a colon, or more words than a name has.
+pub(super) fn is_remark(text: &str) -> bool {
+    const NAME_WORDS_MAX: usize = 6;
+    let words = text.split_whitespace().count();
+    let has_figure = text.contains(|c: char| c == ':' || c.is_ascii_digit());
+    !text.contains('@') && (words > NAME_WORDS_MAX || (words > 1 && has_figure))
 }
 
 /// Returns `true` if the first cell of a line makes it a comment.

@@ -17,10 +17,12 @@ use super::account_state::{AccountColumns, AccountState};
 use super::appearance::{CellAddress, CellOrigin};
 use super::cell_rows::{TableLine, TableLines};
 use super::column_names::{key, may_be_user};
-use super::day_order::{DayOrders, SlashDate};
+use super::day_order::{DayOrder, SlashDate};
 use super::excerpts::{excerpt, listed};
 use super::heading::{Heading, TableOptions};
-use super::people::{LineKind, People, is_blank, user_name};
+use super::option_style::OptionStyle;
+use super::people::{LineKind, People, is_blank, is_remark, user_name};
+use super::remarks::TableRemarks;
 use super::spreadsheet::Spreadsheet;
 use super::table_error::{
     COLUMNS_MAX, CellProblem, FirstFew, LEN_MAX, LineError, TableError, warning,
@@ -36,9 +38,9 @@ pub(super) struct PeopleTable {
     /// Whether a name that cannot be read counts as missing, instead of being an error.
     pub(super) drops_bad_names: bool,
     /// Found only when a cell needs it, because that reads the whole table.
-    day_orders: OnceLock<DayOrders>,
+    day_order: OnceLock<Option<DayOrder>>,
     /// Which sheet was chosen, and what may be wrong with the column of the users.
-    pub(super) choices: Vec<String>,
+    pub(super) choices: TableRemarks,
 }
 
 /// A person whom a table lists.
@@ -53,6 +55,7 @@ pub(super) struct Person {
 pub(super) fn read_file<T>(
     path: &Path,
     consequence: &str,
+    style: OptionStyle,
     parse: impl FnOnce(&mut dyn Read) -> Result<T, TableError>,
 ) -> Result<T, Failure> {
     let is_stdin = path == Path::new("-");
@@ -64,7 +67,7 @@ pub(super) fn read_file<T>(
 
     let name = if is_stdin { "stdin".to_owned() } else { path.display().to_string() };
     parsed.map_err(|error| {
-        let hint = format!("{}; {consequence}", error.hint());
+        let hint = format!("{}; {consequence}", error.hint(style));
         Failure::say(format!("{name}: {}", error_chain(&error)), hint)
     })
 }
@@ -101,11 +104,12 @@ impl PeopleTable {
             accounts,
             drops_domain: options.drops_domain,
             drops_bad_names: false,
-            day_orders: OnceLock::new(),
-            choices: Vec::from_iter(sheet_remark),
+            day_order: OnceLock::new(),
+            choices: TableRemarks::default(),
         };
+        table.choices.add_details(sheet_remark);
         if options.user_column.is_none() {
-            table.choices.extend(table.display_name_warning());
+            table.choices.add_warnings(table.display_name_warning(options.style));
         }
         Ok(table)
     }
@@ -119,7 +123,7 @@ impl PeopleTable {
         &self,
         may_lack_name: impl Fn(&TableLine<'_>) -> bool,
         mut visit: impl FnMut(&TableLine<'_>, Option<Person>) -> Vec<LineError>,
-    ) -> Result<Vec<String>, TableError> {
+    ) -> Result<TableRemarks, TableError> {
         let mut errors = FirstFew::default();
         let mut remarks = LineRemarks::default();
         let mut has_person = false;
@@ -131,6 +135,7 @@ impl PeopleTable {
         for entry in self.lines() {
             let (line, kind) = entry?;
             match kind {
+                _ if self.is_footer(&line, &kind) => remarks.pass_over(&line, "not a person"),
                 _ if self.is_nameless(&line, &kind) && may_lack_name(&line) => {
                     remarks.pass_over(&line, "without a name");
                 }
@@ -187,7 +192,9 @@ impl PeopleTable {
 
     pub(super) fn person_lines(&self) -> impl Iterator<Item = TableLine<'_>> + Send {
         let lines = self.lines().flatten().filter(|(line, kind)| {
-            matches!(kind, LineKind::Person) && !self.is_nameless(line, kind)
+            matches!(kind, LineKind::Person)
+                && !self.is_footer(line, kind)
+                && !self.is_nameless(line, kind)
         });
         lines.map(|(line, _)| line)
     }
@@ -203,6 +210,18 @@ impl PeopleTable {
         lines.map(|(line, _)| line)
     }
 
+    /// Returns `true` if the only cell of `line` is in another column than the users, and is neither a
+    /// name nor an address: `Total Employees: 2`, `Printed on 2027-01-09`.
+    fn is_footer(&self, line: &TableLine<'_>, kind: &LineKind) -> bool {
+        let user = CellAddress { line: line.number, column: self.heading.user };
+        matches!(kind, LineKind::Person)
+            && line.cell(Some(user.column)).is_empty()
+            && line.filled().count() == 1
+            && line.filled().all(is_remark)
+            // A formula may hide the name.
+            && self.check_user_cell(user).is_ok()
+    }
+
     fn is_nameless(&self, line: &TableLine<'_>, kind: &LineKind) -> bool {
         let address = CellAddress { line: line.number, column: self.heading.user };
         let name = line.cell(Some(address.column));
@@ -215,7 +234,7 @@ impl PeopleTable {
             LineKind::Group | LineKind::Other(_) | LineKind::Misfit(_) => false,
         };
         // The name may have been shifted into another column.
-        is_missing && self.check_width(line).is_ok()
+        is_missing && !self.is_footer(line, kind) && self.check_width(line).is_ok()
     }
 
     /// Returns the numbers of the lines that are groups.
@@ -242,11 +261,11 @@ impl PeopleTable {
         Err(problem.at(address, self.heading.name(address.column)))
     }
 
-    /// Returns `cell` of `column`. A date such as `03/04/2027` gets the order that the column shows.
-    pub(super) fn dated<'a>(&self, column: usize, cell: &'a str) -> Cow<'a, str> {
+    /// Returns `cell`. A date such as `03/04/2027` gets the order that the table shows.
+    pub(super) fn dated<'a>(&self, cell: &'a str) -> Cow<'a, str> {
         let Some(date) = SlashDate::parse(cell) else { return cell.into() };
-        let orders = self.day_orders.get_or_init(|| DayOrders::find(self.person_lines()));
-        orders.resolve(column, &date).map_or_else(|| cell.into(), Cow::Owned)
+        let order = self.day_order.get_or_init(|| DayOrder::find(self.person_lines()));
+        order.map_or_else(|| cell.into(), |order| date.with_periods(order).into())
     }
 
     /// Returns `true` if the row was hidden by hand or by a filter.
@@ -363,16 +382,18 @@ impl PeopleTable {
         if name == "user" || (key(&name) == "user" && candidates.count() == 1) {
             return None;
         }
-        Some(format!("The users are in the column `{name}`; --user-column NAME chooses another."))
+        let option = options.style.with("user-column", "NAME");
+        Some(format!("The users are in the column `{name}`; {option} chooses another."))
     }
 
-    fn display_name_warning(&self) -> Option<String> {
+    fn display_name_warning(&self, style: OptionStyle) -> Option<String> {
         let body = self.heading.body(&self.sheet.text);
         let example = user_column::display_name(self.heading.header(), self.heading.user, body)?;
         Some(warning(format!(
             "the users look like display names, such as `{}`. If the VPN knows these people by \
-             other names, choose that column with --user-column NAME",
-            excerpt(&example)
+             other names, choose that column with {}",
+            excerpt(&example),
+            style.with("user-column", "NAME")
         )))
     }
 }
@@ -398,8 +419,8 @@ fn choose_sheet(
         return Err(TableError::Worksheet { what, sheets: names });
     };
 
-    let all = listed(&names);
-    Ok((sheet, Some(format!("Read the sheet `{name}` of {all}; --worksheet chooses another."))))
+    let (all, option) = (listed(&names), options.style.name("worksheet"));
+    Ok((sheet, Some(format!("Read the sheet `{name}` of {all}; {option} chooses another."))))
 }
 
 /// Rejects a formula without a result that may stand for the name of a column, for the first user
@@ -431,16 +452,18 @@ impl LineRemarks {
         self.passed_over.add(|| format!("line {} (`{}`, {what})", line.number, excerpt(text)));
     }
 
-    fn finish(self, sheet: &Spreadsheet) -> Vec<String> {
+    fn finish(self, sheet: &Spreadsheet) -> TableRemarks {
         let formulas: FirstFew<_> = sheet.appearance.missing_results().collect();
-        let remarks = [
-            self.passed_over.remark("Skipped"),
+        let warnings = [
             self.groups.warning("groups are skipped, and the table may not list their members"),
             self.folded.warning(
                 "a quoted cell has several lines, which are read as one person, from line",
             ),
             formulas.warning("these formulas have no stored result, and are read as empty cells"),
         ];
-        remarks.into_iter().flatten().collect()
+        let mut remarks = TableRemarks::default();
+        remarks.add_details(self.passed_over.remark("Skipped"));
+        remarks.add_warnings(warnings.into_iter().flatten());
+        remarks
     }
 }

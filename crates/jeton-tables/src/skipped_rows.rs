@@ -7,6 +7,7 @@ use jeton_api::texts::humanize::first_names;
 use jeton_core::token::UserName;
 
 use super::cell_rows::TableLine;
+use super::remarks::TableRemarks;
 use super::staff_row::Fate;
 
 /// The rows are named, because their people would otherwise be missed without notice.
@@ -45,12 +46,17 @@ impl SkippedRows {
         self.lines.contains(&line.number)
     }
 
-    pub(super) fn remarks(&self) -> impl Iterator<Item = String> {
-        let groups = [
-            ("their rows are hidden or filtered out", &self.hidden),
-            ("the table says that they have left or are disabled", &self.leavers),
-        ];
-        let groups = groups.into_iter().filter(|(_, rows)| !rows.is_empty());
-        groups.map(|(cause, rows)| format!("Skipped, because {cause}: {}", first_names(rows)))
+    /// Returns a detail on the leavers, and a warning about the hidden people, who may be due a link.
+    pub(super) fn remarks(&self) -> TableRemarks {
+        let skipped = |cause: &str, rows: &[String]| {
+            (!rows.is_empty()).then(|| format!("Skipped, because {cause}: {}", first_names(rows)))
+        };
+        let mut remarks = TableRemarks::default();
+        remarks.add_warnings(skipped("their rows are hidden or filtered out", &self.hidden));
+        remarks.add_details(skipped(
+            "the table says that they have left or are disabled",
+            &self.leavers,
+        ));
+        remarks
     }
 }

@@ -14,10 +14,11 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_mint::time::local_time;
 use jiff::civil::Date;
 
-use super::account_state::answer;
+use super::account_state::{AccountState, DisabledMark, answer};
 use super::appearance::CellAddress;
 use super::cell_rows::TableLine;
 use super::column_names::{EMAIL, is_about_person, is_in, is_own_expiry, key};
+use super::day_order::SlashDate;
 use super::excerpts::excerpt;
 use super::heading::StaffColumns;
 use super::leaving_day::LeavingDay;
@@ -215,6 +216,21 @@ impl<'a> RowRules<'a> {
         days.filter_map(|day| if let LeavingDay::Past(day) = day { Some(day) } else { None }).max()
     }
 
+    /// Returns the date that contradicts a row, if the column `left` has one that has passed.
+    pub(super) fn contradicting_day(
+        &self,
+        people: &PeopleTable,
+        line: &TableLine<'_>,
+        left: usize,
+    ) -> Option<Date> {
+        let is_dated =
+            self.leaving_dates.contains(&left) || self.headed_as_leaving().any(|it| it == left);
+        match self.day_in(people, line, left).filter(|_| is_dated) {
+            Some(LeavingDay::Past(day)) => self.left_on(people, line).max(Some(day)),
+            Some(_) | None => None,
+        }
+    }
+
     /// Rejects a table in which one of `lines` has a future date under a heading such as `End date`,
     /// unless an option says what that column means.
     pub(super) fn refuse_future_dates<'l>(
@@ -267,11 +283,20 @@ impl<'a> RowRules<'a> {
         }
 
         // An empty cell may be named as active, but it does not contradict another cell.
-        let says_active = active.filter(|at| !is_blank(line.cell(Some(*at))));
+        let known_status =
+            people.accounts.plain_status().filter(|_| !self.leaving_dates.is_empty());
+        let known_active = known_status.filter(|at| {
+            left.is_some_and(|left| self.leaving_dates.contains(&left))
+                && self.status.is_none()
+                && DisabledMark::Status.read(line.cell(Some(*at))) == AccountState::Enabled
+        });
+        let says_active = active.or(known_active).filter(|at| !is_blank(line.cell(Some(*at))));
         if let Some(left) = left {
             return Ok(match says_active.or_else(|| self.absence(line)) {
                 Some(stays) => RowFate::Contradicts { left, stays },
-                None if self.status == Some(left) => self.with_leaving_status(people, line, left),
+                None if [self.status, known_status].contains(&Some(left)) => {
+                    self.with_leaving_status(people, line, left)
+                }
                 // A disabled account ends access at once, whatever the leaving date is.
                 None => RowFate::Left(left),
             });
@@ -347,7 +372,14 @@ impl<'a> RowRules<'a> {
         }
         let Some(column) = unreadable else { return Ok(None) };
         let cell = excerpt(line.cell(Some(column)));
-        let reason = format!("jeton cannot tell whether `{cell}` has passed");
+        let reason = if SlashDate::parse(&people.dated(line.cell(Some(column)))).is_some() {
+            format!(
+                "jeton cannot tell whether `{cell}` has passed, because the table does not show \
+                 whether the day or the month comes first"
+            )
+        } else {
+            format!("jeton cannot tell whether `{cell}` has passed")
+        };
         let error = LineError::in_cell(line.number, &people.heading.label(column), &reason);
         Err(error.with_hint("write the date like 2026-12-01, or leave the cell empty"))
     }
@@ -371,7 +403,7 @@ impl<'a> RowRules<'a> {
         line: &TableLine<'_>,
         at: usize,
     ) -> Option<LeavingDay> {
-        LeavingDay::read_any(&people.dated(at, line.cell(Some(at))), self.today)
+        LeavingDay::read_any(&people.dated(line.cell(Some(at))), self.today)
     }
 
     /// Returns a column that says that the person is on leave.

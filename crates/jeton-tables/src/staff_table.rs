@@ -17,6 +17,8 @@ use super::cell_rows::TableLine;
 use super::column_survey::TableSurvey;
 use super::excerpts::listed;
 pub use super::heading::StaffColumns;
+use super::option_style::OptionStyle;
+use super::remarks::TableRemarks;
 use jeton_api::json::staff::{
     CAUSE_LEN_MAX, LIST_LEN_MAX, LeavingRow, RowMeaning, STAFF_MAX, StaffRow, StaffTable,
 };
@@ -30,29 +32,48 @@ use super::people_table::{self, PeopleTable};
 use super::staff_row::{RowFate, RowRules, cell_of};
 use super::table_error::{FirstFew, LEN_MAX, LineError, TableError};
 
+/// A staff list that was accepted.
+pub struct ReadStaff {
+    /// It has no remarks.
+    pub table: StaffTable,
+    pub remarks: TableRemarks,
+    pub(super) people: PeopleTable,
+}
+
 /// Reads the file at `path`, or stdin for `-`.
 pub fn read(
     path: &Path,
     options: &TableOptions<'_>,
     now: UnixSeconds,
-) -> Result<StaffTable, Failure> {
-    people_table::read_file(path, "no one was blocked", |file| parse(file, options, now))
+) -> Result<ReadStaff, Failure> {
+    people_table::read_file(path, "no one was blocked", options.style, |file| {
+        parse(file, options, now)
+    })
 }
 
 /// Reads a pasted table. What stops it is in the result.
 pub fn read_text(text: &str, options: &TableOptions<'_>, now: UnixSeconds) -> StaffTable {
-    parse(text.as_bytes(), options, now).unwrap_or_else(|error| StaffTable {
-        refusal: Some(error_chain(&error)),
-        questions: error.into_questions(),
-        ..StaffTable::default()
-    })
+    match parse(text.as_bytes(), options, now) {
+        Ok(read) => read.with_remarks(),
+        Err(error) => StaffTable {
+            refusal: Some(error_chain(&error)),
+            questions: error.into_questions(),
+            ..StaffTable::default()
+        },
+    }
+}
+
+impl ReadStaff {
+    pub(super) fn with_remarks(self) -> StaffTable {
+        StaffTable { remarks: self.remarks.all(), ..self.table }
+    }
 }
 
 pub(super) fn parse(
     file: impl Read,
     options: &TableOptions<'_>,
     now: UnixSeconds,
-) -> Result<StaffTable, TableError> {
+) -> Result<ReadStaff, TableError> {
     let bytes = input::start(file, LEN_MAX)?;
     read_accounts(&bytes, options, now).map_err(|error| {
         match next_question(&error, &bytes, options, now) {
@@ -66,7 +87,7 @@ fn read_accounts(
     bytes: &[u8],
     options: &TableOptions<'_>,
     now: UnixSeconds,
-) -> Result<StaffTable, TableError> {
+) -> Result<ReadStaff, TableError> {
     let mut people = PeopleTable::parse(bytes, options)?;
     let rules = RowRules::new(&mut people, &options.staff_columns, now)?;
     if !options.drops_domain
@@ -77,8 +98,8 @@ fn read_accounts(
     }
 
     people.drops_bad_names = true;
-    let mut reader = StaffReader::new(&people, &rules);
-    let remarks = people.check(
+    let mut reader = StaffReader::new(&people, &rules, options.style);
+    let checked = people.check(
         |_| true,
         |line, person| {
             if let Some(person) = person {
@@ -94,11 +115,12 @@ fn read_accounts(
     }
     people.nameless_lines().for_each(|line| reader.add_nameless(&line));
 
-    let choices = people.choices.iter().cloned().chain(reader.remarks(options, status_columns));
-    let remarks = choices.chain(remarks).map(|text| one_line(&text)).collect();
-    let table = StaffTable { remarks, ..reader.finish() };
+    let mut remarks = people.choices.clone();
+    remarks.add_details(reader.remarks(options, status_columns));
+    remarks.append(checked);
+    let table = reader.finish();
     check_size(&table)?;
-    Ok(table)
+    Ok(ReadStaff { table, remarks, people })
 }
 
 /// Returns the question that would follow once an option has removed `error`, so that the
@@ -158,6 +180,7 @@ fn check_size(table: &StaffTable) -> Result<(), TableError> {
 struct StaffReader<'a> {
     people: &'a PeopleTable,
     rules: &'a RowRules<'a>,
+    style: OptionStyle,
     /// The domains that were dropped from names.
     domains: BTreeSet<String>,
     /// The columns that take part in a contradiction.
@@ -168,10 +191,11 @@ struct StaffReader<'a> {
 }
 
 impl<'a> StaffReader<'a> {
-    fn new(people: &'a PeopleTable, rules: &'a RowRules<'a>) -> Self {
+    fn new(people: &'a PeopleTable, rules: &'a RowRules<'a>, style: OptionStyle) -> Self {
         Self {
             people,
             rules,
+            style,
             domains: BTreeSet::new(),
             contradicting: BTreeSet::new(),
             open_ended: HashSet::new(),
@@ -209,6 +233,7 @@ impl<'a> StaffReader<'a> {
         if row.meaning != RowMeaning::Left {
             // Each address spares its user.
             row.addresses = self.rules.addresses(self.people, line, &user);
+            self.table.address_owners.extend(row.addresses.iter().map(|_| user.clone()));
             self.table.addresses.extend_from_slice(&row.addresses);
         }
         if matches!(fate, Ok(RowFate::Stays)) {
@@ -246,10 +271,12 @@ impl<'a> StaffReader<'a> {
                 (RowMeaning::Notice, day, both(left, dated))
             }
             Ok(RowFate::Contradicts { left, stays }) => {
-                (RowMeaning::Contradicts, None, both(left, stays))
+                let day = self.rules.contradicting_day(self.people, line, left);
+                (RowMeaning::Contradicts, day, both(left, stays))
             }
             Ok(RowFate::UnnamedStatus(column)) => {
-                let cause = format!("{}, which no --active or --leaving names", cell(column));
+                let [active, leaving] = ["active", "leaving"].map(|name| self.style.name(name));
+                let cause = format!("{}, which no {active} or {leaving} names", cell(column));
                 (RowMeaning::Unclear, None, cause)
             }
             Err(ref error) => (RowMeaning::Unclear, None, one_line(&error.without_line())),
@@ -279,8 +306,9 @@ impl<'a> StaffReader<'a> {
         let staff: HashSet<_> = table.staff.iter().collect();
         table.rows.retain(|row| match (&row.user, row.meaning) {
             (Some(user), RowMeaning::Contradicts) => !staff.contains(user),
-            (Some(user), RowMeaning::Stays) => !self.open_ended.contains(user),
-            (None, _) | (_, RowMeaning::Left | RowMeaning::Notice | RowMeaning::Unclear) => true,
+            // After a change of job, only the old row has an end.
+            (Some(user), RowMeaning::Stays | RowMeaning::Notice) => !self.open_ended.contains(user),
+            (None, _) | (_, RowMeaning::Left | RowMeaning::Unclear) => true,
         });
         let lines: HashSet<_> = table.rows.iter().map(|row| row.line).collect();
         table.leaving_rows.retain(|row| lines.contains(&row.line));

@@ -81,6 +81,18 @@ pub(super) fn sounds_like_leaver(value: &str) -> bool {
     words.each.len() <= VALUE_WORDS_MAX && words.match_any("value: leaver")
 }
 
+/// Returns `true` if all of `value` says that a person has left, as `Terminated` and `Voluntarily
+/// terminated` do, but not `Password expired`.
+pub(super) fn means_leaver(value: &str) -> bool {
+    let words = Words::new(value).each;
+    let is_about_leaving = |word: &String| {
+        let word = Words::new(word);
+        word.match_any("value: leaver") || word.match_any("value: beside leaver")
+    };
+    let needs_all_words = !words.iter().any(|word| sounds_like_leaver(word));
+    sounds_like_leaver(value) && (needs_all_words || words.iter().all(is_about_leaving))
+}
+
 /// Returns `true` if `value` has a word such as `never`.
 pub(super) fn sounds_like_no_date(value: &str) -> bool {
     Words::new(value).match_any("value: no date")

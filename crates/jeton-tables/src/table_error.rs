@@ -11,6 +11,7 @@ use thiserror::Error;
 use super::appearance::CellAddress;
 use super::excerpts::{excerpt, listed};
 use super::leaver_question::LeaverQuestion;
+use super::option_style::OptionStyle;
 
 /// The most bytes of a table, which is held in memory, and of an unpacked workbook: a million lines
 /// with a name and an address, or 100,000 of a directory's export with all its columns.
@@ -208,14 +209,18 @@ pub(super) struct FirstFew<T> {
     more: usize,
 }
 
-fn future_dates_hint(columns: &[String]) -> String {
-    let [naming, ignoring] = ["--leaving-date-column", "--ignore-column"].map(|name| {
-        Vec::from_iter(columns.iter().map(|column| shell::option(name, column))).join(" ")
+fn future_dates_hint(columns: &[String], style: OptionStyle) -> String {
+    let [naming, ignoring] = ["leaving-date-column", "ignore-column"].map(|name| {
+        style.given(&Vec::from_iter(columns.iter().map(|column| (name, column.as_str()))))
     });
     format!(
-        "add `{naming}` to end each user's access after that day, or `{ignoring}` if the dates mean \
+        "add {naming} to end each user's access after that day, or {ignoring} if the dates mean \
          something else"
     )
+}
+
+fn user_column_hint(style: OptionStyle) -> String {
+    format!("choose the column of the VPN's user names with {}", style.with("user-column", "NAME"))
 }
 
 fn whole_export_hint(column: &str) -> String {
@@ -227,9 +232,11 @@ fn whole_export_hint(column: &str) -> String {
 }
 
 impl TableError {
-    pub(super) fn hint(&self) -> String {
+    #[expect(clippy::too_many_lines, reason = "it has one short arm for each error")]
+    pub(super) fn hint(&self, style: OptionStyle) -> String {
         let hint = match self {
-            Self::Read(_) => return "name a readable file, or `-` for stdin".to_owned(),
+            Self::Read(_) if style == OptionStyle::Settings => "check the export, and `staff.file`",
+            Self::Read(_) => "name a readable file, or `-` for stdin",
             Self::TooLong | Self::TooManyLines | Self::LargeWorkbook(_) => {
                 "split the table, or export fewer columns"
             }
@@ -244,7 +251,9 @@ impl TableError {
             Self::Format(_) | Self::Workbook(_) => {
                 "save it as .xlsx without a password, or as `CSV UTF-8`"
             }
-            Self::Worksheet { .. } => "choose a sheet of the workbook with --worksheet NAME",
+            Self::Worksheet { .. } => {
+                &format!("choose a sheet of the workbook with {}", style.with("worksheet", "NAME"))
+            }
             Self::OpenQuote { .. } | Self::TextAfterQuote { .. } => {
                 "close it, or double a quote that is part of the text"
             }
@@ -253,18 +262,18 @@ impl TableError {
                 "export the users as CSV, or convert the file with `jq` and its filter @csv"
             }
             Self::MissingResult(_) => CellProblem::MissingResult.hint(),
-            Self::DisplayNames { .. } => {
-                "choose the column of the VPN's user names with --user-column NAME"
-            }
-            Self::NoHeader { .. } => {
-                "add a first line that names the columns, such as `user,email,enabled`, or give \
-                 --no-header and --user-column NUMBER"
-            }
+            Self::DisplayNames { .. } => &user_column_hint(style),
+            Self::NoHeader { .. } => &format!(
+                "add a first line that names the columns, such as `user,email,enabled`, or give {} \
+                 and {}",
+                style.switch("no-header"),
+                style.with("user-column", "NUMBER")
+            ),
             Self::OnlyGroups => "export the members of a group instead",
             Self::NoPerson(_) => "each user needs a line below the header",
             Self::NoUser { .. } | Self::SeveralUsers { .. } | Self::HeaderOrUser { .. } => {
-                "choose the column of the VPN's user names with --user-column NAME; if the header \
-                 is missing, give --no-header"
+                let (column, switch) = (user_column_hint(style), style.switch("no-header"));
+                return format!("{column}; if the header is missing, give {switch}");
             }
             Self::MisspelledColumn { .. } => {
                 "correct the name of the column, or choose a clearly different name if it means \
@@ -276,14 +285,20 @@ impl TableError {
             }
             Self::Empty | Self::RepeatedColumn { .. } => HINT,
             Self::NoColumn { .. } => "name a column by its heading, or by its number",
-            Self::Question(question) => return question.hint(),
+            Self::Question(question) => return question.hint(style),
             Self::WithQuestion(error, question) => {
-                return format!("{}. Also {}", error.hint(), question.hint());
+                return format!("{}. Also {}", error.hint(style), question.hint(style));
             }
-            Self::FutureDates { columns, .. } => return future_dates_hint(columns),
+            Self::FutureDates { columns, .. } => return future_dates_hint(columns, style),
             Self::WholeExport { column, .. } => return whole_export_hint(column),
-            Self::ActiveAndLeaving(_) => "give each value either to --active or to --leaving",
-            Self::WindowsDomain { .. } => "if the VPN's users have no domain, add --drop-domain",
+            Self::ActiveAndLeaving(_) => &format!(
+                "give each value either to {} or to {}",
+                style.name("active"),
+                style.name("leaving")
+            ),
+            Self::WindowsDomain { .. } => {
+                &format!("if the VPN's users have no domain, add {}", style.switch("drop-domain"))
+            }
             Self::OfOwners(_) => {
                 "edit only the column `user` of `jeton device list --unassigned --format csv`"
             }

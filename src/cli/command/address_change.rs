@@ -1,6 +1,6 @@
 //! Reports what the correction of an email address has found, and offers to revoke a stranger's device.
 
-use jeton_api::json::tokens::{EarlierLink, LinkFate};
+use jeton_api::json::records::{EarlierLink, LinkFate};
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::shell;

@@ -85,7 +85,7 @@ pub(crate) fn run(
     logging::start(global.log_format, global.log_level, &config.log)?;
     startup::runtime()?.block_on(async {
         let mut signals = Signals::listen()?;
-        let node = Node::open(config).await?;
+        let node = Box::pin(Node::open(config)).await?;
         let minted = link_for_alice(&node, &keys.profile_key, plan.public_url).await?;
         let showing = async {
             let mut others = others;

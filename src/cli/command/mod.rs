@@ -32,6 +32,7 @@ pub(crate) mod sacli;
 mod serve;
 mod setup;
 mod sign_in;
+mod staff;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -62,6 +63,7 @@ pub(crate) enum CliCommand {
     Crl(crl::CrlArgs),
     Fetch(fetch::FetchArgs),
     User(user::UserArgs),
+    Staff(staff::StaffArgs),
     AdminLink(admin_link::AdminLinkArgs),
     Key(key::KeyArgs),
     Ca(ca::CaArgs),
@@ -104,6 +106,7 @@ impl CliCommand {
             Self::Crl(args) => crl::run(&args, global),
             Self::Fetch(args) => fetch::run(&args),
             Self::User(args) => user::run(args, global),
+            Self::Staff(args) => staff::run(&args, global),
             Self::AdminLink(args) => admin_link::run(args, global),
             Self::Key(args) => key::run(args, global),
             Self::Ca(args) => ca::run(args, global),

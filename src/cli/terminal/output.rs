@@ -1,7 +1,6 @@
 //! Writes results to stdout and remarks for people to stderr. Only terminals get colors, unless
 //! `NO_COLOR` is set.
 
-use std::cell::RefCell;
 use std::fmt::Display;
 use std::fs::File;
 use std::io::{self, IsTerminal as _};
@@ -14,33 +13,49 @@ pub(crate) use jeton_mint::terminal::output::{
     for_terminal, secret, secret_remark, show, show_part,
 };
 use jeton_service::node::journal::{Priority, Remark};
+use jeton_tables::TableRemarks;
 use serde::Serialize;
 
 use super::format::ChangeFormat;
 use super::table;
 
-thread_local! {
-    /// The remarks that [`quiet_if_idle`] is holding back.
-    static HELD: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
+/// Whether to write the remarks on how a table was read, on batches and on the journal. A script has a
+/// use for them only if it fails.
+#[derive(Clone, Copy)]
+pub(crate) struct Details {
+    pub(crate) are_shown: bool,
 }
 
-/// Runs `command`. If it `may_be_nightly`, its remarks reach stderr only if it fails or calls
-/// [`speak_up`], because cron emails all output. A person at a terminal always gets them.
-pub(crate) fn quiet_if_idle(
-    may_be_nightly: bool,
-    command: impl FnOnce() -> Result<(), Failure>,
-) -> Result<(), Failure> {
-    HELD.set((may_be_nightly && !io::stderr().is_terminal()).then(Vec::new));
-    let result = command().inspect_err(|_| speak_up());
-    HELD.set(None);
-    result
-}
+impl Details {
+    pub(crate) const SHOWN: Self = Self { are_shown: true };
 
-/// Writes the remarks that were held back, and lets all further ones through. Call this before a
-/// change, and before a warning that somebody has to act on.
-pub(crate) fn speak_up() {
-    for text in HELD.take().unwrap_or_default() {
-        output::remark(&text);
+    /// Shows the details if they `are_asked` for, or if a person reads stderr.
+    pub(crate) fn new(are_asked: bool) -> Self {
+        Self { are_shown: are_asked || io::stderr().is_terminal() }
+    }
+
+    pub(crate) fn show(self, detail: &str) {
+        if self.are_shown {
+            remark(detail);
+        }
+    }
+
+    /// Writes the details of a table if they are shown, and its warnings in any case.
+    pub(crate) fn show_with_warnings(self, remarks: &TableRemarks) {
+        remarks.details.iter().for_each(|detail| self.show(detail));
+        remarks.warnings.iter().for_each(|warning| remark(warning));
+    }
+
+    /// Returns `result`. Before a failure, it writes those of `details` that it has left out.
+    pub(crate) fn explain(
+        self,
+        details: &[String],
+        result: Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        if result.is_err() && !self.are_shown {
+            details.iter().for_each(|detail| remark(detail));
+        }
+        result
     }
 }
 
@@ -92,9 +107,5 @@ pub(crate) fn log(remark: &Remark) {
 }
 
 fn write_to_stderr(priority: Priority, text: &str) {
-    let text = priority.mark(text);
-    HELD.with_borrow_mut(|held| match held {
-        Some(held) => held.push(text.into_owned()),
-        None => output::remark(&text),
-    });
+    output::remark(&priority.mark(text));
 }

@@ -23,7 +23,7 @@ from operators import Operator
 from processes import JETON, ROOT, jeton, old_program, tree, wait_until
 
 # The highest state versions of the last release and of this one.
-OLD_VERSION, NEW_VERSION = 8, 8
+OLD_VERSION, NEW_VERSION = 8, 9
 QUIET = "--log-level", "info"
 
 

@@ -32,6 +32,13 @@ class Clock:
         new.replace(self.file)
 
 
+def shifted(offset):
+    """Returns the start of a command whose clock is off by `offset`, such as "-1d". The program `faketime`
+    would fail if a killed process with its ID has left a semaphore behind."""
+    assert Path(LIBRARY).exists(), f"{LIBRARY} is missing: make test-deps"
+    return ["env", f"LD_PRELOAD={LIBRARY}", f"FAKETIME={offset}"]
+
+
 def remove_shared_memory():
     """Removes what libfaketime has left behind of processes that were killed."""
     for file in Path("/dev/shm").glob("*faketime_s?m_*"):

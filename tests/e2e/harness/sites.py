@@ -31,6 +31,7 @@ from pathlib import Path
 from typing import Any, Self
 
 import vpn
+from clocks import shifted
 from processes import ENVIRONMENT, JETON, TIMEOUT_S, must, run, wait_until
 
 Word = str | int | Path
@@ -79,7 +80,7 @@ THREADS = int(os.environ.get("SITES", "12"))
 def easy_rsa(pki: Path, *words: Word, days_ago: int = 0) -> None:
     variables = {"PKI": str(pki), "BATCH": "1", "ALGO": "ec", "CURVE": "prime256v1"}
     environment = ENVIRONMENT | {f"EASYRSA_{name}": value for name, value in variables.items()}
-    clock = ["faketime", "-f", f"{-days_ago:+}d"] if days_ago else []
+    clock = shifted(f"{-days_ago:+}d") if days_ago else []
     must([*clock, "/usr/share/easy-rsa/easyrsa", *map(str, words)], env=environment, cwd=pki.parent)
 
 

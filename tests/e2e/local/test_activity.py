@@ -8,6 +8,7 @@ import time
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 import forge
+from clocks import shifted
 from fixtures import Case, World, easy_rsa_source, vpn_directory
 from operators import Operator
 from processes import ROOT, must, wait_until
@@ -227,7 +228,7 @@ class Metrics(Case):
         vpn = shutil.copytree(vpn_directory(), self.world.dir / "vpn")
         easy_rsa = ["/usr/share/easy-rsa/easyrsa", "--batch", "--use-algo=ec", "--days=30"]
         for user, age in ("expired", "-31d"), ("soon", "-10d"), ("later", "-8d"):
-            must(["faketime", "-f", age, *easy_rsa, "build-client-full", user, "nopass"], cwd=vpn)
+            must([*shifted(age), *easy_rsa, "build-client-full", user, "nopass"], cwd=vpn)
         self.world.serve()
         name = "jeton_user_certificates_expiring"
         self.assertEqual(wait_until("the first count", lambda: self.scraped()[1][name,]), 2)

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import installers
 import vpn
+from clocks import shifted
 from fixtures import Case, World
 from processes import JETON, jeton, must, require_dynamic, run
 
@@ -183,7 +184,7 @@ class Refused(Directory):
                 done = self.ca("new", "--parent", parent, "--dir", "new", *options)
                 self.assert_failed(done, *words)
         require_dynamic()
-        later = ["faketime", "-f", "+4000d", JETON, "ca", "new", "--parent", old, "--dir", "new"]
+        later = [*shifted("+4000d"), JETON, "ca", "new", "--parent", old, "--dir", "new"]
         self.assert_failed(run(list(map(str, later)), cwd=self.dir), "ca.crt expired at")
         self.assertFalse((self.dir / "new").exists())
 

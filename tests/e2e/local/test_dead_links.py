@@ -5,6 +5,7 @@ import shutil
 import socket
 import time
 
+from clocks import shifted
 from fixtures import Case, World
 from operators import Operator
 from processes import ENVIRONMENT, JETON, free_port, must, wait_until
@@ -126,7 +127,7 @@ class Directly(LinkCase):
         shutil.rmtree(self.world.dir / "ledger")
         new = [JETON, "ledger", "new", "--config", self.world.config]
         began = int(time.time())
-        must(["faketime", "-f", "-57", *new], env=ENVIRONMENT | {"NO_FAKE_STAT": "1"})
+        must([*shifted("-57"), *new], env=ENVIRONMENT | {"NO_FAKE_STAT": "1"})
         link = json.loads(self.mint("--format=json").stdout)
         self.assertGreaterEqual(time.time(), began + 3)
         self.world.serve()

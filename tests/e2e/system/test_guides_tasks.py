@@ -2,7 +2,6 @@
 
 import json
 import re
-import shlex
 import shutil
 from pathlib import Path
 from typing import Any
@@ -202,26 +201,6 @@ class Mail(Tasks):
         wait_until("outdated profiles", lambda: "outdated" in self.states("alice"))
         self.follow("users.md", "After the server has changed")
         self.assertEqual(set(self.take_mails()), {"alice", "mira"})
-
-        self.follow("import.md", "Run it every night")
-        staff = {user: "Active," for user in ("alice", "bob", "mira", "noor")}
-        self.assertIn("Emailed 4 of 4", self.run_night(staff))
-        self.assertEqual(set(self.take_mails()), set(staff))
-        self.assertEqual(self.run_night(staff | {"bob": "Leave,"}), "")
-        self.run_night(staff | {"mira": "Terminated,", "noor": "Active,2035-03-31"})
-        self.assertEqual(set(self.states("mira")), {"revoked"})
-        self.assertIn("2035", self.must("jeton user show noor"))
-        self.assertEqual(self.take_mails(), {})
-
-    def run_night(self, staff: dict[str, str]) -> str:
-        """Exports `staff`, runs the jobs as cron does, and returns what cron would email."""
-        rows = "".join(f"{user},{user}@example.com,{cells}\n" for user, cells in staff.items())
-        self.must("mkdir -p /srv/hr; cat > /srv/hr/staff.csv", input=f"user,email,Status,Leaves\n{rows}")
-        table = self.file("/etc/cron.d/jeton-staff").read_text()
-        variables = ["HOME=/root", "PATH=/usr/bin:/bin", *re.findall(r"(?m)^\w+=.*", table)]
-        jobs = re.findall(r"(?m)^(?:[\d*]+ ){5}root ([^%\n]+)$", table)
-        self.assertEqual(len(jobs), 2)
-        return "".join(self.must(shlex.join(["env", "-i", *variables, "sh", "-c", job]) + " 2>&1") for job in jobs)
 
 
 class KeysAndCa(Tasks):

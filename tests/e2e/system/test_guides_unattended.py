@@ -84,3 +84,24 @@ class Unattended(Tasks):
         self.assertIn("jeton-backup.timer", self.must("jeton restore /mnt/backup/jeton/* --yes 2>&1"))
         self.assertEqual(self.states("alice"), ["valid"])
         self.assert_connects(profile)
+
+    def export(self, rows: dict[str, str]) -> None:
+        lines = "".join(f"{user},{user}@example.com,{cells}\n" for user, cells in rows.items())
+        self.must("mkdir -p /srv/hr; cat > /srv/hr/staff.csv", input=f"user,email,Status,Last day\n{lines}")
+
+    def test_the_staff_job_reports_a_leaver_and_a_joiner_once(self) -> None:
+        self.profile_of("alice")
+        users = json.loads(self.must("jeton user list --format json"))
+        staff = {user["user"]: "Active," for user in users}
+        self.export(staff)
+        self.configure(BLOCK.findall(section(PAGE, "Get alerts"))[0][2])
+        self.follow_section("Follow the staff list")
+        self.configure("invite = true")
+        self.assertEqual(self.emails(), [])
+
+        self.export(staff | {"alice": "Terminated,", "noor": "Active,"})
+        self.must("systemctl start jeton-staff; systemctl start jeton-staff")
+        emails = {email["To"][0]["Address"]: email for email in self.emails()}
+        self.assertEqual((len(self.emails()), set(emails)), (2, {"it@example.com", "noor@example.com"}))
+        self.assertIn("Invited: noor Blocked: alice", emails["it@example.com"]["Snippet"])
+        self.assertEqual(self.states("alice"), ["revoked"])

@@ -134,7 +134,7 @@ class Package(Case):
         self.must("systemd-analyze security --offline=true --threshold=15 jeton.service")
         units = "jeton.service jeton-grant.service jeton-enforce.service jeton.socket jeton-crl@etc-crl.pem.service"
         units += " jeton-pages.socket"
-        for job in "alerts", "backup", "renew":
+        for job in "alerts", "backup", "renew", "staff":
             units += f" jeton-{job}.service jeton-{job}.timer"
             self.assertEqual(self.machine.run(f"systemctl is-enabled jeton-{job}.timer").stdout, "disabled\n")
         self.assertEqual(self.machine.run(f"systemd-analyze verify {units}").stderr, "")

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import installers
 import vpn
+from clocks import shifted
 from fixtures import Case, World, vpn_directory
 from processes import JETON, require_dynamic, run
 from tiers import long_story
@@ -118,7 +119,7 @@ class Layouts(Beside):
             check = [JETON, "config", "check", "--config", world.config]
             self.assertNotIn("gen-crl", run(check).stderr)
             require_dynamic()
-            later = run(["faketime", "-f", "+200d", *check])
+            later = run([*shifted("+200d"), *check])
             self.assertIn("crl.pem expired at", later.stderr)
             self.assertEqual(later.returncode, 0, later)
 

@@ -1,6 +1,6 @@
 //! Describes the links that were replaced or misdirected, and the devices that came from them. Pure.
 
-use jeton_api::json::tokens::{EarlierLink, LinkFate};
+use jeton_api::json::records::{EarlierLink, LinkFate};
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::Nonce;
 use jeton_ledger::{DeviceId, EmailOutcome, LinkRefusal, ListedToken, State};

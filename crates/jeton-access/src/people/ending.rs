@@ -28,6 +28,8 @@ pub struct EndingPlan {
     pub unfinished: Vec<UserName>,
     /// The users who stay as they are and need no decision, each with the reason.
     pub unchanged: Vec<(UserName, String)>,
+    /// A sentence about each of those whom the table contradicts.
+    pub warnings: Vec<String>,
 }
 
 /// A name whose access ends. An unknown name is acted on too, because it may have a link that was

@@ -14,9 +14,9 @@ use utoipa::ToSchema;
 
 use super::links::{LinkOverview, ProfileOverview};
 use super::plain_note;
+use super::records::EarlierLink;
 use super::servers::ServerState;
 use super::sign_in::SignInOverview;
-use super::tokens::EarlierLink;
 
 /// A list of devices.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]

@@ -39,6 +39,10 @@ pub struct StaffList {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 200_000, required = false)]
     pub addresses: Vec<UserName>,
+    /// The `address_owners` of a parsed table.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 200_000, required = false)]
+    pub address_owners: Vec<UserName>,
     /// The `rows` of a parsed table.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 200_000, required = false)]
@@ -102,6 +106,8 @@ pub struct StaffTable {
     pub staff: Vec<UserName>,
     pub disabled: Vec<UserName>,
     pub addresses: Vec<UserName>,
+    /// The name in the row of each of the first `addresses`. The others are from rows without a name.
+    pub address_owners: Vec<UserName>,
     /// The rows that say more than that a named person stays. If a row is in doubt, its name is in
     /// both `staff` and `disabled`, so the plan spares that user.
     pub rows: Vec<StaffRow>,
@@ -175,6 +181,22 @@ impl RowMeaning {
     }
 }
 
+impl StaffTable {
+    /// Returns the list with these accounts, and with the default of each rule.
+    pub fn into_list(self) -> StaffList {
+        let Self { staff, disabled, addresses, address_owners, rows, has_leaving_dates, .. } = self;
+        StaffList {
+            staff,
+            disabled,
+            addresses,
+            address_owners,
+            rows,
+            has_leaving_dates,
+            ..StaffList::default()
+        }
+    }
+}
+
 /// A row with a cell that says that its person has left.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct LeavingRow {
@@ -240,6 +262,9 @@ pub struct StaffPlan {
     pub matched: usize,
     /// The most users that the plan may block.
     pub at_most: usize,
+    /// The number of users who count toward that limit.
+    #[serde(default)]
+    pub counted: usize,
     pub block: Vec<Leaver>,
     pub spared: Vec<SparedUser>,
     /// The blocked users whom the list names as staff. They stay blocked.
@@ -280,7 +305,7 @@ pub struct Leaver {
 }
 
 /// A user who keeps access, but is not plainly on the staff or has another last day than the list.
-#[derive(Debug, Deserialize, Serialize, ToSchema)]
+#[derive(Clone, Debug, Deserialize, Serialize, ToSchema)]
 pub struct SparedUser {
     pub user: UserName,
     pub reason: SparingReason,
@@ -299,6 +324,9 @@ pub struct SparedUser {
     pub until: Option<UnixSeconds>,
     /// Whether an administrator has to decide, for example because the user may have left.
     pub undone: bool,
+    /// Whether the list contradicts a pattern of `keep` or a last day that an administrator has set.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub warning: bool,
 }
 
 /// Why a user is spared.
@@ -312,7 +340,7 @@ pub enum SparingReason {
     LetterCase,
     /// The list has the name both as enabled and as disabled.
     ListedTwice,
-    /// The list lacks the user, who has only older certificates.
+    /// No list has had the user, who has only older certificates.
     PkiOnly,
     /// The list lacks the user, whose last day of access is still to come, as a contractor's is.
     LastDay,
@@ -326,6 +354,8 @@ pub enum SparingReason {
     NamelessRow,
     /// The user is on the staff, but has a last day that is earlier than the list says.
     EarlierLastDay,
+    /// The list lacks the user, but the row of another user has this user's address or a related name.
+    ColleaguesAddress,
 }
 
 /// Why a plan must not be carried out.

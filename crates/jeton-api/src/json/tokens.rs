@@ -3,16 +3,15 @@
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{
-    AdminRole, Batch, Claims, IpNetwork, KeyId, Lifetime, NewUserName, Nonce, ProfileKind, Token,
-    TokenId, UnixSeconds, UseLimit, UserName,
+    AdminRole, Batch, IpNetwork, KeyId, Lifetime, NewUserName, Nonce, ProfileKind, UnixSeconds,
+    UseLimit, UserName,
 };
-use jeton_ledger::{
-    Cursor, EmailOutcome, EmailUpdate, LinkEmail, LinkRefusal, ListedToken, Note, TokenState,
-};
+use jeton_ledger::{Cursor, EmailOutcome, LinkEmail, LinkRefusal, ListedToken, Note, TokenState};
 use jeton_mint::Minted;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::records::RecordedToken;
 use super::{plain_note, schemas};
 use crate::texts::humanize::Titled as _;
 use crate::texts::share::Language;
@@ -154,219 +153,6 @@ impl EmailInfo {
     }
 }
 
-/// A link that a new one replaces, or that went to an address that has been corrected.
-#[derive(Clone, Debug, Deserialize, Serialize, ToSchema)]
-pub struct EarlierLink {
-    pub id: Nonce,
-    /// Where the link was emailed; `null` if that email has failed, or jeton has no record of one.
-    #[schema(required = true)]
-    pub mailed_to: Option<MailAddress>,
-    pub fate: LinkFate,
-    /// How often the link was used; 0 if all its devices have been revoked or have expired.
-    pub used: u32,
-    /// The devices from this link that can still connect. jeton has not revoked them, because the
-    /// mailbox may have been the user's own.
-    #[serde(deserialize_with = "plain")]
-    pub devices: Vec<String>,
-}
-
-/// What has become of an earlier link.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum LinkFate {
-    /// This request has revoked the link.
-    Revoked,
-    /// The link was already used up, expired or revoked.
-    Ended,
-    /// The link still works: its revocation has failed, or jeton does not know where it went.
-    Works,
-}
-
-/// The most tokens in one request to record them. So many fit into a body, however long they are.
-pub const RECORDS_MAX: usize = 25;
-
-/// Tokens to record, which were minted elsewhere.
-#[derive(Serialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NewRecords {
-    /// The tokens. They are verified, and only their claims are kept.
-    #[schema(min_items = 1, max_items = 25)]
-    pub tokens: Vec<String>,
-    /// A note that lists show for each. It replaces an earlier note.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub note: Option<Note>,
-}
-
-/// One token to record, which was minted elsewhere.
-#[derive(ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NewRecord {
-    /// The token. It is verified, and only its claims are kept.
-    pub token: String,
-    /// A note that lists show. It replaces an earlier note.
-    pub note: Option<Note>,
-}
-
-/// The most links with details in one request. So many fit into a body, unless they have a `problem`
-/// or `corrects`.
-pub const LINK_RECORDS_MAX: usize = 8;
-
-/// The most addresses that one request corrects.
-pub const CORRECTED_MAX: usize = 8;
-
-/// Tokens to record, each with its own details.
-#[derive(Serialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NewLinkRecords {
-    #[schema(min_items = 1, max_items = 8)]
-    pub links: Vec<LinkRecord>,
-}
-
-/// A token to record, and its details.
-#[derive(Clone, Default, Serialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct LinkRecord {
-    /// The token. It is verified, and only its claims are kept.
-    pub token: String,
-    /// A note that lists show. It replaces an earlier note.
-    pub note: Option<Note>,
-    /// The listed name of the user's device that a download with the token replaces.
-    pub renews: Option<String>,
-    /// The address that the link is emailed to. Once it is sent, the address is stored unless the
-    /// user has one.
-    pub mailed_to: Option<MailAddress>,
-    /// With `mailed_to`: what has become of the email; the default is `sent`. Record `unknown` before
-    /// you send it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub outcome: Option<EmailOutcome>,
-    /// With `mailed_to`: the error of an attempt that has failed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub problem: Option<Note>,
-    /// With `mailed_to`: the language of the email, which renewal emails then use, too.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<Language>)]
-    pub language: Option<String>,
-    /// If this request or an earlier one has `mailed_to`: the wrong addresses that this recipient
-    /// replaces. The user's links that went there are revoked, whatever the `outcome` is.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(max_items = 8)]
-    pub corrects: Vec<MailAddress>,
-    /// With `renews`: only if the device has no other renewal link that works, is neither replaced
-    /// nor revoked, and its user has access. Of several such requests, at most one succeeds.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub exclusive: bool,
-}
-
-impl LinkRecord {
-    /// Returns the record of `token`, without details.
-    pub fn new(token: &Token) -> Self {
-        Self { token: token.as_str().to_owned(), ..Self::default() }
-    }
-
-    pub fn email(&self, token: TokenId) -> Option<EmailUpdate> {
-        Some(EmailUpdate {
-            token,
-            to: self.mailed_to.clone()?,
-            outcome: self.outcome.unwrap_or(EmailOutcome::Sent),
-            problem: self.problem.clone().unwrap_or_default(),
-            language: self.language.clone(),
-        })
-    }
-}
-
-/// Several tokens or one.
-#[derive(ToSchema)]
-#[serde(untagged)]
-pub enum RecordRequest {
-    Several(NewRecords),
-    One(NewRecord),
-    Detailed(NewLinkRecords),
-}
-
-impl RecordRequest {
-    pub fn into_links(self) -> Vec<LinkRecord> {
-        let (tokens, note) = match self {
-            Self::Detailed(NewLinkRecords { links }) => return links,
-            Self::Several(NewRecords { tokens, note }) => (tokens, note),
-            Self::One(NewRecord { token, note }) => (vec![token], note),
-        };
-        let link = |token| LinkRecord { token, note: note.clone(), ..LinkRecord::default() };
-        tokens.into_iter().map(link).collect()
-    }
-}
-
-/// A list for `tokens` and `links`, one record for `token`.
-#[derive(Serialize, ToSchema)]
-#[serde(untagged)]
-pub enum Recorded {
-    Several(Vec<RecordedToken>),
-    One(RecordedToken),
-}
-
-/// The claims of a token, and its note.
-#[derive(Deserialize, Serialize, ToSchema)]
-#[schema(as = Record)]
-pub struct RecordedToken {
-    pub id: Nonce,
-    pub key_id: KeyId,
-    pub batch: Batch,
-    pub user: UserName,
-    pub profile_type: ProfileKind,
-    /// How many uses it has; `null` if they are not limited.
-    #[schema(required = true)]
-    pub uses: Option<u32>,
-    /// The network it is limited to; `null` if it may be used from anywhere.
-    #[schema(required = true)]
-    pub network: Option<IpNetwork>,
-    #[serde(deserialize_with = "plain_note")]
-    pub note: Note,
-    pub issued_at: UnixSeconds,
-    pub expires_at: UnixSeconds,
-    /// `true` if the token was `exclusive` and is not recorded. Do not pass it on.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub passed_over: bool,
-    /// The address that the user's renewal emails go to, if this link was emailed or has corrected it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub stored_email: Option<MailAddress>,
-    /// When the link stops working: at `expires_at`, or earlier after its user's last day.
-    pub ends_at: UnixSeconds,
-    /// The links that this one replaces; missing if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub earlier_links: Vec<EarlierLink>,
-    /// If this link was emailed, and neither renews a device nor corrects an address: the user's used
-    /// links that went to other addresses; missing if there are none. They are not revoked.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub used_elsewhere: Vec<EarlierLink>,
-}
-
-impl RecordedToken {
-    pub fn new(
-        token: TokenId,
-        kind: ProfileKind,
-        claims: &Claims,
-        note: Note,
-        ends_at: UnixSeconds,
-    ) -> Self {
-        Self {
-            id: token.nonce,
-            key_id: token.key_id,
-            batch: token.nonce.batch(),
-            user: claims.user.clone(),
-            profile_type: kind,
-            uses: claims.uses.count(),
-            network: claims.network,
-            note,
-            issued_at: claims.issued_at,
-            expires_at: claims.expires_at(),
-            passed_over: false,
-            stored_email: None,
-            ends_at,
-            earlier_links: Vec::new(),
-            used_elsewhere: Vec::new(),
-        }
-    }
-}
-
 /// A token to mint.
 #[derive(ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -407,6 +193,11 @@ pub struct NewToken {
     /// corrects the user's address, as `POST /api/v1/users/{user}/settings` does, even if it fails.
     #[schema(required = false)]
     pub replaces: bool,
+    /// A random text, such as a UUID, that makes it safe to repeat the request. If you have minted a
+    /// link for this user with this key, and the ledger still has that link, the response is that
+    /// link with `repeated`. The other fields are then ignored, and no email is sent.
+    #[schema(min_length = 16, max_length = 128)]
+    pub idempotency_key: Option<String>,
 }
 
 /// A new token, and the links that carry it. This is the only response that has them.
@@ -438,6 +229,10 @@ pub struct MintedToken {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub changes_address: bool,
+    /// Whether an earlier request with this `idempotency_key` has minted the link; missing if not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub repeated: bool,
     /// The result of sending the email, if the request has `email`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mail: Option<MailReport>,
@@ -458,13 +253,14 @@ impl MintedToken {
             profile_valid_until: None,
             delivers_lost_key: false,
             changes_address: false,
+            repeated: false,
             mail: None,
         }
     }
 }
 
 /// The result of emailing a link. The token works either way.
-#[derive(Serialize, ToSchema)]
+#[derive(Clone, Serialize, ToSchema)]
 pub struct MailReport {
     pub to: MailAddress,
     /// Whether the mail server has accepted the email.
@@ -481,7 +277,7 @@ pub struct MailReport {
 }
 
 /// What a program that sends many emails should do after one has failed.
-#[derive(Serialize, ToSchema)]
+#[derive(Clone, Serialize, ToSchema)]
 pub struct MailFailure {
     /// Whether the email may arrive anyway, so that its link should not be revoked.
     pub may_arrive: bool,

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::people::DeviceInfo;
+use super::staff_runs::StaffNote;
 use super::tokens::TokenInfo;
 use crate::json::ways_in::{Verdict, WayIn};
 
@@ -137,6 +138,9 @@ pub struct UserDetails {
     pub account: Option<String>,
     /// `null` unless the user was given a link and has no profile yet that works.
     pub invitation: Option<Invitation>,
+    /// What `jeton staff` has last found; missing if it has not seen the user, and for a viewer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub staff: Option<StaffNote>,
     /// The present connections, the oldest first.
     #[serde(default)]
     pub connections: Vec<UserConnection>,

@@ -24,14 +24,14 @@ pub struct EarlierDay {
 
 impl EarlierDay {
     /// Compares the `stored` last day of `user` with the `listed` one, which is `None` for an empty
-    /// cell. An empty cell says nothing about a day that an administrator has set.
+    /// cell in a column of leaving dates.
     pub fn find(
         user: &UserName,
         stored: UnixSeconds,
         is_from_leaving_date: bool,
         listed: Option<UnixSeconds>,
     ) -> Option<Self> {
-        let is_earlier = listed.map_or(is_from_leaving_date, |listed| stored < listed);
+        let is_earlier = listed.is_none_or(|listed| stored < listed);
         let is_withdrawn = is_from_leaving_date;
         is_earlier.then(|| Self { user: user.clone(), stored, listed, is_withdrawn })
     }
@@ -49,7 +49,8 @@ impl fmt::Display for EarlierDay {
             ),
             None => write!(
                 f,
-                "has a last day that is no longer in the table, {stored}; to remove it, run `{}`",
+                "has a last day that is {} in the table, {stored}; to remove it, run `{}`",
+                if self.is_withdrawn { "no longer" } else { "not" },
                 set_until_command(&self.user, "never")
             ),
         }
@@ -67,7 +68,7 @@ mod tests {
             (true, Some(11), Some(true)),
             (true, Some(10), None),
             (true, Some(9), None),
-            (false, None, None),
+            (false, None, Some(false)),
             (false, Some(11), Some(false)),
             (false, Some(10), None),
         ] {

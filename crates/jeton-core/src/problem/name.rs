@@ -140,6 +140,8 @@ names! {
         Configuration "configuration",
         StatusUnknown "status-unknown",
         JobOverdue "job-overdue",
+        StaffUndone "staff-undone",
+        StaffListRefused "staff-list-refused",
         RevocationsNotInEffect "revocations-not-in-effect",
         ServerFileDisturbed "server-file-disturbed",
         LedgerRolledBack "ledger-rolled-back",
@@ -226,7 +228,7 @@ impl ProblemName {
 
     /// Returns `true` if the problem concerns a job that a timer runs, and not the VPN or its links.
     pub const fn is_about_jobs(self) -> bool {
-        matches!(self, Self::JobOverdue)
+        matches!(self, Self::JobOverdue | Self::StaffUndone | Self::StaffListRefused)
     }
 
     /// Returns `true` if the problem concerns the public URL or its HTTPS certificate.

@@ -43,6 +43,9 @@ impl State {
             successions,
             link_facts,
             user_facts,
+            staff,
+            unknown_networks,
+            unsent_links,
             ..
         } = self.parts;
         let access =
@@ -59,6 +62,9 @@ impl State {
             successions,
             link_facts,
             user_facts,
+            staff: staff.without_last_run(),
+            unknown_networks,
+            unsent_links,
             ..Default::default()
         };
         self
@@ -82,6 +88,8 @@ impl State {
         self.parts.registry.set_time_back(to);
         self.parts.emails.set_time_back(to);
         self.parts.link_facts.set_time_back(to);
+        self.parts.unsent_links.set_time_back(to);
+        self.parts.staff.set_time_back(to);
         let users: Vec<_> = self.registry().last_days().map(|(user, _)| user.clone()).collect();
         for user in &users {
             self.restore_access(user);
@@ -111,6 +119,12 @@ impl State {
         } else if next.plus(HORIZON_LAG) <= now {
             self.parts.horizon = TimeHorizon { at: next, next: now };
         }
+    }
+
+    /// Drops the unsent links that are settled, or have expired as long ago as a forgotten invitation.
+    pub(super) fn forget_unsent_links(&mut self) {
+        let horizon = self.parts.horizon.at.get();
+        self.sweep_unsent_links(|expiry| is_over(expiry.plus(INVITATIONS_KEPT), horizon));
     }
 
     /// Drops whole buckets that ended long enough ago. It goes by the log's time only, so every

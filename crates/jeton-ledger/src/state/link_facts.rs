@@ -33,7 +33,8 @@ impl LinkNetwork {
 pub struct LinkFacts {
     /// The only network from which the link works.
     pub network: Option<IpNetwork>,
-    /// Whether a run of renewals has minted the link. Such a run revokes a link that it cannot email.
+    /// Whether a run of renewals or of the staff job has minted the link. Such a run revokes a link
+    /// that it cannot email.
     pub is_from_run: bool,
 }
 
@@ -47,7 +48,7 @@ pub(super) struct InvitationFacts {
 /// The facts about links and invitations. A clone is cheap.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) struct LinkFactTables {
-    /// Each is dropped with the link's record.
+    /// Each is dropped with the link's record. From state version 9 on, none has only default values.
     pub(super) links: SharedMap<TokenId, LinkFacts>,
     /// Each is dropped with the terms of the user's invitation.
     pub(super) invitations: SharedMap<UserName, InvitationFacts>,

@@ -3,20 +3,43 @@
 use jeton_core::token::{TokenId, UserName};
 
 use super::State;
-use super::link_facts::{InvitationFacts, LinkFactTables, LinkNetwork};
-use crate::{EmailOutcome, LinkEmail, TokenRecord};
+use super::link_facts::{InvitationFacts, LinkFactTables, LinkFacts, LinkNetwork};
+use crate::{EmailOutcome, LinkEmail, StateVersion, TokenRecord};
 
 impl State {
-    /// Returns the network from which `link` works.
+    /// Returns the network from which `link` works. Once a link is used, only a limit stays known.
     #[must_use]
     pub fn link_network(&self, link: TokenId) -> LinkNetwork {
         match self.parts.link_facts.links.get(&link) {
             Some(facts) => facts.network.map_or(LinkNetwork::Any, LinkNetwork::Only),
+            // Only a record brings an unused link into the ledger.
+            None if self.version() >= StateVersion::SPARSE_LINK_FACTS
+                && self.parts.unknown_networks.get(&link).is_none()
+                && self.token(link).is_some_and(|link| link.used == 0) =>
+            {
+                LinkNetwork::Any
+            }
             None => LinkNetwork::Unknown,
         }
     }
 
-    /// Returns `true` if a run of renewals is known to have minted `link`.
+    pub(super) fn store_link_facts(&mut self, link: TokenId, facts: LinkFacts) {
+        self.parts.unknown_networks.remove(&link);
+        if facts != LinkFacts::default() || self.version() < StateVersion::SPARSE_LINK_FACTS {
+            self.parts.link_facts.links.insert(link, facts);
+        }
+    }
+
+    /// Keeps entries for the exceptions only: most links have no limit, and few an unknown one.
+    pub(super) fn thin_out_link_facts(&mut self) {
+        let links = &mut self.parts.link_facts.links;
+        let unused = self.tokens.iter().filter(|link| link.used == 0).map(|it| it.record.token);
+        let unknown = unused.filter(|link| links.get(link).is_none());
+        self.parts.unknown_networks = unknown.map(|link| (link, ())).collect();
+        links.remove_where(|_, facts| *facts == LinkFacts::default());
+    }
+
+    /// Returns `true` if a run of renewals or of the staff job is known to have minted `link`.
     #[must_use]
     pub fn is_from_run(&self, link: TokenId) -> bool {
         self.parts.link_facts.links.get(&link).is_some_and(|facts| facts.is_from_run)
@@ -48,6 +71,7 @@ impl State {
     pub(super) fn sweep_link_facts(&mut self) {
         let LinkFactTables { links, invitations } = &mut self.parts.link_facts;
         links.remove_where(|link, _| self.tokens.get(*link).is_none());
+        self.parts.unknown_networks.remove_where(|link, ()| self.tokens.get(*link).is_none());
         invitations.remove_where(|user, _| self.parts.emails.invitation(user).is_none());
     }
 }

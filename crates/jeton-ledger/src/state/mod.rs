@@ -29,12 +29,16 @@ mod revoked;
 mod revoking;
 pub(super) mod seen_parts;
 mod shared_map;
+mod staff;
+pub(super) mod staff_memory;
 pub(super) mod standing;
 mod succession_upgrade;
 pub(super) mod successions;
 #[cfg(test)]
 mod tests;
 pub(super) mod token_table;
+pub(super) mod unsent_links;
+mod unsent_tracking;
 mod user_facts;
 pub(super) mod verdicts;
 
@@ -55,8 +59,10 @@ use self::registry::Registry;
 use self::renewal_index::RenewalIndex;
 use self::revoked::Revoked;
 use self::shared_map::SharedMap;
+use self::staff_memory::StaffMemory;
 use self::successions::Successions;
 use self::token_table::TokenTable;
+use self::unsent_links::UnsentLinks;
 use self::verdicts::Verdicts;
 use super::{
     Command, DownloadId, DownloadIndex, DownloadRecord, DownloadRules, Entry, Issuance, Note,
@@ -126,6 +132,15 @@ pub(super) struct Parts {
     /// Has a section of its own in snapshots. No entry has only default values.
     #[serde(skip)]
     pub(super) user_facts: SharedMap<UserName, UserFacts>,
+    /// Has a section of its own in snapshots.
+    #[serde(skip)]
+    pub(super) staff: StaffMemory,
+    /// The links that were recorded without their network limit. Has a section of its own in snapshots.
+    #[serde(skip)]
+    pub(super) unknown_networks: SharedMap<TokenId>,
+    /// Has a section of its own in snapshots.
+    #[serde(skip)]
+    pub(super) unsent_links: UnsentLinks,
 }
 
 /// How far the log's time can be set back. What expired before that is forgotten.
@@ -155,6 +170,8 @@ impl State {
         let born_at = born_at.max(self.born_at());
         let mut parts = Parts { born_at, verdicts: Verdicts::default(), ..self.parts };
         parts.access.restart();
+        parts.unsent_links = UnsentLinks::default();
+        parts.staff.restart();
         parts.nodes = Arc::new(parts.nodes.without_members(born_at));
         let is_kept = |token: &TokenUse| born_at <= token.record.issued_at;
         let tokens: TokenTable = self.tokens.iter().filter(is_kept).collect();
@@ -171,8 +188,12 @@ impl State {
 
         let horizon_before = self.parts.horizon;
         self.advance_horizon();
+        let has_advanced = self.parts.horizon != horizon_before;
+        if has_advanced {
+            self.forget_unsent_links();
+        }
         self.forget();
-        if self.version() >= StateVersion::REGISTRY && self.parts.horizon != horizon_before {
+        if self.version() >= StateVersion::REGISTRY && has_advanced {
             self.sweep_registry();
         }
 
@@ -266,7 +287,7 @@ impl State {
                     Outcome::Done
                 });
             }
-            Command::Record { record, note } => self.apply_record(record, note),
+            Command::Record { record, note } => self.record_without_facts(record, note),
             Command::Upgrade(version) => self.upgrade(*version),
             Command::SetTimeBack(to) => self.set_time_back(*to),
             Command::EndDownloads(rule) if self.version() >= StateVersion::DOWNLOAD_RULES => {
@@ -314,6 +335,10 @@ impl State {
         if self.version() < StateVersion::FACTS && version >= StateVersion::FACTS {
             // What each node has in memory depends on the snapshot from which it has started.
             self.parts.successions = self.migrate_successions();
+        }
+        let sparse = StateVersion::SPARSE_LINK_FACTS;
+        if self.version() < sparse && version >= sparse {
+            self.thin_out_link_facts();
         }
         self.parts.version = self.version().max(version);
         self.migrate_credentials();

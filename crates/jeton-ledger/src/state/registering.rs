@@ -44,6 +44,9 @@ impl State {
                 self.edit_facts(user, |facts| facts.is_last_day_from_table = true);
             }
             RegistryChange::OnStaffList(users) => self.record_staff(users),
+            RegistryChange::StaffFound(updates) => self.parts.staff.update(updates, now),
+            RegistryChange::StaffSucceeded => self.parts.staff.succeed(now),
+            RegistryChange::StaffRefused(refusal) => self.parts.staff.refuse(refusal),
             RegistryChange::EnforceLastDay { user, until, is_confirmed, certificates } => {
                 self.enforce_last_day(user, *until, *is_confirmed, certificates);
             }
@@ -52,13 +55,13 @@ impl State {
                 registry.edit_user(user, |settings| settings.closed_elsewhere = *is_closed);
             }
             RegistryChange::RecordLink { record, note, renews, limits } => {
-                self.apply_record(record, note);
+                self.record_without_facts(record, note);
                 self.record_purpose(record, renews.as_ref(), *limits);
             }
             RegistryChange::RecordLinkWithFacts { record, note, renews, facts } => {
                 self.apply_record(record, note);
                 self.record_purpose(record, renews.as_ref(), None);
-                self.record_facts(record, *facts);
+                self.record_facts(record, *facts, renews.is_some());
             }
             RegistryChange::LinkMailed { token, to } => self.record_mail(*token, to),
             RegistryChange::RecordEmail(update) => self.record_email(update),
@@ -151,13 +154,32 @@ impl State {
         if details != LinkDetails::default() {
             self.parts.registry.links.insert(record.token, details);
         }
+        self.supersede_unsent_link(record, details.renews);
     }
 
-    fn record_facts(&mut self, record: &TokenRecord, facts: LinkFacts) {
-        if self.has_record(record) {
-            // A run records a link again with the outcome of its email, and does not repeat this.
-            let is_from_run = facts.is_from_run || self.is_from_run(record.token);
-            self.parts.link_facts.links.insert(record.token, LinkFacts { is_from_run, ..facts });
+    /// Does what [`Self::apply_record`] does for a link whose network limit the sender has not told.
+    pub(super) fn record_without_facts(&mut self, record: &TokenRecord, note: &Note) {
+        let is_new = self.token(record.token).is_none();
+        self.apply_record(record, note);
+        if is_new && self.version() >= StateVersion::SPARSE_LINK_FACTS && self.has_record(record) {
+            self.parts.unknown_networks.insert(record.token, ());
+        }
+    }
+
+    fn record_facts(&mut self, record: &TokenRecord, facts: LinkFacts, is_renewal: bool) {
+        if !self.has_record(record) {
+            return;
+        }
+        // A run records a link again with the outcome of its email, and does not repeat this.
+        let is_from_run = facts.is_from_run || self.is_from_run(record.token);
+        self.store_link_facts(record.token, LinkFacts { is_from_run, ..facts });
+
+        if self.version() >= StateVersion::STAFF && !is_renewal {
+            if facts.is_from_run {
+                self.claim_invitation(&record.user, record.token);
+            } else if !is_from_run {
+                self.note_other_link(&record.user);
+            }
         }
     }
 
@@ -170,8 +192,11 @@ impl State {
         if update.outcome == EmailOutcome::Sent {
             self.record_mail(update.token, &update.to);
         }
+        self.note_invitation(&link.record.user, update.token, update.outcome);
         let now = self.event_time();
+        let is_first = self.emails().of_link(&link.record).is_none();
         self.parts.emails.record(&link.record.user, update.clone(), now);
+        self.note_unsent_link(&link, is_first);
     }
 
     fn record_mail(&mut self, token: TokenId, to: &MailAddress) {

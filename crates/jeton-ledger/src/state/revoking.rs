@@ -104,7 +104,8 @@ impl State {
                 self.revoke_and_end(&Revocation::User { user: user.clone(), issued_until: *at });
             }
             AccessChange::Unblock(user) => {
-                Arc::make_mut(&mut access.blocked).remove(user);
+                self.note_unblock(user);
+                Arc::make_mut(&mut self.parts.access.blocked).remove(user);
                 self.restore_access(user);
             }
             AccessChange::Keys(keys) => access.keys.extend(keys),

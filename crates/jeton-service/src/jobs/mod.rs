@@ -4,7 +4,7 @@
 //! succeeding, so that `jeton status`, the pages and the metrics agree on that.
 //!
 //! ```text
-//! settings  [alerts] and [backup]
+//! settings  [alerts], [backup] and [staff]
 //! runs      the lock of each job, and the result of its last run
 //! overdue   decides when a job is a problem
 //! ```
@@ -17,23 +17,25 @@ use std::time::Duration;
 
 pub use self::overdue::JobState;
 pub use self::runs::{JobFailure, JobRun, JobRuns, LastRun};
-pub use self::settings::{AlertSettings, BackupSettings, JobSettings};
+pub use self::settings::{AlertSettings, BackupSettings, JobSettings, StaffSettings};
 
 /// A job that a section of `jeton.toml` configures.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Job {
     Alerts,
     Backup,
+    Staff,
 }
 
 impl Job {
-    pub const ALL: [Self; 2] = [Self::Alerts, Self::Backup];
+    pub const ALL: [Self; 3] = [Self::Alerts, Self::Backup, Self::Staff];
 
     /// Returns the name of its section, which is also in the names of its units and files.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Alerts => "alerts",
             Self::Backup => "backup",
+            Self::Staff => "staff",
         }
     }
 
@@ -41,6 +43,7 @@ impl Job {
         match self {
             Self::Alerts => "jeton status --mail",
             Self::Backup => "jeton backup",
+            Self::Staff => "jeton staff --yes",
         }
     }
 
@@ -49,6 +52,7 @@ impl Job {
         match self {
             Self::Alerts => "jeton-alerts.timer",
             Self::Backup => "jeton-backup.timer",
+            Self::Staff => "jeton-staff.timer",
         }
     }
 
@@ -56,7 +60,7 @@ impl Job {
     pub const fn period(self) -> Duration {
         match self {
             Self::Alerts => Duration::from_mins(5),
-            Self::Backup => Duration::from_hours(24),
+            Self::Backup | Self::Staff => Duration::from_hours(24),
         }
     }
 }

@@ -2,8 +2,12 @@
 
 use std::num::NonZeroU32;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::UserName;
+use jeton_tables::staff_table::StaffColumns;
+use jeton_tables::{OptionStyle, TableOptions};
 
 use super::Job;
 
@@ -12,6 +16,7 @@ use super::Job;
 pub struct JobSettings {
     pub alerts: Option<AlertSettings>,
     pub backup: Option<BackupSettings>,
+    pub staff: Option<StaffSettings>,
 }
 
 /// `[alerts]`, which has recipients, a heartbeat, or both.
@@ -33,12 +38,46 @@ pub struct BackupSettings {
     pub keep: NonZeroU32,
 }
 
+/// `[staff]`.
+#[derive(Clone, Debug, Eq, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a setting of its own")]
+pub struct StaffSettings {
+    pub file: PathBuf,
+    pub keep: Vec<UserName>,
+    pub invite: bool,
+    pub block_missing: bool,
+    /// `None` for a list that is edited by hand.
+    pub max_age: Option<Duration>,
+    pub start_date_column: Option<String>,
+    pub user_column: Option<String>,
+    pub drop_domain: bool,
+    pub no_header: bool,
+    pub worksheet: Option<String>,
+    pub columns: StaffColumns,
+}
+
+impl StaffSettings {
+    /// Returns how to read the list.
+    pub fn table_options(&self) -> TableOptions<'static> {
+        TableOptions {
+            user_column: self.user_column.clone(),
+            has_no_header: self.no_header,
+            worksheet: self.worksheet.clone(),
+            drops_domain: self.drop_domain,
+            staff_columns: self.columns.clone(),
+            style: OptionStyle::Settings,
+            ..TableOptions::default()
+        }
+    }
+}
+
 impl JobSettings {
     /// Returns the jobs that are configured.
     pub fn jobs(&self) -> impl Iterator<Item = Job> {
         Job::ALL.into_iter().filter(|job| match job {
             Job::Alerts => self.alerts.is_some(),
             Job::Backup => self.backup.is_some(),
+            Job::Staff => self.staff.is_some(),
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Records links, and lets only one of several runs renew a device.
+//! Records links, and lets only one of several runs renew a device or invite a user.
 
 use jeton_access::people::Device;
 use jeton_core::token::IpNetwork;
@@ -85,6 +85,27 @@ impl LinkRecords {
             link.note = details.label.clone();
         }
         Ok(link.store(ledger, None).await?)
+    }
+
+    /// Records the invitation of the staff job, unless its user has one.
+    pub(crate) async fn store_invitation(
+        ledger: &dyn Ledger,
+        UnrecordedLink { record, note, network }: UnrecordedLink,
+    ) -> Result<(), RecordError> {
+        let (user, token, expires_at) =
+            (record.user.clone(), record.token, Some(record.expires_at));
+        let is_needed = || ledger.copy().state.staff().may_invite(&user, token);
+        if is_needed() {
+            let facts = LinkFacts { network, is_from_run: true };
+            let change = RegistryChange::RecordLinkWithFacts { record, note, renews: None, facts };
+            ledger.register(vec![change]).await?;
+            // The ledger has given the invitation to the first of several such links.
+            if is_needed() {
+                return Ok(());
+            }
+            ledger.revoke(Revocation::Token { nonce: token.nonce, expires_at }).await?;
+        }
+        Err(RecordError::Needless)
     }
 
     async fn store_exclusive(

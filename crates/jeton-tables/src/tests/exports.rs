@@ -110,7 +110,7 @@ fn never_takes_display_names_silently() {
     let one_word = orders(b"User,Login\nMira,mira@corp.test\n", None).unwrap();
     assert_remark(&one_word, "The users are in the column `User`");
     let one_of_three = orders(b"login,mail\nmira,\nfront desk,\njon,\n", None).unwrap();
-    assert!(!one_of_three.remarks.concat().contains("display"));
+    assert!(!one_of_three.remarks.all().concat().contains("display"));
 }
 
 /// In Google's export of a group, the first member can look like a header.

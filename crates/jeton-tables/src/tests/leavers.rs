@@ -12,7 +12,7 @@ const BOTH: &str = "--status-column Job --active A --leaving T --leaving-date-co
 /// Returns the fate of each person in a list of leavers, or the error and its hint.
 fn leavers(text: &str, options: &str) -> Result<String, String> {
     let list = fates::parse(text.as_bytes(), &with(&given(options)), NOW)
-        .map_err(|error| format!("{error}; {}", error.hint()))?;
+        .map_err(|error| format!("{error}; {}", error.hint(crate::OptionStyle::CommandLine)))?;
     let fates = list.rows.iter().map(|row| match &row.fate {
         Fate::Staff => "listed".to_owned(),
         Fate::Left(_) => "left".to_owned(),
@@ -107,7 +107,7 @@ fn a_future_date_under_a_word_for_leaving_needs_an_option() {
         }
         let ignoring = with(&given(&format!("--ignore-column '{column}'")));
         let orders = orders_with(text.as_bytes(), &ignoring).unwrap();
-        assert!(!orders.remarks.concat().contains("last days"), "{:?}", orders.remarks);
+        assert!(!orders.remarks.all().concat().contains("last days"), "{:?}", orders.remarks.all());
     }
 }
 

@@ -1,6 +1,7 @@
 //! Tables of orders, read as a whole.
 
 mod exports;
+mod joiners;
 mod leavers;
 mod odd_rows;
 mod staff;
@@ -53,7 +54,7 @@ fn orders(file: &[u8], user_column: Option<&str>) -> Result<Orders<'static>, Str
 fn orders_with(file: &[u8], options: &TableOptions<'_>) -> Result<Orders<'static>, String> {
     let check = OrderCheck::offline(Permissions::Vouched);
     parse(file, options, |user| order(user.name().as_str()), &check, NOW)
-        .map_err(|error| format!("{error}; {}", error.hint()))
+        .map_err(|error| format!("{error}; {}", error.hint(OptionStyle::CommandLine)))
 }
 
 fn options(user_column: Option<&str>) -> TableOptions<'static> {
@@ -66,7 +67,11 @@ fn users(orders: &Orders<'_>) -> Vec<String> {
 
 #[track_caller]
 fn assert_remark(orders: &Orders<'_>, words: &str) {
-    assert!(orders.remarks.iter().any(|remark| remark.contains(words)), "{:?}", orders.remarks);
+    assert!(
+        orders.remarks.all().iter().any(|remark| remark.contains(words)),
+        "{:?}",
+        orders.remarks.all()
+    );
 }
 
 #[track_caller]
@@ -122,7 +127,7 @@ fn warns_of_a_column_that_looks_like_a_last_day() {
         ("Alkanut", "2020-03-31", false),
     ] {
         let read = orders(format!("user,{column}\nal,{cell}\n").as_bytes(), None).unwrap();
-        assert_eq!(read.remarks.concat().contains("access_until"), warns, "{column}");
+        assert_eq!(read.remarks.all().concat().contains("access_until"), warns, "{column}");
     }
 }
 
@@ -260,7 +265,7 @@ fn the_hint_for_another_encoding_names_the_format() {
         &check,
         NOW,
     );
-    assert!(orders.err().unwrap().hint().contains("`CSV UTF-8`"));
+    assert!(orders.err().unwrap().hint(OptionStyle::CommandLine).contains("`CSV UTF-8`"));
 }
 
 #[test]

@@ -7,7 +7,16 @@ use super::exports::EXPORTS;
 use super::{NOW, options, orders_with, users};
 use crate::TableOptions;
 use crate::account_state::AccountState;
-use crate::staff_table::{StaffColumns, parse, read_text};
+use crate::staff_table::{self, ReadStaff, StaffColumns, read_text};
+use crate::table_error::TableError;
+
+pub(super) fn parse(
+    file: &[u8],
+    options: &TableOptions<'_>,
+    now: jeton_core::token::UnixSeconds,
+) -> Result<StaffTable, TableError> {
+    staff_table::parse(file, options, now).map(ReadStaff::with_remarks)
+}
 
 pub(super) fn with(columns: &StaffColumns) -> TableOptions<'static> {
     TableOptions { staff_columns: columns.clone(), ..TableOptions::default() }
@@ -15,7 +24,7 @@ pub(super) fn with(columns: &StaffColumns) -> TableOptions<'static> {
 
 fn read(text: &str, columns: &StaffColumns) -> Result<StaffTable, String> {
     parse(text.as_bytes(), &with(columns), NOW)
-        .map_err(|error| format!("{error}; {}", error.hint()))
+        .map_err(|error| format!("{error}; {}", error.hint(crate::OptionStyle::CommandLine)))
 }
 
 /// Returns a table with further columns, whose `cells` are those of Anna, Ben and Lars.
@@ -295,7 +304,7 @@ fn a_leaver_with_a_status_named_as_active_is_both_staff_and_disabled() {
             "Status,Exit",
             "Active,|Active,|Active,2025-11-30",
             "--leaving-date-column Exit",
-            "lars: Exit",
+            "lars: Exit but Status",
         ),
     ] {
         let text = table(headings, cells);
@@ -324,7 +333,9 @@ fn the_options_in_the_hint_answer_the_question() {
         ("Enabled,Employed", "True,Yes|True,Yes|True,No", "lars"),
     ] {
         let text = table(headings, cells);
-        let hint = parse(text.as_bytes(), &options(None), NOW).unwrap_err().hint();
+        let hint = parse(text.as_bytes(), &options(None), NOW)
+            .unwrap_err()
+            .hint(crate::OptionStyle::CommandLine);
         let mut offered: Vec<_> = hint.split('`').filter(|part| part.starts_with("--")).collect();
 
         let ignoring = read(&text, &given(offered.pop().unwrap())).expect(&hint);
@@ -343,7 +354,9 @@ fn following_the_hint_for_a_date_does_not_drop_an_unclear_status() {
         ("Dolgozik,Exit", "yes,|no,|no,2025-01-01", "Dolgozik"),
     ] {
         let text = table(headings, cells);
-        let hint = parse(text.as_bytes(), &options(None), NOW).unwrap_err().hint();
+        let hint = parse(text.as_bytes(), &options(None), NOW)
+            .unwrap_err()
+            .hint(crate::OptionStyle::CommandLine);
         let next = read(&text, &given(hint.split('`').nth(1).unwrap())).expect_err(&hint);
         assert!(next.contains(&format!("values of the column `{status}`")), "{next}");
     }
@@ -424,7 +437,7 @@ fn a_table_of_orders_skips_who_has_left_and_asks_only_about_a_word_for_leaving()
             (Ok(orders), Ok(names)) => {
                 assert_eq!(users(&orders).join(" "), names, "{text}");
                 assert_eq!(orders.count, names.split(' ').count(), "{text}");
-                let is_named = orders.remarks.concat().contains("lars (line 4: `");
+                let is_named = orders.remarks.all().concat().contains("lars (line 4: `");
                 assert_eq!(is_named, !names.contains("lars"), "{text}");
             }
             (Err(error), Err(words)) => assert!(error.contains(words), "{error}"),

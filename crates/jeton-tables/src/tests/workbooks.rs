@@ -209,7 +209,7 @@ fn a_date_has_the_time_that_it_shows_in_the_local_zone() {
 #[test]
 fn a_hidden_row_gets_no_link_and_no_block_but_counts_as_staff() {
     let visible = || Book::new(&[&["user", "network"], &["mira", OFFICE], &["jon"]]);
-    assert!(orders(&visible().bytes(), None).unwrap().remarks.is_empty());
+    assert!(orders(&visible().bytes(), None).unwrap().remarks.all().is_empty());
 
     for hidden in ["hidden='1'", "hidden='true'", "ht='0'"] {
         let mut book = visible();
@@ -220,7 +220,7 @@ fn a_hidden_row_gets_no_link_and_no_block_but_counts_as_staff() {
         assert_remark(&orders, "hidden or filtered out: jon (line 3)");
         let (bytes, options) = (book.bytes(), TableOptions::default());
         assert_eq!(fates::parse(&*bytes, &options, NOW).unwrap().rows.len(), 1);
-        assert_eq!(staff_table::parse(&*bytes, &options, NOW).unwrap().staff.len(), 2);
+        assert_eq!(staff_table::parse(&*bytes, &options, NOW).unwrap().table.staff.len(), 2);
         assert_remark(&orders, "hidden in the workbook, but are used: `network`");
     }
 }

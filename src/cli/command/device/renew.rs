@@ -335,7 +335,7 @@ impl RenewArgs {
         }
         let devices: Vec<_> = devices.into_iter().map(|device| vec![device]).collect();
         results.append(mail_run::table(&postings).with_others(&["device".to_owned()], &devices));
-        mail_run::conclude(&postings, &Journal::default(), sent)
+        mail_run::conclude(&postings, &Journal::default(), sent, output::Details::SHOWN)
             .map_err(|it| mail_run::resumable(&it))
     }
 

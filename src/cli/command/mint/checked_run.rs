@@ -39,7 +39,7 @@ impl CheckedRun<'_> {
         let recorder = service.filter(|_| !matches!(outlook, LinkOutlook::Untrusted(_)));
         let addresses = match (mailing, args.save.as_ref().zip(service)) {
             (_, Some((path, service))) => {
-                orders.remarks.iter().for_each(|remark| output::remark(remark));
+                args.details().show_with_warnings(&orders.remarks);
                 save::run(path, parts, service, global).map(|()| None)?
             }
             (Some(mailing), None) => {

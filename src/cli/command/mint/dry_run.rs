@@ -49,7 +49,7 @@ pub(super) fn show(
         }
     }
 
-    orders.remarks.iter().for_each(|remark| output::remark(remark));
+    output::Details::SHOWN.show_with_warnings(&orders.remarks);
     output::remark(&format!(
         "Nothing was minted. There would be {}.",
         counted(orders.count, "link")

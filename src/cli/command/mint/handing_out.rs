@@ -46,9 +46,9 @@ impl MintArgs {
             output::remark(link_text::SEND_THE_SHARE_LINK);
         }
         if self.csv.is_some() || self.sheet.is_some() {
-            output::remark(&minting::batch_remark(orders.count, batch));
+            self.details().show(&minting::batch_remark(orders.count, batch));
         }
-        orders.remarks.iter().for_each(|remark| output::remark(remark));
+        self.details().show_with_warnings(&orders.remarks);
         minting::remark_on_devices(global, orders);
         minting::remark_on_certificate(global);
         service.map_or(Ok(()), |service| service.record(&shown))
@@ -112,7 +112,7 @@ impl MintArgs {
         blocked: &BlockedOrders,
         service: Option<&MintService>,
     ) -> Result<Option<String>, Failure> {
-        orders.remarks.iter().for_each(|remark| output::remark(remark));
+        self.details().show_with_warnings(&orders.remarks);
         let show = |part: MintedPart| {
             let count = part.links.len();
             self.show(Box::new(iter::once(Ok(part))), count, &orders.other_columns, false)?;
@@ -121,7 +121,8 @@ impl MintArgs {
             }
             Ok(())
         };
-        mailing.send(minter, parts, self.format.and(Some(&show as _)), blocked, service)
+        let show = self.format.and(Some(&show as _));
+        mailing.send(minter, parts, show, blocked, service, self.details())
     }
 
     /// Returns how the sheet looks. A machine that only mints may have no configuration.

@@ -79,8 +79,10 @@ impl LastDays {
             let user = &stored.user;
             let listed = self.days.get(user).copied();
             // Only a table with leaving dates can take one back.
-            let is_from_table = stored.from_leaving_date && self.leaving_dates.contains_key(user);
-            if let Some(day) = EarlierDay::find(user, stored.until, is_from_table, listed) {
+            let has_cell = self.leaving_dates.contains_key(user);
+            let day =
+                EarlierDay::find(user, stored.until, stored.from_leaving_date && has_cell, listed);
+            if let Some(day) = day.filter(|_| has_cell || listed.is_some()) {
                 self.days.remove(user);
                 earlier.push(day);
             } else if listed == Some(stored.until) {
@@ -169,12 +171,7 @@ fn strangers(
 fn name_earlier(mut days: Vec<EarlierDay>) {
     days.sort_by_key(|day| !day.is_withdrawn);
     for day in days.iter().take(NAMED_MAX) {
-        if day.is_withdrawn {
-            output::speak_up();
-            output::warn(format!("{} {day}", day.user));
-        } else {
-            output::remark(&format!("{} {day}", day.user));
-        }
+        output::warn(format!("{} {day}", day.user));
     }
     if let more @ 1.. = days.len().saturating_sub(NAMED_MAX) {
         let more = counted(more, "more user");
@@ -191,13 +188,12 @@ pub(super) fn forget_leaving_days(orders: &mut Orders<'_>) {
             counted(count, "user")
         );
         let remedy = "on the service's host, run `jeton user set NAME --until DAY` for each";
-        orders.remarks.push(Problem::warning(cause).with_remedy(remedy).to_remark());
+        orders.remarks.warnings.push(Problem::warning(cause).with_remedy(remedy).to_remark());
     }
 }
 
 fn name(stored: ChangedUserSettings, until: UnixSeconds) {
     let (user, until) = (&stored.user, local_time::local(until));
-    output::speak_up();
     output::remark(&if stored.ends_only_links {
         format!("The links of {user} stop working at {until}.")
     } else {

@@ -1,6 +1,7 @@
 //! `jeton mint --mail`: its options, and the order of its steps.
 
 use std::collections::BTreeSet;
+use std::mem;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
@@ -21,7 +22,8 @@ use super::service::{MintService, remark_unrecorded};
 use super::{dead_links, mail_question, mail_report, stored_addresses};
 use crate::cli::global::Global;
 use crate::cli::mail_run::{self, HOW_TO_RESUME};
-use crate::cli::terminal::{output, question};
+use crate::cli::terminal::output::{self, Details};
+use crate::cli::terminal::question;
 use crate::mailing::destinations;
 use crate::mailing::known_links::KnownLinks;
 use crate::mailing::plan::{EmailRow, MailedTable, MailingPlan};
@@ -176,7 +178,7 @@ impl Mailing {
         if self.journal.is_none() || !self.may_ask || !question::is_possible() {
             return Ok(());
         }
-        orders.remarks.drain(..).for_each(|remark| output::remark(&remark));
+        Details::SHOWN.show_with_warnings(&mem::take(&mut orders.remarks));
         mail_question::ask(&self.plan, service.map(|_| &orders.new_names))
     }
 
@@ -199,6 +201,7 @@ impl Mailing {
         show_links: Option<&dyn Fn(MintedPart) -> Result<(), Failure>>,
         blocked: &BlockedOrders,
         service: Option<&MintService>,
+        details: Details,
     ) -> Result<Option<String>, Failure> {
         let Self { config, destinations, journal, plan, may_ask, .. } = self;
         let mailer = config.mailer(minter.public_url())?;
@@ -244,7 +247,8 @@ impl Mailing {
             mail_report::untried(&postings);
         }
         let result = if is_table {
-            mail_run::conclude(&postings, &journal, sent).map_err(|it| mail_run::resumable(&it))
+            mail_run::conclude(&postings, &journal, sent, details)
+                .map_err(|it| mail_run::resumable(&it))
         } else {
             mail_report::conclude_named(&postings, sent)
         };

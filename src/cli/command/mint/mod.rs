@@ -46,7 +46,7 @@ use crate::cli::global::Global;
 use crate::cli::minting::{self, MinterArgs, PermissionArgs, RecordArgs};
 use crate::cli::table_args::{LeaverArgs, TableArgs};
 use crate::cli::terminal::format::MintFormat;
-use crate::cli::terminal::output;
+use crate::cli::terminal::output::{self, Details};
 use crate::client::AdminClient;
 use crate::mailing::known_links;
 
@@ -101,7 +101,7 @@ pub(crate) struct MintArgs {
     format: Option<MintFormat>,
 
     /// On a terminal, print all fields and all forms of each link, as a pipe gets them. With --csv,
-    /// say how the table was read even if nothing changes
+    /// say how the table was read, and name the batch, even without a terminal
     #[arg(long)]
     verbose: bool,
 
@@ -154,11 +154,6 @@ struct CheckedRun<'a> {
 }
 
 pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
-    let may_be_nightly = args.csv.is_some() && !args.dry_run && !args.verbose;
-    output::quiet_if_idle(may_be_nightly, || mint_with_service(args, global))
-}
-
-fn mint_with_service(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     if let Some(path) = &args.save {
         save::check(path, &args.users)?;
     }
@@ -175,8 +170,6 @@ fn mint_with_service(args: &MintArgs, global: &Global) -> Result<(), Failure> {
         Err(cause) => {
             mint(args, None, global)?;
             if !args.dry_run {
-                // Without the service, this run has missed any change of a leaving date.
-                output::speak_up();
                 service::remark_unrecorded(&cause);
             }
             Ok(())
@@ -200,7 +193,8 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     let mut last_days = LastDays::collect(&mut orders, args.access_until.as_ref(), service, now)?;
     let mut blocked = BlockedOrders::new(&orders, service.map(|it| &it.limits), now);
     if orders.count == 0 {
-        orders.remarks.iter().for_each(|remark| output::remark(remark));
+        // The details say why, and nothing else does.
+        Details::new(!args.without_device || args.verbose).show_with_warnings(&orders.remarks);
         output::remark("Nothing was minted, because every row is skipped.");
         args.store_last_days(&mut last_days, service, global)?;
         return blocked.conclude();
@@ -218,25 +212,31 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     if let Some(mailing) = &mut mailing {
         mailing.plan(&orders, &blocked, args.without_device, service, now);
     }
-    blocked.take_out(&mut orders, mailing.is_some() && !args.dry_run)?;
+    if let Err(nothing_left) = blocked.take_out(&mut orders, mailing.is_some() && !args.dry_run) {
+        // The rows that need no link may still have new leaving dates.
+        args.store_last_days(&mut last_days, service, global)?;
+        return Err(nothing_left);
+    }
     if args.dry_run {
         mailing.iter().for_each(Mailing::preview);
         args.store_last_days(&mut last_days, service, global)?;
         return dry_run::show(&orders, args.format, now).and_then(|()| blocked.conclude());
     }
     if !mailing.as_ref().is_some_and(Mailing::is_idle) {
-        output::speak_up();
         mailing.iter().try_for_each(|mailing| mailing.confirm(&mut orders, service))?;
     }
 
+    let details = orders.remarks.details.clone();
     let run = CheckedRun { orders, blocked: &blocked, last_days, mailing, has_permissions, now };
-    let outlook = run.carry_out(args, service, global)?;
-    // The service would only repeat a problem that this run has already reported.
-    if let Some(service) = service.filter(|_| !is_stopped) {
-        let url = args.minter.configured_url(global).filter(|_| args.recording.is_local());
-        service.warn(&outlook, url, has_lost_key);
-    }
-    blocked.conclude()
+    let result = run.carry_out(args, service, global).and_then(|outlook| {
+        // The service would only repeat a problem that this run has already reported.
+        if let Some(service) = service.filter(|_| !is_stopped) {
+            let url = args.minter.configured_url(global).filter(|_| args.recording.is_local());
+            service.warn(&outlook, url, has_lost_key);
+        }
+        blocked.conclude()
+    });
+    args.details().explain(&details, result)
 }
 
 /// Parses the value of `--user`. It keeps a pasted `Name <ADDRESS>`, which may be a user's exact name.
@@ -256,6 +256,10 @@ fn ends_only_links(service: Option<&MintService>, global: &Global) -> bool {
 }
 
 impl MintArgs {
+    fn details(&self) -> Details {
+        Details::new(self.csv.is_none() || self.verbose || self.dry_run)
+    }
+
     /// Returns the service of this machine; `None` if it is not to be asked, or has no configuration.
     fn nearby_service(&self, global: &Global) -> Result<Option<MintService>, Failure> {
         if self.recording.offline || self.unchecked {
@@ -356,7 +360,7 @@ impl MintArgs {
             } else {
                 blocked.add(typed, self.sets_last_day(), orders);
             }
-            orders.remarks.extend(orders.new_names.warning());
+            orders.remarks.warnings.extend(orders.new_names.warning());
         }
         Ok(())
     }
@@ -462,8 +466,8 @@ impl MintArgs {
             let error = format!("{} cards are more than the limit of {CARDS_MAX}", orders.count);
             return Err(Failure::say(error, "split the table; nothing was minted"));
         }
-        orders.remarks.extend(orders.copied_columns().filter(|_| self.copies_columns()));
-        orders.remarks.extend(expires.reading());
+        orders.remarks.details.extend(orders.copied_columns().filter(|_| self.copies_columns()));
+        orders.remarks.details.extend(expires.reading());
         Ok(orders)
     }
 }

@@ -68,7 +68,7 @@ pub(super) fn run(
     if let Ok(config) = global.loaded() {
         minting::warn_of_imports(&orders, config, SystemClock.now());
     }
-    orders.remarks.iter().chain(&remark).for_each(|remark| output::remark(remark));
+    orders.remarks.all().iter().chain(&remark).for_each(|remark| output::remark(remark));
     if let Some(problem) = node.and_then(|node| notice::urgent_problem(&node.client)) {
         notice::mention(&problem);
     }
@@ -144,7 +144,7 @@ impl ReachableNode {
         }
         let mut orders = Orders::given(vec![order.clone()], &self.check)?;
         names.iter().for_each(|name| orders.new_names.add(name));
-        orders.remarks.extend(orders.new_names.warning());
+        orders.remarks.warnings.extend(orders.new_names.warning());
         Ok(orders)
     }
 

@@ -112,9 +112,9 @@ pub(super) struct UnblockArgs {
 }
 
 /// The blocks that are recorded, and what they have closed.
-pub(super) struct BlockOutcome {
+pub(in crate::cli) struct BlockOutcome {
     blocks: Vec<BlockInfo>,
-    pub(super) result: ShutoutResult,
+    pub(in crate::cli) result: ShutoutResult,
 }
 
 /// Accepts the path of a table, too, so that it does not keep the other names from being blocked.
@@ -164,7 +164,7 @@ pub(super) fn block(args: &BlockArgs, node: &AdminClient, config: &Config) -> Re
 
 /// Blocks the users whose access `plan` ends now, finishes its earlier blocks, and waits once for all.
 /// The names come from `source`.
-pub(super) fn block_users(
+pub(in crate::cli) fn block_users(
     plan: &mut EndingPlan,
     source: NameSource,
     wait: WaitArgs,

@@ -5,7 +5,7 @@ use std::path::Path;
 use jeton_access::people::ending::{EndingPlan, ListedLeaver, PlannedEnd};
 use jeton_access::people::keeping::KeepRules;
 use jeton_api::json::people::{LAST_DAYS_MAX, NewLastDay};
-use jeton_api::names::{NameQuestion, NameSource, NameState, cleaned};
+use jeton_api::names::{NameQuestion, NameSource, cleaned};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::counted;
@@ -19,7 +19,8 @@ use super::block::{BlockArgs, block_users};
 use super::set;
 use crate::cli::ending::{self, Consent, DerivedPlan, EndingCommand, WithoutYes};
 use crate::cli::terminal::format::ChangeFormat;
-use crate::cli::terminal::{output, table};
+use crate::cli::terminal::output::{self, Details};
+use crate::cli::terminal::table;
 use crate::client::AdminClient;
 
 const AS_CELL: NameQuestion = NameQuestion::to_end(NameSource::Cell);
@@ -34,7 +35,7 @@ pub(super) fn run(
     let rows = read(path, args, node)?;
     let kept = node.resolve_names(&KeepRules::names_among(patterns), AS_CELL)?;
     let mut plan = EndingPlan::of_leavers(&rows, &KeepRules::new(patterns, &kept));
-    let excess = plan.excess(&rows, args.at_most, || users_with_access(node))?;
+    let excess = plan.excess(&rows, args.at_most, || node.count_users_with_access())?;
 
     let is_json = args.format == Some(ChangeFormat::Json);
     let consent = Consent::Derived(DerivedPlan {
@@ -72,7 +73,7 @@ pub(super) fn run(
 fn read(path: &Path, args: &BlockArgs, node: &AdminClient) -> Result<Vec<ListedLeaver>, Failure> {
     let options = TableOptions { staff_columns: args.leavers.columns(), ..args.table.options() };
     let list = fates::read_leavers(path, &options, SystemClock.now())?;
-    list.remarks.iter().for_each(|remark| output::remark(remark));
+    Details::new(!args.yes).show_with_warnings(&list.remarks);
     let names = node.resolve_names(&Vec::from_iter(list.rows.iter().map(given)), AS_CELL)?;
     let addresses = Vec::from_iter(list.rows.iter().flat_map(|row| row.addresses.clone()));
     let mut addresses = node.resolve_names(&addresses, AS_CELL)?.into_iter();
@@ -94,15 +95,6 @@ fn given(row: &PersonRow) -> UserName {
     cell.filter(|_| cleaned(&row.text) == row.user.as_str()).unwrap_or_else(|| row.user.clone())
 }
 
-fn users_with_access(node: &AdminClient) -> Result<usize, Failure> {
-    if let Some(count) = node.count_users_with_access()? {
-        return Ok(count);
-    }
-    let names = Vec::from_iter(node.users()?.users.into_iter().map(|info| info.user));
-    let users = node.resolve_names(&names, AS_CELL)?;
-    Ok(users.iter().filter(|user| user.state == Some(NameState::Active)).count())
-}
-
 fn too_many(count: usize, at_most: Option<u32>) -> Failure {
     let limit = at_most.map_or_else(|| "half of all".to_owned(), |it| format!("the limit of {it}"));
     Failure::say(
@@ -116,7 +108,7 @@ fn too_many(count: usize, at_most: Option<u32>) -> Failure {
 
 fn set_last_days(ends: &[PlannedEnd], is_json: bool, node: &AdminClient) -> Result<(), Failure> {
     let day = |end: &PlannedEnd| {
-        Some(NewLastDay { user: end.user.clone(), until: end.until?, from_leaving_date: false })
+        Some(NewLastDay { user: end.user.clone(), until: end.until?, from_leaving_date: true })
     };
     for part in Vec::from_iter(ends.iter().filter_map(day)).chunks(LAST_DAYS_MAX) {
         for mut changed in node.set_last_days(part)?.users {

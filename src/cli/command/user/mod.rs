@@ -98,10 +98,7 @@ enum UserCommand {
 pub(crate) fn run(args: UserArgs, global: &Global) -> Result<(), Failure> {
     let config = args.node.config(global)?;
     let node = args.node.open(global)?;
-    let may_be_nightly = matches!(&args.command, UserCommand::Sync(sync) if sync.may_be_nightly());
-    output::quiet_if_idle(may_be_nightly, || {
-        notice::around(&node, || dispatch(args.command, &node, config))
-    })
+    notice::around(&node, || dispatch(args.command, &node, config))
 }
 
 fn dispatch(command: UserCommand, node: &AdminClient, config: &Config) -> Result<(), Failure> {

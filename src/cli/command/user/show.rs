@@ -87,6 +87,11 @@ fn for_people(user: &UserDetails) -> String {
         facts.add("invitation", state);
     }
 
+    if let Some(note) = &user.staff {
+        let since = local_time::on_paper(note.since);
+        facts.add("staff list", format!("{} (since {since})", note.finding));
+    }
+
     let links = match user.links.as_slice() {
         [] => "No recorded links.\n".to_owned(),
         links => links_table(links).to_text() + &email_problems(links),

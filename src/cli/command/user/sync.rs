@@ -1,29 +1,30 @@
 //! `jeton user sync`: blocks the users who are not on a list of current staff.
 
 use std::collections::HashSet;
+use std::mem;
 use std::path::PathBuf;
 
 use clap::ValueHint;
 use jeton_access::people::ending::{EndingPlan, UndoneEnd};
 use jeton_api::json::staff::{LeavingRow, StaffList, StaffPlan, StaffRefusal};
 use jeton_api::names::NameSource;
-use jeton_api::texts::humanize::first_names;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::AdminRole;
 use jeton_service::node::config::Config;
-use jeton_tables::{TableOptions, staff_table};
+use jeton_tables::staff_table::{self, ReadStaff};
+use jeton_tables::{TableOptions, TableRemarks};
 use serde::Serialize;
 use serde_json::Value;
 
 use super::block::block_users;
 use crate::cli::confirmation::WaitArgs;
 use crate::cli::ending::{self, Consent, DerivedPlan, EndingCommand, WithoutYes};
-use crate::cli::table_args::{KeepArgs, LeaverArgs, TableArgs};
+use crate::cli::table_args::{self, KeepArgs, LeaverArgs, TableArgs};
 use crate::cli::terminal::format::CheckFormat;
-use crate::cli::terminal::{output, table};
+use crate::cli::terminal::output::{self, Details};
+use crate::cli::terminal::table;
 use crate::client::AdminClient;
 
 const EXAMPLES: &str = "\
@@ -39,8 +40,9 @@ in a way that jeton does not know. Letter case does not matter, and a user whom 
 contains in another spelling, with or without a domain, or by an email address keeps access.
 
 If jeton cannot tell whether a user has left, it blocks the others, names that user, and
-exits with 1. Examples are a typo in the list, or a status that no option names. With --yes,
-a run that changes nothing and succeeds writes nothing to stderr, so it suits cron.";
+exits with 1. Examples are a typo in the list, or a status that no option names.
+
+To follow a list every day, use `jeton staff`.";
 
 /// Block everyone who is not on a list of current staff, or is disabled there
 ///
@@ -67,7 +69,7 @@ pub(super) struct SyncArgs {
     #[arg(long, value_name = "N")]
     at_most: Option<u32>,
 
-    /// Say how the list was read, even if nothing changes
+    /// With --yes, say how the list was read even without a terminal
     #[arg(long)]
     verbose: bool,
 
@@ -104,16 +106,9 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
     let (list, leaving_rows, remarks) = args.read_list()?;
     let staff: StaffPlan = node.post(AdminRole::Admin, "staff-plans", &list)?;
     let mut plan = EndingPlan::of_staff(&staff);
-    // A block that jeton cannot check is finished again each night, which is no change.
-    let has_leavers = !plan.now.is_empty();
-    // A warning of the service means that a leaver may have been missed.
-    if has_leavers || !staff.warnings.is_empty() {
-        output::speak_up();
-    }
-    if !args.may_be_nightly() || has_leavers || staff.refusal.is_some() {
-        remarks.iter().for_each(|remark| output::remark(remark));
-    }
-    warn(&staff);
+    let details = Details::new(args.verbose || !args.yes);
+    details.show_with_warnings(&remarks);
+    table_args::warn_of_plan(&staff, "--keep");
 
     let is_text = args.format == CheckFormat::Text;
     let heading = format!("The list names {} of {}. ", staff.matched, counted(staff.users, "user"));
@@ -142,7 +137,7 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
             blocked,
         })?)?;
     }
-    result
+    details.explain(&remarks.details, result)
 }
 
 fn how_to_block(node: &AdminClient) -> String {
@@ -155,41 +150,23 @@ fn how_to_block(node: &AdminClient) -> String {
 }
 
 impl SyncArgs {
-    pub(super) const fn may_be_nightly(&self) -> bool {
-        self.yes && !self.verbose
-    }
-
     /// Returns the list for the service, the cells of its leavers, and remarks on how it was read.
-    fn read_list(&self) -> Result<(StaffList, Vec<LeavingRow>, Vec<String>), Failure> {
+    fn read_list(&self) -> Result<(StaffList, Vec<LeavingRow>, TableRemarks), Failure> {
         let keep = self.keep.patterns()?.to_vec();
         let options =
             TableOptions { staff_columns: self.leavers.columns(), ..self.table.options() };
-        let table = staff_table::read(&self.file, &options, SystemClock.now())?;
+        let ReadStaff { mut table, remarks, .. } =
+            staff_table::read(&self.file, &options, SystemClock.now())?;
+        let leaving_rows = mem::take(&mut table.leaving_rows);
         let list = StaffList {
-            staff: table.staff,
-            disabled: table.disabled,
-            addresses: table.addresses,
-            rows: table.rows,
-            has_leaving_dates: table.has_leaving_dates,
             keep,
             include_pki: self.include_pki,
             at_most: self.at_most,
             remember: self.yes,
+            ..table.into_list()
         };
-        Ok((list, table.leaving_rows, table.remarks))
+        Ok((list, leaving_rows, remarks))
     }
-}
-
-fn warn(plan: &StaffPlan) {
-    if !plan.unused_patterns.is_empty() {
-        let patterns = first_names(&plan.unused_patterns);
-        let warning =
-            Problem::warning(format!("these patterns of --keep match no user: {patterns}"));
-        output::report(
-            &warning.with_remedy("a pattern must match the whole name, such as 'router-*'"),
-        );
-    }
-    plan.warnings.iter().for_each(output::warn);
 }
 
 /// Returns those of `rows` whose line is among `lines`.

@@ -82,7 +82,10 @@ impl EndingPlan {
             }
             Fate::Leaves { until, cause } | Fate::Notice { until: Some(until), cause } => {
                 match name.until.and_then(|it| EarlierDay::find(user, it, false, Some(*until))) {
-                    Some(earlier) => self.unchanged.push((user.clone(), earlier.to_string())),
+                    Some(earlier) => {
+                        self.warnings.push(format!("{user} {earlier}"));
+                        self.unchanged.push((user.clone(), earlier.to_string()));
+                    }
                     None => self.add(name, Some(*until), Some(cause.clone())),
                 }
             }

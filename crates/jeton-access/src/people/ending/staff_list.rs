@@ -20,7 +20,8 @@ impl EndingPlan {
                 cause: Some(leaver.cause.clone()),
             });
         }
-        for SparedUser { user, reason, cause, undone, .. } in &staff.spared {
+        for SparedUser { user, reason, cause, undone, warning, .. } in &staff.spared {
+            plan.warnings.extend(warning.then(|| format!("{user} {cause}")));
             let (user, cause) = (user.clone(), cause.clone());
             if !undone {
                 plan.unchanged.push((user, cause));

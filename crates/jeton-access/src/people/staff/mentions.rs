@@ -1,6 +1,7 @@
 //! Finds the users whom the names of a staff list may mean. Pure.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::iter;
 
 use jeton_api::json::staff::StaffList;
 use jeton_api::names::{
@@ -43,6 +44,8 @@ pub(super) struct Mentions<'a> {
     is_shared: bool,
     /// The closest further name of someone on the staff.
     other: Option<(NameRelation, &'a UserName)>,
+    /// Another user, whose row has this user's address or a related name.
+    pub(super) colleague: Option<&'a UserName>,
     /// A name of someone on the staff that matches nobody, and is a typo of the user's.
     pub(super) typo: Option<&'a UserName>,
 }
@@ -94,13 +97,14 @@ pub(super) fn mentions<'a>(
     list: &'a StaffList,
 ) -> HashMap<UserName, Mentions<'a>> {
     let known = &logins.known;
+    let user_names: HashSet<_> = logins.people.users().map(|it| in_any_case(&it.name)).collect();
     let mut all = HashMap::<_, Mentions<'_>>::new();
     for (names, is_enabled) in [(&list.staff, true), (&list.disabled, false)] {
         for name in distinct(names) {
             let listed = composed(name);
             let fits = |user: &UserName| in_any_case(user) == in_any_case(name);
             let related = logins.users_of(name);
-            let is_shared = related.iter().filter(|one| fits(one.user)).count() > 1;
+            let fitting = related.iter().filter(|one| fits(one.user)).count();
             for RelatedUser { user, relation } in related {
                 let mentions = all.entry(user.clone()).or_default();
                 if listed == composed(user) {
@@ -108,7 +112,9 @@ pub(super) fn mentions<'a>(
                 }
                 if fits(user) {
                     mentions.in_any_case.add(is_enabled);
-                    mentions.is_shared |= is_shared;
+                    mentions.is_shared |= fitting > 1;
+                } else if is_enabled && fitting > 0 {
+                    mentions.colleague.get_or_insert(name);
                 } else if is_enabled {
                     // A disabled name spares no one: the user is that person, or is not listed.
                     mentions.add_other(relation, name);
@@ -116,9 +122,21 @@ pub(super) fn mentions<'a>(
             }
         }
     }
-    for address in distinct(&list.addresses) {
+    // Each address once, with a user in whose row it stands unless some row is nobody's.
+    let owners = list.address_owners.iter().map(Some).chain(iter::repeat(None));
+    let mut addresses = BTreeMap::new();
+    for (address, owner) in list.addresses.iter().zip(owners) {
+        let owner = owner.filter(|name| user_names.contains(&in_any_case(name)));
+        let known = addresses.entry(address).or_insert(owner);
+        *known = known.and(owner);
+    }
+    for (address, owner) in addresses {
         for RelatedUser { user, .. } in known.with_login(address) {
-            all.entry(user.clone()).or_default().add_other(NameRelation::Address, address);
+            let mentions = all.entry(user.clone()).or_default();
+            match owner {
+                Some(owner) => mentions.colleague = mentions.colleague.or(Some(owner)),
+                None => mentions.add_other(NameRelation::Address, address),
+            }
         }
     }
     for cell in distinct(&list.staff).chain(distinct(&list.addresses)) {
@@ -130,7 +148,7 @@ pub(super) fn mentions<'a>(
 }
 
 /// Returns each of `cells` once, because a mailbox in many rows may be the address of as many users.
-fn distinct(cells: &[UserName]) -> impl Iterator<Item = &UserName> {
+pub(super) fn distinct(cells: &[UserName]) -> impl Iterator<Item = &UserName> {
     let mut seen = HashSet::new();
     cells.iter().filter(move |cell| seen.insert(*cell))
 }

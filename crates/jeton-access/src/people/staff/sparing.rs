@@ -40,7 +40,9 @@ impl<'a> ListedUser<'a> {
 
     pub(super) fn entry(&self) -> StaffEntry {
         match self.mentions.entry(self.person) {
-            StaffEntry::Both if self.is_rehired() => StaffEntry::Enabled,
+            StaffEntry::Both if self.is_rehired() || self.is_rehired_in_place() => {
+                StaffEntry::Enabled
+            }
             // An administrator has decided that the block does not wait for the date.
             StaffEntry::Both if self.person.is_blocked && self.has(RowMeaning::Notice) => {
                 StaffEntry::Disabled
@@ -56,15 +58,79 @@ impl<'a> ListedUser<'a> {
     /// Returns `true` if the rows of having left are only the history of someone who is back. A
     /// device from before then may be that of a leaver whose login was given to someone else.
     fn is_rehired(&self) -> bool {
-        let is_history = |row: &StaffRow| {
-            row.until.is_some_and(|until| {
-                let is_newer = |it: &Device| it.created_at.or(it.valid_from) >= Some(until);
-                until <= self.people.now && self.person.working_devices().all(is_newer)
-            })
-        };
         self.has(RowMeaning::Left)
             && self.own_doubt().is_none()
-            && self.rows_that(RowMeaning::Left).all(is_history)
+            && self.rows_that(RowMeaning::Left).all(|row| self.is_history(row))
+    }
+
+    /// Returns `true` if the user's row is active again, and has kept its old leaving date. A status
+    /// that lags behind the date looks the same, so each way in must be newer than the date.
+    fn is_rehired_in_place(&self) -> bool {
+        let Some(until) = self.passed_date() else { return false };
+        let person = self.person;
+        // An account, an export or a renewal would give a leaver without a device a new one.
+        let has_only_new_links = !person.is_bound()
+            && !self.people.has_own_profile(person)
+            && !person.devices.iter().any(|device| device.is_due)
+            && person.live_links().all(|link| until <= link.token.record.issued_at);
+        person.has_access(self.people.now)
+            && (person.working_devices().next().is_some() || has_only_new_links)
+            && self.rows.iter().all(|row| self.is_history(row))
+    }
+
+    fn is_history(&self, row: &StaffRow) -> bool {
+        row.until.is_some_and(|until| {
+            let is_newer = |it: &Device| it.created_at.or(it.valid_from) >= Some(until);
+            until <= self.people.now && self.person.working_devices().all(is_newer)
+        })
+    }
+
+    /// Returns the end of a leaving date that has passed, if only its row's status says otherwise.
+    pub(super) fn passed_date(&self) -> Option<UnixSeconds> {
+        latest_doubt(&self.rows, RowMeaning::Contradicts)
+    }
+
+    /// Returns the end of the user's last contract, if a status says that notice was given.
+    pub(super) fn notice(&self) -> Option<UnixSeconds> {
+        let notice = latest_doubt(&self.rows, RowMeaning::Notice)?;
+        self.coming_date()?.max(Some(notice))
+    }
+
+    /// Returns the end of the latest leaving date in the user's current rows, if they have one. The
+    /// outer `None` is for a date with several readings.
+    #[expect(clippy::option_option, reason = "an unclear date is not a missing one")]
+    pub(super) fn coming_date(&self) -> Option<Option<UnixSeconds>> {
+        let dates = self.rows_that(RowMeaning::Stays).map(|row| row.until);
+        Some(dates.collect::<Option<Vec<_>>>()?.into_iter().max())
+    }
+
+    /// Returns `true` if a row with the user's name does not show whether the user has left.
+    pub(super) fn is_in_doubt(&self) -> bool {
+        self.own_doubt().is_some()
+    }
+
+    /// Returns the cells by which the list marks the user as having left, if it does.
+    pub(super) fn mark_of_leaving(&self) -> Option<&'a str> {
+        let is_mark =
+            |row: &&&StaffRow| matches!(row.meaning, RowMeaning::Left | RowMeaning::Contradicts);
+        let cells = self.rows.iter().find(is_mark).map(|row| row.cause.as_str());
+        match self.entry() {
+            StaffEntry::Disabled => cells.or(Some("the account is disabled")),
+            // With a current row, the mark is that of an earlier contract.
+            StaffEntry::Both => cells.filter(|_| self.has(RowMeaning::Contradicts)),
+            StaffEntry::Enabled | StaffEntry::OtherName | StaffEntry::Missing => None,
+        }
+    }
+
+    /// Spares a user whom a pattern keeps, which `how` says.
+    pub(super) fn kept(&self, how: &str) -> SparedUser {
+        match self.mark_of_leaving().filter(|_| !self.person.must_be_out()) {
+            Some(cells) => {
+                let cause = format!("{how}, although {cells}");
+                SparedUser { warning: true, ..self.spared(SparingReason::Kept, &cause) }
+            }
+            None => self.spared(SparingReason::Kept, how),
+        }
     }
 
     pub(super) fn leaver(&self) -> Leaver {
@@ -82,17 +148,16 @@ impl<'a> ListedUser<'a> {
 
     /// Returns the entry of a user on the staff whose stored last day is earlier than the list says.
     pub(super) fn with_earlier_day(&self) -> Option<SparedUser> {
-        let dates = self.rows_that(RowMeaning::Stays).map(|row| row.until);
-        // A date with several readings cannot be compared.
-        self.earlier_than(dates.collect::<Option<Vec<_>>>()?.into_iter().max())
+        self.earlier_than(self.coming_date()?)
     }
 
-    fn earlier_than(&self, listed: Option<UnixSeconds>) -> Option<SparedUser> {
+    pub(super) fn earlier_than(&self, listed: Option<UnixSeconds>) -> Option<SparedUser> {
         let (user, stored) = (&self.person.name, self.person.until()?);
         let is_from_table = self.state.user_facts(user).is_last_day_from_table;
         let day = EarlierDay::find(user, stored, is_from_table, listed)?;
         let spared = self.spared(SparingReason::EarlierLastDay, &day.to_string());
-        Some(SparedUser { until: Some(stored), undone: day.is_withdrawn, ..spared })
+        let (undone, warning) = (day.is_withdrawn, !day.is_withdrawn);
+        Some(SparedUser { until: Some(stored), undone, warning, ..spared })
     }
 
     /// Spares a user whom the list has both as staff and as having left.
@@ -132,7 +197,8 @@ impl<'a> ListedUser<'a> {
         let reason =
             if is_unclear { SparingReason::UnclearRow } else { SparingReason::ListedTwice };
         let cause = with_line(row);
-        let spared = match (row.until, self.person.until()) {
+        let coming = row.until.filter(|_| row.meaning == RowMeaning::Notice);
+        let spared = match (coming, self.person.until()) {
             (Some(listed), Some(stored)) if stored <= listed => {
                 let stored = local_time::on_paper(stored);
                 let withdrawn = self.earlier_than(Some(listed)).filter(|day| day.undone);
@@ -163,7 +229,8 @@ impl<'a> ListedUser<'a> {
             };
             return Some(SparedUser { until: Some(until), ..spared });
         }
-        if includes_pki || !has_only_older_certificates(person) {
+        // A list that has had the name shows that it is a login.
+        if includes_pki || !self.is_contractor() || !has_only_older_certificates(person) {
             return None;
         }
         let cause = "not in the list, but has only older certificates";
@@ -179,7 +246,7 @@ impl<'a> ListedUser<'a> {
     }
 
     /// Returns `true` if no sync has found the user on the staff list.
-    fn is_contractor(&self) -> bool {
+    pub(super) fn is_contractor(&self) -> bool {
         !self.state.user_facts(&self.person.name).was_on_staff_list
     }
 
@@ -189,6 +256,14 @@ impl<'a> ListedUser<'a> {
         SparedUser { listed_as: Some(cell.clone()), ..self.if_missing(SparingReason::Typo, &cause) }
     }
 
+    /// Spares a missing user, because the row of the user `colleague` may be about a second account.
+    pub(super) fn in_row_of(&self, colleague: &UserName) -> SparedUser {
+        let cause = format!(
+            "not in the list, but the row of {colleague} has this user's address or a similar name"
+        );
+        self.if_missing(SparingReason::ColleaguesAddress, &cause)
+    }
+
     /// Spares a missing user, because the `row` without a name may be that user's.
     pub(super) fn maybe_in(&self, row: &StaffRow) -> SparedUser {
         let cause = format!("not in the list, but line {} has no readable name", row.line);
@@ -196,9 +271,18 @@ impl<'a> ListedUser<'a> {
     }
 
     /// Spares the user without the need for a decision.
-    pub(super) fn spared(&self, reason: SparingReason, cause: &str) -> SparedUser {
+    fn spared(&self, reason: SparingReason, cause: &str) -> SparedUser {
         let (user, cause) = (self.person.name.clone(), cause.to_owned());
-        SparedUser { user, reason, cause, line: None, listed_as: None, until: None, undone: false }
+        SparedUser {
+            user,
+            reason,
+            cause,
+            line: None,
+            listed_as: None,
+            until: None,
+            undone: false,
+            warning: false,
+        }
     }
 
     /// Spares the user until an administrator decides, unless the last day has settled the matter.
@@ -229,7 +313,14 @@ impl<'a> ListedUser<'a> {
     }
 }
 
-fn with_line(row: &StaffRow) -> String {
+/// Returns the latest date of the doubtful `rows`, if all of them have this `meaning` and a date.
+pub(super) fn latest_doubt(rows: &[&StaffRow], meaning: RowMeaning) -> Option<UnixSeconds> {
+    let doubts = rows.iter().filter(|row| row.meaning.is_doubtful());
+    let dates = doubts.map(|row| row.until.filter(|_| row.meaning == meaning));
+    dates.collect::<Option<Vec<_>>>()?.into_iter().max()
+}
+
+pub(super) fn with_line(row: &StaffRow) -> String {
     format!("{} (line {})", row.cause, row.line)
 }
 

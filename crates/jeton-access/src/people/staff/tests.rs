@@ -1,12 +1,14 @@
 //! Who is blocked, who is spared, and which plans are refused.
 
-use jeton_api::json::staff::{RowMeaning, StaffRow};
+use jeton_api::json::staff::{
+    RowMeaning, SparingReason, StaffList, StaffPlan, StaffRefusal, StaffRow,
+};
 use jeton_core::token::UserName;
 use jeton_ledger::{
     AccessChange, Command, DownloadRule, RegistryChange, RequestId, RevocationCause,
 };
 
-use super::*;
+use super::plan;
 use crate::people::test_support::{Office, day, user};
 
 fn list(staff: &str, disabled: &str, keep: &str) -> StaffList {
@@ -101,6 +103,8 @@ fn an_odd_row_concerns_only_its_own_user() {
         (vec![("Ida", Unclear, None, "")], "ida:UnclearRow!"),
         (vec![("ida@x.test", Unclear, None, "")], "ida:OtherName!"),
         (vec![("ida", Contradicts, None, "")], "ida:ListedTwice!"),
+        (vec![("ida", Contradicts, Some(5), "")], ""),
+        (vec![("ida", Contradicts, Some(15), "")], "ida:ListedTwice!"),
         (vec![("ida", Notice, Some(30), "")], "ida:ListedTwice!"),
         (vec![("noor", Unclear, None, ""), ("ida", Left, None, "")], "ida:Block"),
         (vec![("noor", Unclear, None, "")], "ida:Block"),
@@ -242,7 +246,10 @@ fn a_later_or_missing_leaving_date_needs_a_decision_only_if_the_last_day_came_fr
     assert_eq!(fates(&compare(&office, &notice)), undone);
 
     office.register(RegistryChange::SetLastDay { user: ida(), until: Some(until) });
-    assert_eq!(dates.map(|listed| fates_with(&office, listed)), ["", "", "ida:EarlierLastDay", ""]);
+    assert_eq!(
+        dates.map(|listed| fates_with(&office, listed)),
+        ["", "", "ida:EarlierLastDay", "ida:EarlierLastDay"]
+    );
 }
 
 #[test]
@@ -485,4 +492,54 @@ fn a_company_with_short_logins_blocks_its_leavers_and_leaves_nothing_undone() {
     leavers.sort();
     assert_eq!(Vec::from_iter(plan.block.into_iter().map(|leaver| leaver.user)), leavers);
     assert_eq!((plan.spared.len(), plan.refusal), (0, None));
+}
+
+#[test]
+fn one_device_from_before_the_leaving_date_keeps_a_login_from_counting_as_a_rehires() {
+    let mut office = office_with_ida();
+    office.issue("ida", 100);
+    let back = ("ida", RowMeaning::Stays, None, "");
+    for rows in [
+        vec![("ida", RowMeaning::Left, Some(15), ""), back],
+        vec![("ida", RowMeaning::Contradicts, Some(15), "")],
+    ] {
+        assert_eq!(fates(&compare(&office, &with_rows(&rows))), "ida:ListedTwice!", "{rows:?}");
+    }
+}
+
+#[test]
+fn a_kept_user_gets_a_warning_only_if_the_list_marks_that_user_as_having_left() {
+    let office = office_with_ida();
+    for (disabled, warning) in [("ida", true), ("", false)] {
+        let plan = compare(&office, &list("ann bob cem", disabled, "ida"));
+        assert_eq!((&*fates(&plan), plan.spared[0].warning), ("ida:Kept", warning));
+    }
+}
+
+#[test]
+fn older_certificates_protect_only_a_name_that_no_list_has_had() {
+    let mut office = office_with_ida();
+    office.pki("old", 100, None);
+    let without = list("ann bob cem ida", "", "");
+    assert_eq!(fates(&compare(&office, &without)), "old:PkiOnly");
+    office.register(RegistryChange::OnStaffList(vec![user("old")]));
+    assert_eq!(fates(&compare(&office, &without)), "old:Block");
+}
+
+#[test]
+fn the_row_of_another_user_neither_spares_in_silence_nor_marks_anybody_as_listed() {
+    let mut office = office_with_ida();
+    let email = Some("boss@x.test".parse().unwrap());
+    office.register(RegistryChange::SetEmail { user: user("ida"), email });
+    for (owner, expected, is_listed) in
+        [("Bob", "ida:ColleaguesAddress!", false), ("i.berg", "ida:OtherName", true)]
+    {
+        let (addresses, address_owners) = (vec![user("boss@x.test")], vec![user(owner)]);
+        let staff = list(&format!("ann bob cem {owner}"), "", "");
+        let plan = compare(&office, &StaffList { addresses, address_owners, ..staff });
+        assert_eq!(
+            (&*fates(&plan), plan.newly_listed.contains(&user("ida"))),
+            (expected, is_listed)
+        );
+    }
 }

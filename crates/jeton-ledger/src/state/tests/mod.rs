@@ -9,6 +9,7 @@ mod nodes;
 mod owners;
 mod recovery;
 mod sign_in;
+mod staff;
 mod successions;
 mod versions;
 

@@ -370,9 +370,9 @@ const fn ledger_code_and_hint(error: &LedgerError) -> (&'static str, &'static st
         LedgerError::Unavailable(Unavailable::Unready(Unready::RolledBack)) => {
             ("ledger_unavailable", RESTORE_LEDGER)
         }
-        LedgerError::Unavailable(Unavailable::Unready(Unready::OldStateVersion(_))) => {
-            ("ledger_unavailable", UPGRADE_MEMBERS)
-        }
+        LedgerError::Unavailable(
+            Unavailable::OldMember | Unavailable::Unready(Unready::OldStateVersion(_)),
+        ) => ("ledger_unavailable", UPGRADE_MEMBERS),
         LedgerError::Unavailable(Unavailable::Unready(Unready::Refused(_))) => {
             ("ledger_unavailable", "waiting does not help; `jeton doctor` lists all problems")
         }

@@ -20,7 +20,7 @@ const MAX_STALENESS: Duration = Duration::from_secs(10);
 pub const PEERS_MAX: usize = 64;
 
 /// The settings that an ephemeral node refuses, because it keeps no files and hosts no VPN server.
-const NOT_EPHEMERAL: [&str; 11] = [
+const NOT_EPHEMERAL: [&str; 12] = [
     "alerts.heartbeat_url_file",
     "alerts.to",
     "backup.to",
@@ -32,6 +32,7 @@ const NOT_EPHEMERAL: [&str; 11] = [
     "openvpn.management",
     "openvpn.pki",
     "openvpn.revoke_in_pki",
+    "staff.file",
 ];
 
 /// `[cluster]`: how this node takes part in a cluster.

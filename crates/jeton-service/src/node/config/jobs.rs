@@ -9,6 +9,7 @@ use jeton_core::text::mail_address::MailAddress;
 use super::document::Settings;
 use super::error::Origin;
 use super::setting::{FromSetting, Raw, list, one_or_many, problem_names};
+use super::staff;
 use crate::jobs::{AlertSettings, BackupSettings, JobSettings};
 
 /// The most recipients of the alerts. Each gets an email of its own.
@@ -17,9 +18,9 @@ const RECIPIENTS_MAX: usize = 20;
 /// A month of daily backups.
 const BACKUPS_KEPT: NonZeroU32 = NonZeroU32::new(30).expect("it is not zero");
 
-/// Reads the sections of the jobs. Call this before `[mail]` is read.
+/// Reads the sections of the jobs. Call this before `[mail]` and `[sign_in]` are read.
 pub(super) fn read(settings: &mut Settings<'_>) -> JobSettings {
-    JobSettings { alerts: alerts(settings), backup: backup(settings) }
+    JobSettings { alerts: alerts(settings), backup: backup(settings), staff: staff::read(settings) }
 }
 
 fn alerts(settings: &mut Settings<'_>) -> Option<AlertSettings> {
@@ -146,6 +147,10 @@ mod tests {
                 "must name a file with the URL",
             ),
             ("[backup]\nkeep = 7".into(), "`backup.keep` needs `backup.to`"),
+            ("[staff]\nblock_missing = true".into(), "`staff.block_missing` needs `staff.file`"),
+            ("[staff]\nfile = 'a'\nactive = 'A'".into(), "needs `staff.status_column`"),
+            ("[staff]\nfile = 'a'\nmax_age = '2027-01-01'".into(), "`staff.max_age` must be"),
+            ("[staff]\nfile = 'a'\ninvite = true".into(), "`staff.invite` needs [mail]"),
         ] {
             let (_, faults) = parse(&text);
             assert!(faults.len() == 1 && faults.concat().contains(expected), "{text}: {faults:?}");

@@ -32,6 +32,7 @@ mod share;
 mod sign_in;
 mod signing_dir;
 pub mod source;
+mod staff;
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};

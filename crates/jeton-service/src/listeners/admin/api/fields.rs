@@ -132,6 +132,18 @@ impl Fields {
         self.items(name, 0..=max, what)?.iter().map(|value| self.text(name, value)).collect()
     }
 
+    /// Takes an object, which is required, and its fields with `read`.
+    pub(super) fn object<T>(
+        &mut self,
+        name: &'static str,
+        read: impl FnOnce(&mut Self) -> Result<T, AdminError>,
+    ) -> Result<T, AdminError> {
+        let Some(Value::Object(pairs)) = self.take(name) else {
+            return Err(self.wrong(name, "must be an object"));
+        };
+        Self::collect(self.part, Vec::from_iter(pairs))?.read(read)
+    }
+
     /// Takes a list of 1 to `max` objects, and the fields of each with `read`.
     pub(super) fn objects<T>(
         &mut self,

@@ -16,6 +16,7 @@ pub fn body(data: &[u8]) {
     read(data, super::owners::read);
     read(data, super::staff::read);
     read(data, super::staff::read_table);
+    read(data, super::staff_runs::read);
     if let Some(revocation) = read(data, super::revocations::read) {
         let written = serde_json::to_vec(&revocation).unwrap_or_default();
         assert_eq!(read(&written, super::revocations::read), Some(revocation));

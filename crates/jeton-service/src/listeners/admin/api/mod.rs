@@ -35,6 +35,7 @@ mod routes;
 mod servers;
 mod session_info;
 mod staff;
+mod staff_runs;
 mod status;
 mod tokens;
 mod totals;

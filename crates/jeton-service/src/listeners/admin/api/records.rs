@@ -4,7 +4,7 @@
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json};
 use futures_util::future::try_join_all;
-use jeton_api::json::tokens::{
+use jeton_api::json::records::{
     CORRECTED_MAX, LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, NewRecord, NewRecords,
     RECORDS_MAX, RecordRequest, Recorded,
 };
@@ -94,6 +94,7 @@ pub(super) fn read(fields: &mut Fields) -> Result<RecordRequest, AdminError> {
                 language: language(fields)?.map(|language| language.to_string()),
                 corrects: fields.list_or_empty("corrects", CORRECTED_MAX, "email addresses")?,
                 exclusive: fields.switch("exclusive")?,
+                from_staff_job: fields.switch("from_staff_job")?,
             })
         })?;
         RecordRequest::Detailed(NewLinkRecords { links })

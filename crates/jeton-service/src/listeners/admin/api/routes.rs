@@ -13,8 +13,8 @@ use super::totals::Totals;
 use super::{
     access_limits, access_server, activity, blocks, clock, devices, downloads, health, inspect,
     invites, ledger_state, loss, members, metrics, mint, names, notice, openapi, overview, owners,
-    records, renewals, revocations, servers, session_info, staff, status, tokens, user_settings,
-    users, ways_in,
+    records, renewals, revocations, servers, session_info, staff, staff_runs, status, tokens,
+    user_settings, users, ways_in,
 };
 use crate::listeners::admin::error::AdminError;
 
@@ -54,6 +54,9 @@ routes! {
     POST "/api/v1/renewals/reminders" => renewals::remind;
     POST "/api/v1/staff-tables" => staff::table;
     POST "/api/v1/staff-plans" => staff::plan;
+    POST "/api/v1/staff-runs" => staff_runs::decide;
+    POST "/api/v1/staff-runs/reports" => staff_runs::changes;
+    POST "/api/v1/staff-runs/results" => staff_runs::end;
     POST "/api/v1/inspect" => inspect::inspect;
     POST "/api/v1/revocations" => revocations::revoke;
     GET "/api/v1/ended-downloads" => revocations::ended_downloads;

@@ -59,7 +59,7 @@ pub(super) async fn plan(
 }
 
 /// Stores that `users` have been on the staff list.
-async fn remember(
+pub(super) async fn remember(
     listener: &AdminListener,
     operator: Operator,
     users: &[UserName],
@@ -83,7 +83,7 @@ async fn remember(
 /// Parse a staff list
 ///
 /// This changes nothing. Unless the result has a `refusal`, send its `staff`, `disabled`,
-/// `addresses`, `rows` and `has_leaving_dates` to `/api/v1/staff-plans`. Role: admin.
+/// `addresses`, `address_owners`, `rows` and `has_leaving_dates` to `/api/v1/staff-plans`. Role: admin.
 #[utoipa::path(
     post,
     path = "/api/v1/staff-tables",
@@ -159,6 +159,7 @@ pub(super) fn read(fields: &mut Fields) -> Result<StaffList, AdminError> {
         staff: fields.list("staff", STAFF_MAX, "names")?,
         disabled: fields.list_or_empty("disabled", STAFF_MAX, "names")?,
         addresses: fields.list_or_empty("addresses", STAFF_MAX, "addresses")?,
+        address_owners: fields.list_or_empty("address_owners", STAFF_MAX, "names")?,
         rows: fields.objects_within("rows", 0..=STAFF_MAX, read_row)?,
         has_leaving_dates: fields.switch("has_leaving_dates")?,
         keep: fields.list_or_empty("keep", KEEP_MAX, "patterns")?,
@@ -171,10 +172,7 @@ pub(super) fn read(fields: &mut Fields) -> Result<StaffList, AdminError> {
 fn read_row(fields: &mut Fields) -> Result<StaffRow, AdminError> {
     let line = fields.number("line", 1..=1_000_000_000)?;
     let meaning = fields.one_of("meaning", &RowMeaning::ALL, RowMeaning::as_str)?;
-    let cause: String = fields.required("cause")?;
-    if cause.chars().count() > CAUSE_LEN_MAX {
-        return Err(fields.wrong("cause", format!("must have at most {CAUSE_LEN_MAX} characters")));
-    }
+    let cause = read_cause(fields)?;
     Ok(StaffRow {
         user: fields.optional("user")?,
         addresses: fields.list_or_empty("addresses", STAFF_MAX, "addresses")?,
@@ -183,4 +181,12 @@ fn read_row(fields: &mut Fields) -> Result<StaffRow, AdminError> {
         until: fields.optional("until")?,
         cause,
     })
+}
+
+pub(super) fn read_cause(fields: &mut Fields) -> Result<String, AdminError> {
+    let cause: String = fields.required("cause")?;
+    if cause.chars().count() > CAUSE_LEN_MAX {
+        return Err(fields.wrong("cause", format!("must have at most {CAUSE_LEN_MAX} characters")));
+    }
+    Ok(cause)
 }

@@ -14,7 +14,7 @@ use jeton_api::json::people::{
     ChangedUserSettings, ChangedUsers, DeviceSource, LAST_DAYS_MAX, NewLastDay, NewLastDays,
     NewUserSettings,
 };
-use jeton_api::json::tokens::CORRECTED_MAX;
+use jeton_api::json::records::CORRECTED_MAX;
 use jeton_api::names::{NameIndex, NameQuestion, NameSource, ResolvedName};
 use jeton_core::token::{AdminRole, NewUserName, UnixSeconds, UserName};
 use jeton_ledger::{RegistryChange, Revocation};

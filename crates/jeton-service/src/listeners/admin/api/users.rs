@@ -3,6 +3,7 @@
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_access::activity::AccessEvent;
+use jeton_access::people::staff;
 use jeton_access::people::{Device, Person};
 use jeton_api::json::users::{Permission, Permitted, UserDetails, UserLinkInfo, UserList};
 use jeton_api::names::{NameQuestion, NameSource, cleaned};
@@ -117,6 +118,8 @@ pub(super) async fn show(
     let people = listener.service.person_live(&name).await?;
     let person = people.find_user(&name)?;
     let row = person.to_api(&people, sees_email(&operator));
+    // The finding may quote an address from the list.
+    let note = staff::report::note(&listener.service.ledger.copy().state, &name);
     Ok(Json(UserDetails {
         user: row.user,
         autologin: row.autologin,
@@ -130,6 +133,7 @@ pub(super) async fn show(
         never_seen: row.never_seen,
         account: person.settings.account.map(|account| AccountCode(account).to_string()),
         invitation: row.invitation,
+        staff: note.filter(|_| sees_email(&operator)),
         connections: person.connections(&listener.service.people_sources.connections.tunnels(None)),
         links: links(person, operator.holder().role),
         devices: person.devices.iter().map(|it| it.to_api(sees_email(&operator))).collect(),

@@ -5,7 +5,7 @@ use std::slice;
 use jeton_access::activity::{AccessEvent, ActionKind};
 use jeton_access::people::address_correction::AddressCorrection;
 use jeton_access::people::earlier_links::{self, can_still_deliver};
-use jeton_api::json::tokens::{EarlierLink, LinkFate};
+use jeton_api::json::records::{EarlierLink, LinkFate};
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{TokenId, UserName};
 use jeton_ledger::{ListedToken, Revocation, TokenRecord};

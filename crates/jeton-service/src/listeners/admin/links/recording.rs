@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jeton_access::activity::{EmailFacts, LinkAction, LinkStep};
 use jeton_access::people::address_correction::AddressCorrection;
 use jeton_access::people::{Device, PeopleError};
-use jeton_api::json::tokens::{LinkRecord, RecordedToken};
+use jeton_api::json::records::{LinkRecord, RecordedToken};
 use jeton_core::token::{ProfileKind, VerifiedToken};
 use jeton_ledger::{EmailOutcome, EmailUpdate, TokenRecord};
 
@@ -13,7 +13,7 @@ use super::corrections::{correct_address, stored_address, used_elsewhere};
 use super::minting::logged_kind;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::service::link_records::{RenewedDevice, UnrecordedLink, store_email};
+use crate::service::link_records::{LinkRecords, RenewedDevice, UnrecordedLink, store_email};
 
 /// Records `token` with its `details`, as the renewal link of `device` if there is one.
 pub(in crate::listeners::admin) async fn record_one(
@@ -51,8 +51,13 @@ pub(in crate::listeners::admin) async fn record_one(
     let link = UnrecordedLink { record: record.clone(), note, network: claims.network };
     let renewed = device.map(|device| RenewedDevice::new(device, details.exclusive));
     let records = Arc::clone(&listener.service.link_records);
+    let is_invitation = details.from_staff_job && device.is_none();
     let store = move |node: Changeable| async move {
-        records.store(&*node.ledger, link, renewed).await?;
+        if is_invitation {
+            LinkRecords::store_invitation(&*node.ledger, link).await?;
+        } else {
+            records.store(&*node.ledger, link, renewed).await?;
+        }
         let Some(email) = email else { return Ok(()) };
         store_email(&*node.ledger, email).await.map_err(AdminError::from)
     };

@@ -5,6 +5,8 @@ use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_access::people::UserLink;
+use jeton_access::people::staff;
+use jeton_api::json::staff_runs::StaffNote;
 use jeton_api::json::tokens::TokenInfo;
 use jeton_api::texts::share::Language;
 use jeton_core::token::{ProfileKind, UserName};
@@ -34,6 +36,8 @@ struct UserPage {
     closed_elsewhere: Option<bool>,
     /// Whether the last day waits for an admin, because the clock has leaped.
     is_last_day_held: bool,
+    /// What the staff job has last found.
+    staff: Option<StaffNote>,
     has_sign_in: bool,
     /// The code of the account that is bound to the user.
     account: Option<AccountCode>,
@@ -81,6 +85,7 @@ pub(super) async fn show(
         namesakes: people.namesakes(&name).iter().map(|other| other.name.clone()).collect(),
         closed_elsewhere: (!person.has_access(frame.now)).then_some(settings.closed_elsewhere),
         is_last_day_held: settings.last_day.is_some_and(|day| day.state == LastDayState::Held),
+        staff: staff::report::note(&listener.service.ledger.copy().state, &name),
         has_sign_in: listener.service.sign_in.settings().is_some(),
         account: settings.account.map(AccountCode),
         connections: ConnectionRow::all(person, &tunnels).into_iter().take(ROWS).collect(),

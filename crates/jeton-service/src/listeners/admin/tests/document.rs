@@ -91,7 +91,7 @@ fn request_bodies_allow_no_unknown_fields() {
             bodies += 1;
         }
     }
-    assert_eq!(bodies, 37);
+    assert_eq!(bodies, 40);
 }
 
 #[test]

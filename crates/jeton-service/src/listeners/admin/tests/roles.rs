@@ -66,6 +66,13 @@ async fn each_role_may_do_what_the_table_says() {
         (Method::POST, "/api/v1/last-days", json!({ "last_days": [last_day] })),
         (Method::POST, "/api/v1/staff-tables", json!({ "table": "user\nalice" })),
         (Method::POST, "/api/v1/staff-plans", json!({ "staff": ["alice"] })),
+        (
+            Method::POST,
+            "/api/v1/staff-runs",
+            json!({ "list": { "staff": ["alice"] }, "exported_at": UnixSeconds::new(NOW) }),
+        ),
+        (Method::POST, "/api/v1/staff-runs/reports", json!({})),
+        (Method::POST, "/api/v1/staff-runs/results", json!({})),
         (Method::POST, "/api/v1/users/alice/settings", json!({ "email": null, "until": null })),
         (Method::GET, "/api/v1/backup", Value::Null),
         (Method::PUT, "/api/v1/users/alice/autologin", json!({ "allowed": true })),

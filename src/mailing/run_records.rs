@@ -1,14 +1,15 @@
-//! Records renewal links before anyone gets them, and revokes those that reach no one.
+//! Records the links of a renewal run or of the staff job before anyone gets them, and revokes those
+//! that reach no one.
 //!
-//! So a device has a link in the ledger exactly while its user may have that link. This is the
-//! journal of `jeton device renew`: the next run passes over those devices, and renews the others.
+//! So the ledger has a link exactly while its user may have that link. This is the journal of these
+//! commands: the next run passes over those devices and users, and serves the others.
 
 use std::collections::{HashMap, HashSet};
 
 use indicatif::ProgressBar;
+use jeton_api::json::records::LinkRecord;
 use jeton_api::json::renewals::PlannedRenewal;
 use jeton_api::json::revocations::NewRevocation;
-use jeton_api::json::tokens::LinkRecord;
 use jeton_core::failure::Failure;
 use jeton_core::os::random;
 use jeton_core::token::{Batch, Nonce};
@@ -18,19 +19,19 @@ use jeton_mint::{Links, Minted, Minter};
 
 use crate::client::recording::Recorder;
 
-/// The renewal links of one run.
-pub(super) struct RenewalRecords<'a> {
+/// The links of one run.
+pub(super) struct RunRecords<'a> {
     recorder: &'a Recorder,
     minter: &'a Minter,
-    /// The device that each link renews.
+    /// The device that each link renews. Any other link is an invitation.
     devices: HashMap<Nonce, &'a str>,
     passed_over: HashSet<Nonce>,
     /// Why the service does not know what has become of an email.
     pub(super) unconfirmed: Option<Failure>,
 }
 
-impl<'a> RenewalRecords<'a> {
-    /// `links` has a link for each of `renewals`, in the same order.
+impl<'a> RunRecords<'a> {
+    /// `links` begins with a link for each of `renewals`, in the same order.
     pub(super) fn new(
         recorder: &'a Recorder,
         minter: &'a Minter,
@@ -42,12 +43,12 @@ impl<'a> RenewalRecords<'a> {
         Self { recorder, minter, devices, passed_over: HashSet::new(), unconfirmed: None }
     }
 
-    /// Records those of `links` whose devices still need a link.
+    /// Records those of `links` that are still needed.
     pub(super) fn record(&mut self, links: &[Minted]) -> Result<(), Failure> {
-        let record = |link: &Minted| LinkRecord {
-            renews: self.devices.get(&link.claims.nonce).map(|device| (*device).to_owned()),
-            exclusive: true,
-            ..LinkRecord::new(&link.token)
+        let record = |link: &Minted| {
+            let renews = self.devices.get(&link.claims.nonce).map(|device| (*device).to_owned());
+            let (exclusive, from_staff_job) = (renews.is_some(), renews.is_none());
+            LinkRecord { renews, exclusive, from_staff_job, ..LinkRecord::new(&link.token) }
         };
         let records: Vec<_> = links.iter().map(record).collect();
         let answers =
@@ -59,7 +60,7 @@ impl<'a> RenewalRecords<'a> {
         Ok(())
     }
 
-    /// Returns `true` if the service has found that the device of `link` no longer needs it.
+    /// Returns `true` if the service has found that `link` is no longer needed.
     pub(super) fn is_passed_over(&self, link: &Minted) -> bool {
         self.passed_over.contains(&link.claims.nonce)
     }
@@ -94,7 +95,7 @@ impl<'a> RenewalRecords<'a> {
     }
 }
 
-impl LinkKeeper for RenewalRecords<'_> {
+impl LinkKeeper for RunRecords<'_> {
     fn reserve(&mut self, posting: &Posting) -> Result<bool, Failure> {
         let link = &posting.minted;
         if !posting.may_have_arrived
