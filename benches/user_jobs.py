@@ -106,11 +106,12 @@ class Company:
         file.write_text("\n".join([head, *rows]))
         return file
 
-    def jeton(self, *words: object, codes: tuple[int, ...] = (0,)) -> str:
-        """Runs a command, notes its memory, and returns its output."""
+    def jeton(self, *words: object, codes: tuple[int, ...] = (0,), **settings: object) -> str:
+        """Runs a command with further `settings`, notes its memory, and returns its output."""
         memory = self.root / "memory"
         timed = ["/usr/bin/time", "-q", "-f", "%M", "-o", memory]
-        command = [*timed, JETON, "--config", self.world.config, *words]
+        variables = [f"JETON_{name.upper()}={value}" for name, value in settings.items()]
+        command = ["env", *variables, *timed, JETON, "--config", self.world.config, *words]
         done = run([*map(str, command)], timeout=TIMEOUT_S)
         assert done.returncode in codes, f"{words}: {done.stdout[-2_000:]}{done.stderr[-2_000:]}"
         self.command_memory = max(self.command_memory, int(memory.read_text()))
@@ -355,6 +356,24 @@ def mint_first_link(company: Company) -> None:
     company.jeton("mint", "--user", name, "--record")
 
 
+def send_alerts(company: Company) -> None:
+    company.jeton("status", "--mail", alerts_to="it@a.test")
+
+
+def back_up(company: Company) -> None:
+    directory = company.world.dir / "backups"
+    directory.mkdir(exist_ok=True)
+    # The servers' files may be incomplete, which ends the command with 1.
+    company.jeton("backup", codes=(0, 1), backup_to=directory, backup_keep=1)
+    assert any(directory.iterdir())
+
+
+def follow_staff(company: Company) -> None:
+    # The users who sign in or are added later are on no list.
+    settings = {"staff_file": people(company), "staff_keep": "signed-in,newcomer-*"}
+    assert "No changes" in company.jeton("staff", "--yes", codes=(0,), **settings)
+
+
 def people(company: Company) -> Path:
     return company.root / "people.csv"
 
@@ -371,6 +390,9 @@ JOBS = {
     "user list": Job("`user list`", lambda it: list_all(it, "user", "list")),
     "device list": Job("`device list`", list_devices),
     "status": Job("`status`", lambda it: it.jeton("status", codes=(0, 1))),
+    "alerts": Job("`status --mail`", send_alerts, sources=ISSUING),
+    "backup": Job("`backup` without a file", back_up),
+    "staff": Job("`staff --yes` without a change", follow_staff, prepare=follow_staff),
     "user sync": Job("`user sync`, the plan", lambda it: it.jeton("user", "sync", people(it))),
     "block --csv": Job("`user block --csv`, the plan for a tenth", plan_blocks),
     "mint --csv": Job("`mint --csv`", lambda it: list_all(it, "mint", "--csv", people(it))),
