@@ -53,7 +53,9 @@ impl<'a> Shutout<'a> {
     pub(super) fn finish(self, recorded: RecordedChanges) -> Result<ShutoutResult, Failure> {
         let outcome = self.pki.revoke(&recorded.targets, &self.node.passphrase);
         // Only the service says whose these are, so the administrator must see what root has done.
-        for PkiTarget { serial, name, .. } in outcome.revoked.iter().filter(|it| !it.is_named) {
+        let is_assigned =
+            |it: &&PkiTarget| !it.is_named && !recorded.query.users.contains(&it.name);
+        for PkiTarget { serial, name, .. } in outcome.revoked.iter().filter(is_assigned) {
             output::remark(&format!("revoked the assigned certificate {name} ({serial})"));
         }
         let mut result = recorded.judge(self.node, self.wait)?;

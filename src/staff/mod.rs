@@ -144,7 +144,8 @@ impl<'a> StaffJob<'a> {
             }
         };
 
-        let mut ending = EndingPlan::of_staff(&decided.run.plan);
+        let mut ending =
+            EndingPlan { is_unattended: true, ..EndingPlan::of_staff(&decided.run.plan) };
         let are_out =
             if ending.is_empty() { Ok(()) } else { self.command.block(&mut ending, node)? };
         let uninvited = self.invite(&decided, &recorder);

@@ -30,6 +30,8 @@ pub struct EndingPlan {
     pub unchanged: Vec<(UserName, String)>,
     /// A sentence about each of those whom the table contradicts.
     pub warnings: Vec<String>,
+    /// Whether a job carries it out, so that no administrator has seen the names.
+    pub is_unattended: bool,
 }
 
 /// A name whose access ends. An unknown name is acted on too, because it may have a link that was

@@ -188,7 +188,10 @@ pub(in crate::cli) fn block_users(
 
     // Root limits the certificates with other names than these, so they must not come from the service.
     let named = users.iter().zip(&blocks);
-    let targets = named.flat_map(|(user, info)| pki_targets(user, &info.open_ways)).collect();
+    let mut targets =
+        Vec::from_iter(named.flat_map(|(user, info)| pki_targets(user, &info.open_ways)));
+    // The names in a job's plan do come from the service, and nobody has read them.
+    targets.iter_mut().for_each(|target| target.is_named &= !plan.is_unattended);
     let query = VerdictQuery { users, ..VerdictQuery::default() };
     let result = shutout.finish(RecordedChanges { query, targets, positions })?;
 

@@ -10,7 +10,7 @@ use jeton_ledger::{StaffFinding, StaffNews, StaffStanding, StaffUpdate, State};
 
 use super::comparison::{StaffComparison, apply_thresholds, limit};
 use super::joiners::{Belongings, Joiners};
-use super::judgement::{Judgement, UserCase};
+use super::judgement::{JobJudgement, UserCase};
 use super::report;
 use crate::people::view::People;
 
@@ -23,7 +23,7 @@ pub struct StaffDecision {
 }
 
 /// The finding about each name that matters, and what to report.
-type Findings = BTreeMap<UserName, (StaffFinding, Vec<StaffNews>)>;
+type StaffFindings = BTreeMap<UserName, (StaffFinding, Vec<StaffNews>)>;
 
 /// Decides one run. If its plan has a refusal, nothing is to be done or stored.
 pub fn decide(people: &People, state: &State, run: &NewStaffRun) -> StaffDecision {
@@ -58,12 +58,12 @@ pub fn decide(people: &People, state: &State, run: &NewStaffRun) -> StaffDecisio
     StaffDecision { run: StaffRun { plan, invite: joiners.invited, report }, updates }
 }
 
-fn judge_users(comparison: &StaffComparison<'_>, run: &NewStaffRun) -> (StaffPlan, Findings) {
-    let (mut plan, mut findings) = (comparison.totals(), Findings::new());
+fn judge_users(comparison: &StaffComparison<'_>, run: &NewStaffRun) -> (StaffPlan, StaffFindings) {
+    let (mut plan, mut findings) = (comparison.totals(), StaffFindings::new());
     let mut counted = 0;
     for user in &comparison.users {
         let record = comparison.state.staff().record(&user.person.name);
-        let Judgement { finding, blocks, news } =
+        let JobJudgement { finding, blocks, news } =
             UserCase { user, record, run, now: comparison.people.now }.judge();
         // A missing user counts once, with the first export, which is then refused as a whole.
         let was_counted = matches!(record.standing(), Some(StaffStanding::Missing(_)));
@@ -78,7 +78,11 @@ fn judge_users(comparison: &StaffComparison<'_>, run: &NewStaffRun) -> (StaffPla
 }
 
 /// Returns what the ledger does not have yet.
-fn updates(findings: Findings, state: &State, belongings: &Belongings<'_>) -> Vec<StaffUpdate> {
+fn updates(
+    findings: StaffFindings,
+    state: &State,
+    belongings: &Belongings<'_>,
+) -> Vec<StaffUpdate> {
     let outdated = state.staff().records();
     let outdated =
         outdated.filter(|(user, it)| it.finding.is_some() && !findings.contains_key(user));

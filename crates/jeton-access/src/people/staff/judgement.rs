@@ -15,7 +15,7 @@ use super::mentions::StaffEntry;
 const MISSING: &str = "no longer in the list";
 
 /// The job's finding about one user, and what follows from it.
-pub(super) struct Judgement {
+pub(super) struct JobJudgement {
     pub(super) finding: StaffFinding,
     pub(super) blocks: bool,
     pub(super) news: Vec<StaffNews>,
@@ -29,17 +29,16 @@ pub(super) struct UserCase<'a> {
     pub(super) now: UnixSeconds,
 }
 
-/// A standing, and its words.
-type Found = (StaffStanding, String);
+type WordedStanding = (StaffStanding, String);
 
 impl UserCase<'_> {
-    pub(super) fn judge(&self) -> Judgement {
+    pub(super) fn judge(&self) -> JobJudgement {
         let ComparedUser { entry, fate, is_kept, listed, .. } = self.user;
         let (standing, words) = match fate {
             UserFate::Blocked => {
                 let (standing, words) = self.of_blocked();
                 let finding = StaffFinding { standing, leaves: None, words };
-                return Judgement { finding, blocks: false, news: Vec::new() };
+                return JobJudgement { finding, blocks: false, news: Vec::new() };
             }
             UserFate::Spared(_) if *is_kept && *entry != StaffEntry::Enabled => self.of_kept(),
             _ if self.is_due() => return self.block(self.past_date()),
@@ -59,13 +58,13 @@ impl UserCase<'_> {
             UserFate::Stays => self.of_staff(),
         };
         let finding = StaffFinding { standing, leaves: self.leaves(), words };
-        Judgement { news: self.news(&finding), finding, blocks: false }
+        JobJudgement { news: self.news(&finding), finding, blocks: false }
     }
 
     /// The announced date stays, so that a run which fails to block leaves that to the next one.
-    fn block(&self, (standing, words): Found) -> Judgement {
+    fn block(&self, (standing, words): WordedStanding) -> JobJudgement {
         let finding = StaffFinding { standing, leaves: self.announced(), words };
-        Judgement { finding, blocks: true, news: vec![StaffNews::Blocked] }
+        JobJudgement { finding, blocks: true, news: vec![StaffNews::Blocked] }
     }
 
     fn announced(&self) -> Option<UnixSeconds> {
@@ -97,13 +96,13 @@ impl UserCase<'_> {
         }
     }
 
-    fn past_date(&self) -> Found {
+    fn past_date(&self) -> WordedStanding {
         let words = "the leaving date in the list has passed".to_owned();
         let is_gone = self.user.entry == StaffEntry::Missing;
         (if is_gone { StaffStanding::Gone } else { StaffStanding::PastDate }, words)
     }
 
-    fn of_staff(&self) -> Found {
+    fn of_staff(&self) -> WordedStanding {
         match self.user.person.until().filter(|until| *until <= self.now) {
             Some(until) => {
                 let words = "on the staff, but past the last day of access".to_owned();
@@ -113,7 +112,7 @@ impl UserCase<'_> {
         }
     }
 
-    fn of_kept(&self) -> Found {
+    fn of_kept(&self) -> WordedStanding {
         match self.user.listed.mark_of_leaving() {
             Some(cells) => (StaffStanding::Kept, format!("kept, although {cells}")),
             None => unlisted("matches `staff.keep`"),
@@ -121,7 +120,7 @@ impl UserCase<'_> {
     }
 
     /// An administrator has undone the job's block, and the list still says that the user has left.
-    fn of_overruled(&self) -> Found {
+    fn of_overruled(&self) -> WordedStanding {
         if self.user.person.until().is_some() {
             return self.of_kept();
         }
@@ -129,7 +128,7 @@ impl UserCase<'_> {
         (StaffStanding::Undone(StaffDoubt::Unblocked), words)
     }
 
-    fn of_spared(&self, spared: &SparedUser) -> Found {
+    fn of_spared(&self, spared: &SparedUser) -> WordedStanding {
         let doubt = |doubt| StaffStanding::Undone(doubt);
         let standing = match (spared.reason, spared.until, spared.undone) {
             (SparingReason::EarlierLastDay, Some(until), true) => {
@@ -163,7 +162,7 @@ impl UserCase<'_> {
         block_missing && is_confirmed && !self.user.listed.is_contractor()
     }
 
-    fn of_missing(&self) -> Found {
+    fn of_missing(&self) -> WordedStanding {
         let has_access = self.user.has_access();
         if self.user.listed.is_contractor() {
             let words = "has never been in the list";
@@ -179,7 +178,7 @@ impl UserCase<'_> {
         (standing, MISSING.to_owned())
     }
 
-    fn of_blocked(&self) -> Found {
+    fn of_blocked(&self) -> WordedStanding {
         let ComparedUser { entry, is_kept, listed, .. } = self.user;
         let before = self.record.standing();
         let has_left = matches!(
@@ -244,6 +243,6 @@ impl UserCase<'_> {
     }
 }
 
-fn unlisted(words: &str) -> Found {
+fn unlisted(words: &str) -> WordedStanding {
     (StaffStanding::Unlisted, words.to_owned())
 }
