@@ -25,7 +25,7 @@ Examples:
 Exit codes: 0 nothing is left to you; 1 the list is refused, the run has failed, or you have
 to decide about a user.";
 
-/// Follow the staff list: block leavers, invite joiners, and report the changes
+/// Block the leavers of the staff list, and invite its joiners
 ///
 /// The section [staff] of jeton.toml names the list. The report also goes to `alerts.to`, and
 /// whatever jeton cannot decide is a problem in `jeton status`.

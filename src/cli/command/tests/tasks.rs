@@ -21,7 +21,7 @@ fn a_run_that_changes_the_exports_and_the_url_gives_the_other_nodes_both_tasks()
         .machine
         .append("node/jeton.toml", "[cluster]\nlisten = '127.0.0.1:1'\naddress = '127.0.0.1:1'");
     let run = copy("mute 20", "https://new.test");
-    assert_eq!(run.tasks(Due::Later), [SetUpOtherNodes; 2]);
+    assert_eq!(run.tasks(Due::Later), [InviteAgain, SetUpOtherNodes, SetUpOtherNodes]);
     for words in ["does not share exports", "node: jeton setup --public-url https://new.test"] {
         assert!(run.screen.contains(words), "{}", run.screen);
     }
