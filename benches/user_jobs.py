@@ -43,6 +43,8 @@ IDLE_WAIT_S = 120
 MEASURED_S, RUNS_MAX = 1, 50
 # The ledger forgets recent outcomes after 30 seconds, and the allocator returns their memory after 10.
 RELEASED_WITHIN_S = 45
+# A node that issues also keeps each new key for 150 seconds, so that a download can be repeated.
+KEYS_RELEASED_WITHIN_S = 180
 CLIENTS = 16
 # How much more a job may cost for ten times the users. Sorting 20,000 takes 13 times as long as 2,000.
 ONE_USER_RATIO_MAX, ALL_USERS_RATIO_MAX, MEMORY_RATIO_MAX = 2, 13, 11
@@ -150,12 +152,12 @@ class Company:
         status = Path(f"/proc/{self.world.node.pid}/status").read_text()
         return int(re.findall(rf"{field}:\s*(\d+)", status)[0])
 
-    def idle_memory(self) -> int:
-        """Returns the memory of the node after it has looked at each user, in KiB."""
+    def idle_memory(self, seconds: int) -> int:
+        """Returns the least memory of the node in `seconds` after it has looked at each user, in KiB."""
         self.jeton("device", "list")
         # A background task may hold a view of all users at any one moment.
         samples = []
-        for _ in range(RELEASED_WITHIN_S):
+        for _ in range(seconds):
             time.sleep(1)
             samples.append(self.node_memory("VmRSS"))
         return min(samples)

@@ -1,6 +1,6 @@
 """`make bench-users`: how the processor time of each job grows from 2,000 to 20,000 users. Fails if
 a job about one user takes more than twice as long, or a job that scans all users more than 13 times
-the time or 11 times the memory, or if the service then keeps more than 1.5 times the memory that it
+the time or 11 times the memory, or if the service then keeps more than 1.3 times the memory that it
 needs after a restart. It only prints its table.
 
 A tenth as many certificates as there are users are revoked, and a tenth of the users' certificates
@@ -28,8 +28,10 @@ from user_jobs import (
     DIRECTORIES,
     ISSUING,
     JOBS,
+    KEYS_RELEASED_WITHIN_S,
     MEMORY_RATIO_MAX,
     NAME,
+    RELEASED_WITHIN_S,
     SERIAL,
     SOURCES,
     Company,
@@ -39,7 +41,7 @@ from user_jobs import (
 )
 
 USERS, SMOKE_USERS = 2_000, 20
-KEPT_MEMORY_MAX = 1.5
+KEPT_MEMORY_MAX = 1.3
 
 
 def write_users(root: Path, count: int) -> None:
@@ -114,9 +116,9 @@ def issuing_sections(root: Path, has_server: bool) -> str:
 
 def kept_memory(company: Company) -> tuple[int, int]:
     """Returns the memory of the idle node in MB, now and after a restart."""
-    now = company.idle_memory()
+    now = company.idle_memory(KEYS_RELEASED_WITHIN_S if company.issues else RELEASED_WITHIN_S)
     company.restart()
-    return now >> 10, company.idle_memory() >> 10
+    return now >> 10, company.idle_memory(RELEASED_WITHIN_S) >> 10
 
 
 def compare(job: Job, few: Company, many: Company) -> tuple[list[str], bool]:
