@@ -22,7 +22,7 @@ impl ServerWithGuest {
         let (node, vpn) = (dir.path().join("node"), dir.path().join("demo/openvpn"));
         fs::create_dir(&node).unwrap();
         must(&node, "init --demo --dir ../demo");
-        issue_to_guest(&vpn.join("pki"));
+        issue_from_pki(&vpn.join("pki"), "gus", 20);
         let place = format!("--public-url https://127.0.0.1:{} --dir .", free_port());
         must(&node, &format!("setup --yes --no-acme {place} --openvpn {}", vpn.display()));
 
@@ -38,6 +38,10 @@ impl ServerWithGuest {
     pub(crate) fn node(&self) -> PathBuf {
         self.dir.path().join("node")
     }
+
+    pub(crate) fn pki(&self) -> PathBuf {
+        self.dir.path().join("demo/openvpn/pki")
+    }
 }
 
 /// Returns the standard output and the standard error of a command that has succeeded.
@@ -49,14 +53,17 @@ fn must(dir: &Path, command: &str) -> (String, String) {
     (text(&output.stdout), text(&output.stderr))
 }
 
-fn issue_to_guest(pki: &Path) {
+/// Gives `user` a certificate for `days`, with alice's key.
+pub(crate) fn issue_from_pki(pki: &Path, user: &str, days: u32) {
     let settings = "[ca]\ndefault_ca = pki\n[pki]\ndatabase = index.txt\nserial = serial\n\
                     new_certs_dir = certs_by_serial\npolicy = any\n[any]\ncommonName = supplied\n";
     fs::write(pki.join("ca.cnf"), settings).unwrap();
     for command in [
-        "req -new -key private/alice.key -subj /CN=gus -out gus.req",
-        "ca -batch -notext -config ca.cnf -cert ca.crt -keyfile private/ca.key -md sha256 -days 20 \
-         -in gus.req -out issued/gus.crt",
+        format!("req -new -key private/alice.key -subj /CN={user} -out {user}.req"),
+        format!(
+            "ca -batch -notext -config ca.cnf -cert ca.crt -keyfile private/ca.key -md sha256 \
+             -days {days} -in {user}.req -out issued/{user}.crt"
+        ),
     ] {
         let mut openssl = Command::new("openssl");
         let output = openssl.args(command.split(' ')).current_dir(pki).output().unwrap();

@@ -43,6 +43,7 @@ mod serve;
 #[cfg(feature = "server")]
 mod shared_secret;
 #[cfg(feature = "server")]
+mod staff_job;
 mod support;
 #[cfg(feature = "server")]
 mod unattended;

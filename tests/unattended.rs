@@ -2,7 +2,8 @@
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{PermissionsExt as _, symlink};
+use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver};
 use std::{fs, thread};
 
@@ -114,6 +115,48 @@ fn a_failed_email_is_tried_again_and_stops_the_heartbeat() {
 }
 
 #[test]
+fn a_refused_login_is_not_tried_at_each_run() {
+    let mut server = watched(&format!("to = ['{IT}']"));
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let smtp = format!(
+        "host = '127.0.0.1'\nport = {}\nsecurity = 'none'\nuser = 'vpn'\npassword_file = 'password'",
+        listener.local_addr().unwrap().port()
+    );
+    server.write("password", "wrong");
+    let settings = server.read("jeton.toml").replace("sendmail = '/bin/sh sendmail'", &smtp);
+    server.write("jeton.toml", &settings);
+    let (sender, logins) = mpsc::channel();
+    thread::spawn(move || {
+        for stream in listener.incoming().flatten() {
+            write!(&stream, "220 ready\r\n").unwrap();
+            for line in BufReader::new(&stream).lines().map_while(Result::ok) {
+                let is_login = line.starts_with("AUTH ");
+                if is_login {
+                    sender.send(()).unwrap();
+                }
+                let reply = if is_login { "535 no" } else { "250-mail\r\n250 AUTH PLAIN" };
+                _ = write!(&stream, "{reply}\r\n");
+            }
+        }
+    });
+
+    stop_service(&mut server);
+    watch(&server, 1, 0);
+    watch(&server, 3, 1);
+    assert_eq!(logins.try_iter().count(), 1);
+}
+
+#[test]
+fn an_ignored_problem_is_not_told() {
+    let server = MailingServer::new();
+    let ignore = "'links-port-closed', 'revocations-not-in-effect', 'block-unchecked'";
+    server.configure(&format!("[alerts]\nto = '{IT}'\nignore = [{ignore}]"));
+    server.add_device("mira");
+    server.run("user block mira --yes", 0);
+    assert_eq!(watch(&server, 3, 0), [""; 0]);
+}
+
+#[test]
 fn without_recipients_an_error_stops_the_heartbeat() {
     let mut server = watched("heartbeat_url_file = 'heartbeat'");
     let _refused = heartbeat(&server, 404);
@@ -170,4 +213,22 @@ fn the_daily_backup_needs_its_directory_and_keeps_only_the_latest_of_its_own() {
     assert!(files.iter().all(|file| file.metadata().unwrap().permissions().mode() & 0o077 == 0));
     assert!(!problem_names(&server, 0).contains(&"job-overdue".to_owned()));
     assert!(!server.run("status", 0).0.contains("none of this machine"));
+}
+
+#[test]
+fn an_incomplete_backup_replaces_no_complete_one_and_a_killed_run_leaves_nothing() {
+    let server = MailingServer::new();
+    server.configure("[backup]\nto = '../safe'\nkeep = 1");
+    let safe = server.0.node().join("../safe");
+    fs::create_dir(&safe).unwrap();
+    let complete = PathBuf::from(server.run("backup", 0).0.trim());
+    let name = complete.file_name().unwrap().to_str().unwrap();
+    let unfinished = safe.join(format!(".{name}Ab3xYz.jeton-tmp"));
+    fs::write(&unfinished, "").unwrap();
+
+    // Nobody can read a link to itself, not even root.
+    symlink("loop", server.0.pki().join("loop")).unwrap();
+    let (incomplete, _) = server.run("backup", 1);
+    assert!(incomplete.trim().ends_with(".incomplete.tar.gz"), "{incomplete}");
+    assert!(safe.join(name).exists() && !unfinished.exists());
 }
