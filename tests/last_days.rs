@@ -131,11 +131,11 @@ fn a_bad_row_stops_mint_but_not_the_block_of_a_leaver() {
 }
 
 #[test]
-fn only_a_run_that_changes_something_or_is_asked_says_how_it_reads_the_table() {
+fn without_a_terminal_only_a_run_that_is_asked_says_how_it_reads_the_table() {
     let server = MailingServer::new();
     server.write("hr.csv", "login,email,Team\nalice,a@x,IT\nbob,b@x,IT\ngus,g@x,IT\n");
     let (_, notes) = server.run("mint --csv hr.csv --mail", 0);
-    assert!(notes.contains("`login`") && !notes.contains("Copied to the output"), "{notes}");
+    assert!(!notes.contains("`login`") && notes.contains("Emailed 3 of 3"), "{notes}");
     for (command, has_remarks) in [
         ("mint --csv hr.csv --mail", false),
         ("mint --csv hr.csv --mail --verbose", true),
@@ -151,5 +151,6 @@ fn only_a_run_that_changes_something_or_is_asked_says_how_it_reads_the_table() {
             "{command}: {notes}"
         );
     }
-    assert!(server.run("mint --csv hr.csv", 0).1.contains("Copied to the output: `email`, `Team`"));
+    let (_, notes) = server.run("mint --csv hr.csv --verbose", 0);
+    assert!(notes.contains("Copied to the output: `email`, `Team`"), "{notes}");
 }

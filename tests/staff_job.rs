@@ -102,5 +102,7 @@ fn one_run_revokes_ten_certificates_of_the_pki_and_fails_while_a_leaver_can_conn
     let (report, _) = server.run("staff --yes --at-most 12", 1);
     assert_eq!(report.matches("who can still connect").count(), 2, "{report}");
     let index = fs::read_to_string(server.0.pki().join("index.txt")).unwrap();
-    assert_eq!(index.lines().filter(|line| line.starts_with('R')).count(), 10, "{index}");
+    // The demo has revoked carol.
+    let revoked = index.lines().filter(|line| line.starts_with('R') && !line.ends_with("=carol"));
+    assert_eq!(revoked.count(), 10, "{index}");
 }

@@ -89,12 +89,14 @@ pub(super) const ROWS: &[(Rule, Call)] = &[
 ];
 
 /// The commands and routes to which no rule applies, each with the reason.
-const WITHOUT_RULE: [(&str, &str); 5] = [
+const WITHOUT_RULE: [(&str, &str); 7] = [
     ("admin-link", "its user is an operator's name for the log"),
     ("setup", "its user is the name under which a new export is stored"),
     ("device renew", "it selects existing devices, and rejects a name that has none"),
     ("user confirm-last-day", "it confirms a day that is stored, after a jump of the clock"),
     ("POST /api/v1/last-days/confirmations", "it does the same"),
+    ("POST /api/v1/staff-runs", "it compares its list by the code of `staff-plans`"),
+    ("POST /api/v1/staff-runs/reports", "its users are those that `staff-runs` has returned"),
 ];
 
 impl Call {

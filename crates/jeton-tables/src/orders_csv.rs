@@ -110,7 +110,10 @@ impl Orders<'_> {
             leaving_days: BTreeMap::new(),
             unclear: BTreeMap::new(),
             new_names: NewNames::default(),
-            remarks: TableRemarks { warnings: names.remarks().collect(), details: Vec::new() },
+            remarks: TableRemarks {
+                warnings: names.remarks().collect(),
+                ..TableRemarks::default()
+            },
         })
     }
 

@@ -7,6 +7,8 @@ use jeton_core::text::plain_text::one_line;
 pub struct TableRemarks {
     /// How the table was read. A script that succeeds has no use for these.
     pub details: Vec<String>,
+    /// The people whom the table itself rules out. These are details, unless others are served.
+    pub omissions: Vec<String>,
     /// What may be a mistake, or may keep a person from being served.
     pub warnings: Vec<String>,
 }
@@ -22,11 +24,17 @@ impl TableRemarks {
 
     pub(super) fn append(&mut self, other: Self) {
         self.details.extend(other.details);
+        self.omissions.extend(other.omissions);
         self.warnings.extend(other.warnings);
     }
 
-    /// Returns the details, and then the warnings.
+    /// Makes the omissions warnings. Whoever gets links for a table expects one for each row.
+    pub fn warn_of_omissions(&mut self) {
+        self.warnings.splice(..0, self.omissions.drain(..));
+    }
+
+    /// Returns the details, the omissions and then the warnings.
     pub fn all(&self) -> Vec<String> {
-        [self.details.as_slice(), &self.warnings].concat()
+        [self.details.as_slice(), &self.omissions, &self.warnings].concat()
     }
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use jeton_api::texts::humanize::first_names;
+use jeton_core::text::plain_text::one_line;
 use jeton_core::token::UserName;
 
 use super::cell_rows::TableLine;
@@ -46,17 +47,15 @@ impl SkippedRows {
         self.lines.contains(&line.number)
     }
 
-    /// Returns a detail on the leavers, and a warning about the hidden people, who may be due a link.
+    /// Returns the leavers as an omission, and a warning about the hidden people, who may be due a link.
     pub(super) fn remarks(&self) -> TableRemarks {
         let skipped = |cause: &str, rows: &[String]| {
             (!rows.is_empty()).then(|| format!("Skipped, because {cause}: {}", first_names(rows)))
         };
         let mut remarks = TableRemarks::default();
         remarks.add_warnings(skipped("their rows are hidden or filtered out", &self.hidden));
-        remarks.add_details(skipped(
-            "the table says that they have left or are disabled",
-            &self.leavers,
-        ));
+        let leavers = skipped("the table says that they have left or are disabled", &self.leavers);
+        remarks.omissions.extend(leavers.as_deref().map(one_line));
         remarks
     }
 }

@@ -42,7 +42,7 @@ impl Details {
 
     /// Writes the details of a table if they are shown, and its warnings in any case.
     pub(crate) fn show_with_warnings(self, remarks: &TableRemarks) {
-        remarks.details.iter().for_each(|detail| self.show(detail));
+        remarks.details.iter().chain(&remarks.omissions).for_each(|detail| self.show(detail));
         remarks.warnings.iter().for_each(|warning| remark(warning));
     }
 

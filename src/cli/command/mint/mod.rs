@@ -223,6 +223,7 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
         return dry_run::show(&orders, args.format, now).and_then(|()| blocked.conclude());
     }
     if !mailing.as_ref().is_some_and(Mailing::is_idle) {
+        orders.remarks.warn_of_omissions();
         mailing.iter().try_for_each(|mailing| mailing.confirm(&mut orders, service))?;
     }
 
