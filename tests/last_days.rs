@@ -140,7 +140,7 @@ fn without_a_terminal_only_a_run_that_is_asked_says_how_it_reads_the_table() {
         ("mint --csv hr.csv --mail", false),
         ("mint --csv hr.csv --mail --verbose", true),
         ("mint --csv hr.csv --mail --dry-run", true),
-        ("user sync hr.csv --keep unused-* --yes", false),
+        ("user sync hr.csv --yes", false),
         ("user sync hr.csv --yes --verbose", true),
         ("user sync hr.csv", true),
     ] {

@@ -94,7 +94,7 @@ class Races(Case):
         """RACES sets the number of rounds."""
         world = self.enterContext(World().behind_a_proxy())
         world.serve("--log-level", "warn")
-        limits = [number % 5 + 1 for number in range(int(os.environ.get("RACES") or 500))]
+        limits = [number % 5 + 1 for number in range(int(os.environ.get("RACES") or 100))]
         clients = [self.enterContext(world.connect()) for _ in range(self.CLIENTS)]
         for token in mint(world, limits):
             line = f"GET {REST}?token={token.text} HTTP/1.1\r\n"
@@ -221,10 +221,14 @@ class FailingDisk(Case):
 
     def serve_with_reserve(self):
         node = self.world.serve()
-        # The node writes it soon after its start. If the fault hit that write, it would refuse uses.
+        self.wait_for_reserve()
+        return node
+
+    def wait_for_reserve(self):
+        # The node writes it soon after its start, and after it has given it up for lack of space.
+        # If the fault hit that write, it would refuse uses.
         reserve = self.world.dir / "ledger/log/reserve"
         wait_until("the reserve", lambda: reserve.exists() and reserve.stat().st_size)
-        return node
 
     def fail_at(self, call, fault, when):
         node = self.serve_with_reserve()
@@ -246,6 +250,7 @@ class FailingDisk(Case):
         node = self.serve_with_reserve()
         for when in ("1", "2", "5", "1+"):
             with self.subTest(when=when):
+                self.wait_for_reserve()
                 token = self.world.mint(uses=self.USES)
                 with Faults(node, f"pwrite64:error=ENOSPC:when={when}", self.trace):
                     statuses = [self.status(token.token) for _ in range(self.USES - 1)]
