@@ -138,7 +138,7 @@ def sign_in_operator(world, provider, claims):
     attempt = begun.header("Set-Cookie").partition(";")[0]
     headers = {"Cookie": attempt, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate"}
     reply = client.request("GET", target_of(back), headers=headers)
-    cookies = re.findall(r"\bjeton=([^;]+)", str(reply.headers.get_all("Set-Cookie")))
+    cookies = re.findall(rf"\b{client.cookie_name}=([^;]+)", str(reply.headers.get_all("Set-Cookie")))
     provider.secrets.update([attempt.partition("=")[2], *cookies])
     return reply, Operator(world, cookie=cookies[0]) if cookies else None
 

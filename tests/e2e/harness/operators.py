@@ -15,7 +15,6 @@ import forge
 from processes import TIMEOUT_S
 
 ROLES = {"viewer": 0, "operator": 1, "admin": 2}
-COOKIE = "jeton"
 
 
 def admin_token(world, role="admin", name="root", **options):
@@ -45,6 +44,10 @@ class Operator:
     def host(self):
         return f"127.0.0.1:{self.world.admin_port}"
 
+    @property
+    def cookie_name(self):
+        return f"jeton-{self.world.admin_port}"
+
     def request(self, method, path, body=None, headers=None):
         """Sends a request to the admin door. A body that is not a string is sent as
         JSON. `headers` override the default ones."""
@@ -52,7 +55,7 @@ class Operator:
         if self.token:
             sent["Authorization"] = f"Bearer {self.token}"
         if self.cookie:
-            sent["Cookie"] = f"{COOKIE}={self.cookie}"
+            sent["Cookie"] = f"{self.cookie_name}={self.cookie}"
         if body is not None and not isinstance(body, str):
             body = json.dumps(body)
             sent["Content-Type"] = "application/json"
@@ -113,7 +116,7 @@ class Operator:
 
     def with_cookie_of(self, reply):
         """Returns a client that has only the session cookie of a sign-in response."""
-        cookie = re.match(rf"{COOKIE}=([^;]+)", reply.header("Set-Cookie"))[1]
+        cookie = re.match(rf"{self.cookie_name}=([^;]+)", reply.header("Set-Cookie"))[1]
         return Operator(self.world, cookie=cookie)
 
 

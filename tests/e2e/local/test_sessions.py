@@ -7,7 +7,7 @@ import time
 
 import forge
 from fixtures import Case, World
-from operators import COOKIE, Operator, admin_token
+from operators import Operator, admin_token
 from processes import TIMEOUT_S, wait_until
 
 SAME_ORIGIN = {"Sec-Fetch-Site": "same-origin"}
@@ -34,7 +34,7 @@ class Sessions(Case):
         reply = operator.sign_in()
         self.assertEqual(reply.status, 303, reply)
         value, *attributes = reply.header("Set-Cookie").split("; ")
-        self.assertTrue(value.startswith(f"{COOKIE}="), value)
+        self.assertTrue(value.startswith(f"{operator.cookie_name}="), value)
         self.assertGreaterEqual(len(value.partition("=")[2]), 43, "256 bits")
         self.assertNotIn(operator.token[:20], value)
         self.assertLessEqual({"HttpOnly", "SameSite=Strict", "Path=/"}, set(attributes))
@@ -85,7 +85,7 @@ class Sessions(Case):
         session, other = Operator(self.world).session(), Operator(self.world).session()
         reply = session.request("POST", "/sign-out", headers=SAME_ORIGIN)
         self.assertEqual(reply.status, 303, reply)
-        self.assertRegex(reply.header("Set-Cookie"), rf"{COOKIE}=;.*(Max-Age=0|Expires=Thu, 01)")
+        self.assertRegex(reply.header("Set-Cookie"), r"jeton-\d+=;.*(Max-Age=0|Expires=Thu, 01)")
         self.assert_signed_out(session)
         self.assertEqual(other.request("GET", "/users").status, 200)
 

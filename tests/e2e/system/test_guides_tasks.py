@@ -44,7 +44,9 @@ class Tasks(test_guides.Guide):
 
     def run_quoted(self, page: str, heading: str | None = None, **words: str) -> str:
         """Runs the commands that the text of a section quotes, and returns their output."""
-        script = "\n".join(re.findall(r"`((?:jeton|systemctl) [^`]+)`", section(page, heading)))
+        quoted = re.findall(r"`((?:jeton|systemctl) [^`]+)`", section(page, heading))
+        # A command that ends in a dash reads a pipe, which the text only describes.
+        script = "\n".join(command for command in quoted if not command.endswith(" -"))
         self.assertTrue(script)
         for word, value in words.items():
             script = script.replace(word, value)

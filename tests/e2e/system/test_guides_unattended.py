@@ -81,7 +81,9 @@ class Unattended(Tasks):
         self.assertRegex(self.must("jeton status"), r"last backup +less than a minute ago")
 
         self.must("systemctl stop jeton.socket jeton jeton-enforce; rm -r /var/lib/jeton/ledger")
+        self.must("systemctl disable --now jeton-backup.timer")
         self.assertIn("jeton-backup.timer", self.must("jeton restore /mnt/backup/jeton/* --yes 2>&1"))
+        self.assertEqual(self.machine.run("systemctl is-enabled jeton-backup.timer").stdout, "disabled\n")
         self.assertEqual(self.states("alice"), ["valid"])
         self.assert_connects(profile)
 
