@@ -44,6 +44,8 @@ e2e: ## test-e2e and test-system in one run
 
 # These files inject faults into real nodes or send generated requests, which takes too long for CI.
 E2E_LONG = test_chaos test_disks test_elections test_linearizability test_lost_messages test_openapi test_ordeal
+# These are slow, and Rust tests or shorter files cover their decisions.
+E2E_LONG += test_nodes_alike test_other_servers test_pasting test_purge
 
 e2e-short: ## e2e without the files of E2E_LONG and the tests marked @long_story
 	$(MAKE) e2e STORIES=short E2E_LEAVE_OUT='$(E2E_LONG)'

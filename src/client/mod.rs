@@ -234,7 +234,7 @@ impl AdminClient {
     }
 
     /// Records tokens that were minted here, so that they are listed before their first use: at most
-    /// [`RECORDS_MAX`](jeton_api::json::tokens::RECORDS_MAX).
+    /// [`RECORDS_MAX`](jeton_api::json::records::RECORDS_MAX).
     pub(crate) fn record(&self, tokens: &[Token], note: Option<&Note>) -> Result<(), ClientError> {
         let tokens = tokens.iter().map(|token| token.as_str().to_owned()).collect();
         let records = NewRecords { tokens, note: note.cloned() };

@@ -27,7 +27,7 @@ to decide about a user.";
 
 /// Block the leavers of the staff list, and invite its joiners
 ///
-/// The section [staff] of jeton.toml names the list. The report also goes to `alerts.to`, and
+/// The section `[staff]` of jeton.toml names the list. The report also goes to `alerts.to`, and
 /// whatever jeton cannot decide is a problem in `jeton status`.
 ///
 /// Nobody reads the plan of a timer, so this is more careful than `jeton user sync`: it waits for a

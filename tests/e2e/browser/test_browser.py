@@ -88,6 +88,7 @@ class Browser(Scenarios):
         self.operator.must("PUT", "users/alice/autologin", {"allowed": True})
         self.run_scenario("keyboard")
 
+    @long_story
     def test_every_page_fits_and_is_accessible_at_every_width_in_light_and_dark(self):
         dead = self.fill_pages()
         share = self.operator.mint("bob", uses=2, lifetime=40 * 86_400)
@@ -115,6 +116,7 @@ class Browser(Scenarios):
             sheetUrl=sheet.as_uri(),
         )
 
+    @long_story
     def test_the_nodes_page_shows_members_and_alarms(self):
         first = self.enterContext(enable_cluster_listener(World()))
         first.serve()
@@ -266,6 +268,7 @@ class Browser(Scenarios):
         self.assertNotIn("mira@", json.dumps(viewer.events()))
         self.assertIn("to be mailed to mira@example.com", json.dumps(world.audit))
 
+    @long_story
     def test_a_renewal_goes_on_after_a_refused_recipient_and_names_whom_it_has_missed(self):
         def script(command):
             if command.startswith("RCPT") and "user03@" in command:
@@ -290,6 +293,7 @@ class Browser(Scenarios):
         links = operator.must("GET", "tokens")["tokens"]
         self.assertEqual(sorted(link["user"] for link in links), reached)
 
+    @long_story
     def test_a_renewal_stops_after_five_equal_refusals(self):
         users = [f"user{number}" for number in range(7)]
         world = self.issuing_world(*users)
@@ -312,6 +316,7 @@ class Browser(Scenarios):
         expected = {"client1": "anna", "client2": "mira.holt", "laptop": "laptop", "olga": "olga"}
         self.assertEqual({name: owners[name] for name in expected}, expected)
 
+    @long_story
     def test_closing_the_question_stops_a_renewal(self):
         users = [f"user{number:02}" for number in range(12)]
         world, server = self.issuing_world(*users), self.enterContext(ScriptedServer())

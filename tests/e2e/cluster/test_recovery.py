@@ -34,6 +34,7 @@ from fixtures import Case, World
 from operators import Operator, admin_token
 from processes import JETON, TIMEOUT_S, copy_directory, must, run, tree, wait_until
 from redeemers import RetryingClients
+from tiers import long_story
 
 
 def birth(done):
@@ -279,6 +280,7 @@ def readiness(operator):
 
 
 class Upgrade(ClusterCase):
+    @long_story
     def test_every_link_works_once_during_a_rolling_restart(self):
         worlds = self.three_voters()
         tokens = [one.token for one in worlds[0].mint_each(["alice"] * 6_000)]

@@ -61,7 +61,7 @@ class Bulk(Case):
         self.assertEqual(self.inspect(row)["uses"], 7)
 
     def test_names_the_columns_that_it_leaves_out(self):
-        done = self.bulk("user,expires_at,ID\nalice,2020-01-01T00:00Z,4711\n")
+        done = self.bulk("user,expires_at,ID\nalice,2020-01-01T00:00Z,4711\n", "--verbose")
         self.assertRegex(done.stderr, "Left out.*: id, expires_at")
 
     def test_warns_if_it_cannot_check_any_profile(self):

@@ -158,7 +158,7 @@ class Lists(Case):
     def test_only_the_people_of_an_export_get_links(self):
         for name, (table, remark) in EXPORTS.items():
             with self.subTest(name):
-                done = self.mint(table)
+                done = self.mint(table, "--verbose")
                 has_addresses = name in ("Google", "Okta", "Entra ID's template")
                 self.assertEqual(self.users(done), ADDRESSES if has_addresses else NAMES)
                 self.assertIn(remark, done.stderr)
@@ -200,7 +200,9 @@ class Lists(Case):
 
     def test_a_date_is_the_end_of_that_day_here(self):
         done = self.mint(
-            f"user,expires\nalice,{self.day:%F}\nbob,{self.day:%d.%m.%Y}\n", zone="ABC-2"
+            f"user,expires\nalice,{self.day:%F}\nbob,{self.day:%d.%m.%Y}\n",
+            "--verbose",
+            zone="ABC-2",
         )
         self.assertEqual(
             {row["expires_at"] for row in self.rows(done)}, {f"{self.day:%F}T21:59:59Z"}

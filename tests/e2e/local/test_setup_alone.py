@@ -15,6 +15,7 @@ import installers
 from fixtures import Case
 from processes import ENVIRONMENT, JETON, free_port, must, run, wait_until
 from terminal import converse, rows
+from tiers import long_story
 
 
 def state(directory):
@@ -143,6 +144,7 @@ class Setup(Case):
         self.assert_failed(place.setup("--yes", "--openvpn", place.dir / "other.conf"), "other.conf")
         self.assertEqual(state(place.dir), before)
 
+    @long_story
     def test_ends_in_the_same_state_wherever_it_is_killed(self):
         def result(place):
             def general(text):

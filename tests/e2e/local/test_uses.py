@@ -14,6 +14,7 @@ from fixtures import Case, World
 from operators import Operator
 from processes import TIMEOUT_S, wait_until
 from redeemers import mint
+from tiers import long_story
 from web import REST, Response, request
 
 USED_UP = "used up"
@@ -294,6 +295,7 @@ class FailingDisk(Case):
         self.assertLess(profiles, self.USES)
         self.assert_counts_after_restart(token, profiles)
 
+    @long_story
     def test_a_kill_at_any_change_of_a_file_from_start_to_stop_adds_no_use(self):
         for call in ("pwrite64", "fdatasync", "fsync", "/^rename", "/^unlink", "write"):
             when = 1

@@ -12,6 +12,7 @@ import installers
 import vpn
 from fixtures import Case, World, directory_source, vpn_directory
 from processes import E2E, HARNESS, ROOT, require, run
+from tiers import long_story
 
 TABLE = ROOT / "crates/jeton-core/src/profile/client_options.txt"
 INSIDE = [HARNESS / "clients.sh", "run"]
@@ -204,6 +205,7 @@ class Options(Case):
             wrong += [(name, known[name]) for name in group if (name in refused) == (name in accepted)]
         self.assertFalse(wrong, "\n".join(map(str, wrong)))
 
+    @long_story
     def test_jeton_knows_who_refuses_a_line(self):
         lines = LINES.splitlines()
         expected = dict(zip(lines, self.judged(lines)))

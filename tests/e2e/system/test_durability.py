@@ -131,6 +131,7 @@ class Durability(Case):
             "sacli": ["--user", "alice", "AddProfileToken"],
             "setup": ["--yes", "--dir", at / "set-up", "--openvpn", other, "--public-url", url],
             "sign-in test": ["--wait", "0"],
+            "staff": [],
             "status": [],
             "user allow-autologin": ["alice"],
             "user block": ["bob"],

@@ -7,6 +7,7 @@ from machine import ENVIRONMENT, NAME
 from pebble import Pebble
 from processes import wait_until
 from terminal import converse, press_enter
+from tiers import long_story
 
 
 class FirstMonth:
@@ -95,14 +96,17 @@ class PiVpn(FirstMonth, InstalledServer):
         return screen
 
 
+@long_story
 class Angristan(FirstMonth, InstalledServer):
     layout = "angristan"
     restart_question = "Nobody is connected. [Y/n]"
 
 
+@long_story
 class Nyr(FirstMonth, InstalledServer):
     layout = "nyr"
 
 
+@long_story
 class Hwdsl2(FirstMonth, InstalledServer):
     layout = "hwdsl2"

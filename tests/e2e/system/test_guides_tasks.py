@@ -14,6 +14,7 @@ import vpn
 from mail_servers import MAILPIT
 from processes import require, wait_until
 from test_guides import BLOCK, commands, section
+from tiers import long_story
 
 # The page's mail server is a mailpit on the machine, which has no route to other hosts.
 START_MAIL = """
@@ -281,6 +282,7 @@ class NewRoot(Tasks):
             profile = re.sub(rf"(?s)<{block}>.*</{block}>", f"<{block}>\n{pem}</{block}>", profile)
         return without_chain(profile)
 
+    @long_story
     def test_profiles_connect_and_verdicts_are_true_throughout_the_move(self) -> None:
         self.must("jeton device assign --as-named --yes")
         old, early, _ = map(self.profile_of, ("alice", "erin", "frank"))

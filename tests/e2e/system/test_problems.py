@@ -76,7 +76,7 @@ def status_shows_an_open_key_and_a_stopped_server(site: Site) -> None:
     ledger.chmod(0o700)
 
     site.servers["server"].kill()
-    wait_until("the warning", lambda: levels(site).get("server-not-running") == "warning", 60)
+    wait_until("the fault", lambda: levels(site).get("server-not-running") == "fault", 60)
     site.start_vpn()
     wait_until("the end of the warning", lambda: levels(site) == SELF_SIGNED, 60)
 

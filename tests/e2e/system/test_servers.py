@@ -129,6 +129,7 @@ class Layouts(Beside):
         server.add("alice")
         self.assert_connects(server, "alice")
 
+    @long_story
     def test_kylemanna(self):
         server = installers.kylemanna(self.dir)
         server.add("alice")

@@ -19,6 +19,7 @@ from sites import Process
 from terminal import converse, rows
 from test_enforce import REFUSAL
 from test_guides import made_by
+from tiers import long_story
 
 FILES = "find /etc/jeton /etc/openvpn /etc/systemd -type f ! -name ipp.txt -printf '%p %T@\\n' | sort"
 
@@ -203,6 +204,7 @@ class Trouble(Installed):
         self.conf.write_text(self.conf.read_text() + gate)
         self.assertIn("refuses everyone", self.must("dpkg --remove jeton 2>&1"))
 
+    @long_story
     def test_does_not_restart_after_a_no_and_keeps_later_edits_if_that_fails(self):
         self.install(installers.nyr)
         process = f"systemctl show --property MainPID {self.unit}"
@@ -262,6 +264,7 @@ class Trouble(Installed):
         self.assert_failed(self.machine.run(restarting), "REVOKED DEVICES CAN CONNECT AGAIN")
         self.assertEqual(self.conf.read_text(), f"{self.original}max-clients 99\n")
 
+    @long_story
     def test_names_a_firewall_if_and_only_if_it_closes_the_port(self):
         self.install(installers.nyr)
         self.must(

@@ -46,6 +46,7 @@ class Story(Installed):
 
 
 class Removal(Story):
+    @long_story
     def test_names_each_difference_and_its_commands_work_after_a_purge(self):
         self.install(installers.angristan)
         self.must(f"cd {SERVER}; echo mine | tee server.conf.new server.conf.before-jeton /etc/jeton/notes")
@@ -116,6 +117,7 @@ class Upgrade(Story):
         self.must("jeton config check; jeton doctor")
         self.assertEqual(self.must(untouched), before)
 
+    @long_story
     def test_with_a_certificate_for_each_device(self):
         self.install(installers.angristan)
         self.assert_goes_on_working()

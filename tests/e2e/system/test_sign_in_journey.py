@@ -15,6 +15,7 @@ from processes import E2E, HARNESS, ROOT, free_port, run, wait_until
 from sites import Site, said
 from test_mail_journey import SHARE, logo
 from test_sign_in_nodes import add_two_nodes
+from tiers import long_story
 
 SCENARIO_TIMEOUT_S = 600
 RULES = {"users": ["group:earthlings"], "operators": ["group:timelords"]}
@@ -125,6 +126,7 @@ class Journey(Case):
         self.serve(real_providers.oidc_provider)
         self.manage_devices()
 
+    @long_story
     def test_a_user_manages_devices_with_lemonldap(self):
         self.serve(real_providers.lemonldap)
         self.manage_devices()
@@ -145,6 +147,7 @@ class Journey(Case):
         self.manage_devices(*others)
         self.assertEqual(len(set(re.findall(r"(node\d) served \S*/account", balancer.log))), 3)
 
+    @long_story
     def test_the_pages_of_signing_in_fit_and_are_accessible(self):
         self.serve(real_providers.oidc_provider, devices=2)
         self.world.must("mint", "--user", "msmith")
