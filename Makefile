@@ -31,8 +31,9 @@ PYTHON = PYTHONPATH=tests/e2e/harness:xtask tests/e2e/.venv/bin/python -B
 # Installs nothing: fails if a tool of a group is missing, and names it.
 NEEDS = @tests/e2e/install.sh --check
 E2E = JETON_OLD=$${JETON_OLD:-$$PWD/target/old/jeton} tests/e2e/run.sh
-# Rust tests that need more than `make test` has are ignored, and in modules of this name.
+# Rust tests that need more than `make test` has are ignored, and in modules of these names.
 TEST_WITH_TOOLS = JETON_OLD=$${JETON_OLD:-$$PWD/target/old/jeton} $(TEST) --tests -- --ignored with_tools::
+TEST_WITH_ROOT = $(TEST) --tests -- --ignored with_root::
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -n 's/^\([a-z][a-z0-9-]*\):.*/\1/p' Makefile xtask/more.mk)
@@ -93,7 +94,7 @@ test-e2e: ## end-to-end tests with curl, easy-rsa and Chromium; no root. Select 
 test-system: ## tunnels, namespaces, disks, packages and guides; needs root. Select with T=test_disks, as above
 	$(NEEDS) system
 	$(MAKE) old
-	$(if $(T),,$(TEST) --lib -- --ignored with_root::)
+	$(if $(T),,$(TEST_WITH_ROOT))
 	$(E2E) $(or $(T),system)
 
 test-long: ## 1,000 simulated runs, models, planted bugs, fuzzing, instruction counts. Select ledger tests with T=part_of_a_name

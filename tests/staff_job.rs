@@ -1,8 +1,5 @@
 //! The settings and options of `jeton staff` reach its decision. `company` has the nights of a healthy site.
 
-use std::fs;
-
-use crate::guests::issue_from_pki;
 use crate::sending::MailingServer;
 
 /// Returns a server whose list has these further `settings`, and whose `users` each have a device.
@@ -89,20 +86,30 @@ fn a_joiner_waits_for_the_first_day_and_a_row_without_an_address_is_named() {
     assert!(error.contains("noor"), "{error}");
 }
 
-#[test]
-fn one_run_revokes_ten_certificates_of_the_pki_and_fails_while_a_leaver_can_connect() {
-    let leavers =
-        ["ann", "cem", "dirk", "eva", "finn", "hugo", "ines", "jo", "kurt", "lea", "max", "nils"];
-    let server = following("", &[]);
-    for user in leavers {
-        issue_from_pki(&server.0.pki(), user, 825);
-        server.add_device(user);
+mod with_root {
+    use std::fs;
+
+    use super::{export, following};
+    use crate::guests::issue_from_pki;
+
+    #[test]
+    #[ignore = "only root revokes in the PKI"]
+    fn one_run_revokes_ten_certificates_of_the_pki_and_fails_while_a_leaver_can_connect() {
+        let leavers = [
+            "ann", "cem", "dirk", "eva", "finn", "hugo", "ines", "jo", "kurt", "lea", "max", "nils",
+        ];
+        let server = following("", &[]);
+        for user in leavers {
+            issue_from_pki(&server.0.pki(), user, 825);
+            server.add_device(user);
+        }
+        export(&server, &[], &leavers);
+        let (report, _) = server.run("staff --yes --at-most 12", 1);
+        assert_eq!(report.matches("who can still connect").count(), 2, "{report}");
+        let index = fs::read_to_string(server.0.pki().join("index.txt")).unwrap();
+        // The demo has revoked carol.
+        let revoked =
+            index.lines().filter(|line| line.starts_with('R') && !line.ends_with("=carol"));
+        assert_eq!(revoked.count(), 10, "{index}");
     }
-    export(&server, &[], &leavers);
-    let (report, _) = server.run("staff --yes --at-most 12", 1);
-    assert_eq!(report.matches("who can still connect").count(), 2, "{report}");
-    let index = fs::read_to_string(server.0.pki().join("index.txt")).unwrap();
-    // The demo has revoked carol.
-    let revoked = index.lines().filter(|line| line.starts_with('R') && !line.ends_with("=carol"));
-    assert_eq!(revoked.count(), 10, "{index}");
 }

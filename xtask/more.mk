@@ -39,7 +39,7 @@ e2e: ## test-e2e and test-system in one run
 	$(NEEDS) e2e
 	$(MAKE) old
 	$(TEST_WITH_TOOLS)
-	$(TEST) --lib -- --ignored with_root::
+	$(TEST_WITH_ROOT)
 	$(E2E)
 
 # These files inject faults into real nodes or send generated requests, which takes too long for CI.
