@@ -123,7 +123,7 @@ check: ## the checks that .ci/run runs; needs root and test-deps
 
 check-release: ## all other checks, which take hours; needs root, and installs their tools
 	$(MAKE) test-deps bench-deps release-deps
-	$(MAKE) --keep-going check-generated-licenses check-portable package test-arm \
+	$(MAKE) --keep-going check-generated-licenses check-portable package test-arm test-published \
 	    test-ledger e2e planted-sample fuzz-smoke instructions bench-smoke
 
 include xtask/more.mk

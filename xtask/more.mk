@@ -11,12 +11,12 @@ guided-deps: ## install what `make guided` needs: Rust's llvm-tools, and easy-rs
 	rustup component add llvm-tools
 
 dist: ## build the static binary, its bill of materials and checksums (needs cargo-cyclonedx). Also with PROFILE=guided
-	packaging/dist.sh '$(TARGET)' $(filter guided,$(PROFILE))
+	PATH=$$PATH:$$PWD/tests/e2e/.tools/cyclonedx/bin packaging/dist.sh '$(TARGET)' $(filter guided,$(PROFILE))
 
 reproduce: ## run `make dist` in two directories, and check that the files are the same
 	packaging/reproduce.sh $(TARGET)
 
-release-deps: ## install the tools for ARM packages, Rust's libraries for other systems, and cargo-about
+release-deps: ## install the tools for ARM packages and the static binary, Rust's libraries for other systems, and cargo-about
 	tests/e2e/install.sh release
 
 test-arm: ## build the ARM package, and use it under emulation (root)
@@ -58,10 +58,13 @@ with-jemalloc: ## build the binary for the tests with the packages' allocator. U
 	$(CARGO) build $(AS_TESTED)
 	install -Dt target/jemalloc target/debug/jeton target/debug/jeton-mint
 
-test-dist: dist ## run the end-to-end tests with the static binary
+test-dist: dist ## run the end-to-end tests with the static binary. Select with T, as for test-e2e
 	$(NEEDS) e2e
 	$(MAKE) old
-	JETON=target/dist/jeton $(E2E)
+	JETON=target/dist/jeton $(E2E) $(T)
+
+test-published: ## build the static binary as a release does, and test its downloads, kills and cluster (root)
+	$(MAKE) test-dist PROFILE=guided T='test_uses test_downloaders test_issuing test_cluster test_upgrade test_chaos'
 
 SIMULATIONS = simulated_faults_never with_the_shipped_sizes
 

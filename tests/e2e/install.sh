@@ -10,8 +10,8 @@
 #   long     for make test-long
 #   guided   for the training of make guided
 #   bench    the servers that the benchmarks compare jeton with
-#   release  a cross linker and an emulator for ARM, cargo-about, Kubernetes, podman, and Rust's standard
-#            libraries for ARM, Windows and macOS
+#   release  a cross linker and an emulator for ARM, musl, cargo-about, cargo-cyclonedx, Kubernetes, podman,
+#            and Rust's standard libraries for musl, ARM, Windows and macOS
 #
 # Debian's packages are installed with apt-get, and all else into directories beside this file.
 set -euo pipefail
@@ -69,7 +69,7 @@ missing_packages() {
     fi
     if wants long; then lacking valgrind g++; fi
     if wants release; then
-        lacking mmdebstrap qemu-aarch64-static:qemu-user-static
+        lacking mmdebstrap qemu-aarch64-static:qemu-user-static musl-gcc:musl-tools
         [ -e /usr/aarch64-linux-gnu/lib/libc.so.6 ] || echo libc6-arm64-cross
     fi
     if wants bench; then
@@ -144,7 +144,7 @@ install_pebble() {
     rm -rf "$apt"
 }
 
-rust_targets=(aarch64-unknown-linux-gnu x86_64-pc-windows-msvc aarch64-apple-darwin)
+rust_targets=("$(uname -m)-unknown-linux-musl" aarch64-unknown-linux-gnu x86_64-pc-windows-msvc aarch64-apple-darwin)
 has_targets() {
     local target
     for target in "${rust_targets[@]}"; do
@@ -189,6 +189,9 @@ install_zig() {
 
 has_about() { [ -x .tools/about/bin/cargo-about ]; }
 install_about() { cargo install --locked --features cli --root .tools/about cargo-about@0.9.3; }
+
+has_cyclonedx() { [ -x .tools/cyclonedx/bin/cargo-cyclonedx ]; }
+install_cyclonedx() { cargo install --locked --root .tools/cyclonedx cargo-cyclonedx@0.5.9; }
 
 has_kubernetes() { [ -x .tools/kubernetes/bin/kube-apiserver ]; }
 install_kubernetes() {
@@ -245,9 +248,10 @@ fi
 if wants release; then
     provide zig 'the packages of packaging/requirements.txt'
     provide about cargo-about
+    provide cyclonedx cargo-cyclonedx
     provide kubernetes "Kubernetes' API server, etcd, kubectl and helm"
     if [ "$(id -u)" = 0 ]; then provide podman 'a Debian system with podman'; fi
-    provide targets "Rust's standard libraries for ARM, Windows and macOS"
+    provide targets "Rust's standard libraries for musl, ARM, Windows and macOS"
 fi
 if wants system && [ "$(id -u)" = 0 ]; then
     provide systems 'two Debian systems for the tests of clients and packages'
