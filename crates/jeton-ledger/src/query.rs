@@ -168,7 +168,7 @@ impl State {
             state: self.state_of(&token),
             answer: self.answer(&token, now),
             email: self.emails().of_link(&token.record).cloned(),
-            network: self.link_network(token.record.token),
+            network: self.link_network(&token),
             token,
         }
     }

@@ -15,6 +15,12 @@ use jeton_openvpn::pki::PkiIndex;
 
 use super::older::OlderCertificates;
 
+/// About how many links can be read in their order in the time that it takes to look up one.
+const LINKS_PER_LOOKUP: usize = 8;
+
+/// How many links are looked up even if reading all would be quicker.
+pub(super) const LOOKUPS_MAX: usize = 100;
+
 /// Everything that jeton knows about users at one moment.
 pub struct Evidence<'a> {
     pub now: UnixSeconds,
@@ -140,8 +146,12 @@ impl<'a> Evidence<'a> {
     pub(super) fn links(&self) -> SourceRows<'a, TokenUse> {
         let state = self.state;
         let Some(some) = self.selection else { return Box::new(state.links()) };
-        let mut links: Vec<_> = some.links.iter().filter_map(|id| state.token(*id)).collect();
-        links.retain(|link| some.users.contains(&link.record.user));
+        let is_selected = move |link: &TokenUse| some.users.contains(&link.record.user);
+        if some.links.len() > LOOKUPS_MAX.max(state.link_count() / LINKS_PER_LOOKUP) {
+            return Box::new(state.links().filter(is_selected));
+        }
+        let links = some.links.iter().filter_map(|id| state.token(*id));
+        let mut links: Vec<_> = links.filter(is_selected).collect();
         links.sort_by_key(|link| (link.record.expires_at, link.record.token));
         Box::new(links.into_iter())
     }

@@ -4,18 +4,18 @@ use jeton_core::token::{TokenId, UserName};
 
 use super::State;
 use super::link_facts::{InvitationFacts, LinkFactTables, LinkFacts, LinkNetwork};
-use crate::{EmailOutcome, LinkEmail, StateVersion, TokenRecord};
+use crate::{EmailOutcome, LinkEmail, StateVersion, TokenUse};
 
 impl State {
     /// Returns the network from which `link` works. Once a link is used, only a limit stays known.
     #[must_use]
-    pub fn link_network(&self, link: TokenId) -> LinkNetwork {
-        match self.parts.link_facts.links.get(&link) {
+    pub fn link_network(&self, link: &TokenUse) -> LinkNetwork {
+        match self.parts.link_facts.links.get(&link.record.token) {
             Some(facts) => facts.network.map_or(LinkNetwork::Any, LinkNetwork::Only),
             // Only a record brings an unused link into the ledger.
             None if self.version() >= StateVersion::SPARSE_LINK_FACTS
-                && self.parts.unknown_networks.get(&link).is_none()
-                && self.token(link).is_some_and(|link| link.used == 0) =>
+                && link.used == 0
+                && self.parts.unknown_networks.get(&link.record.token).is_none() =>
             {
                 LinkNetwork::Any
             }
@@ -58,13 +58,13 @@ impl State {
     }
 
     /// Keeps the facts about `link` beyond its record, as those of its user's invitation.
-    pub(super) fn keep_invitation_facts(&mut self, link: &TokenRecord, is_just_mailed: bool) {
-        let email = self.emails().of_link(link).filter(|_| !is_just_mailed);
+    pub(super) fn keep_invitation_facts(&mut self, link: &TokenUse, is_just_mailed: bool) {
+        let email = self.emails().of_link(&link.record).filter(|_| !is_just_mailed);
         let facts = InvitationFacts {
-            network: self.link_network(link.token),
+            network: self.link_network(link),
             failed_email: email.filter(|email| email.outcome == EmailOutcome::Failed).cloned(),
         };
-        self.parts.link_facts.invitations.insert(link.user.clone(), facts);
+        self.parts.link_facts.invitations.insert(link.record.user.clone(), facts);
     }
 
     /// Drops the facts about the links and invitations that the state no longer has.

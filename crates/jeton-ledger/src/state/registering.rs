@@ -31,6 +31,12 @@ impl State {
         self.tokens.iter()
     }
 
+    /// Returns how many [links](Self::links) there are.
+    #[must_use]
+    pub const fn link_count(&self) -> usize {
+        self.tokens.len()
+    }
+
     pub(crate) fn register(&mut self, change: &RegistryChange) {
         let now = self.event_time();
         let registry = &mut self.parts.registry;
@@ -220,11 +226,11 @@ impl State {
             self.parts.registry.edit_user(&link.record.user, |user| user.invited_at = Some(now));
         }
         if !is_renewal && version >= StateVersion::EMAILS {
-            let terms = InvitationTerms { kind: link.record.kind, uses, note: link.note };
+            let terms = InvitationTerms { kind: link.record.kind, uses, note: link.note.clone() };
             self.parts.emails.set_invitation(&link.record.user, terms);
         }
         if !is_renewal && version >= StateVersion::FACTS {
-            self.keep_invitation_facts(&link.record, is_just_mailed);
+            self.keep_invitation_facts(&link, is_just_mailed);
         }
     }
 

@@ -10,6 +10,7 @@ use jeton_openvpn::server::TunnelNames;
 use crate::access::decide::owners::possible_owners;
 use crate::access::decide::survey::{TunnelScope, TunnelSurvey};
 use crate::people::connections::ServerTunnels;
+use crate::people::evidence::LOOKUPS_MAX;
 use crate::people::test_support::{Office, day, user};
 use crate::people::{People, ViewOf, ViewScope};
 
@@ -118,6 +119,20 @@ fn the_view_of_one_user_has_her_row_and_her_related_names_after_each_change() {
             }
         }
     }
+}
+
+#[test]
+fn the_view_of_a_user_with_most_of_the_links_has_only_hers_and_in_their_order() {
+    let mut office = Office::new();
+    office.link("olga", None);
+    for number in (0..=LOOKUPS_MAX).rev() {
+        office.link_for("mira", None, 3_600 + number as u64);
+    }
+    let own = office.view_of(ViewScope::Everything, &ViewOf::users([&user("mira")]));
+    let all = office.view_of(ViewScope::Everything, &ViewOf::All);
+    assert_eq!(own.user(&user("mira")).unwrap().links.len(), LOOKUPS_MAX + 1);
+    assert_eq!(facts(&own, &user("mira")), facts(&all, &user("mira")));
+    assert!(own.user(&user("olga")).is_none());
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::owners::key;
 use super::*;
-use crate::{AccountHash, Assignment, EmailOutcome, LinkFacts, LinkNetwork, UserFacts};
+use crate::{AccountHash, Assignment, EmailOutcome, LinkFacts, LinkNetwork, TokenUse, UserFacts};
 
 fn account() -> AccountHash {
     AccountHash::new("issuer", "subject")
@@ -48,6 +48,10 @@ fn with_account(version: StateVersion) -> TestLedger {
     ledger
 }
 
+fn unused_link() -> TokenUse {
+    TokenUse { record: link(1), used: 0, note: Note::default() }
+}
+
 #[test]
 fn version_7_ignores_the_changes_of_version_8() {
     let mut ledger = with_account(StateVersion::OWNERS);
@@ -67,7 +71,7 @@ fn the_network_limit_of_an_invitation_outlives_its_link() {
         for (today, limits) in [(1, [expected; 2]), (33, [unknown, expected]), (93, [unknown; 2])] {
             ledger.run_until(day(today));
             let state = &ledger.state;
-            let found = [state.link_network(link(1).token), state.invitation_network(&alice())];
+            let found = [state.link_network(&unused_link()), state.invitation_network(&alice())];
             assert_eq!(found, limits, "day {today}");
         }
     }
@@ -208,7 +212,7 @@ fn commands_and_snapshots_of_version_8_keep_their_bytes_and_a_restore_keeps_the_
     let facts = UserFacts { login, was_on_staff_list: true, is_last_day_from_table: true };
     assert_eq!(*restored.user_facts(&alice()), facts);
     assert_eq!(restored.invitation_network(&alice()).limit(), "10.0.0.0/8".parse().ok());
-    assert_eq!(restored.link_network(link(1).token), LinkNetwork::Unknown, "the link has ended");
+    assert_eq!(restored.link_network(&unused_link()), LinkNetwork::Unknown, "the link has ended");
     assert!(restored.failed_invitation(&alice()).is_some());
     let new = DeviceId::Jeton(DownloadId { token: link(2).token, number: 1 });
     assert!(restored.successions().successors(DeviceId::Pki(pki_device(1).serial)).eq([new]));

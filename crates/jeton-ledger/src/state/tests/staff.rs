@@ -101,8 +101,9 @@ fn only_a_limit_or_an_unknown_network_has_an_entry_after_the_upgrade_and_the_ans
     ledger.download(link(7)).unwrap();
 
     let (any, only, unknown) = (LinkNetwork::Any, LinkNetwork::Only(network), LinkNetwork::Unknown);
-    let networks = Vec::from_iter((1..=8).map(|it| ledger.state.link_network(link(it).token)));
-    assert_eq!(networks, [any, only, unknown, any, only, unknown, unknown, unknown]);
+    let links = (1..=7).map(|number| ledger.state.token(link(number).token).unwrap());
+    let networks = Vec::from_iter(links.map(|link| ledger.state.link_network(&link)));
+    assert_eq!(networks, [any, only, unknown, any, only, unknown, unknown]);
     let parts = &ledger.state.parts;
     assert_eq!((parts.link_facts.links.len(), parts.unknown_networks.len()), (2, 2));
 }

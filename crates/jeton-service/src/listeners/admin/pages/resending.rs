@@ -40,7 +40,7 @@ impl Resending {
             (None, None) => (ProfileKind::default(), 1, String::new()),
         };
         let network = match &link {
-            Some(link) => state.link_network(link.record.token),
+            Some(link) => state.link_network(link),
             None => state.invitation_network(&person.name),
         };
         let has_lost_autologin = kind == ProfileKind::Autologin && !person.may_autologin;
