@@ -172,7 +172,7 @@ check-licenses: ## check that packaging/THIRD-PARTY-LICENSES.txt lists exactly t
 check-generated-licenses: licenses ## check that this file is what cargo-about generates
 	git diff --exit-code packaging/THIRD-PARTY-LICENSES.txt
 
-check-core: ## check that the lower crates and the library without features stay small, and that no build has test support
+check-core: ## check that the lower crates and the library without features stay small, that no build has test support, and that the ledger builds alone
 	@! $(CARGO) tree --locked -p jeton --no-default-features -e normal --prefix none | \
 	    grep -E '^(tokio|actix-[a-z]+|rustls|moka|clap) ' || \
 	    { echo 'the library depends on the above'; exit 1; }
@@ -188,6 +188,8 @@ check-core: ## check that the lower crates and the library without features stay
 	    grep -q '^tikv-jemallocator ' || { echo 'the default build must have jemalloc'; exit 1; }
 	@! $(CARGO) tree --locked -p jeton -e normal --prefix none --format '{p} {f}' | grep test-support || \
 	    { echo 'the program has the above, which only tests may have'; exit 1; }
+	@# The simulation builds the ledger alone, without the features that other crates enable.
+	$(CARGO) check --locked -p jeton-ledger --lib --tests
 
 FEATURE_LIST = $(CARGO) tree --locked $(QUICK) --prefix none --no-dedupe --format '{p} {f}'
 

@@ -173,7 +173,8 @@ impl DailyBackups {
     /// An error of the disk.
     pub fn note_scheduled_archive(&self, now: UnixSeconds) -> io::Result<()> {
         durable::create_dirs(&self.dir, 0o700)?;
-        durable::replace(&self.dir.join(LAST_SCHEDULED), 0o600, now.get().to_string().as_bytes())
+        let (disk, digits) = (FileDisk::new(&self.dir), now.get().to_string());
+        disk.replace(LAST_SCHEDULED, &format!("{LAST_SCHEDULED}.new"), digits.as_bytes()).map(drop)
     }
 
     /// Returns the time of the last [`note_scheduled_archive`](Self::note_scheduled_archive).
