@@ -393,7 +393,7 @@ def ends_are_known_ahead(site: Site) -> None:
     begin(site)
     site.easy_rsa("gen-crl", days_ago=175)
     site.copy("crl.pem")
-    finding = noticed(site, "crl-expires", "warning")
+    finding = noticed(site, "crl-expires")
     assert "warning: crl-expires" in said(site.jeton("mint", "--user", "mira"), 0)
     follow(site, finding)
     gone(site, "crl-expires")
