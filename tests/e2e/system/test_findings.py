@@ -69,9 +69,11 @@ def is_clean(site: Site) -> bool:
     return not result["faults"] and not result["warnings"]
 
 
-def noticed(site: Site, name: str, level: str = "fault") -> str:
-    """Waits until the node has a finding, and returns it as `config check` prints it."""
-    wait_until(f"the {level} {name}", lambda: metric(site, level, name) > 0, NEXT_LOOK_S)
+def noticed(site: Site, name: str, level: str = "fault", is_urgent: bool = False) -> str:
+    """Waits until the node has a finding, and returns it as `config check` prints it. The node counts
+    an urgent warning as a fault."""
+    counted = "fault" if is_urgent else level
+    wait_until(f"the {counted} {name}", lambda: metric(site, counted, name) > 0, NEXT_LOOK_S)
     result = checked(site)
     found: list[str] = [line for line in result[f"{level}s"] if line.startswith(f"{name}: ")]
     assert found, result
@@ -393,7 +395,7 @@ def ends_are_known_ahead(site: Site) -> None:
     begin(site)
     site.easy_rsa("gen-crl", days_ago=175)
     site.copy("crl.pem")
-    finding = noticed(site, "crl-expires")
+    finding = noticed(site, "crl-expires", "warning", is_urgent=True)
     assert "warning: crl-expires" in said(site.jeton("mint", "--user", "mira"), 0)
     follow(site, finding)
     gone(site, "crl-expires")
