@@ -18,7 +18,7 @@ use super::older::OlderCertificates;
 /// About how many links can be read in their order in the time that it takes to look up one.
 const LINKS_PER_LOOKUP: usize = 8;
 
-/// How many links are looked up even if reading all would be quicker.
+/// So few links are always looked up. Either way is quick, and small ledgers then take the usual path.
 pub(super) const LOOKUPS_MAX: usize = 100;
 
 /// Everything that jeton knows about users at one moment.
