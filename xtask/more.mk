@@ -10,11 +10,13 @@ guided-deps: ## install what `make guided` needs: Rust's llvm-tools, and easy-rs
 	tests/e2e/install.sh guided
 	rustup component add llvm-tools
 
+WITH_CYCLONEDX = PATH=$$PATH:$$PWD/tests/e2e/.tools/cyclonedx/bin
+
 dist: ## build the static binary, its bill of materials and checksums (needs cargo-cyclonedx). Also with PROFILE=guided
-	PATH=$$PATH:$$PWD/tests/e2e/.tools/cyclonedx/bin packaging/dist.sh '$(TARGET)' $(filter guided,$(PROFILE))
+	$(WITH_CYCLONEDX) packaging/dist.sh '$(TARGET)' $(filter guided,$(PROFILE))
 
 reproduce: ## run `make dist` in two directories, and check that the files are the same
-	packaging/reproduce.sh $(TARGET)
+	$(WITH_CYCLONEDX) packaging/reproduce.sh $(TARGET)
 
 release-deps: ## install the tools for ARM packages and the static binary, Rust's libraries for other systems, and cargo-about
 	tests/e2e/install.sh release
