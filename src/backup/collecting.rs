@@ -104,6 +104,8 @@ impl<'a> FileCollector<'a> {
 
     fn add_tree(&mut self, path: &Path, is_named: bool) {
         let added = self.walk(path, &mut 0).and_then(|end| match end {
+            // Opening a file again, to see that it has no entries, would walk its whole path.
+            PathEnd::Stored(real) if self.is_stored_file(&real) => Ok(()),
             // easy-rsa's `make-cadir` links to the directories of its package.
             PathEnd::Stored(real) if is_named || !real.starts_with("/usr/share") => {
                 self.add_content(&real)
@@ -114,6 +116,10 @@ impl<'a> FileCollector<'a> {
         if let Err(error) = added {
             self.omitted.insert(path.to_owned(), error.to_string());
         }
+    }
+
+    fn is_stored_file(&self, path: &Path) -> bool {
+        self.archive.files.get(path).is_some_and(|item| item.bytes().is_some())
     }
 
     fn add_content(&mut self, dir: &Path) -> io::Result<()> {
